@@ -140,7 +140,7 @@ Scenario Runner::draw(std::uint64_t seed) const {
     const bool has_further_load = traits_.members_change || options_.restores || make_()->guests;
     return has_further_load ? with_audit(scenario) : with_ailments(scenario, traits_, seed);
   }
-  return options_.volumes ? on_volumes(scenario, seed) : scenario;
+  return options_.volumes ? on_volumes(scenario, traits_, seed) : scenario;
 }
 
 bool Runner::load_scenario() {

@@ -64,9 +64,8 @@ Simulator::Simulator(Protocol& protocol, Scenario scenario, std::uint64_t seed, 
     check(scenario_.ends.has_value());
     protocol.note_at_least(Triggers::level_least);
   }
-  if (const std::uint32_t least = scenario_.disk.snapshot_least; least > 0) {
-    const auto factor = static_cast<std::size_t>(host::SnapshotRule{}.journal_bytes_least / least);
-    protocol.scale_down(std::max<std::size_t>(factor, 1));
+  if (scenario_.disk.snapshot_least > 0) {
+    protocol.scale_down(scale_of(scenario_.disk));
   }
   prepare_ailments();
   world_.trace({0}, Level::debug, first_line_of(protocol, scenario_));
@@ -212,7 +211,7 @@ Outcome Simulator::run() {
     world_.counts.operations_left_out += static_cast<std::uint64_t>(std::ranges::count_if(
         scenario_.asked, [](const Asked& asked) { return !asked.when.empty(); }));
   }
-  if (scenario_.disk.volume_bytes > 0 && !scenario_.ends) {
+  if (has_volumes(scenario_.disk) && !scenario_.ends) {
     judge_volumes();
   }
   if (!violation() && scenario_.expect.linearizable) {
@@ -404,13 +403,20 @@ void Simulator::demand_answers(bool serves) {
 }
 
 /// A node may still be catching up when the clients end. So it gets a second rest, and more while
-/// records are written.
+/// a disk works.
 void Simulator::judge_volumes() {
   constexpr int rests_max = 6;
   const auto goes_on = [this] { return !violation() && !(operated_ && operated_->is_void()); };
+  const auto count_syncs = [this] {
+    std::uint64_t syncs = 0;
+    for (const auto& each : nodes_) {
+      syncs += each->disk_syncs();
+    }
+    return syncs;
+  };
   std::optional<Violation> wrong;
   for (int rests = 1; rests <= rests_max; ++rests) {
-    const std::uint64_t records = counts().records;
+    const std::uint64_t syncs = count_syncs();
     const Instant end = now() + volumes_rest;
     while (const std::optional<Event> event = goes_on() ? world_.next(end) : std::nullopt) {
       step(*event);
@@ -419,7 +425,7 @@ void Simulator::judge_volumes() {
     for (const auto& each : nodes_) {
       wrong = wrong ? wrong : each->judge_volume();
     }
-    if (!wrong || (rests > 1 && counts().records == records)) {
+    if (!wrong || (rests > 1 && count_syncs() == syncs)) {
       break;
     }
   }

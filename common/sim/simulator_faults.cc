@@ -66,7 +66,8 @@ void Simulator::begin_node_fault(std::uint32_t index, Active& active) {
       victim.jump_clock(fault.jump);
       return victim.set_clock_rate(fault.rate);
     case FaultKind::disk:
-      return victim.set_disk(fault.state, fault.factor);
+      return takes_space(fault) ? victim.take_space(index, fault)
+                                : victim.set_disk(fault.state, fault.factor);
     case FaultKind::kill:
       return skip_unless(victim.kill_role(fault.role), fault, active);
     case FaultKind::burst:
@@ -179,7 +180,8 @@ void Simulator::end_node_fault(std::uint32_t index, const Active& active) {
     case FaultKind::clock:
       return victim.set_clock_rate(percent(100));
     case FaultKind::disk:
-      return victim.set_disk(DiskState::healthy, 1);
+      return takes_space(fault) ? victim.return_space(index)
+                                : victim.set_disk(DiskState::healthy, 1);
     case FaultKind::kill:
       return victim.start_role(fault.role);
     case FaultKind::burst:

@@ -124,6 +124,12 @@ struct Counts {
 /// What a run has shown, each once: `event=NAME;` for a log line, `REASON;` for a refusal.
 using Marks = std::set<std::string, std::less<>>;
 
+/// The largest sizes that any node has seen so far. Planned volumes follow them.
+struct PeakSizes {
+  std::uint64_t state_bytes = 0;
+  std::uint64_t write_bytes = 0;  // of one request
+};
+
 /// Objects in flight. They are reused, so their strings keep their capacity.
 template <typename T>
 class Pool {
@@ -235,6 +241,7 @@ class World {
   Pool<Told> tells;
   Counts counts;
   Marks marks;
+  PeakSizes peaks;
   bool hosts_drop_messages = true;  // false: their queues for messages have a server's size
   /// For the hosts. Without guests, commands have no time.
   std::function<Stamp()> stamp = [] { return Stamp{}; };

@@ -95,7 +95,7 @@ class Journal {
   /// How many batches were synced.
   std::uint64_t syncs() const { return locked(syncs_); }
   /// How many other syncs the batches have waited for, to begin new segments.
-  std::uint64_t segment_syncs() const { return locked(segment_syncs_); }
+  virtual std::uint64_t segment_syncs() const { return locked(segment_syncs_); }
   Space space() const;
   /// Says why has_space() is false, for example `the disk is full`. Call it only then.
   std::string why_no_space() const;

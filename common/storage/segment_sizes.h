@@ -19,6 +19,7 @@ class SegmentSizes {
   static constexpr std::uint64_t bytes_least = 3 * wire::journal_unit_bytes;
   /// With this default, the second segment holds the longest value, of 1 MiB.
   static constexpr std::uint64_t first_bytes_default = 320 * 1024;
+  static constexpr std::uint64_t bytes_max_default = 32 * 1024 * 1024;
 
   /// It raises both to bytes_least, and lowers `first_bytes` to `bytes_max`.
   SegmentSizes(std::uint64_t first_bytes, std::uint64_t bytes_max)

@@ -17,8 +17,6 @@ constexpr std::size_t head_bytes = 40;
 constexpr std::size_t chunk_head_bytes = 16;
 constexpr std::uint32_t last_mark = UINT32_MAX;
 constexpr std::uint32_t chunk_bytes_max = 64 * 1024 * 1024;
-/// A snapshot syncs in small steps, because the journal's syncs would wait behind a long one.
-constexpr std::uint64_t sync_bytes = 512 * 1024;
 
 std::uint64_t checksum_of_chunk(ByteView head, ByteView body, std::uint64_t before) {
   return wire::checksum(body, wire::checksum(head.substr(0, 8), before));

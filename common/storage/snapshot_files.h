@@ -33,6 +33,8 @@ class SnapshotFiles {
   static constexpr std::string_view prefix = "snapshot-";
   static constexpr std::string_view unfinished_name = "unfinished-snapshot";
   static constexpr std::size_t kept_max = 2;
+  /// A snapshot syncs in small steps, because the journal's syncs would wait behind a long one.
+  static constexpr std::uint64_t sync_bytes = 512 * 1024;
 
   struct Kept {
     std::uint64_t record = 0;  // the first record that it does not cover

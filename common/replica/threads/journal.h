@@ -24,9 +24,10 @@ class Journal final : public storage::Journal {
   using Sync = storage::Sync;
 
   struct Options {
-    std::string directory;                           // created if missing
-    std::uint64_t id = 1;                            // the ID for a new journal; draw it at random
-    std::uint64_t segment_bytes = 32 * 1024 * 1024;  // segments grow to this length
+    std::string directory;  // created if missing
+    std::uint64_t id = 1;   // the ID for a new journal; draw it at random
+    /// Segments grow to this length.
+    std::uint64_t segment_bytes = storage::SegmentSizes::bytes_max_default;
     /// When this many bytes wait, space() is `wait`. The limit is soft: append() never refuses.
     std::size_t queue_bytes_max = 16 * 1024 * 1024;
     Sync sync = Sync::always;

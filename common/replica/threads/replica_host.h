@@ -34,6 +34,7 @@
 #include "common/replica/threads/journal.h"
 #include "common/replica/threads/peer_transport.h"
 #include "common/replica/threads/replica_counts.h"
+#include "common/storage/segment_sizes.h"
 #include "common/store/changes/change_feed.h"
 
 namespace kv::host {
@@ -56,7 +57,8 @@ class ReplicaHost : public Service {
     std::string directory;         // holds the journal and the snapshots
     std::uint64_t journal_id = 1;  // the ID for a new journal; draw it at random
     Journal::Sync sync = Journal::Sync::always;
-    std::uint64_t segment_bytes = 32 * 1024 * 1024;     // the journal's files grow to this length
+    /// The journal's files grow to this length.
+    std::uint64_t segment_bytes = storage::SegmentSizes::bytes_max_default;
     Duration patience = std::chrono::seconds{5};        // a request's timeout, from submit() on
     Duration drain_patience = std::chrono::seconds{5};  // the timeout of stop()
     std::size_t requests_max = 64 * 1024;               // requests accepted and not answered

@@ -1,6 +1,7 @@
 #include "common/sim/machine/mounted_disk.h"
 
 #include <algorithm>
+#include <cerrno>
 #include <cstring>
 #include <utility>
 
@@ -27,6 +28,9 @@ std::error_code MountedDisk::with_power(Change change, std::uint64_t new_bytes) 
     return std::make_error_code(read_only_ ? std::errc::read_only_file_system
                                            : std::errc::no_space_on_device);
   }
+  if (new_bytes > 0 && quota_bytes_ > 0 && disk_.used_bytes() + new_bytes > quota_bytes_) {
+    return {EDQUOT, std::generic_category()};
+  }
   if (changes_left_) {
     --*changes_left_;
   }
@@ -42,6 +46,7 @@ class MountedDisk::OpenFile final : public storage::File {
     const std::size_t zeros = is_all_zeros(bytes) ? bytes.size() : 0;  // they take no memory
     const auto write = [&] {
       sim::Disk::write(file_, static_cast<std::size_t>(offset), bytes.substr(zeros), zeros);
+      owner_.written_bytes_ += bytes.size();
     };
     const std::uint64_t length = sim::Disk::length(file_);
     return owner_.with_power(write, std::max(length, offset + bytes.size()) - length);
@@ -53,7 +58,10 @@ class MountedDisk::OpenFile final : public storage::File {
   }
 
   std::error_code sync() override {
-    return owner_.with_power([this] { owner_.disk_.sync(file_); });
+    return owner_.with_power([this] {
+      owner_.disk_.sync(file_);
+      ++owner_.syncs_;
+    });
   }
 
   std::error_code reserve(std::uint64_t bytes) override {
@@ -105,7 +113,10 @@ std::error_code MountedDisk::remove(const std::string& path) {
 }
 
 std::error_code MountedDisk::sync_directory(const std::string& /*path*/) {
-  return with_power([this] { disk_.sync_folder(); });
+  return with_power([this] {
+    disk_.sync_folder();
+    ++syncs_;
+  });
 }
 
 /// One process at a time runs on a simulated disk.

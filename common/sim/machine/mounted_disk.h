@@ -29,8 +29,14 @@ class MountedDisk final : public storage::Disk {
   void set_full(bool full) { full_ = full; }
   /// Limits the lengths of all files together; 0: no limit.
   void set_volume_bytes(std::uint64_t bytes) { volume_bytes_ = bytes; }
+  /// The same, but free_bytes() does not show this limit, and the error is EDQUOT.
+  void set_quota_bytes(std::uint64_t bytes) { quota_bytes_ = bytes; }
   /// Nothing can be changed or synced.
   void set_read_only(bool read_only) { read_only_ = read_only; }
+
+  /// How many syncs of files and of the directory have succeeded.
+  std::uint64_t syncs() const { return syncs_; }
+  std::uint64_t written_bytes() const { return written_bytes_; }
 
   std::error_code open(const std::string& path, Open how,
                        std::unique_ptr<storage::File>& file) override;
@@ -51,6 +57,9 @@ class MountedDisk final : public storage::Disk {
   sim::Disk& disk_;
   std::optional<std::uint64_t> changes_left_;
   std::uint64_t volume_bytes_ = 0;
+  std::uint64_t quota_bytes_ = 0;
+  std::uint64_t syncs_ = 0;
+  std::uint64_t written_bytes_ = 0;
   bool full_ = false;
   bool read_only_ = false;
 };

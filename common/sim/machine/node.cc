@@ -28,9 +28,7 @@ Node::Node(World& world, Protocol& protocol, const Scenario& scenario, NodeId se
       protocol_(protocol),
       scenario_(scenario),
       self_(self),
-      random_(world.random_for("node", self.value)) {
-  mounted_.set_volume_bytes(scenario.disk.volume_bytes);
-}
+      random_(world.random_for("node", self.value)) {}
 
 void Node::handle(const Event& event) {
   if (event.kind == EventKind::message) {
@@ -113,6 +111,7 @@ void Node::hear(NodeId from, const Introduction& introduction) {
 }
 
 void Node::accept(Ask& ask) {
+  space_.see_request(ask.command);
   if (up() && !ask.change) {
     host::Requester requester{.id = ask.id, .done = {}};
     process_->queue.allow_groups(process_->core->takes_groups());
@@ -237,6 +236,7 @@ void Node::finish_event() {
     dies_at(CrashPoint::after_send);
   }
   if (!process.struck) {
+    space_.see_replica(*process.replica);
     write_records();
   }
   if (const std::optional<Armed> struck = process.struck) {

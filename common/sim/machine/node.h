@@ -21,6 +21,7 @@
 #include "common/replica/loop/busy_time.h"
 #include "common/replica/loop/host_core.h"
 #include "common/sim/machine/disk.h"
+#include "common/sim/machine/disk_space.h"
 #include "common/sim/machine/mounted_disk.h"
 #include "common/sim/machine/record_ledger.h"
 #include "common/sim/protocol.h"
@@ -66,6 +67,9 @@ class Node final : private host::HostDriver, private storage::DiskDriver {
   void set_clock_rate(Share rate);
   void jump_clock(Duration forward);
   void set_disk(DiskState state, std::uint32_t factor);
+  /// See takes_space(). `number` names the fault, because several may overlap.
+  void take_space(std::uint32_t number, const Fault& fault) { space_.take_space(number, fault); }
+  void return_space(std::uint32_t number);
   bool kill_role(const std::string& role);
   void start_role(const std::string& role);
   // These two return false if the node lacks the value that they need: see ailments.h.
@@ -82,6 +86,7 @@ class Node final : private host::HostDriver, private storage::DiskDriver {
   bool plays(std::string_view role) const;
   /// Call it after a rest: see volumes.h.
   std::optional<Violation> judge_volume() const;
+  std::uint64_t disk_syncs() const { return mounted_.syncs(); }
   /// True while its store has the value that damage() made.
   bool is_damaged() const;
   DataVerdict verdict() const;
@@ -125,6 +130,8 @@ class Node final : private host::HostDriver, private storage::DiskDriver {
     bool monitor_planned = false;  // a reading of `meter` is scheduled
     Instant wake_planned = never;
     std::array<JobState, storage::disk_jobs> jobs{};
+    /// A step runs at once. Its job then waits for the time of its syncs, one after the other.
+    std::array<std::uint64_t, storage::disk_jobs> owed_syncs{};
     bool records_wait = false;  // the journal may have a batch to write
     bool syncing = false;       // a batch is written and not synced
     bool released = false;      // effects that waited for the disk have left in this event
@@ -180,6 +187,10 @@ class Node final : private host::HostDriver, private storage::DiskDriver {
   void plan_step(storage::DiskJob job, Duration delay);
   void plan_after(storage::DiskJob job, storage::DiskStep step);
   void take_step(storage::DiskJob job);
+  template <typename Step>
+  storage::DiskStep run_step(storage::DiskJob job, Step step);
+  std::uint64_t& owed_syncs(storage::DiskJob job);
+  Duration draw_sync();
   void continue_held_jobs();
   void write_records();
   void sync_records();
@@ -199,6 +210,7 @@ class Node final : private host::HostDriver, private storage::DiskDriver {
   host::HostCore::Options core_options();
   void refuse(const Error& error);
   void crash(const Armed& armed);
+  void rot_disk();
   void end_process();
   bool is_armed(CrashPoint point) const;
   bool dies_at(CrashPoint point);
@@ -213,6 +225,7 @@ class Node final : private host::HostDriver, private storage::DiskDriver {
 
   Disk disk_;
   MountedDisk mounted_{disk_};
+  DiskSpace space_{scenario_.disk, world_.peaks, disk_, mounted_};
   std::optional<Disk> older_disk_;  // at the last start; only if a fault will bring it back
   RecordLedger ledger_;
   std::vector<Armed> armed_;
@@ -226,7 +239,8 @@ class Node final : private host::HostDriver, private storage::DiskDriver {
   Share clock_rate_ = percent(100);
   Instant clock_anchor_{};  // when this node's clock showed local_anchor_
   Instant local_anchor_{};
-  bool was_filled_ = false;  // by a fault, so it may have dropped a snapshot
+  bool was_filled_ = false;      // by a fault, so it may have dropped its spare copy
+  bool lost_only_copy_ = false;  // a snapshot has rotted after that
   bool refused_ = false;
   bool awaits_disk_ = false;  // its start failed, because the disk is full or read-only
   bool disk_waited_ = false;  // it has told others that it waits to become a member

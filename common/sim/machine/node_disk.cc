@@ -14,6 +14,8 @@ using storage::DiskJob;
 using storage::DiskStep;
 
 constexpr Duration disk_retry = std::chrono::milliseconds{20};
+/// What a step of DiskJob::segments takes besides its syncs, if those are timed.
+constexpr Span segment_step{std::chrono::microseconds{20}, std::chrono::milliseconds{2}};
 constexpr std::array<EventKind, storage::disk_jobs> event_of_job{
     EventKind::sync_done, EventKind::segment, EventKind::snapshot};
 
@@ -31,8 +33,15 @@ void Node::set_disk(DiskState state, std::uint32_t factor) {
   continue_held_jobs();
 }
 
+void Node::return_space(std::uint32_t number) {
+  space_.return_space(number);
+  if (awaits_disk_ && !held_down()) {
+    start();
+  }
+}
+
 std::optional<Violation> Node::judge_volume() const {
-  if (!up() || paused() || busy() || disk_state_ != DiskState::healthy) {
+  if (!up() || paused() || busy() || disk_state_ != DiskState::healthy || space_.has_faults()) {
     return std::nullopt;
   }
   const std::optional<Footprint> footprint = process_->replica->footprint();
@@ -55,8 +64,9 @@ void Node::wake(DiskJob job) {
     process_->records_wait = true;
     return;
   }
-  const Span& takes =
-      job == DiskJob::snapshot ? scenario_.disk.snapshot_piece : scenario_.disk.sync;
+  const DiskSpec& disk = scenario_.disk;
+  const Span& of_segments = disk.timed_syncs == TimedSyncs::all ? segment_step : disk.sync;
+  const Span& takes = job == DiskJob::snapshot ? disk.snapshot_piece : of_segments;
   plan_step(job, std::max(Duration{1}, random_.between(takes.low, takes.high)));
 }
 
@@ -95,11 +105,43 @@ void Node::continue_held_jobs() {
   }
 }
 
+std::uint64_t& Node::owed_syncs(DiskJob job) {
+  return process_->owed_syncs.at(static_cast<std::size_t>(job));
+}
+
+Duration Node::draw_sync() {
+  return random_.between(scenario_.disk.sync.low, scenario_.disk.sync.high) * disk_factor_;
+}
+
+/// Each job has a thread of its own in a server, so it waits only for its own syncs.
+template <typename Step>
+DiskStep Node::run_step(DiskJob job, Step step) {
+  const auto count_syncs = [&] {
+    // A snapshot stands for one that is `scale` times as long. The disk sees the syncs of one part.
+    const std::uint64_t other_parts = job == DiskJob::snapshot ? scale_of(scenario_.disk) - 1 : 0;
+    return mounted_.syncs() +
+           other_parts * mounted_.written_bytes() / storage::SnapshotFiles::sync_bytes;
+  };
+  const std::uint64_t before = count_syncs();
+  const DiskStep result = step();
+  if (scenario_.disk.timed_syncs == TimedSyncs::all) {
+    owed_syncs(job) += count_syncs() - before;
+  }
+  if (owed_syncs(job) > 0 && job != DiskJob::records) {  // those come before the batch's own sync
+    plan_step(job, Duration{1});
+  }
+  return result;
+}
+
 void Node::take_step(DiskJob job) {
   const bool held = pauses_ > 0 || process_->long_turn_at || disk_state_ == DiskState::hung;
   state_of(job) = held ? JobState::held : JobState::idle;
   if (held) {
     return;
+  }
+  if (owed_syncs(job) > 0) {
+    --owed_syncs(job);
+    return plan_step(job, draw_sync());
   }
   if (job == DiskJob::records && process_->syncing) {
     return sync_records();
@@ -107,7 +149,7 @@ void Node::take_step(DiskJob job) {
   if (job == DiskJob::records) {
     wake(job);  // a retry
   } else if (job == DiskJob::segments) {
-    plan_after(job, process_->journal->prepare_segments());
+    plan_after(job, run_step(job, [this] { return process_->journal->prepare_segments(); }));
   } else {
     write_snapshot();
   }
@@ -131,14 +173,13 @@ void Node::write_records() {
     dies_at(CrashPoint::after_write);
     return;
   }
-  const DiskStep step = journal.write();
+  const DiskStep step = run_step(DiskJob::records, [&journal] { return journal.write(); });
   if (step != DiskStep::done) {
     return plan_after(DiskJob::records, step);
   }
   process.syncing = true;
   note_writes();
-  plan_step(DiskJob::records,
-            random_.between(scenario_.disk.sync.low, scenario_.disk.sync.high) * disk_factor_);
+  plan_step(DiskJob::records, draw_sync());
 }
 
 void Node::sync_records() {
@@ -179,13 +220,14 @@ void Node::note_writes() const {
 
 void Node::write_snapshot() {
   storage::SnapshotWriter& writer = *process_->snapshot_writer;
+  const auto write = [&writer] { return writer.write(); };
   if (!writer.finishes_next()) {
-    return plan_after(DiskJob::snapshot, writer.write());
+    return plan_after(DiskJob::snapshot, run_step(DiskJob::snapshot, write));
   }
   // It writes, syncs, renames, and syncs the folder. The earlier point wins.
   plan_power_loss(CrashPoint::after_rename, 3, 3);
   plan_power_loss(CrashPoint::before_rename, 0, 2);
-  writer.write();
+  run_step(DiskJob::snapshot, write);
   if (dies_at(CrashPoint::before_rename) || dies_at(CrashPoint::after_rename) ||
       dies_at(CrashPoint::before_truncate) || !is_armed(CrashPoint::after_truncate)) {
     return;

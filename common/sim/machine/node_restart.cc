@@ -5,6 +5,7 @@
 #include "common/core/check.h"
 #include "common/sim/machine/connections.h"
 #include "common/sim/machine/node.h"
+#include "common/sim/machine/spare_copy.h"
 #include "common/sim/machine/volumes.h"
 #include "common/sim/scenario/scenario_values.h"
 #include "common/wire/logfmt.h"
@@ -48,6 +49,21 @@ bool may_have_slow_syncs(const Scenario& scenario) {
          });
 }
 
+/// The host learns of each sync for a new segment only when that sync's time has passed.
+class TimedJournal final : public storage::Journal {
+ public:
+  TimedJournal(storage::JournalFiles files, Limits limits, storage::DiskDriver& driver,
+               std::uint64_t& owed_syncs)
+      : Journal(std::move(files), limits, driver), owed_syncs_(owed_syncs) {}
+
+  std::uint64_t segment_syncs() const override {
+    return std::max(Journal::segment_syncs(), owed_syncs_) - owed_syncs_;
+  }
+
+ private:
+  const std::uint64_t& owed_syncs_;
+};
+
 }  // namespace
 
 // --- the start -----------------------------------------------------------------------------------
@@ -58,7 +74,10 @@ void Node::restore(const std::vector<Bytes>& pieces) {
   check(journal.has_value());
   storage::SnapshotFiles files{mounted_, data_directory, journal->id()};
   check(!files.begin(first_record));
+  std::uint64_t state_bytes = 0;
   for (const Bytes& piece : pieces) {
+    state_bytes += piece.size();
+    space_.see_state(state_bytes);
     check(!files.add(piece));
   }
   check(!files.finish());
@@ -133,9 +152,9 @@ Result<host::HostCore::Recovery> Node::recover() {
   Process& process = *process_;
   DiskDriver& disk_driver = *this;
   HostDriver& host_driver = *this;
-  process.journal = std::make_unique<storage::Journal>(
+  process.journal = std::make_unique<TimedJournal>(
       std::move(*files), storage::Journal::Limits{segment_bytes, scenario_.host.journal_bytes},
-      disk_driver);
+      disk_driver, owed_syncs(storage::DiskJob::records));
   process.snapshot_files =
       std::make_unique<storage::SnapshotFiles>(mounted_, data_directory, process.journal->id());
   process.snapshot_writer = std::make_unique<storage::SnapshotWriter>(
@@ -187,11 +206,10 @@ void Node::refuse(const Error& error) {
   refused_ = !awaits_disk_;
   world_.counts.refused_starts += refused_ ? 1 : 0;
   const std::set<std::string>& rotten = disk_.rotten();
-  const bool may_lack_older = was_filled_ && scenario_.disk.snapshot_least > 0;
   if (refused_ && rotten.empty()) {
     world_.fail("what_a_crash_leaves_is_recovered", error.message);
   } else if (refused_ && rotten.size() == 1 && is_snapshot_file(*rotten.begin()) &&
-             !may_lack_older) {
+             !lost_only_copy_) {
     world_.fail("one_damaged_snapshot_costs_nothing", error.message);
   }
   end_process();
@@ -256,7 +274,7 @@ void Node::crash(const Armed& armed) {
   was_marked_ = was_marked_ && armed.damage == DiskDamage::none;
   disk_waited_ = disk_waited_ && armed.damage == DiskDamage::none;
   if (armed.damage == DiskDamage::rot) {
-    note_event(Level::warn, "disk_rot", "file", disk_.rot(random_));
+    rot_disk();
   } else if (armed.damage == DiskDamage::wiped) {
     disk_.wipe();
     ledger_.forget();
@@ -266,6 +284,16 @@ void Node::crash(const Armed& armed) {
     ledger_.forget();
     note_event(Level::warn, "disk_older");
   }
+}
+
+/// Only the servers' rule may let the spare copy go, and only where space can run short. Damage to
+/// the newest snapshot then loses the disk, as damage to the journal does.
+void Node::rot_disk() {
+  const DiskSpec& spec = scenario_.disk;
+  const bool may_lack_spare = spec.snapshot_least > 0 && (was_filled_ || has_volumes(spec));
+  const std::string file = disk_.rot(random_);
+  lost_only_copy_ = may_lack_spare && is_only_copy(disk_, data_directory, file);
+  note_event(Level::warn, "disk_rot", "file", file);
 }
 
 /// Its destructors change nothing on the disk, so an unfinished snapshot stays.

@@ -1,31 +1,154 @@
 #include "common/sim/machine/volumes.h"
 
 #include <algorithm>
+#include <string>
+#include <utility>
 
 #include "common/core/random.h"
+#include "common/storage/segment_sizes.h"
 #include "common/wire/checksum.h"
 
 namespace kv::sim {
 namespace {
 
+using std::chrono::milliseconds;
+using std::chrono::seconds;
+
 /// All sizes are a server's, divided by this.
 constexpr std::uint32_t volumes_scale = 64;
-/// Besides its value, an item has a key and a revision. The state also has sessions.
-constexpr std::uint64_t item_extra_bytes = 32;
-constexpr std::uint64_t sessions_bytes = 4096;
-constexpr std::uint64_t batch_values_max = 4;  // as the clients draw them
 
-void draw_tides(Load& load, Duration faults_end, Random& random) {
-  load.value_bytes =
-      static_cast<std::uint32_t>(random.between(1024, value_bytes_max / volumes_scale));
-  load.keys = 1U << random.below(8);
-  load.clients = std::min(load.clients, 8U);
-  load.operations = static_cast<std::uint32_t>(random.between(200, 600));
-  load.after = 0;
-  load.puts += 100;
-  load.shrinks_every = random.chance(0.3) ? 0 : static_cast<std::uint32_t>(random.between(50, 400));
-  load.think = {{}, random.between({}, 2 * faults_end * load.clients / load.operations)};
+constexpr std::uint32_t scaled(std::uint64_t bytes) {
+  return static_cast<std::uint32_t>(bytes / volumes_scale);
 }
+
+/// Narrow links, and the demand that every request succeeds, are drawn for a light load.
+bool needs_its_load(const Scenario& scenario) {
+  return scenario.expect.successes_after ||
+         std::ranges::any_of(scenario.faults, [](const Fault& fault) {
+           return fault.kind == FaultKind::slow && !fault.lasts;
+         });
+}
+
+class VolumeDraws {
+ public:
+  VolumeDraws(const ProtocolTraits& protocol, std::uint64_t seed, Scenario& scenario)
+      : protocol_(protocol), random_(wire::checksum("volumes", seed)), scenario_(scenario) {}
+
+  void draw(VolumeLoad load) {
+    DiskSpec& disk = scenario_.disk;
+    disk.planned = percent(random_.chance(0.9) ? 100 : 1000);
+    disk.limit = random_.chance(0.3) ? SpaceLimit::quota : SpaceLimit::volume;
+    disk.snapshot_piece.high = std::chrono::microseconds{100 << random_.below(9)};
+    if (load == VolumeLoad::alone && protocol_.survives_delays && random_.chance(0.1)) {
+      return only_slow_syncs();
+    }
+    if (load == VolumeLoad::kept || needs_its_load(scenario_)) {
+      return;
+    }
+    // A restore needs sound disks, and a leader with a full disk gives way.
+    const bool may_fill = !protocol_.restores && !scenario_.expect.same_leader_after;
+    const bool grows = may_fill && random_.chance(0.25);
+    if (grows) {
+      enlarge_in_steps();
+    }
+    if (may_fill && random_.chance(0.25)) {
+      add_neighbours();
+    }
+    std::ranges::stable_sort(scenario_.faults, {}, &Fault::at);
+    draw_tides(random_.chance(grows || disk.limit == SpaceLimit::quota ? 0.3 : 0.05));
+  }
+
+ private:
+  std::uint32_t number(std::uint32_t low, std::uint32_t high) {
+    return static_cast<std::uint32_t>(random_.between(low, high));
+  }
+  void add(Fault fault, bool on_all_nodes, std::uint32_t victim) {
+    fault.kind = FaultKind::disk;
+    for (std::uint32_t node = 1; node <= scenario_.nodes; ++node) {
+      if (on_all_nodes || node == victim) {
+        fault.who = std::to_string(node);
+        scenario_.faults.push_back(fault);
+      }
+    }
+  }
+
+  /// The data outweighs the fixed part of the planned size, and is overwritten about ten times.
+  void draw_large_store() {
+    Load& load = scenario_.load;
+    load.value_bytes = number(scaled(value_bytes_max) / 2, scaled(value_bytes_max));
+    load.keys = number(60, 140);
+    load.operations = 12 * load.keys;
+    load.puts = 1000;
+    load.batches = {};
+    load.shrinks_every = 0;
+  }
+
+  void draw_tides(bool is_large) {
+    Load& load = scenario_.load;
+    if (is_large) {
+      draw_large_store();
+    } else {
+      load.value_bytes = number(1024, scaled(value_bytes_max));
+      load.keys = 1U << random_.below(8);
+      load.operations = number(200, 600);
+      load.puts += 100;
+      load.shrinks_every = random_.chance(0.3) ? 0 : number(50, 400);
+    }
+    load.clients = std::min(load.clients, 8U);
+    load.after = 0;
+    const Duration pace = calm_after(scenario_) * load.clients / load.operations;
+    load.think = {{}, random_.between({}, 2 * pace)};
+  }
+
+  /// All steps begin at once, and the smallest ends first. So the volume only grows, whichever
+  /// steps a shrunk scenario keeps.
+  void enlarge_in_steps() {
+    const bool on_all_nodes = random_.chance(0.6);
+    const std::uint32_t victim = number(1, scenario_.nodes);
+    Duration lasts = milliseconds{500};
+    for (std::uint32_t size = number(10, 50); size < 100; size += number(8, 25)) {
+      lasts += random_.between(milliseconds{200}, milliseconds{1200});
+      add({.lasts = lasts, .state = DiskState::small, .size = percent(size)}, on_all_nodes, victim);
+    }
+  }
+
+  void add_neighbours() {
+    const Duration horizon = std::max<Duration>(calm_after(scenario_), seconds{1});
+    for (std::uint32_t left = number(1, 3); left > 0; --left) {
+      const Fault file{.at = random_.between({}, horizon),
+                       .lasts = random_.between(milliseconds{5}, milliseconds{1500}),
+                       .state = DiskState::crowded,
+                       .size = percent(random_.chance(0.3) ? 100 : number(30, 99))};
+      const bool on_all_nodes = random_.chance(0.3);
+      add(file, on_all_nodes, number(1, scenario_.nodes));
+    }
+  }
+
+  /// Clients write as fast as the slow disks let them, and none of their requests may fail.
+  void only_slow_syncs() {
+    constexpr Duration begins = seconds{4};  // by then the cluster has its leader
+    scenario_ = {.title = scenario_.title,
+                 .nodes = std::min(scenario_.nodes, 3U),
+                 .disk = scenario_.disk,
+                 .host = {.compares_every = scenario_.host.compares_every},
+                 .has_default_timeouts = true};
+    scenario_.disk.sync = {milliseconds{1}, milliseconds{1}};
+    scenario_.disk.limit = SpaceLimit::volume;  // only a refused write shows a quota
+    scenario_.expect.successes_after = begins;
+    draw_large_store();
+    Load& load = scenario_.load;
+    load.clients = protocol_.elects_leader ? number(2, 16) : 1;  // others would lose conflicts
+    load.think = {{}, 2 * begins * load.clients / (4 * load.keys)};
+    load.operations += 4 * load.keys;  // these fill the store before
+    load.timeout = load.patience = scenario_.host.timeout + seconds{1};
+    load.after = 5;
+    add({.at = begins, .lasts = seconds{60}, .factor = number(20, 100)}, true, 0);
+  }
+
+  const ProtocolTraits& protocol_;
+  Random random_;
+  Scenario& scenario_;
+};
 
 }  // namespace
 
@@ -39,32 +162,30 @@ std::optional<host::SnapshotRule> snapshot_rule_of(const DiskSpec& disk) {
                             .idle_after = volumes_rest / 3};
 }
 
-Scenario on_volumes(Scenario scenario, std::uint64_t seed) {
-  Random random{wire::checksum("volumes", seed)};
-  // Narrow links, and the demands that go with delays, are drawn for a light load.
-  std::erase_if(scenario.faults,
-                [](const Fault& fault) { return fault.kind == FaultKind::slow && !fault.lasts; });
-  scenario.asked.clear();
-  scenario.expect.successes_after.reset();
-  draw_tides(scenario.load, calm_after(scenario), random);
+std::size_t scale_of(const DiskSpec& disk) {
+  const auto least = static_cast<std::size_t>(host::SnapshotRule{}.journal_bytes_least);
+  return disk.snapshot_least == 0 ? 1 : std::max<std::size_t>(least / disk.snapshot_least, 1);
+}
 
-  const host::SnapshotRule rule{.journal_bytes_least =
-                                    host::SnapshotRule{}.journal_bytes_least / volumes_scale};
-  const std::uint64_t state_bytes =
-      scenario.load.keys * (scenario.load.value_bytes + item_extra_bytes) + sessions_bytes;
+Scenario with_snapshot_rule(Scenario scenario) {
+  using storage::SegmentSizes;
+  const SegmentSizes segments{scaled(SegmentSizes::first_bytes_default),
+                              scaled(SegmentSizes::bytes_max_default)};
   DiskSpec& disk = scenario.disk;
-  disk.snapshot_least = static_cast<std::uint32_t>(rule.journal_bytes_least);
-  const std::uint64_t request_bytes =
-      scenario.load.value_bytes * (scenario.load.batches == Share{} ? 1 : batch_values_max);
-  disk.volume_bytes = static_cast<std::uint32_t>(
-      rule.volume_bytes_enough(state_bytes, request_bytes) * (random.chance(0.9) ? 1 : 10));
-  disk.first_segment_bytes = 3 * 4096;
-  disk.segment_bytes = 4 * disk.snapshot_least;
-  disk.snapshot_piece.high = std::chrono::microseconds{100 << random.below(9)};
+  disk.snapshot_least = scaled(host::SnapshotRule{}.journal_bytes_least);
+  disk.first_segment_bytes = static_cast<std::uint32_t>(segments.first_bytes());
+  disk.segment_bytes = static_cast<std::uint32_t>(segments.bytes_max());
+  disk.timed_syncs = TimedSyncs::all;
   HostSpec& limits = scenario.host;
-  limits.journal_bytes = std::min(limits.journal_bytes, HostSpec{}.journal_bytes / volumes_scale);
-  limits.turn_bytes = std::min(limits.turn_bytes, HostSpec{}.turn_bytes / volumes_scale);
+  limits.journal_bytes = std::min(limits.journal_bytes, scaled(HostSpec{}.journal_bytes));
+  limits.turn_bytes = std::min(limits.turn_bytes, scaled(HostSpec{}.turn_bytes));
   return scenario;
+}
+
+Scenario on_volumes(Scenario scenario, const ProtocolTraits& protocol, std::uint64_t seed,
+                    VolumeLoad load) {
+  VolumeDraws{protocol, seed, scenario}.draw(load);
+  return with_snapshot_rule(std::move(scenario));
 }
 
 }  // namespace kv::sim

@@ -14,6 +14,15 @@ std::string_view pick(const std::array<std::string_view, count>& names, Enum val
 
 }  // namespace
 
+bool has_volumes(const DiskSpec& disk) {
+  return disk.volume_bytes > 0 || disk.planned > Share{};
+}
+
+bool takes_space(const Fault& fault) {
+  return fault.kind == FaultKind::disk &&
+         (fault.state == DiskState::small || fault.state == DiskState::crowded);
+}
+
 Duration calm_after(const Scenario& scenario) {
   Duration calm{};
   for (const Fault& fault : scenario.faults) {
@@ -56,8 +65,8 @@ std::string_view name_of(DiskDamage damage) {
 }
 
 std::string_view name_of(DiskState state) {
-  static constexpr std::array<std::string_view, 5> names{"healthy", "slow", "hung", "full",
-                                                         "read_only"};
+  static constexpr std::array<std::string_view, 7> names{"healthy",   "slow",  "hung",   "full",
+                                                         "read_only", "small", "crowded"};
   return pick(names, state);
 }
 
@@ -65,6 +74,16 @@ std::string_view name_of(Shape shape) {
   static constexpr std::array<std::string_view, 6> names{"groups", "alone",  "halves",
                                                          "ring",   "bridge", "one_way"};
   return pick(names, shape);
+}
+
+std::string_view name_of(SpaceLimit limit) {
+  static constexpr std::array<std::string_view, 2> names{"volume", "quota"};
+  return pick(names, limit);
+}
+
+std::string_view name_of(TimedSyncs syncs) {
+  static constexpr std::array<std::string_view, 2> names{"records", "all"};
+  return pick(names, syncs);
 }
 
 }  // namespace kv::sim

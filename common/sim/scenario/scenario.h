@@ -104,6 +104,18 @@ struct NetworkConfig {
   }
 };
 
+/// What limits a node's files. The free space that a node can ask for does not show a quota.
+enum class SpaceLimit : std::uint8_t { volume, quota };
+constexpr SpaceLimit last_of(SpaceLimit) {
+  return SpaceLimit::quota;
+}
+
+/// Which syncs take time: those of records, or also those of snapshots, segments and directories.
+enum class TimedSyncs : std::uint8_t { records, all };
+constexpr TimedSyncs last_of(TimedSyncs) {
+  return TimedSyncs::all;
+}
+
 struct DiskSpec {
   Span sync{std::chrono::microseconds{50}, std::chrono::microseconds{500}};
   std::uint32_t segment_bytes = 64 * 1024;    // of the journal
@@ -113,6 +125,11 @@ struct DiskSpec {
   /// Not 0: the servers' rule replaces snapshot_after, with this as its least interval.
   std::uint32_t snapshot_least = 0;
   std::uint32_t volume_bytes = 0;  // of all files together; 0: unlimited
+  /// Not 0: it replaces volume_bytes by this share of the size that the manual plans for the run's
+  /// largest state and longest write so far. It needs snapshot_least.
+  Share planned{};
+  SpaceLimit limit = SpaceLimit::volume;
+  TimedSyncs timed_syncs = TimedSyncs::records;
 
   bool operator==(const DiskSpec&) const = default;
   static void fields(auto& self, auto& visit) {
@@ -123,6 +140,9 @@ struct DiskSpec {
     visit("first_segment_bytes", self.first_segment_bytes);
     visit("snapshot_least", self.snapshot_least);
     visit("volume_bytes", self.volume_bytes);
+    visit("planned", self.planned);
+    visit("limit", self.limit);
+    visit("timed_syncs", self.timed_syncs);
   }
 };
 
@@ -163,7 +183,7 @@ enum class FaultKind : std::uint8_t {
   partition,  // many links, by groups or by shape
   slow,       // a link is slower
   storm,      // other faults on all links
-  disk,       // slow, hung, full or read-only
+  disk,       // see DiskState
   kill,       // one role of a node ends; it restarts after the fault
   busy,       // the node's next turn lasts until the fault ends: long commands, or a hung thread
   burst,      // many clients send the node one read of a long value each, and hang up
@@ -203,9 +223,17 @@ constexpr DiskDamage last_of(DiskDamage) {
   return DiskDamage::older;
 }
 
-enum class DiskState : std::uint8_t { healthy, slow, hung, full, read_only };
+enum class DiskState : std::uint8_t {
+  healthy,
+  slow,
+  hung,
+  full,
+  read_only,
+  small,    // the volume or quota has only a share of its size
+  crowded,  // a neighbour's file takes a share of the space that is free when the fault begins
+};
 constexpr DiskState last_of(DiskState) {
-  return DiskState::read_only;
+  return DiskState::crowded;
 }
 
 enum class Shape : std::uint8_t {
@@ -258,6 +286,7 @@ struct Fault {
   Share refusals{};
   Duration command{};         // busy: how long each command of the turn takes; 0: there is only one
   std::uint32_t reads = 600;  // burst
+  Share size = percent(50);   // disk small, disk crowded: that share
 
   bool operator==(const Fault&) const = default;
 };
@@ -309,6 +338,12 @@ struct Scenario {
   bool operator==(const Scenario&) const = default;
 };
 
+/// Whether the files of each node have a limit.
+bool has_volumes(const DiskSpec& disk);
+
+/// Whether the fault takes a part of such a limit away. It leaves other faults of the disk alone.
+bool takes_space(const Fault& fault);
+
 /// When the last fault with an end has ended, and all its links are healed.
 Duration calm_after(const Scenario& scenario);
 
@@ -320,6 +355,8 @@ std::string_view name_of(CrashPoint point);
 std::string_view name_of(DiskDamage damage);
 std::string_view name_of(DiskState state);
 std::string_view name_of(Shape shape);
+std::string_view name_of(SpaceLimit limit);
+std::string_view name_of(TimedSyncs syncs);
 
 // Its name in release 0.2.0.
 using Weather = NetworkConfig;

@@ -91,7 +91,7 @@ struct FaultSettings {
         NetworkConfig::fields(fault.weather, visit);
         return;
       case FaultKind::disk:
-        visit("factor", fault.factor);
+        takes_space(fault) ? visit("size", fault.size) : visit("factor", fault.factor);
         return;
       case FaultKind::busy:
         visit("command", fault.command);

@@ -38,6 +38,7 @@ class Parser {
   void parse_line(std::string_view text);
   void parse_directive();
   void parse_nodes();
+  void parse_disk();
   void parse_host();
   void parse_event();
   void parse_fault(Fault fault);
@@ -145,12 +146,7 @@ void Parser::parse_directive() {
     parse_settings<NetworkConfig>(scenario_.weather);
     check_weather(scenario_.weather);
   } else if (word == "disk") {
-    parse_settings<DiskSpec>(scenario_.disk);
-    if (scenario_.disk.segment_bytes < 4096) {
-      fail("segment_bytes: at least 4096");
-    } else if (scenario_.disk.snapshot_least != 0 && scenario_.disk.snapshot_least < 65536) {
-      fail("snapshot_least: 0, or at least 65536");
-    }
+    parse_disk();
   } else if (word == "host") {
     parse_host();
   } else if (word == "default_timeouts") {
@@ -159,6 +155,20 @@ void Parser::parse_directive() {
     fail("'" + word +
          "' is no directive; there are scenario, nodes, load, network, disk, host, at, end, "
          "expect, default_timeouts");
+  }
+}
+
+void Parser::parse_disk() {
+  DiskSpec& disk = scenario_.disk;
+  parse_settings<DiskSpec>(disk);
+  if (disk.segment_bytes < 4096) {
+    fail("segment_bytes: at least 4096");
+  } else if (disk.snapshot_least != 0 && disk.snapshot_least < 65536) {
+    fail("snapshot_least: 0, or at least 65536");
+  } else if (disk.planned > Share{} && (disk.snapshot_least == 0 || disk.volume_bytes > 0)) {
+    fail("planned: it needs snapshot_least, and replaces volume_bytes");
+  } else if (disk.limit == SpaceLimit::quota && !has_volumes(disk)) {
+    fail("a quota needs its size: say planned or volume_bytes");
   }
 }
 
@@ -300,9 +310,10 @@ void Parser::parse_fault_words(Fault& fault) {
       return;
     case FaultKind::disk: {
       fault.who = take("a node");
-      const std::string_view state = take("slow, hung, full or read_only");
+      const std::string_view state = take("slow, hung, full, read_only, small or crowded");
       if (!failed() && (!read(state, fault.state) || fault.state == DiskState::healthy)) {
-        fail("a disk is slow, hung, full or read_only, not '" + std::string{state} + "'");
+        fail("a disk is slow, hung, full, read_only, small or crowded, not '" + std::string{state} +
+             "'");
       }
       return;
     }
@@ -435,6 +446,10 @@ void Parser::check_fault(const Fault& fault) {
     fail("reads: up to " + std::to_string(asked_max));
   } else if (fault.refusals > percent(100)) {
     fail("refusals: at most 100%");
+  } else if (fault.size > percent(100)) {
+    fail("size: at most 100%");
+  } else if (takes_space(fault) && !has_volumes(scenario_.disk)) {
+    fail("this fault needs an earlier line 'disk' with planned or volume_bytes");
   }
 }
 

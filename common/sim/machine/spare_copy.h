@@ -1,0 +1,14 @@
+// Tells from a node's files alone whether they have a spare copy of the newest snapshot.
+#pragma once
+
+#include <string>
+
+#include "common/sim/machine/disk.h"
+
+namespace kv::sim {
+
+/// True if `file` is a snapshot that no other files replace: the journal reaches back neither to
+/// another snapshot, nor to record 0.
+bool is_only_copy(const Disk& disk, const std::string& directory, const std::string& file);
+
+}  // namespace kv::sim
