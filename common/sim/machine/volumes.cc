@@ -55,7 +55,7 @@ class VolumeDraws {
       add_neighbours();
     }
     std::ranges::stable_sort(scenario_.faults, {}, &Fault::at);
-    draw_tides(random_.chance(grows || disk.limit == SpaceLimit::quota ? 0.3 : 0.05));
+    draw_tides(random_.chance(grows ? 0.5 : disk.limit == SpaceLimit::quota ? 0.3 : 0.05));
   }
 
  private:
@@ -97,7 +97,7 @@ class VolumeDraws {
     load.clients = std::min(load.clients, 8U);
     load.after = 0;
     const Duration pace = calm_after(scenario_) * load.clients / load.operations;
-    load.think = {{}, random_.between({}, 2 * pace)};
+    load.think = {{}, random_.between({}, is_large ? pace : 2 * pace)};
   }
 
   /// All steps begin at once, and the smallest ends first. So the volume only grows, whichever
@@ -133,11 +133,13 @@ class VolumeDraws {
                  .host = {.compares_every = scenario_.host.compares_every},
                  .has_default_timeouts = true};
     scenario_.disk.sync = {milliseconds{1}, milliseconds{1}};
-    scenario_.disk.limit = SpaceLimit::volume;  // only a refused write shows a quota
+    scenario_.disk.limit = SpaceLimit::volume;  // nobody can slow down for a hidden limit
     scenario_.expect.successes_after = begins;
     draw_large_store();
     Load& load = scenario_.load;
-    load.clients = protocol_.elects_leader ? number(2, 16) : 1;  // others would lose conflicts
+    // A follower forwards one such value at a time, so more clients would time out on any volume.
+    // Without a leader, they would lose conflicts.
+    load.clients = protocol_.elects_leader ? number(2, 4) : 1;
     load.think = {{}, 2 * begins * load.clients / (4 * load.keys)};
     load.operations += 4 * load.keys;  // these fill the store before
     load.timeout = load.patience = scenario_.host.timeout + seconds{1};
