@@ -26,7 +26,7 @@ quintet_library(sim HAS common/sim/ USES main_loop os scenario checker)
 # --- phases 1 and 2 ------------------------------------------------------------------------------
 quintet_library(console HAS common/client/ phase1_sockets/client/ USES os)
 quintet_library(front_door HAS phase1_sockets/ common/store/service/ USES net dialects members FAST)
-quintet_library(dialects_sim HAS common/sim/dialects/ USES sim front_door)
+quintet_library(dialects_sim HAS common/sim/dialects/ common/sim/program/ USES sim front_door)
 quintet_program(tcp_client phase1_sockets/client/tcp_client_main.cc USES console)
 quintet_program(udp_client phase1_sockets/client/udp_client_main.cc USES console)
 quintet_program(phase1_server phase1_sockets/server_main.cc USES front_door)

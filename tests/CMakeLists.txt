@@ -40,9 +40,7 @@ set_tests_properties(analyzer PROPERTIES TIMEOUT 14400 PROCESSORS ${two_cores}) 
 set_tests_properties(tidy analyzer PROPERTIES RESOURCE_LOCK lint_database)
 check(planted_bugs "mutants;ci" tests/mutants/run --two)
 
-# The simulators: 20 seeds of each protocol, and up to 500 in .ci/run. Then the other modes: roles on their own
-# threads with late messages; reads under a lease, with clocks that are slightly wrong; an operator who changes the
-# members and replaces lost disks; Redis's clients.
+# The simulators. Each seed draws its own features, so only the modes of the protocols need tests of their own.
 function(seeds name labels first count program)
   check(seeds.${name} "seeds;${labels}" ${program} --seed ${first} --seeds ${count} ${ARGN})
   set_tests_properties(seeds.${name} PROPERTIES COST ${count})  # the long ones begin first
@@ -57,20 +55,14 @@ function(quick_and_deep_seeds name quick last)
 endfunction()
 
 foreach(phase 3 4 5)
-  quick_and_deep_seeds(phase${phase} 20 500 phase${phase}_sim)
-  quick_and_deep_seeds(phase${phase}_operated 4 240 phase${phase}_sim --operated)
-  quick_and_deep_seeds(phase${phase}_commands 5 60 phase${phase}_sim --commands)
-  quick_and_deep_seeds(phase${phase}_restores 10 150 phase${phase}_sim --restores)
-  quick_and_deep_seeds(phase${phase}_volumes 4 100 phase${phase}_sim --volumes)
-  quick_and_deep_seeds(phase${phase}_ailing 10 200 phase${phase}_sim --ailing)
-  seeds(phase${phase}_ailing_operated ci 1 20 phase${phase}_sim --ailing --operated)
+  quick_and_deep_seeds(phase${phase} 30 700 phase${phase}_sim)
 endforeach()
-seeds(phase4_ailing_apart ci 1 60 phase4_sim --ailing --apart)
-quick_and_deep_seeds(phase4_apart 5 80 phase4_sim --apart)
+seeds(phase3_wait_die ci 1001 40 phase3_sim --conflict wait-die)
+seeds(phase3_presumed_commit ci 1101 40 phase3_sim --presumed commit)
 quick_and_deep_seeds(phase4_lease 5 80 phase4_sim --reads lease)
-seeds(phase3_commands_wait_die ci 61 30 phase3_sim --commands --conflict wait-die)
-seeds(phase4_operated_apart ci 1 40 phase4_sim --operated --apart)
-seeds(phase4_operated_lease ci 1 40 phase4_sim --operated --reads lease)
+seeds(phase4_without_leader ci 1001 40 phase4_sim --leader none)
+seeds(phase4_diskless ci 1101 40 phase4_sim --acceptor diskless)
+seeds(phase4_hasty ci 1201 40 phase4_sim --hasty)
 
 # Each claim of the steps of a simulated run, against the simulator's own state.
 foreach(phase 3 4 5)

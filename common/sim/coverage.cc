@@ -38,6 +38,10 @@ void Coverage::add(Excuse excuse, std::uint64_t reached) {
   if (excuse != Excuse::none) {
     ++excused_[excuse];
   }
+  add_branches(reached);
+}
+
+void Coverage::add_branches(std::uint64_t reached) {
   for (std::size_t i = 0; i < reached_.size(); ++i) {
     reached_[i] += reached >> i & 1;
   }

@@ -34,6 +34,8 @@ class Coverage {
 
   /// One run. `reached` comes from branches_reached().
   void add(Excuse excuse, std::uint64_t reached);
+  /// One run that no excuse applies to, because its members don't change.
+  void add_branches(std::uint64_t reached);
 
   /// Whole lines. Empty without an operator and without branches.
   std::string text() const;

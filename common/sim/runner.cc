@@ -1,6 +1,7 @@
 #include "common/sim/runner.h"
 
 #include <fmt/format.h>
+#include <malloc.h>
 #include <poll.h>
 #include <sys/prctl.h>
 #include <sys/wait.h>
@@ -21,6 +22,8 @@
 #include "common/core/check.h"
 #include "common/os/process/interrupts.h"
 #include "common/sim/coverage.h"
+#include "common/sim/draw/feature_pairs.h"
+#include "common/sim/draw/run_source.h"
 #include "common/sim/machine/ailments.h"
 #include "common/sim/machine/volumes.h"
 #include "common/sim/note_files.h"
@@ -61,10 +64,10 @@ void put_text(char (&to)[size], std::string_view text) {
 
 class Runner {
  public:
-  Runner(const ProtocolTraits& traits, const MakeProtocol& make, const RunnerOptions& options)
-      : traits_(traits), make_(make), options_(options), coverage_(traits) {}
+  Runner(const RunSource& source, const RunnerOptions& options)
+      : source_(source), options_(options), coverage_(source.traits), pairs_(source.counted) {}
 
-  int run() {
+  int run_all() {
     std::signal(SIGCHLD, SIG_DFL);  // if our parent ignores it, children can't be awaited
     if (!options_.scenario.empty() && !load_scenario()) {
       return exit_wrong_use;
@@ -72,13 +75,13 @@ class Runner {
     std::optional<Interrupts> interrupts{std::in_place};
     for (std::uint64_t i = 0; i < options_.seeds; ++i) {
       const std::uint64_t seed = options_.seed + i;
-      const Scenario scenario = scenario_ ? *scenario_ : draw(seed);
-      const Report report = run_one(scenario, seed, log_folder(seed), &*interrupts);
+      const DrawnRun run = scenario_ ? DrawnRun{source_.named, *scenario_} : source_.draw(seed);
+      const Report report = run_one(run, seed, log_folder(seed), &*interrupts);
       if (report.interrupted || interrupts->came()) {
         tell_good(i);
         return exit_interrupted;
       }
-      add(report);
+      add(report, run.features);
       if (report.log_lost) {
         std::fprintf(stderr,
                      "%s: the log cannot be written there: is it a folder, with free space?\n",
@@ -86,7 +89,7 @@ class Runner {
       }
       if (report.broken) {
         interrupts.reset();  // the failure is printed first, so a signal may end the shrinking
-        tell_broken(scenario, seed, report);
+        tell_broken(run, seed, report);
         return exit_broken;
       }
       if (report.log_lost) {
@@ -94,54 +97,38 @@ class Runner {
       }
     }
     tell_good(options_.seeds);
-    const std::string shortfall = scenario_ ? "" : coverage_.shortfall(options_.reach_all);
+    std::string shortfall = scenario_ ? "" : coverage_.shortfall(options_.reach_all);
+    shortfall += options_.reach_all ? pairs_.shortfall() : "";
     tell("{}", shortfall);
     return shortfall.empty() ? exit_all_hold : exit_broken;
   }
 
  private:
-  Scenario draw(std::uint64_t seed) const;
   bool load_scenario();
-  Report run_one(const Scenario& scenario, std::uint64_t seed, const std::string& log,
+  Report run_one(const DrawnRun& run, std::uint64_t seed, const std::string& log,
                  const Interrupts* interrupts = nullptr);
-  [[noreturn]] void be_child(const Scenario& scenario, std::uint64_t seed, const std::string& log,
+  [[noreturn]] void be_child(const DrawnRun& run, std::uint64_t seed, const std::string& log,
                              int errors, Report& report);
   static void judge_death(int status, const std::string& errors, Report& report);
-  void tell_broken(const Scenario& scenario, std::uint64_t seed, const Report& report);
-  void tell_shrunk(const Scenario& scenario, std::uint64_t seed, const Report& report);
+  void tell_broken(const DrawnRun& run, std::uint64_t seed, const Report& report);
+  void tell_shrunk(const DrawnRun& run, std::uint64_t seed, const Report& report);
   void tell_good(std::uint64_t seeds) const;
   template <typename... Values>
   void tell(fmt::format_string<const Values&...> text, const Values&... values) const {
     std::fputs(fmt::format(text, values...).c_str(), options_.out);
   }
   void tell_left_out() const;
-  void add(const Report& report);
+  void add(const Report& report, Features features);
   std::string log_folder(std::uint64_t seed) const;
 
-  const ProtocolTraits& traits_;
-  const MakeProtocol& make_;
+  const RunSource& source_;
   const RunnerOptions& options_;
   std::optional<Scenario> scenario_;
   Counts sum_;
   Coverage coverage_;
+  FeaturePairs pairs_;
   std::uint64_t fingerprint_ = 0;
 };
-
-/// Behind a slow link, only a client that is alone must always succeed (drawn_delays.cc). Without a
-/// leader, it can lose conflicts to guests that lock all keys, so it is not alone beside them.
-Scenario Runner::draw(std::uint64_t seed) const {
-  Scenario scenario = draw_scenario(traits_, seed);
-  if (scenario.expect.successes_after && !traits_.elects_leader &&
-      std::ranges::count(scenario.faults, FaultKind::slow, &Fault::kind) > 0 && make_()->guests) {
-    scenario.expect.successes_after.reset();
-    scenario.expect.answers_within = std::chrono::seconds{30};
-  }
-  if (options_.ailing) {
-    const bool has_further_load = traits_.members_change || options_.restores || make_()->guests;
-    return has_further_load ? with_audit(scenario) : with_ailments(scenario, traits_, seed);
-  }
-  return options_.volumes ? on_volumes(scenario, traits_, seed) : scenario;
-}
 
 bool Runner::load_scenario() {
   std::error_code unknown;
@@ -153,12 +140,20 @@ bool Runner::load_scenario() {
                  folder ? "is a folder: name the scenario in it" : "cannot be read");
     return false;
   }
-  auto parsed = parse_scenario(wire::plain_text(text), traits_.roles);
+  auto parsed = parse_scenario(wire::plain_text(text), source_.traits.roles);
   if (const auto* error = std::get_if<ScenarioError>(&parsed)) {
     std::fprintf(stderr, "%s:%u: %s\n", options_.scenario.c_str(), error->line, error->why.c_str());
     return false;
   }
   scenario_ = std::move(std::get<Scenario>(parsed));
+  if (scenario_->follows_restore && !options_.restores) {
+    std::fprintf(stderr, "%s: after_restore needs --restores\n", options_.scenario.c_str());
+    return false;
+  }
+  if (source_.named.has(Feature::restores) &&
+      source_.named.has_any({Feature::commands, Feature::operated})) {
+    scenario_->follows_restore = true;  // they need one cluster
+  }
   return true;
 }
 
@@ -192,7 +187,7 @@ void throw_unless(bool done, const char* call) {
 }
 
 /// Runs in its own child process.
-Report Runner::run_one(const Scenario& scenario, std::uint64_t seed, const std::string& log,
+Report Runner::run_one(const DrawnRun& run, std::uint64_t seed, const std::string& log,
                        const Interrupts* interrupts) {
   const boost::interprocess::mapped_region shared =
       boost::interprocess::anonymous_shared_memory(sizeof(Report));
@@ -204,7 +199,7 @@ Report Runner::run_one(const Scenario& scenario, std::uint64_t seed, const std::
   throw_unless(child >= 0, "fork");
   if (child == 0) {
     ::close(errors[0]);
-    be_child(scenario, seed, log, errors[1], report);
+    be_child(run, seed, log, errors[1], report);
   }
   ::close(errors[1]);
   const std::optional<std::string> said = read_all(errors[0], interrupts);
@@ -234,8 +229,14 @@ bool write_history(const std::string& folder, const std::vector<Operation>& hist
   return file.good();
 }
 
-void Runner::be_child(const Scenario& scenario, std::uint64_t seed, const std::string& log,
-                      int errors, Report& report) {
+/// A run frees and allocates long values all the time. Fresh pages would cost a fifth of its time.
+void keep_freed_memory() {
+  ::mallopt(M_MMAP_THRESHOLD, 32 * 1024 * 1024);
+  ::mallopt(M_TRIM_THRESHOLD, 512 * 1024 * 1024);
+}
+
+void Runner::be_child(const DrawnRun& run, std::uint64_t seed, const std::string& log, int errors,
+                      Report& report) {
   for (const int signal : {SIGABRT, SIGSEGV, SIGBUS, SIGFPE, SIGILL, SIGALRM, SIGINT, SIGTERM}) {
     std::signal(signal, SIG_DFL);  // the parent may handle them; here they must end this run
   }
@@ -248,22 +249,20 @@ void Runner::be_child(const Scenario& scenario, std::uint64_t seed, const std::s
     ::close(errors);
   }
   ::alarm(run_seconds_max);
+  keep_freed_memory();
   {
     std::unique_ptr<NoteFiles> notes;
     if (!log.empty()) {
-      notes = std::make_unique<NoteFiles>(log, traits_.context, scenario.nodes);
+      notes = std::make_unique<NoteFiles>(log, source_.traits.context, run.scenario.nodes);
     }
     report.log_lost = notes != nullptr && !notes->good();
-    const std::unique_ptr<Protocol> protocol = make_();
-    if (options_.restores) {
-      dynamic_cast<OperatedProtocol&>(*protocol).operate_by_restores();
-    }
-    Simulator simulator{*protocol, scenario, seed, notes.get(), &report.progress};
+    const std::unique_ptr<Protocol> protocol = source_.make(run.features);
+    Simulator simulator{*protocol, run.scenario, seed, notes.get(), &report.progress};
     const Outcome outcome = simulator.run();
     report.counts = outcome.counts;
     report.fingerprint = outcome.fingerprint;
     report.excuse = outcome.excuse;
-    report.reached = branches_reached(traits_.branches, simulator.marks());
+    report.reached = branches_reached(source_.traits.branches, simulator.marks());
     report.broken = outcome.violation.has_value();
     if (outcome.violation) {
       put_text(report.invariant, outcome.violation->invariant);
@@ -287,15 +286,17 @@ void Runner::judge_death(int status, const std::string& errors, Report& report) 
   put_text(report.detail, std::string_view{cause}.substr(0, cause.find('\n')));
 }
 
-void Runner::tell_broken(const Scenario& scenario, std::uint64_t seed, const Report& report) {
+void Runner::tell_broken(const DrawnRun& run, std::uint64_t seed, const Report& report) {
   tell("broken: {}\n  seed {}, at {:.6f} s, after {} steps\n  {}\n", report.invariant, seed,
        static_cast<double>(report.progress.now.time_since_epoch().count()) / 1e6,
        report.progress.steps, report.detail);
-  const char* const mode = options_.volumes ? " --volumes" : options_.ailing ? " --ailing" : "";
-  tell("repeat: {}{} --seed {}{}{}\n", options_.program, mode, seed,
+  if (const Features shown = run.features & source_.counted; !shown.empty()) {
+    tell("  features:{}\n", names_of(shown));
+  }
+  tell("repeat: {}{} --seed {}{}{}\n", options_.program, flags_of(source_.named), seed,
        options_.scenario.empty() ? "" : " --scenario ", options_.scenario);
   if (options_.shrink_runs_max > 0) {
-    tell_shrunk(scenario, seed, report);
+    tell_shrunk(run, seed, report);
   }
 }
 
@@ -306,12 +307,15 @@ bool same_failure(const Report& one, const Report& other) {
           std::string_view{one.detail} == other.detail);
 }
 
-void Runner::tell_shrunk(const Scenario& scenario, std::uint64_t seed, const Report& report) {
+void Runner::tell_shrunk(const DrawnRun& run, std::uint64_t seed, const Report& report) {
+  const Scenario& scenario = run.scenario;
   const Shrunk shrunk = shrink(
       scenario,
-      [&](const Scenario& candidate) { return same_failure(report, run_one(candidate, seed, "")); },
+      [&](const Scenario& candidate) {
+        return same_failure(report, run_one({run.features, candidate}, seed, ""));
+      },
       options_.shrink_runs_max);
-  const std::string path = options_.failures + "/" + std::string{traits_.name} + "-seed-" +
+  const std::string path = options_.failures + "/" + std::string{source_.traits.name} + "-seed-" +
                            std::to_string(seed) + ".scn";
   std::error_code error;
   std::filesystem::create_directories(options_.failures, error);
@@ -322,20 +326,22 @@ void Runner::tell_shrunk(const Scenario& scenario, std::uint64_t seed, const Rep
        scenario.faults.size(), scenario.load.operations, shrunk.scenario.faults.size(),
        shrunk.scenario.load.operations, format_scenario(shrunk.scenario));
   if (file) {
-    tell("repeat: {} --seed {} --scenario {}\n", options_.program, seed, path);
+    tell("repeat: {}{} --seed {} --scenario {}\n", options_.program,
+         flags_of(run.features & features_beside_scenario), seed, path);
   } else {
     tell("{} could not be written\n", path);
   }
 }
 
 void Runner::tell_good(std::uint64_t seeds) const {
-  tell("{}: {} seed{} from {} hold;", traits_.name, seeds, seeds == 1 ? "" : "s", options_.seed);
+  tell("{}: {} seed{} from {} hold;", source_.traits.name, seeds, seeds == 1 ? "" : "s",
+       options_.seed);
   const auto print = [this](std::string_view name, std::uint64_t count) {
     tell(" {}={}", name, count);
   };
   Counts::fields(sum_, print);
   tell(" fingerprint={:016x}\n", fingerprint_);
-  tell("{}", coverage_.text());
+  tell("{}{}", pairs_.text(), coverage_.text());
   if (scenario_) {
     tell_left_out();
   }
@@ -359,14 +365,19 @@ void Runner::tell_left_out() const {
            "histories not judged, because too many outcomes are unknown");
 }
 
-void Runner::add(const Report& report) {
+void Runner::add(const Report& report, Features features) {
   std::vector<std::uint64_t> counts;
   const auto take = [&counts](std::string_view, std::uint64_t count) { counts.push_back(count); };
   Counts::fields(report.counts, take);
   std::size_t next = 0;
   const auto sum = [&](std::string_view, std::uint64_t& count) { count += counts[next++]; };
   Counts::fields(sum_, sum);
-  coverage_.add(report.excuse, report.reached);
+  if (source_.counted.empty() || features.has(Feature::operated)) {
+    coverage_.add(report.excuse, report.reached);
+  } else {
+    coverage_.add_branches(report.reached);
+  }
+  pairs_.add(features);
   fingerprint_ = add_fingerprint(fingerprint_, report.fingerprint);
 }
 
@@ -376,13 +387,47 @@ std::string Runner::log_folder(std::uint64_t seed) const {
                                        : options_.log + "/seed-" + std::to_string(seed);
 }
 
+/// For one fixed protocol, the options alone decide the features.
+Scenario draw_by_options(const ProtocolTraits& traits, const MakeProtocol& make,
+                         const RunnerOptions& options, std::uint64_t seed) {
+  Scenario scenario = draw_scenario(traits, seed);
+  if (options.ailing && options.volumes) {
+    scenario = with_an_ailment(scenario, traits, seed, /*times_all_syncs=*/true);
+  } else if (options.ailing) {
+    const bool has_further_load = traits.members_change || options.restores || make()->guests;
+    scenario = has_further_load ? with_audit(scenario) : with_ailments(scenario, traits, seed);
+  }
+  if (options.volumes) {
+    scenario =
+        on_volumes(scenario, traits, seed, options.ailing ? VolumeLoad::kept : VolumeLoad::alone);
+  }
+  return scenario.expect.successes_after && make()->guests ? beside_guests(scenario, traits)
+                                                           : scenario;
+}
+
 }  // namespace
 
 int run_simulations(const ProtocolTraits& traits, const MakeProtocol& make,
                     const RunnerOptions& options) {
+  RunSource source{.traits = options.restores ? traits_of_restores(traits) : traits};
+  source.named.set(Feature::volumes, options.volumes);
+  source.named.set(Feature::ailing, options.ailing);
+  source.draw = [&](std::uint64_t seed) {
+    return DrawnRun{source.named, draw_by_options(source.traits, make, options, seed)};
+  };
+  source.make = [&](Features) {
+    std::unique_ptr<Protocol> protocol = make();
+    if (options.restores) {
+      dynamic_cast<OperatedProtocol&>(*protocol).operate_by_restores();
+    }
+    return protocol;
+  };
+  return run_simulations(source, options);
+}
+
+int run_simulations(const RunSource& source, const RunnerOptions& options) {
   try {
-    const ProtocolTraits drawn = options.restores ? traits_of_restores(traits) : traits;
-    return Runner{drawn, make, options}.run();
+    return Runner{source, options}.run_all();
   } catch (const NoProcess& error) {
     std::fprintf(stderr, "%s: cannot start a run: %s\n", options.program.c_str(), error.what());
     return exit_wrong_use;

@@ -7,8 +7,9 @@
 
 namespace kv::sim {
 
-/// `flags` is a host::Flags. This is a template because the simulator must not include the host.
-void add_runner_flags(auto& flags, RunnerOptions& options) {
+// `flags` is a host::Flags. These are templates because the simulator must not include the host.
+
+void add_seed_flags(auto& flags, RunnerOptions& options) {
   flags.add("--seed", options.seed, {}, "the first seed");
   flags.add("--seeds", options.seeds, {.least = 1}, "how many seeds, one after the other");
   flags.add("--scenario", options.scenario, "plays this file instead of drawing from the seed",
@@ -16,19 +17,27 @@ void add_runner_flags(auto& flags, RunnerOptions& options) {
   flags.add("--log", options.log, "writes the log of every node into this folder", "DIR");
   flags.add("--shrink", options.shrink_runs_max, {}, "how many runs a failure may take to shrink");
   flags.add_switch("--reach-all", options.reach_all,
-                   "fails if no seed reaches one of the limits and rare branches that are counted");
+                   "fails if no seed reaches a counted limit, rare branch or pair of features");
+}
+
+void add_machine_flags(auto& flags, RunnerOptions& options) {
   flags.add_switch(
       "--volumes", options.volumes,
       "the store grows, churns and shrinks on small volumes, with the servers' rule for snapshots");
   flags.add_switch("--ailing", options.ailing,
                    "slow disks, bursts of costly reads, and a replica whose memory is damaged");
   flags.finally([&options]() -> std::string {
-    if (options.ailing && (options.volumes || !options.scenario.empty())) {
+    if (options.ailing && !options.scenario.empty()) {
       return "--ailing: it draws its own faults and disks";
     }
     return options.volumes && !options.scenario.empty() ? "--volumes: a scenario sets its own disks"
                                                         : "";
   });
+}
+
+void add_runner_flags(auto& flags, RunnerOptions& options) {
+  add_seed_flags(flags, options);
+  add_machine_flags(flags, options);
 }
 
 }  // namespace kv::sim

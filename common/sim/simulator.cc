@@ -12,7 +12,7 @@
 #include "common/replica/members/members.h"
 #include "common/sim/machine/ailments.h"
 #include "common/sim/machine/volumes.h"
-#include "common/sim/operator/drivers.h"
+#include "common/sim/operator/operator_driver.h"
 #include "common/sim/scenario/scenario_values.h"
 #include "common/wire/logfmt.h"
 
@@ -73,22 +73,7 @@ Simulator::Simulator(Protocol& protocol, Scenario scenario, std::uint64_t seed, 
     nodes_.push_back(std::make_unique<Node>(world_, protocol, scenario_, NodeId{i}));
     world_.plan(Duration{}, {.kind = EventKind::start, .target = i}, i);
   }
-  for (std::uint32_t i = 0; i < scenario_.faults.size(); ++i) {
-    plan_fault(i);
-  }
-  for (std::uint32_t i = 0; i < scenario_.asked.size(); ++i) {
-    plan_ask(i);
-  }
-  if (!scenario_.ends) {
-    world_.after(scenario_.faults.empty() ? time_to_begin : calm_after(scenario_),
-                 {.kind = EventKind::calm});
-  }
-  clients_.start();
-  call_operator(seed);
-  if (protocol.guests) {
-    protocol.guests->start(world_, scenario_);
-    restore(protocol.guests->backup());
-  }
+  scenario_.follows_restore ? begin_restore(seed) : begin_scenario(seed);
 }
 
 Simulator::~Simulator() = default;
@@ -108,27 +93,31 @@ void Simulator::prepare_ailments() {
   }
 }
 
-void Simulator::call_operator(std::uint64_t seed) {
-  auto* const protocol = dynamic_cast<OperatedProtocol*>(&protocol_);
-  if (protocol != nullptr && protocol->operated()) {
-    operated_ =
-        make_operator_driver(world_, *protocol, nodes_, seed,
-                             {.after_step = [this](NodeId node) { check_cluster(node); },
-                              .after_repair = [this](bool serves) { demand_answers(serves); },
-                              .add_fault = [this](const Fault& fault) { add(fault); }});
-  }
-}
-
 /// A restored cluster needs the disks of all its founders to begin.
 void Simulator::restore(const RestoredState* backup) {
   const auto harms_disk = [](const Fault& fault) { return fault.damage != DiskDamage::none; };
-  if (backup == nullptr || operated_ || std::ranges::any_of(scenario_.faults, harms_disk)) {
+  if (backup == nullptr || world_.has_operator ||
+      std::ranges::any_of(scenario_.faults, harms_disk)) {
     return;
   }
   std::vector<Bytes> pieces;
   protocol_.write_first_snapshot(*backup, [&pieces](ByteView each) { pieces.emplace_back(each); });
   for (std::size_t i = 0; i < nodes_.size() && !pieces.empty(); ++i) {
     nodes_[i]->restore(pieces);
+  }
+}
+
+void Simulator::plan_scenario() {
+  for (std::uint32_t i = 0; i < scenario_.faults.size(); ++i) {
+    plan_fault(i);
+  }
+  for (std::uint32_t i = 0; i < scenario_.asked.size(); ++i) {
+    plan_ask(i);
+  }
+  if (!scenario_.ends || waiting_scenario_) {
+    world_.after(
+        scenario_.faults.empty() ? time_to_begin : Instant{} + calm_after(scenario_) - now(),
+        {.kind = EventKind::calm});
   }
 }
 
@@ -267,6 +256,7 @@ void Simulator::step(const Event& event) {
     case EventKind::busy:
       return step_node(event);
     case EventKind::connect:
+      return (ended_drill_ ? ended_drill_ : operated_)->handle(event);
     case EventKind::operate:
       return operated_->handle(event);
     case EventKind::answer:
@@ -328,7 +318,8 @@ void Simulator::check_cluster(NodeId stepped) {
   if (!has_damage_ && node(stepped).verdict() >= DataVerdict::questioned) {
     world_.fail("sound_replicas_raise_no_alarm", "node " + std::to_string(stepped.value));
   }
-  if (auto violation = has_damage_ ? std::nullopt : protocol_.check(replicas_, stepped)) {
+  if (auto violation =
+          has_damage_ || ended_drill_ ? std::nullopt : protocol_.check(replicas_, stepped)) {
     world_.fail(violation->invariant, std::move(violation->detail));
   }
   check_leader();
@@ -352,7 +343,7 @@ void Simulator::check_leader() {
 }
 
 bool Simulator::has_connections() const {
-  return operated_ && operated_->has_connections();
+  return ended_drill_ || (operated_ && operated_->has_connections());
 }
 
 /// As with sockets: when a connection begins, each side gets the other's introduction.
@@ -379,15 +370,15 @@ std::uint32_t Simulator::nodes_up() const {
 
 /// Clients can demand answers: after the operator's repair, or now if enough nodes remain.
 void Simulator::become_calm() {
-  if (operated_ && now() < Instant{} + operated_least) {
-    return world_.after(Instant{} + operated_least - now(), {.kind = EventKind::calm});
+  if (operated_ && now() < began_ + operated_least) {
+    return world_.after(began_ + operated_least - now(), {.kind = EventKind::calm});
   }
   if (operated_) {
     return operated_->begin_repair(scenario_.expect.answers_within.value_or(Duration{}));
   }
   const bool serves = protocol_.serves_with(nodes_up(), scenario_.nodes);
-  if (!serves && now() < Instant{} + time_to_begin) {  // they may still be starting
-    return world_.after(Instant{} + time_to_begin - now(), {.kind = EventKind::calm});
+  if (!serves && now() < began_ + time_to_begin) {  // they may still be starting
+    return world_.after(began_ + time_to_begin - now(), {.kind = EventKind::calm});
   }
   demand_answers(serves);
 }

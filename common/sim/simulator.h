@@ -90,8 +90,14 @@ class Simulator {
     Link link;
   };
 
+  // simulator_start.cc:
+  void begin_scenario(std::uint64_t seed);
   void call_operator(std::uint64_t seed);
+  void begin_restore(std::uint64_t seed);
+  void end_restore(std::uint64_t seed);
+
   void restore(const RestoredState* backup);
+  void plan_scenario();
   void plan_fault(std::uint32_t index);
   void plan_end(std::uint32_t index);
   void plan_ask(std::uint32_t index);
@@ -136,6 +142,11 @@ class Simulator {
   Random random_;  // for faults
   std::vector<std::unique_ptr<Node>> nodes_;
   Clients clients_;
+  std::unique_ptr<Scenario> waiting_scenario_;  // during the restore that it follows
+  Instant began_{};                             // when the scenario began
+  /// It keeps the nodes' flags and connections. The run had several clusters, so
+  /// Protocol::check() does not apply.
+  std::unique_ptr<OperatorDriver> ended_drill_;
   std::unique_ptr<OperatorDriver> operated_;  // null without an operator
   std::vector<const Replica*> replicas_;
   std::vector<Active> active_;

@@ -3,7 +3,7 @@
 #include <utility>
 
 #include "common/core/check.h"
-#include "common/sim/operator/drivers.h"
+#include "common/sim/operator/operator_driver.h"
 #include "common/sim/scenario/fault_fields.h"
 #include "common/sim/scenario/scenario_values.h"
 #include "common/sim/simulator.h"

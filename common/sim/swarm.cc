@@ -6,7 +6,7 @@
 #include "common/core/check.h"
 #include "common/core/quorum.h"
 #include "common/core/random.h"
-#include "common/sim/drawn_delays.h"
+#include "common/sim/draw/drawn_delays.h"
 #include "common/sim/operator/operator_habits.h"
 #include "common/sim/operator/restore_drill.h"
 #include "common/wire/checksum.h"

@@ -50,8 +50,8 @@ class TwoPhaseSimulation final : public sim::OperatedProtocol, public Witness {
     options_.feature_level_max = flags.feature_level_max;
     restarted_.insert(self);
     copies_.restart(self);
-    return std::make_unique<TwoPhaseReplica>(self, flags.nodes,
-                                             operated() ? with_drawn_limits(options_) : options_);
+    return std::make_unique<TwoPhaseReplica>(
+        self, flags.nodes, has_drawn_limits() ? with_drawn_limits(options_) : options_);
   }
 
   void write_first_snapshot(const RestoredState& state, const OnPiece& on_piece) override {

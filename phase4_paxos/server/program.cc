@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "phase4_paxos/replica/paxos_replica.h"
+#include "phase4_paxos/roles/threads_default.h"
 #include "phase4_paxos/threads/role_threads.h"
 #include "replica_server/health/progress_gauges.h"
 
@@ -51,7 +52,7 @@ struct Settings {
   std::string memory = "durable";
   std::string leader = "one";
   std::string reads = "majority";
-  bool colocate = false;
+  bool colocate = !paxos::roles_have_threads_default;
 };
 
 void add_flags(host::Flags& flags, Settings& settings) {

@@ -39,7 +39,7 @@ class PaxosSimulation final : public sim::OperatedProtocol {
     const Flags flags = flags_of(self, nodes, seed);
     options_.seed = flags.seed;
     options_.feature_level_max = flags.feature_level_max;
-    const PaxosOptions options = operated() ? with_drawn_limits(options_) : options_;
+    const PaxosOptions options = has_drawn_limits() ? with_drawn_limits(options_) : options_;
     invariants_.on_restart(self);
     copies_.restart(self);
     silent_.resize(nodes);

@@ -123,7 +123,8 @@ class RaftSimulation final : public sim::OperatedProtocol {
     options.early_bytes_max /= scale_;
     options.feature_level_max = flags.feature_level_max;
     if (operated()) {
-      return std::make_unique<RuledReplica>(self, flags.nodes, with_drawn_limits(options));
+      return std::make_unique<RuledReplica>(
+          self, flags.nodes, has_drawn_limits() ? with_drawn_limits(options) : options);
     }
     return std::make_unique<RaftReplica>(self, flags.nodes, options);
   }

@@ -18,7 +18,7 @@ FLAGS_WITHOUT_TOPICS_MAX = 12  # with --help and --version
 DECLARED_FOR = {
     "common/os/process/server_flags.cc": ["phase2_server", "phase3_server"],
     "common/os/sockets/tls.cc": ["phase1_server"],
-    "common/sim/runner_flags.h": ["phase5_sim"],
+    "common/sim": ["phase5_sim"],
     "phase1_sockets/server_main.cc": ["phase1_server"],
     "phase1_sockets/client": ["tcp_client"],
     "phase2_rpc": ["phase2_server", "rpc_client"],
@@ -26,7 +26,7 @@ DECLARED_FOR = {
     "phase3_2pc": ["phase3_server", "phase3_sim"],
     "phase4_paxos/server": ["phase4_server"],
     "phase4_paxos/sim/sim_main.cc": ["phase4_sim"],
-    "phase5_raft": ["phase5_server", "phase5_sim"],
+    "phase5_raft": ["phase5_server"],
     "tools/backup": ["quintet backup", "quintet restore"],
     "tools/cluster": ["quintet run", "quintet cluster", "quintet ctl", "quintet replay"],
     "tools/copy": ["quintet copy"],

@@ -1,5 +1,6 @@
 #include "common/sim/dialects/doors.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "common/core/check.h"
@@ -11,7 +12,7 @@
 namespace kv::commands_sim {
 namespace {
 
-constexpr Duration utc_at_start = std::chrono::hours{24 * 365 * 50};
+constexpr Duration utc_least = std::chrono::hours{24 * 365 * 50};
 constexpr Duration wrong_max = std::chrono::hours{48};
 constexpr std::uint64_t short_history_bytes = 4096;
 
@@ -144,7 +145,10 @@ class Doors::Connection final : private commands::Owner {
 };
 
 Doors::Doors(sim::World& world, std::uint32_t nodes)
-    : world_(world), random_(world.random_for("doors", 0)), wrong_clocks_((nodes - 1) / 2) {
+    : world_(world),
+      random_(world.random_for("doors", 0)),
+      utc_at_start_(std::max<Duration>(utc_least, std::chrono::milliseconds{world.stamp().now_ms})),
+      wrong_clocks_((nodes - 1) / 2) {
   std::vector<NodeId> members;
   for (std::uint32_t node = 1; node <= nodes; ++node) {
     members.push_back({node});
@@ -240,7 +244,7 @@ Stamp Doors::stamp() {
       skews_[i] = i < wrong_clocks_ ? random_.between(Duration{}, 2 * wrong_max) - wrong_max
                                     : random_.between(Duration{}, skew_max);
     }
-    clock_.hear({i + 1}, {.utc = utc_at_start + world_.now().time_since_epoch() + skews_[i]},
+    clock_.hear({i + 1}, {.utc = utc_at_start_ + world_.now().time_since_epoch() + skews_[i]},
                 world_.now());
   }
   return clock_.stamp(world_.now());

@@ -75,6 +75,7 @@ class Doors {
 
   sim::World& world_;
   Random random_;
+  Duration utc_at_start_;  // after a restore, the cluster already has a time
   commands::Server server_;
   ClusterClock clock_;
   std::vector<Duration> skews_;               // of each node

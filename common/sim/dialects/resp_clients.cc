@@ -143,15 +143,18 @@ void RespClients::start(sim::World& world, const sim::Scenario& scenario) {
   world_ = &world;
   random_.emplace(world.random_for("resp", 0));
   doors_ = std::make_unique<Doors>(world, scenario.nodes);
-  pause_max_ = 8 * std::max<Duration>(calm_after(scenario), std::chrono::seconds{1}) / rounds;
+  const Duration faults_last = calm_after(scenario) - world.now().time_since_epoch();
+  pause_max_ = 8 * std::max<Duration>(faults_last, std::chrono::seconds{1}) / rounds;
   watchers_ = std::make_unique<Watchers>(world, *doors_, scenario.nodes, pause_max_ * rounds / 6);
   trials_ = std::make_unique<ScriptTrials>(world, *doors_, scenario.nodes, pause_max_ * rounds / 8);
   // Where every request must succeed, the load stays light. Otherwise it overruns the few KiB of
   // log that a simulated leader keeps, and a follower behind a slow link needs a snapshot.
   is_light_ = scenario.expect.successes_after.has_value();
-  if (!is_light_) {
+  if (!is_light_ && !scenario.follows_restore) {  // they invent the past of the cluster
     positions_ =
         std::make_unique<PositionTrials>(world, *doors_, scenario.nodes, pause_max_ * rounds / 8);
+  }
+  if (!is_light_) {
     subscribers_ = std::make_unique<Subscribers>(world, *doors_, scenario, pause_max_ * rounds / 6);
     lines_ =
         std::make_unique<LinePipelines>(world, *doors_, scenario.nodes, pause_max_ * rounds / 8);

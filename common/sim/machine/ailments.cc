@@ -16,8 +16,11 @@ using std::chrono::seconds;
 
 class AilmentDraws {
  public:
-  AilmentDraws(const Scenario& drawn, const ProtocolTraits& protocol, Random& random)
+  AilmentDraws(const Scenario& drawn, const ProtocolTraits& protocol, Random& random,
+               bool times_all_syncs = false)
       : elects_(protocol.elects_leader),
+        has_operator_(protocol.members_change),
+        times_all_syncs_(times_all_syncs),
         random_(random),
         scenario_{.title = drawn.title, .nodes = drawn.nodes, .disk = drawn.disk} {
     scenario_.has_default_timeouts = true;
@@ -32,15 +35,7 @@ class AilmentDraws {
 
   /// The disks of all nodes, or of some, are as slow as the manual allows.
   Scenario slow_disks() {
-    scenario_.disk.sync = {random_.between(Duration{500}, Duration{1000}), milliseconds{1}};
-    const auto factor = static_cast<std::uint32_t>(
-        random_.chance(0.5) ? slowest_sync_ms() : random_.between(100, slowest_sync_ms()));
-    const bool are_all_slow = random_.chance(0.7);
-    for (std::uint32_t node = 1; node <= scenario_.nodes; ++node) {
-      if (are_all_slow || random_.chance(0.5)) {
-        add(FaultKind::disk, std::to_string(node), begins, seconds{20}).factor = factor;
-      }
-    }
+    const bool are_all_slow = add_slow_disks(seconds{20});
     // Without a leader, writes of one key would wait for each other's syncs.
     scenario_.load.keys = elects_ ? 5 : 100'000;
     Expectations& expect = scenario_.expect;
@@ -56,11 +51,7 @@ class AilmentDraws {
 
   /// Writes must succeed during the burst, and reads after its deadline.
   Scenario burst() {
-    constexpr std::uint32_t value_kib = 16;
-    put_value(value_kib * 1024);
-    scenario_.host.read_kib = random_.between(milliseconds{5}, milliseconds{100}) / value_kib;
-    add(FaultKind::burst, victim(), begins, seconds{5}).reads =
-        static_cast<std::uint32_t>(random_.between(100, 900));
+    add_burst();
     scenario_.load.gets = 0;
     scenario_.load.keys = elects_ ? 5 : 100'000;
     scenario_.expect.successes_after = begins;
@@ -97,9 +88,30 @@ class AilmentDraws {
             .shape = Shape::alone;
       }
     } else {
-      scenario_.nodes = random_.chance(0.1) ? 2 : scenario_.nodes;
+      // No operator can replace a replica while a tie lasts.
+      scenario_.nodes = random_.chance(0.1) && !has_operator_ ? 2 : scenario_.nodes;
       add(FaultKind::damage, victim(), begins, seconds{3});
     }
+    return scenario_;
+  }
+
+  /// Slow disks or a burst, during the passing faults of `drawn`. Those make requests fail.
+  Scenario among_faults(const Scenario& drawn) {
+    if (random_.chance(0.5)) {
+      add_slow_disks(seconds{5});
+    } else {
+      add_burst();
+    }
+    scenario_.weather = drawn.weather;
+    for (Fault fault : drawn.faults) {
+      // A lost disk is harmless only if the others have heard its last words in time.
+      if (fault.lasts && fault.damage == DiskDamage::none) {
+        fault.at += begins;
+        scenario_.faults.push_back(std::move(fault));
+      }
+    }
+    scenario_.load.timeout = seconds{1};  // the network loses requests
+    scenario_.expect.answers_within = seconds{30};
     return scenario_;
   }
 
@@ -107,7 +119,8 @@ class AilmentDraws {
   /// By then the cluster is founded, and has its leader.
   static constexpr Duration begins = seconds{4};
 
-  std::uint64_t slowest_sync_ms() const { return elects_ ? 1000 : 450; }
+  /// The manual's limits. It excepts a batch that begins a segment, which takes four syncs.
+  std::uint64_t slowest_sync_ms() const { return elects_ && !times_all_syncs_ ? 1000 : 450; }
   std::string victim() { return elects_ && random_.chance(0.6) ? "leader" : "any"; }
   Fault& add(FaultKind kind, std::string who, Duration at, Duration lasts) {
     return scenario_.faults.emplace_back(
@@ -121,6 +134,26 @@ class AilmentDraws {
                                .value = "sound",
                                .padded_bytes = bytes});
   }
+  /// Returns whether all disks are slow.
+  bool add_slow_disks(Duration lasts) {
+    scenario_.disk.sync = {random_.between(Duration{500}, Duration{1000}), milliseconds{1}};
+    const auto factor = static_cast<std::uint32_t>(
+        random_.chance(0.5) ? slowest_sync_ms() : random_.between(100, slowest_sync_ms()));
+    const bool are_all_slow = random_.chance(0.7);
+    for (std::uint32_t node = 1; node <= scenario_.nodes; ++node) {
+      if (are_all_slow || random_.chance(0.5)) {
+        add(FaultKind::disk, std::to_string(node), begins, lasts).factor = factor;
+      }
+    }
+    return are_all_slow;
+  }
+  void add_burst() {
+    constexpr std::uint32_t value_kib = 16;
+    put_value(value_kib * 1024);
+    scenario_.host.read_kib = random_.between(milliseconds{5}, milliseconds{100}) / value_kib;
+    add(FaultKind::burst, victim(), begins, seconds{5}).reads =
+        static_cast<std::uint32_t>(random_.between(100, 900));
+  }
   /// The leader ends for good, and the disks stay slow.
   void replace_leader() {
     const Duration at = begins + random_.between(milliseconds{0}, milliseconds{5000});
@@ -132,6 +165,8 @@ class AilmentDraws {
   }
 
   const bool elects_;
+  const bool has_operator_;
+  const bool times_all_syncs_;
   Random& random_;
   Scenario scenario_;
 };
@@ -152,6 +187,20 @@ Scenario with_ailments(const Scenario& scenario, const ProtocolTraits& protocol,
                     : percentile < 45                       ? draws.burst()
                     : percentile < 80 && scenario.nodes > 1 ? draws.damage()
                                                             : scenario);
+}
+
+Scenario with_an_ailment(const Scenario& scenario, const ProtocolTraits& protocol,
+                         std::uint64_t seed, bool times_all_syncs) {
+  Random random{wire::checksum("ailments", seed)};
+  AilmentDraws draws{scenario, protocol, random, times_all_syncs};
+  const std::uint64_t percentile = random.below(100);
+  if (percentile < 45 && protocol.survives_delays) {
+    return with_audit(percentile < 30 ? draws.slow_disks() : draws.burst());
+  }
+  const bool can_compare = scenario.nodes >= (protocol.members_change ? 3 : 2);
+  return with_audit(percentile >= 45 && percentile < 80 && can_compare
+                        ? draws.damage()
+                        : draws.among_faults(scenario));
 }
 
 }  // namespace kv::sim

@@ -22,4 +22,9 @@ Scenario with_audit(Scenario scenario);
 Scenario with_ailments(const Scenario& scenario, const ProtocolTraits& protocol,
                        std::uint64_t seed);
 
+/// Every seed gets an ailment, alone or among the scenario's faults, and with_audit().
+/// `times_all_syncs`: the run will have TimedSyncs::all.
+Scenario with_an_ailment(const Scenario& scenario, const ProtocolTraits& protocol,
+                         std::uint64_t seed, bool times_all_syncs);
+
 }  // namespace kv::sim

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "common/sim/operator/restore_drill.h"
 #include "common/wire/logfmt.h"
 
 namespace kv::sim {
@@ -42,14 +43,24 @@ OperatedCluster::OperatedCluster(World& world, OperatedProtocol& protocol,
 }
 
 void OperatedCluster::connect_nodes() {
-  connections_ = std::make_unique<Connections>(
+  own_connections_ = std::make_unique<Connections>(
       world_, static_cast<std::uint32_t>(nodes_.size()),
       Connections::Callbacks{
           .is_paused = [this](NodeId id) { return node(id).paused(); },
           .introduce = [this](NodeId to, NodeId from,
                               const Introduction& its) { node(to).hear(from, its); }});
+  connections_ = own_connections_.get();
   for (const auto& each : nodes_) {
     each->use(*connections_);
+  }
+}
+
+void OperatedCluster::take_over(RestoreDrill& drill) {
+  check(habits_.founders == 0 && !habits_.has_addresses);
+  drill_ = &drill;
+  connections_ = &drill.connections();
+  for (Machine& each : machines_) {
+    each.flags = Flags::restored;
   }
 }
 
@@ -75,6 +86,10 @@ void OperatedCluster::begin_repair(Duration within) {
 }
 
 void OperatedCluster::look() {
+  empty_damaged_replicas();
+  if (awaits_damage_ && repair_until_ == never) {
+    return world_.after(std::chrono::milliseconds{500}, {.kind = EventKind::operate});
+  }
   const Duration pause = operator_.look(world_.now());
   if (operator_.is_done()) {
     return callbacks_.after_repair(true);
@@ -92,6 +107,17 @@ void OperatedCluster::look() {
                        "the operator waits: " + operator_.waits_for());
   }
   world_.after(pause, {.kind = EventKind::operate});
+}
+
+/// As docs/operations/ailing.md says. The operator then replaces them like any lost disk.
+void OperatedCluster::empty_damaged_replicas() {
+  for (const auto& each : nodes_) {
+    if (each->verdict() == DataVerdict::damaged) {
+      awaits_damage_ = false;
+      finder_.lose_disk(each->id(), false);
+      start_empty(each->id());
+    }
+  }
 }
 
 // --- what only the simulator sees ----------------------------------------------------------------
@@ -202,6 +228,12 @@ OperatedProtocol::Flags OperatedCluster::flags_of(NodeId self, std::uint64_t see
         self.value <= habits_.founders && random_.chance(often) ? Flags::founder : Flags::join;
   }
   starting.flags_at_last_start = starting.flags;
+  if (starting.flags == Flags::restored) {
+    return drill_->flags_of(self, seed);
+  }
+  if (drill_ != nullptr) {
+    connections_->set_descent(self, false, "");
+  }
   // A replica without peers can't be started with --join.
   const bool founds = starting.flags == Flags::founder || nodes_.size() == 1;
   if (founds) {

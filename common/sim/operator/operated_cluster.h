@@ -19,12 +19,18 @@ namespace kv::sim {
 /// slow a cluster below the pace of its clients, and then all requests time out.
 inline constexpr Duration lossless_repair_time = repair_time_max / 2;
 
+class RestoreDrill;
+
 class OperatedCluster final : public OperatorDriver, private Console {
  public:
   /// The first three must outlive it.
   OperatedCluster(World& world, OperatedProtocol& protocol,
                   const std::vector<std::unique_ptr<Node>>& nodes, const OperatorHabits& habits,
                   Callbacks callbacks);
+
+  /// Takes over the stopped cluster that `drill` has left, which must outlive it. The habits must
+  /// have neither founders nor addresses.
+  void take_over(RestoreDrill& drill);
 
   void handle(const Event& event) override;
   void see(NodeId node) override;
@@ -37,7 +43,7 @@ class OperatedCluster final : public OperatorDriver, private Console {
   bool has_one_cluster() const override { return true; }
 
  private:
-  enum class Flags : std::uint8_t { undecided, founder, join };
+  enum class Flags : std::uint8_t { undecided, founder, join, restored };
   struct Machine {
     Flags flags = Flags::undecided;  // they belong to the directory
     Flags flags_at_last_start = Flags::undecided;
@@ -65,6 +71,7 @@ class OperatedCluster final : public OperatorDriver, private Console {
 
   void connect_nodes();
   void look();
+  void empty_damaged_replicas();
   void see_emptied(NodeId id);
   DisksOfCluster newest_list() const;
   void check_done(const Change& change);
@@ -84,7 +91,10 @@ class OperatedCluster final : public OperatorDriver, private Console {
   std::vector<Machine> machines_;
   ExcuseFinder finder_;
   Operator operator_;
-  std::unique_ptr<Connections> connections_;
+  RestoreDrill* drill_ = nullptr;
+  std::unique_ptr<Connections> own_connections_;
+  Connections* connections_ = nullptr;  // its own, the drill's, or none
+  bool awaits_damage_ = habits_.awaits_damage;
   const bool strikes_;      // changes of the members meet crashes, in this run
   bool strike_loses_disk_;  // one of them loses the disk
   Change last_change_;

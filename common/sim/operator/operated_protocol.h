@@ -21,11 +21,15 @@ class OperatedProtocol : public Protocol {
   using FlagsOf = std::function<Flags(NodeId self, std::uint64_t seed)>;
 
   /// Without `operated` there is no operator.
-  explicit OperatedProtocol(bool operated) : operated_(operated) {}
+  explicit OperatedProtocol(bool operated) : operated_(operated), changes_members_(operated) {}
   bool operated() const { return operated_; }
   /// Before the run: its operator is a RestoreDrill.
   void operate_by_restores() { operated_ = restores_ = true; }
   bool restores() const { return restores_; }
+  /// The RestoreDrill has ended, and the run continues on its cluster.
+  void end_restores() { restores_ = false; }
+  /// Whether it was made for an operator who changes the members at will.
+  bool changes_members() const { return changes_members_; }
   void take_flags_from(FlagsOf flags_of) { flags_of_ = std::move(flags_of); }
 
   // The rest tells whether a run is excused. The operator never sees it.
@@ -39,6 +43,9 @@ class OperatedProtocol : public Protocol {
   virtual bool reads_alone(const Replica&) const { return false; }
 
  protected:
+  /// Whether new processes may get limits so small that clients reach them.
+  bool has_drawn_limits() const { return changes_members_ || restores_; }
+
   /// For make(), with its arguments. Without an operator all nodes are founders, at every start.
   Flags flags_of(NodeId self, std::uint32_t nodes, std::uint64_t seed) const {
     if (operated_) {
@@ -53,6 +60,7 @@ class OperatedProtocol : public Protocol {
 
  private:
   bool operated_;
+  bool changes_members_;
   bool restores_ = false;
   FlagsOf flags_of_;
 };

@@ -21,6 +21,9 @@ struct OperatorHabits {
   /// Node 1 begins with a program of feature level 1. The operator replaces it, and raises the
   /// level.
   bool upgrades = false;
+  /// It changes nothing until a replica reports damaged data. Before that, a new member could copy
+  /// the damage, and a removal could cause a tie.
+  bool awaits_damage = false;
 };
 
 inline OperatorHabits draw_habits(std::uint32_t nodes, std::uint64_t seed) {

@@ -46,6 +46,11 @@ std::vector<Bytes> pieces_of_backup(const std::string& name) {
   return pieces;
 }
 
+/// Replicas compare their data, and report slow disks, only from feature level 3 on.
+bool needs_newest_level(const Scenario& scenario) {
+  return scenario.follows_restore && scenario.has_default_timeouts;
+}
+
 bool says(const std::string& advice, std::string_view words) {
   return advice.find(words) != std::string::npos;
 }
@@ -65,6 +70,12 @@ ProtocolTraits traits_of_restores(const ProtocolTraits& usual) {
           .restores = true};
 }
 
+ProtocolTraits traits_after_restore(ProtocolTraits usual) {
+  usual.cluster_sizes = traits_of_restores(usual).cluster_sizes;
+  usual.survives_wiped_disk = usual.members_change;  // an empty disk needs other flags
+  return usual;
+}
+
 Scenario scenario_of_restores(Scenario drawn) {
   std::erase_if(drawn.faults, [](const Fault& fault) {
     return harms_disk_or_lasts(fault) || fault.at + *fault.lasts + fault.healing > drill_faults_end;
@@ -75,7 +86,8 @@ Scenario scenario_of_restores(Scenario drawn) {
 }
 
 RestoreDrill::RestoreDrill(World& world, OperatedProtocol& protocol,
-                           const std::vector<std::unique_ptr<Node>>& nodes, Callbacks callbacks)
+                           const std::vector<std::unique_ptr<Node>>& nodes,
+                           const Scenario& scenario, Callbacks callbacks)
     : world_(world),
       protocol_(protocol),
       nodes_(nodes),
@@ -87,8 +99,10 @@ RestoreDrill::RestoreDrill(World& world, OperatedProtocol& protocol,
                     .introduce = [this](NodeId to, NodeId from,
                                         const Introduction& its) { node(to).hear(from, its); }}),
       probes_(world, static_cast<std::uint32_t>(nodes.size())),
+      hands_over_(scenario.follows_restore),
       mistake_(random_.chance(0.15) ? Mistake::twice : static_cast<Mistake>(random_.below(6))),
-      feature_level_(random_.chance(0.3) ? first_feature_level : newest_feature_level) {
+      feature_level_(random_.chance(0.3) && !needs_newest_level(scenario) ? first_feature_level
+                                                                          : newest_feature_level) {
   for (const auto& each : nodes_) {
     all_.push_back(each->id());
     each->use(connections_);
@@ -118,7 +132,7 @@ void RestoreDrill::handle(const Event& event) {
     return connections_.handle(event);
   }
   if (event.kind == EventKind::operate) {
-    return look();
+    return has_stopped_all_ ? callbacks_.after_repair(true) : look();
   }
   const Told told = world_.tells[event.item];
   world_.tells.give(event.item);
@@ -211,8 +225,8 @@ void RestoreDrill::plan_round(std::size_t machines) {
 void RestoreDrill::look() {
   const Instant now = world_.now();
   const bool repairs = plan_.empty() && repair_until_ != never;
-  if (repairs && std::ranges::all_of(all_, [this](NodeId id) { return probes_.has_served(id); })) {
-    return callbacks_.after_repair(true);
+  if (repairs && is_done()) {
+    return hands_over_ ? hand_over() : callbacks_.after_repair(true);
   }
   if (now > repair_until_) {
     return world_.fail("the_advice_leads_to_a_cluster", "the last command: " + last_command_);
@@ -234,6 +248,24 @@ void RestoreDrill::look() {
     }
   }
   world_.after(drill_look_interval, {.kind = EventKind::operate});
+}
+
+/// A scenario that follows takes all nodes for voters.
+bool RestoreDrill::is_done() const {
+  const auto lists_all = [this](NodeId id) {
+    const std::vector<Member> members = status(id).value_or(MemberList{}).members;
+    return std::ranges::count(members, MemberStanding::voter, &Member::standing) ==
+           std::ssize(all_);
+  };
+  return std::ranges::all_of(all_, [this](NodeId id) { return probes_.has_served(id); }) &&
+         (!hands_over_ || std::ranges::all_of(all_, lists_all));
+}
+
+void RestoreDrill::hand_over() {
+  constexpr Duration last_answers_arrive = std::chrono::seconds{1};
+  std::ranges::for_each(all_, [this](NodeId id) { stop(id); });
+  has_stopped_all_ = true;
+  world_.after(last_answers_arrive, {.kind = EventKind::operate});
 }
 
 // --- the advice ----------------------------------------------------------------------------------

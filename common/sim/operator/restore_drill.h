@@ -7,6 +7,9 @@
 // - if two stores serve (store_probes.h);
 // - if a restore without a mistake needs any advice;
 // - if the advice does not end with one store that serves at every node.
+//
+// If a scenario follows the restore, the operator at last stops all nodes. The simulator starts
+// them again, with the drill's flags and connections.
 #pragma once
 
 #include <cstdint>
@@ -29,6 +32,8 @@ inline constexpr const char* restores_help =
 
 /// What runs with a RestoreDrill may draw, and must reach.
 ProtocolTraits traits_of_restores(const ProtocolTraits& usual);
+/// What a scenario may draw that follows the restore.
+ProtocolTraits traits_after_restore(ProtocolTraits usual);
 /// Leaves only short faults that end and spare the disks: the drill loses disks itself.
 Scenario scenario_of_restores(Scenario drawn);
 
@@ -36,7 +41,8 @@ class RestoreDrill final : public OperatorDriver {
  public:
   /// The first three must outlive it.
   RestoreDrill(World& world, OperatedProtocol& protocol,
-               const std::vector<std::unique_ptr<Node>>& nodes, Callbacks callbacks);
+               const std::vector<std::unique_ptr<Node>>& nodes, const Scenario& scenario,
+               Callbacks callbacks);
 
   void handle(const Event& event) override;
   void see(NodeId id) override;
@@ -44,6 +50,10 @@ class RestoreDrill final : public OperatorDriver {
   void begin_repair(Duration within) override;
   bool has_connections() const override { return true; }
   bool has_one_cluster() const override { return false; }
+
+  // For the operator who takes the cluster over.
+  Connections& connections() { return connections_; }
+  OperatedProtocol::Flags flags_of(NodeId self, std::uint64_t seed);
 
  private:
   enum class Mistake : std::uint8_t {
@@ -71,6 +81,8 @@ class RestoreDrill final : public OperatorDriver {
   void plan_restores();
   void plan_round(std::size_t machines);
   void look();
+  bool is_done() const;
+  void hand_over();
 
   // The advice.
   bool follow_advice();
@@ -90,7 +102,6 @@ class RestoreDrill final : public OperatorDriver {
   void note_command(std::string_view verb, NodeId on);
 
   void write_directory(NodeId id, const Directory& directory);
-  OperatedProtocol::Flags flags_of(NodeId self, std::uint64_t seed);
   std::vector<NodeId> named_by(NodeId id) const;
   Node& node(NodeId id) const { return *nodes_.at(id.value - 1); }
   Machine& machine(NodeId id) { return machines_.at(id.value - 1); }
@@ -105,6 +116,8 @@ class RestoreDrill final : public OperatorDriver {
   std::vector<Machine> machines_;
   Connections connections_;
   StoreProbes probes_;
+  const bool hands_over_;
+  bool has_stopped_all_ = false;
   const Mistake mistake_;
   const FeatureLevel feature_level_;  // of the backups
   std::deque<std::function<void()>> plan_;

@@ -334,6 +334,8 @@ struct Scenario {
   Expectations expect;
   HostSpec host;
   bool has_default_timeouts = false;  // the protocol has a server's, and keeps as much of its log
+  /// The run begins with a RestoreDrill. All times but `ends` count from the drill's end.
+  bool follows_restore = false;
 
   bool operator==(const Scenario&) const = default;
 };

@@ -151,10 +151,12 @@ void Parser::parse_directive() {
     parse_host();
   } else if (word == "default_timeouts") {
     scenario_.has_default_timeouts = true;
+  } else if (word == "after_restore") {
+    scenario_.follows_restore = true;
   } else {
     fail("'" + word +
          "' is no directive; there are scenario, nodes, load, network, disk, host, at, end, "
-         "expect, default_timeouts");
+         "expect, default_timeouts, after_restore");
   }
 }
 

@@ -136,6 +136,7 @@ std::string format_scenario(const Scenario& scenario) {
     append_settings<HostSpec>(out, scenario.host);
   }
   out += scenario.has_default_timeouts ? "\ndefault_timeouts\n" : "\n";
+  out += scenario.follows_restore ? "after_restore\n" : "";
   for (const Fault& fault : scenario.faults) {
     append_fault(out, fault);
   }

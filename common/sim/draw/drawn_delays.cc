@@ -1,4 +1,4 @@
-#include "common/sim/drawn_delays.h"
+#include "common/sim/draw/drawn_delays.h"
 
 #include <algorithm>
 #include <string>

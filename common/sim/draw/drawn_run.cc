@@ -1,0 +1,169 @@
+#include "common/sim/draw/drawn_run.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "common/core/random.h"
+#include "common/sim/machine/ailments.h"
+#include "common/sim/machine/volumes.h"
+#include "common/sim/operator/restore_drill.h"
+#include "common/sim/swarm.h"
+#include "common/wire/checksum.h"
+
+namespace kv::sim {
+namespace {
+
+/// A seed draws these only if no flag names a feature.
+constexpr Features workloads{Feature::commands, Feature::operated, Feature::restores,
+                             Feature::volumes, Feature::ailing};
+constexpr Features with_servers_rule{Feature::defaults, Feature::volumes};
+constexpr double workload_chance = 0.2;
+constexpr double defaults_chance = 0.7;
+constexpr double full_load_chance = 0.1;
+constexpr double faults_chance = 0.85;
+/// The restore alone is short, and most of its bugs are rare.
+constexpr double disk_faults_after_restore_chance = 0.2;
+constexpr double threads_without_defaults_chance = 0.2;
+
+Features draw_features(const DrawOptions& options, std::uint64_t seed) {
+  Random random{wire::checksum("features", seed)};
+  Features drawn = options.named;
+  for (const Feature each : all_features) {
+    if (options.named.empty() && workloads.has(each)) {
+      drawn.set(each, random.chance(workload_chance));
+    }
+  }
+  drawn = drawn & possible_features(options);
+  const bool only_restores = (drawn & workloads) == Features{Feature::restores};
+  drawn.set(Feature::disk_faults,
+            random.chance(only_restores ? disk_faults_after_restore_chance : faults_chance));
+  drawn.set(Feature::network_faults, random.chance(faults_chance));
+  drawn.set(Feature::defaults, random.chance(defaults_chance));
+  if (options.has_role_threads &&
+      (drawn.has(Feature::defaults) || random.chance(threads_without_defaults_chance))) {
+    drawn.set(Feature::apart, true);
+  }
+  return drawn;
+}
+
+bool strikes_network(const Fault& fault) {
+  return fault.kind == FaultKind::cut || fault.kind == FaultKind::partition ||
+         fault.kind == FaultKind::slow || fault.kind == FaultKind::storm;
+}
+
+bool strikes_disk(const Fault& fault) {
+  return fault.kind == FaultKind::disk || fault.damage != DiskDamage::none;
+}
+
+NetworkConfig without_faults(const NetworkConfig& network) {
+  return {.delay = network.delay, .late_by = network.late_by};
+}
+
+/// The restore has few clients, and loses disks itself. So other features come after it.
+bool continues_after_restore(Features features) {
+  return features.has(Feature::restores) &&
+         features.has_any({Feature::commands, Feature::operated, Feature::volumes, Feature::ailing,
+                           Feature::disk_faults});
+}
+
+ProtocolTraits traits_of_run(const DrawOptions& options, Features features) {
+  const ProtocolTraits usual = options.traits(features);
+  return continues_after_restore(features) ? traits_after_restore(usual)
+         : features.has(Feature::restores) ? traits_of_restores(usual)
+                                           : usual;
+}
+
+/// Long values, and operations after the last fault, take most of the time and find little.
+void lighten(Scenario& scenario, Features features) {
+  constexpr std::uint32_t after_max = 15;
+  constexpr std::uint32_t long_value_bytes = 16 * 1024;
+  constexpr std::uint32_t shorter_by = 8;
+  Load& load = scenario.load;
+  load.after = load.after == 0 ? after_max : std::min(load.after, after_max);
+  if (!features.has_any(with_servers_rule)) {
+    return;
+  }
+  // These runs scale their limits down further, so the values still exceed them.
+  load.value_bytes /= load.value_bytes > long_value_bytes ? shorter_by : 1;
+  for (Asked& asked : scenario.asked) {
+    asked.padded_bytes /= shorter_by;
+  }
+}
+
+Scenario draw_load_and_faults(const ProtocolTraits& traits, Features features, std::uint64_t seed) {
+  Scenario scenario = draw_scenario(traits, seed);
+  if (!features.has(Feature::network_faults)) {
+    std::erase_if(scenario.faults, strikes_network);
+    scenario.weather = without_faults(scenario.weather);
+  }
+  if (!features.has(Feature::disk_faults)) {
+    std::erase_if(scenario.faults, strikes_disk);
+  }
+  if (!Random{wire::checksum("full load", seed)}.chance(full_load_chance)) {
+    lighten(scenario, features);
+  }
+  return scenario;
+}
+
+VolumeLoad volume_load_of(Features features) {
+  return features.has(Feature::ailing)                          ? VolumeLoad::kept
+         : (features & workloads) == Features{Feature::volumes} ? VolumeLoad::alone
+                                                                : VolumeLoad::shared;
+}
+
+}  // namespace
+
+Features possible_features(const DrawOptions& options) {
+  Features possible{Feature::defaults, Feature::network_faults, Feature::disk_faults};
+  possible.set(Feature::apart, options.has_role_threads);
+  if (!options.named.empty()) {
+    return possible | options.named;
+  }
+  possible = possible | workloads;
+  possible.set(Feature::operated, !options.has_fixed_members);
+  possible.set(Feature::restores, !options.has_fixed_members);
+  return possible;
+}
+
+DrawnRun draw_run(const DrawOptions& options, std::uint64_t seed) {
+  Features features = draw_features(options, seed);
+  const ProtocolTraits traits = traits_of_run(options, features);
+  Scenario scenario = draw_load_and_faults(traits, features, seed);
+  if (features.has(Feature::ailing)) {
+    scenario = with_an_ailment(scenario, traits, seed, features.has_any(with_servers_rule));
+  }
+  if (features.has(Feature::volumes)) {
+    scenario = on_volumes(std::move(scenario), traits, seed, volume_load_of(features));
+  } else if (features.has(Feature::defaults)) {
+    scenario = with_snapshot_rule(std::move(scenario));
+  }
+  if (features.has(Feature::defaults)) {
+    scenario = with_audit(std::move(scenario));
+  }
+  if (features.has(Feature::commands)) {
+    scenario = beside_guests(std::move(scenario), traits);
+  }
+  scenario.follows_restore = continues_after_restore(features);
+
+  // A run counts only for the faults that it really has.
+  features.set(Feature::network_faults, std::ranges::any_of(scenario.faults, strikes_network) ||
+                                            scenario.weather != without_faults(scenario.weather));
+  features.set(Feature::disk_faults, std::ranges::any_of(scenario.faults, strikes_disk));
+  return {features, std::move(scenario)};
+}
+
+/// Without a leader, a client can lose conflicts to guests that lock all keys. That is likely
+/// while slow links or disks make transactions long.
+Scenario beside_guests(Scenario scenario, const ProtocolTraits& traits) {
+  const auto slows_down = [](const Fault& fault) {
+    return fault.kind == FaultKind::slow || fault.kind == FaultKind::disk;
+  };
+  if (scenario.expect.successes_after && !traits.elects_leader &&
+      std::ranges::any_of(scenario.faults, slows_down)) {
+    scenario.expect.successes_after.reset();
+    scenario.expect.answers_within = std::chrono::seconds{30};
+  }
+  return scenario;
+}
+
+}  // namespace kv::sim

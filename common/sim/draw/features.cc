@@ -1,0 +1,26 @@
+#include "common/sim/draw/features.h"
+
+namespace kv::sim {
+
+std::string_view name_of(Feature feature) {
+  static constexpr std::array<std::string_view, all_features.size()> names{
+      "commands", "operated", "restores",       "volumes",    "ailing",
+      "apart",    "defaults", "network_faults", "disk_faults"};
+  return names.at(static_cast<std::size_t>(feature));
+}
+
+std::string names_of(Features features, std::string_view prefix) {
+  std::string names;
+  for (const Feature each : all_features) {
+    if (features.has(each)) {
+      names.append(" ").append(prefix).append(name_of(each));
+    }
+  }
+  return names;
+}
+
+std::string flags_of(Features features) {
+  return names_of(features, "--");
+}
+
+}  // namespace kv::sim

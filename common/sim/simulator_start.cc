@@ -1,0 +1,106 @@
+// How the Simulator begins its scenario: on a new cluster, or on the one that a restore has left.
+#include <algorithm>
+#include <utility>
+
+#include "common/core/check.h"
+#include "common/sim/operator/operated_cluster.h"
+#include "common/sim/operator/restore_drill.h"
+#include "common/sim/simulator.h"
+
+namespace kv::sim {
+namespace {
+
+OperatorHabits habits_for(const OperatedProtocol& protocol, const Scenario& scenario,
+                          std::uint64_t seed) {
+  OperatorHabits habits = draw_habits(scenario.nodes, seed);
+  habits.missing_max *= protocol.needs_majority() ? 3 : 1;  // writes continue meanwhile
+  if (std::ranges::count(scenario.faults, FaultKind::damage, &Fault::kind) > 0) {
+    habits.awaits_damage = true;
+    habits.founders = scenario.nodes;
+    habits.upgrades = false;  // the first feature level has no digests
+  }
+  if (scenario.follows_restore) {  // which has decided these
+    habits.founders = 0;
+    habits.has_addresses = habits.upgrades = false;
+  }
+  return habits;
+}
+
+void postpone(Scenario& scenario, Duration by) {
+  for (Fault& fault : scenario.faults) {
+    fault.at += by;
+  }
+  for (Asked& asked : scenario.asked) {
+    asked.at += by;
+  }
+  const auto later = [by](std::optional<Duration> at) { return at ? *at + by : at; };
+  scenario.expect.same_leader_after = later(scenario.expect.same_leader_after);
+  scenario.expect.successes_after = later(scenario.expect.successes_after);
+}
+
+}  // namespace
+
+void Simulator::begin_scenario(std::uint64_t seed) {
+  began_ = now();
+  plan_scenario();
+  clients_.start();
+  call_operator(seed);
+  if (protocol_.guests) {
+    protocol_.guests->start(world_, scenario_);
+    restore(protocol_.guests->backup());
+  }
+}
+
+void Simulator::call_operator(std::uint64_t seed) {
+  auto* const protocol = dynamic_cast<OperatedProtocol*>(&protocol_);
+  if (protocol == nullptr || !(protocol->restores() || protocol->changes_members())) {
+    return;
+  }
+  world_.has_operator = true;
+  const auto after_repair = [this, seed](bool serves) {
+    waiting_scenario_ ? end_restore(seed) : demand_answers(serves);
+  };
+  const OperatorDriver::Callbacks callbacks{
+      .after_step = [this](NodeId node) { check_cluster(node); },
+      .after_repair = after_repair,
+      .add_fault = [this](const Fault& fault) { add(fault); }};
+  if (protocol->restores()) {
+    operated_ = std::make_unique<RestoreDrill>(world_, *protocol, nodes_, scenario_, callbacks);
+    return;
+  }
+  auto cluster = std::make_unique<OperatedCluster>(
+      world_, *protocol, nodes_, habits_for(*protocol, scenario_, seed), callbacks);
+  if (ended_drill_) {
+    cluster->take_over(dynamic_cast<RestoreDrill&>(*ended_drill_));
+  }
+  operated_ = std::move(cluster);
+}
+
+/// The restore meets those of the scenario's faults that suit it. The rest waits for its end.
+void Simulator::begin_restore(std::uint64_t seed) {
+  check(dynamic_cast<OperatedProtocol&>(protocol_).restores());
+  waiting_scenario_ = std::make_unique<Scenario>(scenario_);
+  scenario_.faults = scenario_of_restores(scenario_).faults;
+  std::erase_if(scenario_.faults, [](const Fault& fault) { return !fault.when.empty(); });
+  scenario_.asked.clear();
+  plan_scenario();
+  call_operator(seed);
+}
+
+/// All nodes are stopped, and all faults have ended.
+void Simulator::end_restore(std::uint64_t seed) {
+  ended_drill_ = std::move(operated_);
+  dynamic_cast<OperatedProtocol&>(protocol_).end_restores();
+  scenario_ = *std::exchange(waiting_scenario_, nullptr);
+  postpone(scenario_, now().time_since_epoch());
+  active_.assign(scenario_.faults.size(), {});
+  world_.network.set_weather(scenario_.weather);
+  world_.hosts_drop_messages = true;
+  begin_scenario(seed);
+  for (const auto& each : nodes_) {
+    each->lift(stopped_by_operator);
+    check_cluster(each->id());
+  }
+}
+
+}  // namespace kv::sim
