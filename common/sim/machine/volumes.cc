@@ -29,6 +29,17 @@ bool needs_its_load(const Scenario& scenario) {
          });
 }
 
+/// The first batch of a segment takes four syncs. A request may wait for several such batches, so
+/// it can time out on very slow disks (docs/operations/ailing.md).
+bool has_time_for_segments(const Scenario& scenario) {
+  constexpr int syncs_of_a_request_max = 16;
+  const auto is_too_slow = [&](const Fault& fault) {
+    return fault.kind == FaultKind::disk && fault.state == DiskState::slow &&
+           scenario.disk.sync.high * fault.factor * syncs_of_a_request_max > scenario.host.timeout;
+  };
+  return !scenario.expect.successes_after || std::ranges::none_of(scenario.faults, is_too_slow);
+}
+
 class VolumeDraws {
  public:
   VolumeDraws(const ProtocolTraits& protocol, std::uint64_t seed, Scenario& scenario)
@@ -79,7 +90,9 @@ class VolumeDraws {
     load.keys = number(60, 140);
     load.operations = 12 * load.keys;
     load.puts = 1000;
-    load.batches = {};
+    load.clients = std::max(load.clients, 4U);
+    load.patience = std::max<Duration>(load.patience, seconds{2});  // they outlast a full volume
+    load.once = load.batches = {};
     load.shrinks_every = 0;
   }
 
@@ -97,7 +110,7 @@ class VolumeDraws {
     load.clients = std::min(load.clients, 8U);
     load.after = 0;
     const Duration pace = calm_after(scenario_) * load.clients / load.operations;
-    load.think = {{}, random_.between({}, is_large ? pace : 2 * pace)};
+    load.think = {{}, random_.between({}, is_large ? pace / 2 : 2 * pace)};
   }
 
   /// All steps begin at once, and the smallest ends first. So the volume only grows, whichever
@@ -106,8 +119,8 @@ class VolumeDraws {
     const bool on_all_nodes = random_.chance(0.6);
     const std::uint32_t victim = number(1, scenario_.nodes);
     Duration lasts = milliseconds{500};
-    for (std::uint32_t size = number(10, 50); size < 100; size += number(8, 25)) {
-      lasts += random_.between(milliseconds{200}, milliseconds{1200});
+    for (std::uint32_t size = number(10, 50); size < 100; size += number(8, 20)) {
+      lasts += random_.between(milliseconds{400}, milliseconds{1600});
       add({.lasts = lasts, .state = DiskState::small, .size = percent(size)}, on_all_nodes, victim);
     }
   }
@@ -177,7 +190,7 @@ Scenario with_snapshot_rule(Scenario scenario) {
   disk.snapshot_least = scaled(host::SnapshotRule{}.journal_bytes_least);
   disk.first_segment_bytes = static_cast<std::uint32_t>(segments.first_bytes());
   disk.segment_bytes = static_cast<std::uint32_t>(segments.bytes_max());
-  disk.timed_syncs = TimedSyncs::all;
+  disk.timed_syncs = has_time_for_segments(scenario) ? TimedSyncs::all : TimedSyncs::records;
   HostSpec& limits = scenario.host;
   limits.journal_bytes = std::min(limits.journal_bytes, scaled(HostSpec{}.journal_bytes));
   limits.turn_bytes = std::min(limits.turn_bytes, scaled(HostSpec{}.turn_bytes));

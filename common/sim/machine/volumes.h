@@ -26,7 +26,8 @@ std::optional<host::SnapshotRule> snapshot_rule_of(const DiskSpec& disk);
 std::size_t scale_of(const DiskSpec& disk);
 
 /// Gives a drawn scenario the servers' rule and sizes, scaled down, and lets each sync take its
-/// time. Its load, faults and demands stay, and its disks get no limit.
+/// time, unless its demands rule that out. Its load, faults and demands stay, and its disks get no
+/// limit.
 Scenario with_snapshot_rule(Scenario scenario);
 
 /// How much of a scenario on_volumes() may draw anew.

@@ -10,6 +10,7 @@
 
 #include "common/os/disk/whole_file.h"
 #include "common/sim/machine/record_ledger.h"
+#include "common/sim/machine/spare_copy.h"
 #include "common/storage/journal.h"
 #include "common/storage/snapshot_files.h"
 #include "common/wire/checksum.h"
@@ -268,6 +269,25 @@ BOOST_AUTO_TEST_CASE(a_segment_that_cannot_be_freed_is_reported_like_one_that_ca
   machine.mounted.set_read_only(false);
   BOOST_TEST(machine.sync_all());
   BOOST_TEST(storage::Journal::has_space(machine.journal->space()));
+}
+
+BOOST_AUTO_TEST_CASE(a_snapshot_is_the_only_copy_without_the_older_one_or_its_journal) {
+  Machine machine;
+  machine.start();
+  const auto snapshots = [&machine] { return machine.disk.names("data/snapshot-"); };
+  for (int taken = 0; taken < 2; ++taken) {
+    BOOST_TEST((machine.append_synced(7) && machine.take_snapshot()));
+    BOOST_TEST(!is_only_copy(machine.disk, "data", snapshots().back()));
+  }
+  while (machine.journal->prepare_segments() == storage::DiskStep::done) {
+  }
+  machine.crash();
+  for (const std::string& gone : {snapshots().front(), machine.disk.names("data/segment-").at(0)}) {
+    Disk disk = machine.disk.copy();
+    disk.remove(gone);
+    BOOST_TEST(is_only_copy(disk, "data", snapshots().back()), gone);
+    BOOST_TEST(!is_only_copy(disk, "data", snapshots().front()), gone);
+  }
 }
 
 BOOST_AUTO_TEST_SUITE_END()

@@ -1,0 +1,157 @@
+// The simulated volumes and quotas, and the time that syncs take.
+#include "common/sim/machine/volumes.h"
+
+#include <cerrno>
+#include <memory>
+#include <set>
+#include <string>
+#include <variant>
+
+#include <boost/test/unit_test.hpp>
+
+#include "common/sim/journaling_protocol.h"
+#include "common/sim/machine/disk_space.h"
+#include "common/sim/scenario/scenario_text.h"
+#include "common/sim/simulator.h"
+#include "common/sim/swarm.h"
+
+namespace kv::sim::volumes_test {
+namespace {
+
+using std::chrono::milliseconds;
+
+struct LimitedDisk {
+  explicit LimitedDisk(const DiskSpec& spec) : space(spec, peaks, disk, mounted) {
+    BOOST_REQUIRE(!mounted.open("data/file", storage::Disk::Open::create, file));
+  }
+  std::uint64_t free_bytes() { return mounted.free_bytes("data").value_or(UINT64_MAX); }
+
+  PeakSizes peaks;
+  Disk disk;
+  MountedDisk mounted{disk};
+  DiskSpace space;
+  std::unique_ptr<storage::File> file;
+};
+
+/// Plays the scenario, which must hold. Returns when `words` first appear in its log.
+Instant time_of(std::string_view words, const std::string& text) {
+  struct Search final : NoteSink {
+    void line(Instant at, NodeId /*node*/, Level /*level*/, std::string_view fields) override {
+      found = found == never && fields.find(wanted) != std::string_view::npos ? at : found;
+    }
+    std::string_view wanted;
+    Instant found = never;
+  } search;
+  search.wanted = words;
+  JournalingProtocol protocol;
+  Simulator simulator{protocol, std::get<Scenario>(parse_scenario(text)), 1, &search};
+  BOOST_TEST(simulator.run().violation.value_or(Violation{}).invariant == "");
+  BOOST_REQUIRE(search.found != never);
+  return search.found;
+}
+
+/// How many syncs later `words` appear if all syncs take time. `text` ends in its line `disk`.
+std::int64_t further_syncs(std::string_view words, const std::string& text) {
+  const Duration later =
+      time_of(words, text + " sync=100ms timed_syncs=all") - time_of(words, text + " sync=100ms");
+  return (later + milliseconds{50}) / milliseconds{100};
+}
+
+}  // namespace
+
+BOOST_AUTO_TEST_SUITE(sim_volumes)
+
+BOOST_AUTO_TEST_CASE(a_quota_refuses_growth_and_does_not_show_in_the_free_space) {
+  LimitedDisk node{{.volume_bytes = 1000, .limit = SpaceLimit::quota}};
+  BOOST_TEST(!node.file->reserve(1000));
+  BOOST_TEST(node.file->write_at(1000, "x").value() == EDQUOT);
+  BOOST_TEST(!node.file->write_at(999, "x"));
+  BOOST_TEST(node.free_bytes() > 1'000'000'000U);
+}
+
+BOOST_AUTO_TEST_CASE(a_volume_grows_as_its_small_sizes_end) {
+  LimitedDisk node{{.volume_bytes = 1000}};
+  node.space.take_space(0, {.state = DiskState::small, .size = percent(0)});
+  node.space.take_space(1, {.state = DiskState::small, .size = percent(60)});
+  BOOST_TEST(node.file->reserve(10).value() == ENOSPC);
+  node.space.return_space(0);
+  BOOST_TEST(node.free_bytes() == 600U);
+  node.space.return_space(1);
+  BOOST_TEST(node.free_bytes() == 1000U);
+}
+
+BOOST_AUTO_TEST_CASE(a_neighbours_file_takes_its_share_of_the_free_space_once) {
+  LimitedDisk node{{.volume_bytes = 1000}};
+  BOOST_TEST(!node.file->reserve(600));
+  node.space.take_space(0, {.state = DiskState::crowded, .size = percent(75)});
+  BOOST_TEST(node.free_bytes() == 100U);
+  BOOST_TEST(!node.file->resize(0));
+  BOOST_TEST(node.free_bytes() == 700U);
+  node.space.return_space(0);
+  BOOST_TEST(node.free_bytes() == 1000U);
+}
+
+BOOST_AUTO_TEST_CASE(a_planned_volume_follows_the_largest_state_and_the_longest_write) {
+  LimitedDisk node{{.snapshot_least = 65536, .planned = percent(100)}};
+  node.space.see_state(500'000);
+  node.space.see_state(10);
+  node.space.see_request({.verb = Verb::put, .key = "k", .value = Bytes(49'999, 'v')});
+  node.space.see_request({.verb = Verb::view, .value = Bytes(90'000, 'v')});
+  const host::SnapshotRule rule{.journal_bytes_least = 65536};
+  BOOST_TEST(node.free_bytes() == rule.volume_bytes_enough(500'000, 50'000));
+}
+
+BOOST_AUTO_TEST_CASE(a_node_has_space_again_when_the_fault_that_took_it_ends) {
+  const std::string text =
+      "disk volume_bytes=9000000\nat 10ms for 1s disk 1 crowded size=100%\n"
+      "at 20ms for 10ms disk 1 slow\nexpect answers within=5s";
+  BOOST_TEST((time_of("event=disk_full", text) < Instant{} + milliseconds{1010}));
+}
+
+BOOST_AUTO_TEST_CASE(the_first_batch_of_a_segment_waits_for_three_more_syncs) {
+  const std::string put =
+      "load operations=0\nend 5s\nat 1s ask 1 put a v\nat 2s ask 1 put k v bytes=";
+  BOOST_TEST(further_syncs("key=k result=ok", put + "10\ndisk") == 0);
+  BOOST_TEST(further_syncs("key=k result=ok", put + "70000\ndisk") == 3);
+}
+
+BOOST_AUTO_TEST_CASE(a_scaled_snapshot_syncs_as_often_as_the_one_that_it_stands_for) {
+  constexpr std::uint64_t value_bytes = 400'000;
+  std::string text = "load operations=0\nend 20s\n";
+  for (const std::string at : {"1s", "2s", "3s"}) {
+    text += "at " + at + " ask 1 put k v bytes=" + std::to_string(value_bytes) + '\n';
+  }
+  constexpr auto syncs = std::int64_t{64 * value_bytes / storage::SnapshotFiles::sync_bytes};
+  text += "disk snapshot_least=131072 sync=100ms timed_syncs=all";
+  const Duration took = time_of("event=snapshot ", text) - (Instant{} + milliseconds{3000});
+  BOOST_TEST(took / milliseconds{100} >= syncs);
+  BOOST_TEST(took / milliseconds{100} <= syncs + 6);  // four for the last write, two for its end
+}
+
+BOOST_AUTO_TEST_CASE(every_kind_of_volume_is_drawn_and_can_be_written_as_text) {
+  ProtocolTraits traits = JournalingProtocol::traits();
+  traits.survives_delays = true;
+  std::set<std::string> missing{"limit=quota", " small ", " crowded ", "expect successes"};
+  for (std::uint64_t seed = 1; seed <= 100; ++seed) {
+    const Scenario drawn = draw_scenario(traits, seed);
+    const Scenario scenario = on_volumes(drawn, traits, seed);
+    const std::string text = format_scenario(scenario);
+    BOOST_TEST((std::get<Scenario>(parse_scenario(text)) == scenario), text);
+    std::erase_if(missing, [&](const auto& words) { return text.find(words) != text.npos; });
+    const Scenario kept = on_volumes(drawn, traits, seed, VolumeLoad::kept);
+    BOOST_TEST((kept.load == drawn.load && kept.faults == drawn.faults && has_volumes(kept.disk)));
+  }
+  BOOST_TEST(missing.empty());
+}
+
+BOOST_AUTO_TEST_CASE(a_limit_without_one_clear_size_is_a_mistake) {
+  for (const char* const text : {"disk planned=100%", "disk limit=quota", "at 1s disk 1 small",
+                                 "disk planned=100% snapshot_least=65536 volume_bytes=9",
+                                 "disk volume_bytes=9\nat 1s disk 1 crowded size=101%"}) {
+    BOOST_TEST(std::holds_alternative<ScenarioError>(parse_scenario(text)), text);
+  }
+}
+
+BOOST_AUTO_TEST_SUITE_END()
+
+}  // namespace kv::sim::volumes_test
