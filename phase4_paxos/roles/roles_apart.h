@@ -12,8 +12,10 @@
 // Derived classes decide how roles run: RoleThreads with threads, LateRoles for the simulator.
 #pragma once
 
+#include <atomic>
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string_view>
 #include <vector>
 
@@ -32,6 +34,8 @@ class RolesApart : public PaxosReplica {
   bool plays(std::string_view role) const override;
   void start_role(std::string_view role, Instant now, Effects& out) override;
   void see_verdict(Instant now, DataVerdict verdict, Effects& out) override;
+  /// Values in the mailboxes count as unapplied, although the learner has not reported them yet.
+  std::optional<Footprint> footprint() const override;
 
  protected:
   struct Letter {
@@ -72,8 +76,10 @@ class RolesApart : public PaxosReplica {
  private:
   void pass_on(Bytes message) override { sent_from_home_.push_back(std::move(message)); }
   Letter hand_to_roles(NodeId from, Bytes bytes);
+  std::shared_ptr<const Bytes> share(Bytes message);
   void settle();
 
+  std::atomic<std::uint64_t> unread_value_bytes_{0};
   std::vector<Bytes> sent_from_home_;  // to roles that may be about to start
 };
 
