@@ -37,6 +37,10 @@ void add_work(const host::ReplicaHost& host, std::vector<Metric>& page) {
                   .help = "The median of the last three syncs, if it is above 0.1 s; otherwise 0",
                   .label = {},
                   .value = std::chrono::duration<double>{host.ailments().usual_sync}.count()});
+  const host::VolumeNeed need = host.ailments().volume;
+  add(page, Kind::gauge, "disk_needed_bytes", "The volume that the present data needs", need.bytes);
+  add(page, Kind::gauge, "disk_missing_bytes", "How much of it the volume or its quota lacks",
+      need.missing_bytes);
   add(page, Kind::counter, "snapshots_total", "Snapshots finished", counts.snapshots.read());
   add(page, Kind::counter, "messages_dropped_total",
       "Peers' messages dropped because the inbox was full", counts.messages_dropped.read());

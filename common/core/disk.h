@@ -40,7 +40,8 @@ class File {
   /// Waits until the written data and the file's length survive a loss of power.
   virtual std::error_code sync() = 0;
   /// Like read_at() after sync(), but reads from the disk itself. The page cache may hold data of a
-  /// write that the system gave up.
+  /// write that the system gave up. With a `count` of 0, the next reads of the file come from the
+  /// disk.
   virtual std::error_code read_synced(std::uint64_t offset, std::size_t count, Bytes& out) {
     const std::error_code error = sync();
     return error ? error : read_at(offset, count, out);

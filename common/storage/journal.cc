@@ -140,13 +140,31 @@ Journal::Space Journal::space() const {
   // When records become durable, some space looks free for a moment. So the disk counts as full
   // until there is a new spare.
   was_full_ = lacks_spare && (was_full_ || (is_stuck && tight));
-  if (was_full_) {
+  if (was_full_ || (is_paused_locked() && !plan_.space_comes)) {
     return Space::full;
   }
   // A small journal is always tight, so writes wait only below a quarter of a spare.
   awaits_spare_ = tight && (lacks_spare || left < spare_bytes_ / 4);
-  const bool is_behind = pending_bytes_ >= limits_.queue_bytes_max;
+  const bool is_behind = pending_bytes_ >= limits_.queue_bytes_max || is_paused_locked();
   return awaits_spare_ || is_behind || plan_.trims ? Space::wait : Space::free;
+}
+
+bool Journal::lacks_space() const {
+  const DiskDriver::Guard guard{driver_};
+  return is_paused_locked() ||
+         ((was_full_ || awaits_spare_) && (no_spare_ || quota_denies_spare_locked()));
+}
+
+void Journal::pause_after(std::uint64_t bytes) {
+  {
+    const DiskDriver::Guard guard{driver_};
+    const bool was_paused = is_paused_locked();
+    pauses_after_ = bytes;
+    if (!was_paused || is_paused_locked()) {
+      return;
+    }
+  }
+  driver_.wake(DiskJob::records);
 }
 
 /// At the quota the queue stays short, because its records may become urgent, and exceed the quota.
@@ -191,6 +209,9 @@ DiskStep Journal::take_batch() {
   }
   if (!batch_.empty()) {
     return DiskStep::done;
+  }
+  if (is_paused_locked() && durable_ >= plan_.urgent_records) {
+    return DiskStep::idle;
   }
   ends_segment_ = ends_segment_locked();
   const std::uint64_t bytes_max =

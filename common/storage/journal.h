@@ -78,6 +78,10 @@ class Journal {
   void follow(JournalPlan plan);
   /// Has the volume's free space measured soon. Until then, usage() returns nothing.
   void measure();
+  /// Like measure(). It also tries whether the journal's files could take `capacity_bytes`.
+  void probe(std::uint64_t capacity_bytes);
+  /// Once bytes_written() exceeds `bytes`, only the plan's urgent records are written.
+  void pause_after(std::uint64_t bytes);
   /// Call measure() first. JournalUsage::bytes_before refers to `record`.
   std::optional<JournalUsage> usage(std::uint64_t record) const;
   /// It rises when usage() has changed notably.
@@ -97,6 +101,8 @@ class Journal {
   /// How many other syncs the batches have waited for, to begin new segments.
   virtual std::uint64_t segment_syncs() const { return locked(segment_syncs_); }
   Space space() const;
+  /// True if writes wait because the journal is paused, or no further segment fits.
+  bool lacks_space() const;
   /// Says why has_space() is false, for example `the disk is full`. Call it only then.
   std::string why_no_space() const;
   /// True if the queue for the disk is full. Then don't append anything.
@@ -155,6 +161,7 @@ class Journal {
   void publish_position_locked();
   void free_old_locked();
   std::uint64_t space_left_locked() const;
+  bool is_paused_locked() const { return bytes_written_ > pauses_after_ && !records_end_; }
 
   // journal_segments.cc
   Chore next_chore();
@@ -211,6 +218,9 @@ class Journal {
   std::uint64_t next_segment_bytes_ = 0;  // the length of next_segment_
   std::uint64_t unlisted_bytes_ = 0;      // the files that files_.spares() keeps or makes
   std::uint64_t capacity_bytes_ = 0;
+  std::uint64_t probe_bytes_ = 0;  // for the next measurement
+  std::uint64_t granted_bytes_ = unlimited_bytes;
+  std::uint64_t pauses_after_ = UINT64_MAX;
   std::uint64_t measurements_wanted_ = 0;
   std::uint64_t measurements_done_ = 0;
   std::uint64_t usage_version_ = 0;

@@ -9,7 +9,7 @@ namespace kv::storage {
 /// The free space of a disk that can't tell it. Sums with it don't overflow.
 inline constexpr std::uint64_t unlimited_bytes = std::uint64_t{1} << 60;
 
-/// All sizes are lengths of files, except `written_bytes`.
+/// All sizes are lengths of files, except `written_bytes` and `pending_bytes`.
 struct JournalUsage {
   std::uint64_t capacity_bytes = 0;      // the journal's files and the volume's free space
   std::uint64_t segment_bytes = 0;       // all segments
@@ -20,9 +20,12 @@ struct JournalUsage {
   std::uint64_t trimmable_bytes = 0;     // the unused ends of all segments but the last
   std::uint64_t last_unused_bytes = 0;   // the unused end of the last one
   bool is_complete = false;              // it begins at record 0
-  bool is_refused_space = false;         // the disk has refused a spare, whatever it calls free
+  bool is_refused_space = false;         // the disk has refused a write, whatever it calls free
   /// The long segment can end as soon as one more record is appended: see JournalPlan.
   bool awaits_record = false;
+  std::uint64_t pending_bytes = 0;  // records that are not durable yet
+  /// The capacity at which the last Journal::probe() was refused.
+  std::uint64_t granted_bytes = unlimited_bytes;
 };
 
 struct JournalPlan {

@@ -37,8 +37,13 @@ void Journal::follow(JournalPlan plan) {
 }
 
 void Journal::measure() {
+  probe(0);
+}
+
+void Journal::probe(std::uint64_t capacity_bytes) {
   {
     const DiskDriver::Guard guard{driver_};
+    probe_bytes_ = std::max(probe_bytes_, capacity_bytes);
     ++measurements_wanted_;
     if (!recovered_) {
       return;
@@ -62,8 +67,10 @@ std::optional<JournalUsage> Journal::usage(std::uint64_t record) const {
                       .trimmable_bytes = segments.trimmable_bytes(),
                       .last_unused_bytes = bytes_left_,
                       .is_complete = segments.first_record() == 0,
-                      .is_refused_space = is_full(no_spare_),
-                      .awaits_record = ends_segment_locked() && pending_bytes_ == 0};
+                      .is_refused_space = is_full(no_spare_) || is_full(no_write_),
+                      .awaits_record = ends_segment_locked() && pending_bytes_ == 0,
+                      .pending_bytes = pending_bytes_,
+                      .granted_bytes = granted_bytes_};
 }
 
 std::uint64_t Journal::spare_files_bytes_locked() const {
@@ -189,13 +196,24 @@ Result<> Journal::carry_out(Chore chore) {
 }
 
 /// This job makes and removes the journal's files, so it sees them and the free space at one
-/// moment.
+/// moment. A probe leaves half of the free space to other programs.
 void Journal::measure_capacity() {
   const std::uint64_t number = locked(measurements_wanted_);
   const std::uint64_t free = files_.free_bytes();
+  std::uint64_t files = 0;
+  std::uint64_t wanted = 0;
+  {
+    const DiskDriver::Guard guard{driver_};
+    files = files_.segments().file_bytes() + next_segment_bytes_ + spare_files_bytes_locked();
+    wanted = std::exchange(probe_bytes_, 0);
+  }
+  const std::uint64_t tried = std::min(wanted - std::min(wanted, files), free / 2);
+  const std::uint64_t granted = tried > 0 ? files_.spares().probe(tried) : 0;
   const DiskDriver::Guard guard{driver_};
-  capacity_bytes_ =
-      free + files_.segments().file_bytes() + next_segment_bytes_ + spare_files_bytes_locked();
+  if (wanted > 0) {
+    granted_bytes_ = granted < tried ? files + granted : unlimited_bytes;
+  }
+  capacity_bytes_ = files + free;
   measurements_done_ = number;
 }
 

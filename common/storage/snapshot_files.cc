@@ -47,15 +47,15 @@ class Walk {
   using Verdict = SnapshotFiles::Verdict;
 
  public:
-  Walk(File& file, std::string path, std::string& why)
-      : file_(file), path_(std::move(path)), why_(why) {}
+  Walk(File& file, std::string path, Verdict after_read_error, std::string& why)
+      : file_(file), path_(std::move(path)), after_read_error_(after_read_error), why_(why) {}
 
   std::uint64_t at() const { return offset_; }
 
   bool take(std::size_t count, Bytes& out) {
     if (const auto error = file_.read_at(offset_, count, out)) {
       why_ = "snapshot: cannot read " + path_ + ": " + error.message();
-      verdict_ = may_pass(error) ? Verdict::not_read : Verdict::damaged;
+      verdict_ = may_pass(error) ? Verdict::not_read : after_read_error_;
       return false;
     }
     if (out.size() < count) {
@@ -76,6 +76,7 @@ class Walk {
  private:
   File& file_;
   std::string path_;
+  Verdict after_read_error_;
   std::string& why_;
   std::uint64_t offset_ = 0;
   Verdict verdict_ = Verdict::whole;
@@ -176,6 +177,7 @@ Result<std::uint64_t> SnapshotFiles::restore(
       return Error{why};
     }
     on_damage(why);
+    is_in_doubt_ = true;
     forget(newest);
   }
   return std::uint64_t{0};
@@ -188,17 +190,35 @@ std::uint64_t SnapshotFiles::needed_from() const {
 SnapshotFiles::Verdict SnapshotFiles::read(const Kept& snapshot,
                                            const std::function<void(ByteView)>& on_chunk,
                                            std::string& why) const {
+  return read(snapshot, Source::cache, on_chunk, why);
+}
+
+SnapshotFiles::Verdict SnapshotFiles::read_back(const Kept& snapshot,
+                                                const std::function<void(ByteView)>& on_chunk,
+                                                std::string& why) {
+  const Verdict verdict = read(snapshot, Source::disk, on_chunk, why);
+  is_in_doubt_ = is_in_doubt_ || verdict != Verdict::whole;
+  return verdict;
+}
+
+SnapshotFiles::Verdict SnapshotFiles::read(const Kept& snapshot, Source source,
+                                           const std::function<void(ByteView)>& on_chunk,
+                                           std::string& why) const {
   std::unique_ptr<File> file;
   std::uint64_t bytes = 0;
   auto error = disk_.open(snapshot.path, Disk::Open::read, file);
   if (!error) {
     error = file->size(bytes);
   }
+  if (Bytes nothing; !error && source == Source::disk) {
+    error = file->read_synced(0, 0, nothing);
+  }
   if (error) {
     why = "snapshot: cannot open " + snapshot.path + ": " + error.message();
     return Verdict::not_read;
   }
-  Walk walk{*file, snapshot.path, why};
+  Walk walk{*file, snapshot.path, source == Source::disk ? Verdict::not_read : Verdict::damaged,
+            why};
   if (read_chunks(walk, encode_head(journal_, snapshot.record), on_chunk) && walk.at() != bytes) {
     walk.damaged("has data after its end");
   }
@@ -214,8 +234,8 @@ std::error_code SnapshotFiles::begin(std::uint64_t record) {
   check(!file_);
   record_ = record;
   chunks_ = 0;
-  if (const auto error =
-          disk_.open(directory_ + "/" + std::string{unfinished_name}, Disk::Open::create, file_)) {
+  has_reserved_ = false;
+  if (const auto error = disk_.open(unfinished_path(), Disk::Open::create, file_)) {
     return error;
   }
   const Bytes head = encode_head(journal_, record);
@@ -225,7 +245,14 @@ std::error_code SnapshotFiles::begin(std::uint64_t record) {
   return end_unless_good(file_->write_at(0, head));
 }
 
-std::error_code SnapshotFiles::add(ByteView chunk) {
+/// finish() must be able to cut the rest off.
+std::error_code SnapshotFiles::reserve(std::uint64_t bytes) {
+  check(static_cast<bool>(file_));
+  has_reserved_ = bytes > offset_ && !file_->resize(offset_);
+  return has_reserved_ ? end_unless_good(file_->reserve(bytes)) : std::error_code{};
+}
+
+std::error_code SnapshotFiles::add(ByteView chunk, std::uint64_t unsynced_bytes_max) {
   check(file_ && !chunk.empty() && chunk.size() <= chunk_bytes_max);
   const Bytes head =
       encode_chunk_head(static_cast<std::uint32_t>(chunk.size()), chunks_, chunk, chain_);
@@ -235,7 +262,7 @@ std::error_code SnapshotFiles::add(ByteView chunk) {
   }
   offset_ += head.size() + chunk.size();
   ++chunks_;
-  if (!error && offset_ - synced_ >= sync_bytes) {
+  if (!error && offset_ - synced_ >= unsynced_bytes_max) {
     synced_ = offset_;
     error = file_->sync();
   }
@@ -245,12 +272,20 @@ std::error_code SnapshotFiles::add(ByteView chunk) {
 std::error_code SnapshotFiles::finish() {
   check(static_cast<bool>(file_));
   auto error = file_->write_at(offset_, encode_chunk_head(last_mark, chunks_, {}, chain_));
+  if (!error && has_reserved_) {
+    error = file_->resize(offset_ + chunk_head_bytes);
+  }
   if (!error) {
     error = file_->sync();
   }
   const std::string path = path_of(record_);
+  if (std::string why; !error && is_in_doubt_) {
+    const Verdict verdict = read_back(
+        {record_, unfinished_path()}, [](ByteView) {}, why);
+    error = verdict == Verdict::whole ? error : std::make_error_code(unverified);
+  }
   if (!error) {
-    error = disk_.rename(directory_ + "/" + std::string{unfinished_name}, path);
+    error = disk_.rename(unfinished_path(), path);
   }
   if (error) {
     return end_unless_good(error);
@@ -263,6 +298,14 @@ std::error_code SnapshotFiles::finish() {
     return error;
   }
   kept_.insert(kept_.begin(), {record_, path, offset_ + chunk_head_bytes});
+  is_in_doubt_ = false;
+  return remove_old();
+}
+
+std::error_code SnapshotFiles::remove_spare() {
+  for (; kept_.size() > 1; kept_.pop_back()) {
+    unneeded_.push_back(kept_.back().path);
+  }
   return remove_old();
 }
 
@@ -291,7 +334,7 @@ void SnapshotFiles::abandon() {
     file_.reset();
     // If the removal fails, the file only takes space. The next find() removes it, and begin()
     // empties it.
-    static_cast<void>(disk_.remove(directory_ + "/" + std::string{unfinished_name}));
+    static_cast<void>(disk_.remove(unfinished_path()));
   }
 }
 

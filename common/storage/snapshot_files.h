@@ -1,4 +1,4 @@
-// Stores snapshots on disk: complete or not at all. The two newest are kept.
+// Stores snapshots on disk: complete or not at all. The two newest are kept, while there is space.
 //
 // A snapshot is written under a temporary name, synced and renamed; then the directory is synced.
 // Its name has the number of the first record that it does not cover.
@@ -74,21 +74,40 @@ class SnapshotFiles {
   Verdict read(const Kept& snapshot, const std::function<void(ByteView)>& on_chunk,
                std::string& why) const;
 
+  /// Like read(), but from the disk itself, past the page cache. Any read error gives `not_read`.
+  /// Unless the snapshot is whole, the next finish() reads its file back before anything goes.
+  Verdict read_back(const Kept& snapshot, const std::function<void(ByteView)>& on_chunk,
+                    std::string& why);
+
   /// Ignores a damaged or redundant snapshot from now on. The next finish() removes it.
   void forget(const Kept& snapshot);
 
   /// True if a damaged or surplus file takes space. remove_old() removes those, as finish() does.
   bool has_old() const { return !unneeded_.empty() || kept_.size() > kept_max; }
   std::error_code remove_old();
+  /// Like remove_old(), and it keeps only the newest snapshot.
+  std::error_code remove_spare();
+  /// True if a snapshot has proved damaged or unreadable since the last finish().
+  bool is_in_doubt() const { return is_in_doubt_; }
 
   /// To write a snapshot: begin(), add() for each chunk (none is empty), finish(). After an error
   /// only begin() may follow. After errors that may_pass() nothing has changed.
   std::error_code begin(std::uint64_t record);
-  std::error_code add(ByteView chunk);
+  /// After begin(), it can allocate the expected size, so that nobody else takes that space.
+  std::error_code reserve(std::uint64_t bytes);
+  std::error_code add(ByteView chunk) { return add(chunk, sync_bytes); }
+  std::error_code add(ByteView chunk, std::uint64_t unsynced_bytes_max);
+  /// Fails with `unverified` if it has read the file back, and could not confirm it.
   std::error_code finish();
+  static constexpr std::errc unverified = std::errc::bad_message;
   void abandon();
 
  private:
+  enum class Source : bool { cache, disk };
+
+  Verdict read(const Kept& snapshot, Source source, const std::function<void(ByteView)>& on_chunk,
+               std::string& why) const;
+  std::string unfinished_path() const { return directory_ + "/" + std::string{unfinished_name}; }
   std::string path_of(std::uint64_t record) const;
   std::error_code end_unless_good(std::error_code error);
   std::uint64_t length_of(const std::string& path) const;
@@ -98,11 +117,13 @@ class SnapshotFiles {
   std::uint64_t journal_;
   std::vector<Kept> kept_;
   std::vector<std::string> unneeded_;  // paths; removed when the next snapshot is finished
+  bool is_in_doubt_ = false;
 
   std::unique_ptr<File> file_;  // being written
   std::uint64_t record_ = 0;
   std::uint64_t offset_ = 0;
   std::uint64_t synced_ = 0;
+  bool has_reserved_ = false;
   std::uint64_t chain_ = 0;
   std::uint32_t chunks_ = 0;
 };

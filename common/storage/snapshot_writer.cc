@@ -1,6 +1,8 @@
 #include "common/storage/snapshot_writer.h"
 
+#include <string>
 #include <utility>
+#include <vector>
 
 #include "common/core/check.h"
 
@@ -10,8 +12,8 @@ SnapshotWriter::SnapshotWriter(SnapshotFiles& files, Journal& journal, DiskDrive
                                std::size_t chunks_waiting_max)
     : files_(files), journal_(journal), driver_(driver), chunks_waiting_max_(chunks_waiting_max) {}
 
-void SnapshotWriter::begin(std::uint64_t record) {
-  start({.kind = Task::Kind::begin, .record = record});
+void SnapshotWriter::begin(std::uint64_t record, std::uint64_t expected_bytes) {
+  start({.kind = Task::Kind::begin, .record = record, .expected_bytes = expected_bytes});
 }
 
 void SnapshotWriter::drop() {
@@ -23,6 +25,7 @@ void SnapshotWriter::start(Task first) {
     const DiskDriver::Guard guard{driver_};
     check(!writing_ && tasks_.empty());
     writing_ = true;
+    bytes_done_ = 0;
   }
   enqueue(std::move(first));
 }
@@ -59,6 +62,34 @@ std::optional<Result<>> SnapshotWriter::outcome() const {
   return outcome_;
 }
 
+std::optional<std::uint64_t> SnapshotWriter::bytes_done() const {
+  const DiskDriver::Guard guard{driver_};
+  return !tasks_.empty() && tasks_.front().kind == Task::Kind::finish ? std::nullopt : bytes_done_;
+}
+
+void SnapshotWriter::count_done(ByteView chunk) {
+  const DiskDriver::Guard guard{driver_};
+  bytes_done_ = bytes_done_.value_or(0) + chunk.size();
+}
+
+void SnapshotWriter::end_count() {
+  {
+    const DiskDriver::Guard guard{driver_};
+    bytes_done_.reset();
+  }
+  driver_.tell_progress(false);
+}
+
+void SnapshotWriter::hurry(bool hurries) {
+  const DiskDriver::Guard guard{driver_};
+  hurries_ = hurries;
+}
+
+std::uint64_t SnapshotWriter::sync_bytes() const {
+  const DiskDriver::Guard guard{driver_};
+  return (hurries_ ? 16 : 1) * SnapshotFiles::sync_bytes;
+}
+
 DiskStep SnapshotWriter::write() {
   Task task;
   {
@@ -79,6 +110,7 @@ DiskStep SnapshotWriter::write() {
     if (!done || finishes || task.kind == Task::Kind::drop) {
       tasks_.clear();
       writing_ = false;
+      bytes_done_.reset();
       outcome_ = std::move(done);
     }
   }
@@ -88,14 +120,17 @@ DiskStep SnapshotWriter::write() {
 
 Result<> SnapshotWriter::execute(const Task& task) {
   switch (task.kind) {
-    case Task::Kind::begin:
-      return outcome_of(files_.begin(task.record));
+    case Task::Kind::begin: {
+      const std::error_code error = files_.begin(task.record);
+      return outcome_of(error ? error : files_.reserve(task.expected_bytes));
+    }
     case Task::Kind::chunk:
-      return outcome_of(files_.add(task.chunk));
+      count_done(task.chunk);
+      return outcome_of(files_.add(task.chunk, sync_bytes()));
     case Task::Kind::finish:
       return outcome_of(files_.finish());
     case Task::Kind::drop:
-      return drop_redundant();
+      return drop_spare_copy();
   }
   return {};
 }
@@ -104,34 +139,51 @@ Result<> SnapshotWriter::outcome_of(std::error_code error) {
   if (!error) {
     return {};
   }
+  if (error == SnapshotFiles::unverified) {
+    return Error{"it cannot be read back whole: check the disk", error};
+  }
   if (!may_pass(error)) {
     driver_.fail("snapshot: cannot write: " + error.message());
   }
   return Error{is_full(error) ? "the disk is full" : error.message(), error};
 }
 
-/// It first reads all that a start without the dropped snapshot would read.
-Result<> SnapshotWriter::drop_redundant() {
-  using Verdict = SnapshotFiles::Verdict;
-  if (!files_.has_old()) {
-    const std::vector<SnapshotFiles::Kept> kept = files_.kept();
-    check(!kept.empty());
-    const auto only_check = [](ByteView) {};
-    std::string why;
-    const Verdict older = kept.size() > 1 ? files_.read(kept[1], only_check, why) : Verdict::whole;
-    if (older == Verdict::damaged && files_.read(kept[0], only_check, why) == Verdict::whole) {
-      files_.forget(kept[1]);
-      journal_.truncate_before(kept[0].record);
-    } else if (older != Verdict::whole) {
-      return Error{why};
-    } else if (journal_.read(files_.needed_from(), only_check)) {
-      files_.forget(kept[0]);
-    } else {
-      return Error{"the journal before the newest snapshot cannot be read"};
-    }
+/// The journal goes first, because writes may wait for its segments.
+Result<> SnapshotWriter::drop_spare_copy() {
+  const Result<std::uint64_t> needed_from = verify_needed_files();
+  if (!needed_from) {
+    return needed_from.error();
   }
-  const Result<> removed = outcome_of(files_.remove_old());
+  end_count();
+  journal_.truncate_before(*needed_from);
+  const Result<> removed = outcome_of(files_.remove_spare());
   return removed && files_.has_old() ? Error{"the file cannot be removed now"} : removed;
+}
+
+/// Returns the record of the newest whole snapshot, or 0 if the journal alone has everything.
+Result<std::uint64_t> SnapshotWriter::verify_needed_files() {
+  using Verdict = SnapshotFiles::Verdict;
+  const auto count = [this](ByteView chunk) {
+    count_done(chunk);
+    driver_.tell_progress(false);
+  };
+  std::uint64_t from = 0;
+  for (const SnapshotFiles::Kept& snapshot : std::vector{files_.kept()}) {
+    std::string why;
+    const Verdict verdict = files_.read_back(snapshot, count, why);
+    if (verdict == Verdict::not_read) {
+      return Error{why};
+    }
+    if (verdict == Verdict::whole) {
+      from = snapshot.record;
+      break;
+    }
+    files_.forget(snapshot);
+  }
+  if (files_.has_old() && !journal_.read(from, count)) {
+    return Error{"a snapshot is damaged, and the older files cannot replace it"};
+  }
+  return from;
 }
 
 bool SnapshotWriter::finishes_next() const {

@@ -26,14 +26,23 @@ class SnapshotWriter {
   /// Use the files only while no snapshot is being written.
   SnapshotFiles& files() { return files_; }
 
-  void begin(std::uint64_t record);
+  void begin(std::uint64_t record) { begin(record, 0); }
+  /// The file takes `expected_bytes` at once.
+  void begin(std::uint64_t record, std::uint64_t expected_bytes);
   bool wants_chunk() const;
   void add(Bytes chunk);
   /// Call it when all chunks are added, and all records before the snapshot are durable.
   void finish();
-  /// Frees space, instead of writing a snapshot. It removes damaged and surplus snapshots, or else
-  /// the newest one. That one stays unless the older files prove to be intact.
+  /// Frees space, instead of writing a snapshot. It reads the newest snapshot back. If that is
+  /// whole, all older files go. A damaged one goes if the older snapshot and the journal after it
+  /// are whole. After a read error, nothing goes.
   void drop();
+  /// How much of the snapshot is written, or read back. Nothing once that part has ended.
+  std::optional<std::uint64_t> bytes_done() const;
+  /// A snapshot that hurries syncs less often. That may delay the journal's syncs.
+  void hurry(bool hurries);
+  /// How much it writes between two syncs now.
+  std::uint64_t sync_bytes() const;
   /// Returns nothing while the snapshot is being written. An error means that the writer gave up,
   /// because a resource such as disk space ran out.
   std::optional<Result<>> outcome() const;
@@ -52,13 +61,17 @@ class SnapshotWriter {
   struct Task {
     enum class Kind : std::uint8_t { begin, chunk, finish, drop } kind = Kind::begin;
     std::uint64_t record = 0;
+    std::uint64_t expected_bytes = 0;
     Bytes chunk;
   };
 
   void start(Task first);
   void enqueue(Task task);
   Result<> execute(const Task& task);
-  Result<> drop_redundant();
+  Result<> drop_spare_copy();
+  Result<std::uint64_t> verify_needed_files();
+  void count_done(ByteView chunk);
+  void end_count();
   Result<> outcome_of(std::error_code error);
 
   SnapshotFiles& files_;
@@ -70,6 +83,8 @@ class SnapshotWriter {
   std::deque<Task> tasks_;
   bool writing_ = false;
   Result<> outcome_;
+  std::optional<std::uint64_t> bytes_done_;
+  bool hurries_ = false;
   bool ends_ = false;
 };
 

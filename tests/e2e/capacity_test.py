@@ -49,7 +49,7 @@ def start_alone(box, phase, **flags):
 @pytest.mark.parametrize("phase", PHASES)
 def test_three_replicas_churn_on_the_least_volume_that_the_manual_names(box, replicas):
     for node in replicas.rpc:
-        SmallDisk(box, f"data{node}", mib=formula("6 × D + 88 MiB", D=2 * MIB) // MIB).skip_unless_mounted()
+        SmallDisk(box, f"data{node}", mib=formula("4 × D + 88 MiB", D=2 * MIB) // MIB).skip_unless_mounted()
     servers = replicas.start_all(resp=0, sync="always", answer_timeout="60s")
     replicas.works()
 
@@ -60,6 +60,40 @@ def test_three_replicas_churn_on_the_least_volume_that_the_manual_names(box, rep
     with concurrent.futures.ThreadPoolExecutor(9) as clients:
         list(clients.map(churn, servers * 3))
     assert not any(server.log.count("event=(disk_full|no_snapshot|snapshot_dropped)") for server in servers)
+
+
+@pytest.mark.parametrize("phase", [4, 5])
+def test_the_planned_volume_also_holds_a_peers_snapshot(box, replicas):
+    SmallDisk(box, "data3", mib=formula("4 × D + 88 MiB", D=100_000_000) // MIB).skip_unless_mounted()
+    first, _, third = replicas.start_all(resp=0, answer_timeout="60s")
+    replicas.works()
+
+    def churn(server, count):
+        for request in sets(count, 100):
+            assert first_answer(lambda: server.call(*request)) == "OK"
+
+    churn(third, 180)
+    third.kill()
+    churn(first, 300)
+    third = replicas.start(3, resp=0, answer_timeout="60s")
+    third.log.shows("event=image_taken")
+    churn(third, 200)
+    assert not third.log.count("event=(disk_full|no_snapshot|disk_too_small)")
+
+
+@pytest.mark.parametrize("phase", PHASES)
+def test_a_replica_churns_on_the_smallest_volume_that_does_not_fill(box, phase):
+    SmallDisk(box, "data", mib=int(formula("2.5 × D + 32 MiB", D=60_000_000)) // MIB).skip_unless_mounted()
+    assert write(start_alone(box, phase), sets(300, 60)) == 300
+
+
+@pytest.mark.parametrize("phase", PHASES)
+def test_with_ample_space_a_busy_replica_keeps_its_spare_copy_and_its_formula(box, phase):
+    server = start_alone(box, phase)
+    for _ in range(10):
+        assert write(server, sets(30, 20)) == 30
+        eventually(lambda: bytes_in(box / "data") <= formula("8 × D + 100 MiB", D=20 * MIB), despite=FileNotFoundError)
+    assert not server.log.count("event=spare_copy_dropped")
 
 
 @pytest.mark.parametrize("phase", PHASES)

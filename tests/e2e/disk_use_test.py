@@ -41,7 +41,7 @@ def test_a_small_store_on_a_full_disk_finishes_a_long_write_refuses_the_next_and
     replica.comes_to_answer("PUT small 1", "OK$")
     box.run("dd", "if=/dev/zero", "of=small/filler", "bs=64k", status=1)
 
-    assert fill(replica) == "UNAVAILABLE the disk is full"
+    assert fill(replica).startswith("UNAVAILABLE the disk is full")
     assert replica.tell("GET small", "GET large1") == ["VALUE 1", f"VALUE {LARGE_VALUE}"]
 
     (box / "small/filler").unlink()

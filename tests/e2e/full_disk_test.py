@@ -23,11 +23,13 @@ def test_one_full_disk_stops_all_writes_and_no_read_until_it_has_space(box):
 
     expect(FULL, fill(cluster[1]))
     expect(FULL, cluster[2].ask("PUT small 3"))
-    expect("UNAVAILABLE the disk is full", cluster[3].ask("PUT small 3"))
+    expect("UNAVAILABLE the disk is full", cluster[3].ask("PUT small 3").split(":")[0])
     expect("VALUE 1", *(node.ask("GET small") for node in cluster.values()))
     becomes(lambda: cluster[1].metrics()["in_doubt"], 0)
     becomes(lambda: cluster[1].metrics()["full_disks"], 1)
     assert cluster[1].page("/healthz").status == 503
+
+    assert "the disk of node 3 is too small: it needs" in cluster.ctl("status").out
 
     disk.enlarge()
     cluster[1].comes_to_answer("PUT small 2", "OK$")

@@ -1,5 +1,6 @@
 """A replica's real disk: the process is killed during writes, and its file system becomes full."""
 import itertools
+import re
 import threading
 
 import pytest
@@ -50,7 +51,10 @@ def test_a_full_disk_refuses_writes_until_it_has_space_and_loses_none(box):
     replica = start_replica(box, "small/data")
     assert replica.ask("PUT small 1") == "OK"
 
-    assert fill(replica) == FULL
+    needed = re.fullmatch(rf"{FULL}: this replica needs (\d+) MiB, and has \d+ MiB", fill(replica))
+    assert needed and 300 < int(needed[1]) < 4 * 80 + 88
+    assert replica.metrics()["disk_needed_bytes"] > replica.metrics()["disk_missing_bytes"] > 200 << 20
+    replica.log.shows("warn .*event=disk_too_small")
     assert replica.ask("GET small") == "VALUE 1"
     assert replica.page("/healthz").status == 503
     replica.log.shows("error .*event=disk_full")
@@ -73,7 +77,7 @@ def test_a_replica_survives_a_full_disk_on_which_each_write_takes_new_blocks(box
 
     box.run("cp", "-r", "--reflink=always", "xfs/data", "xfs/copy")
     box.run("dd", "if=/dev/zero", "of=xfs/filler", "bs=64k", status=1)
-    replica.comes_to_answer("PUT small 3", f"{FULL}$", meanwhile="OK$")
+    replica.comes_to_answer("PUT small 3", FULL, meanwhile="OK$")
 
     (box / "xfs/filler").unlink()
     replica.comes_to_answer("PUT small 2", "OK$")

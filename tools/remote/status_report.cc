@@ -143,6 +143,9 @@ std::string remarks_on(const MemberView& member, const ClusterView& view) {
     text = fmt::format("{} is unhealthy: {}\n", node, trouble);
   }
   text += remark_on_disk(member, view);
+  if (const std::string volume = remark_on_volume(member); !volume.empty()) {
+    text += volume + "\n";
+  }
   for (const DeadRole& role : dead_roles_of(*member.probe.status)) {
     text += fmt::format("the {} of {} is down\n", role.name, node);
   }
@@ -204,8 +207,9 @@ host::JsonObject json_of(const MemberView& member, const ClusterView& view) {
   add_text_or_null(json, "disk", id_text(status != nullptr ? status->disk : member.listed_disk));
   json.add("disk_refused", member.is_refused());
   add_count_or_null(json, "lag_entries", lag_of(member, view));
-  for (const char* const metric : {"applied_entries", "feature_level_max", "store_items",
-                                   "store_bytes", "disk_bytes", "disk_free_bytes"}) {
+  for (const char* const metric :
+       {"applied_entries", "feature_level_max", "store_items", "store_bytes", "disk_bytes",
+        "disk_free_bytes", "disk_needed_bytes", "disk_missing_bytes"}) {
     add_count_or_null(json, metric, count_at(member, metric));
   }
   status != nullptr
@@ -215,6 +219,17 @@ host::JsonObject json_of(const MemberView& member, const ClusterView& view) {
 }
 
 }  // namespace
+
+std::string remark_on_volume(const MemberView& member) {
+  const std::int64_t missing = count_at(member, "disk_missing_bytes").value_or(0);
+  if (missing <= 0) {
+    return {};
+  }
+  const std::int64_t needed = count_at(member, "disk_needed_bytes").value_or(0);
+  const auto mib = [](std::int64_t bytes) { return (bytes + (1 << 20) - 1) >> 20; };
+  return fmt::format("the disk of {} is too small: it needs {} MiB. Add {} MiB",
+                     node_text(member.node), mib(needed), mib(missing));
+}
 
 std::string status_text(const ClusterView& view) {
   if (!view.is_known()) {

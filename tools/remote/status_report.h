@@ -21,4 +21,7 @@ std::string status_json(const ClusterView& view);
 /// The result of the command: it fails if the cluster takes no writes, or another one answers too.
 Result<> status_result(const ClusterView& view);
 
+/// Says which size the member's volume needs. Empty if it is large enough.
+std::string remark_on_volume(const MemberView& member);
+
 }  // namespace kv::remote

@@ -11,6 +11,7 @@
 #include "common/kv/replica.h"
 #include "common/replica/loop/snapshot_rule.h"
 #include "common/replica/loop/snapshot_taker.h"
+#include "common/replica/loop/volume_size.h"
 #include "common/storage/journal.h"
 #include "common/storage/snapshot_files.h"
 
@@ -51,17 +52,25 @@ class DiskKeeper {
   /// off.
   bool admit(Instant now, ByteView message);
 
+  /// It is 0 until the first decision.
+  VolumeNeed need() const { return {decision_.needed_bytes, missing_bytes_}; }
+
  private:
-  /// Two snapshots free the journal. A third is needed if the first began before a long segment
-  /// ended.
+  /// With ample space, two snapshots free the journal. A third is needed if the first began before
+  /// a long segment ended.
   static constexpr int idle_snapshots_max = 3;
 
   Duration pause() const;
   void watch_replica(Instant now);
+  void watch_space(Instant now);
   void follow_taker();
-  Bytes review(Instant now, Host host, const storage::JournalUsage& usage);
+  void pace_journal();
+  void pass_plan_on();
+  Bytes review(Instant now, storage::JournalUsage usage);
+  Bytes carry_out(Instant now, const storage::JournalUsage& usage);
   DiskFacts facts(Instant now, const storage::JournalUsage& usage) const;
   storage::SnapshotFiles::Kept newest() const;
+  std::uint64_t snapshot_bytes() const;
   Bytes neutral_record();
 
   const SnapshotRule rule_;
@@ -77,8 +86,17 @@ class DiskKeeper {
   Host host_ = Host::ready;                     // at that decision
   std::optional<std::uint64_t> usage_version_;  // after the last turn
   bool taker_was_busy_ = false;
-  bool is_measuring_ = false;  // no decision has followed the last Journal::measure()
+  bool takes_snapshot_ = false;  // its last task was no drop
+  bool is_measuring_ = false;    // no decision has followed the last Journal::measure()
   Instant measures_at_{};
+  VolumeSize volume_{rule_.journal_bytes_least, rule_.idle_after};
+  std::uint64_t missing_bytes_ = 0;
+  Instant gives_up_at_ = never;  // writes wait for space, and are refused from then on
+  bool has_given_up_ = false;
+
+  // For pace_journal():
+  std::uint64_t task_bytes_ = 0;      // what the taker will write or read
+  std::uint64_t written_before_ = 0;  // by the journal
 
   // For admit():
   bool exceeds_quota_ = false;  // and no snapshot has begun

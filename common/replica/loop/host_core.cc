@@ -176,27 +176,6 @@ void HostCore::take_input(TurnInput& input) {
   }
 }
 
-/// Tells the Replica and the log when the disk becomes full, and when it has space again.
-void HostCore::check_disk_space() {
-  const bool had_space = storage::Journal::has_space(std::exchange(disk_space_, journal_.space()));
-  const bool has_space = storage::Journal::has_space(disk_space_);
-  backlogged_ = journal_.backlogged();
-  if (has_space == had_space) {
-    return;
-  }
-  replica_.see_room(has_space);
-  driver_.see_call();
-  const std::string why = has_space
-                              ? "commands are taken again"
-                              : journal_.why_no_space() +
-                                    ": commands that change something are refused until it is not";
-  driver_.note(has_space ? Level::info : Level::error,
-               wire::LogFields{}
-                   .add("event", has_space ? "disk_has_room" : "disk_full")
-                   .add("why", why)
-                   .text());
-}
-
 void HostCore::deliver_messages() {
   if (input_paused()) {
     return;
@@ -357,8 +336,7 @@ void HostCore::resubmit_requests() {
 void HostCore::deliver_request(WaitingRequest& request, const Stamp& stamp) {
   // A full disk refuses writes. Once the reserve is used up too, it refuses everything.
   if (disk_space_ == Space::none || (disk_space_ == Space::full && needs_disk(request))) {
-    return open_.answer(request.id,
-                        {.status = Status::unavailable, .why = journal_.why_no_space()});
+    return open_.answer(request.id, {.status = Status::unavailable, .why = why_no_space()});
   }
   // Nobody waits for a read after its deadline. The end of this turn answers it.
   if (request.submitted + options_.request_timeout <= now_ && !needs_disk(request)) {
@@ -479,30 +457,6 @@ void HostCore::send_to_peers(const Bytes& signal) {
       effects_.send_before_sync(member.node, signal);
     }
   }
-}
-
-/// A distrusted replica keeps its files, because they may be older than the damage. A snapshot that
-/// has begun stays unfinished meanwhile.
-void HostCore::keep_disk() {
-  if (is_distrusted()) {
-    return keeper_ ? keeper_->suspend() : void();
-  }
-  using Host = DiskKeeper::Host;
-  const Host host = may_begin_snapshot()                       ? Host::ready
-                    : stopping() || !roles_to_restart_.empty() ? Host::awaits_records
-                                                               : Host::lacks_role;
-  if (Bytes record = keeper_ ? keeper_->advance(now_, host) : Bytes{}; !record.empty()) {
-    effects_.records.push_back(std::move(record));
-    apply_effects();
-  }
-  snapshots_.advance(now_, may_begin_snapshot());
-}
-
-Instant HostCore::disk_work_due() const {
-  if (is_distrusted()) {
-    return never;
-  }
-  return std::min(snapshots_.due(now_, may_begin_snapshot()), keeper_ ? keeper_->due() : never);
 }
 
 void HostCore::exchange_subscribers() {

@@ -154,7 +154,6 @@ class HostCore {
   // host_core.cc
   bool has_input() const;
   void take_input(TurnInput& input);
-  void check_disk_space();
   void deliver_messages();
   Stamp stamp_now();
   bool takes_requests() const;
@@ -169,8 +168,6 @@ class HostCore {
   void report_members();
   void announce_watchers();
   void send_to_peers(const Bytes& signal);
-  void keep_disk();
-  Instant disk_work_due() const;
   void exchange_subscribers();
   void apply_effects();
   void send_messages(std::vector<Send>& sends);
@@ -181,6 +178,14 @@ class HostCore {
   bool may_begin_snapshot() const {
     return !stopping() && dead_roles_.empty() && roles_to_restart_.empty();
   }
+
+  // host_core_disk.cc
+  VolumeNeed volume_need() const { return keeper_ ? keeper_->need() : VolumeNeed{}; }
+  std::string why_no_space() const;
+  void warn_of_small_volume();
+  void check_disk_space();
+  void keep_disk();
+  Instant disk_work_due() const;
 
   // host_core_ailments.cc
   bool take_host_message(const PeerMessage& message);
@@ -238,6 +243,7 @@ class HostCore {
   std::deque<WithheldEffects> withheld_;
   Space disk_space_ = Space::free;
   bool backlogged_ = false;
+  std::uint64_t warned_need_bytes_ = 0;
   std::uint64_t segment_syncs_seen_ = 0;
   std::optional<std::uint64_t> reported_members_version_;  // the driver has this version
   std::map<std::string, int> dead_roles_;      // counts each role's kills that still last

@@ -11,7 +11,8 @@ Ailments HostCore::ailments() const {
   return {.why_distrusted = std::string{audit_refusal()},
           .usual_sync = slow_disks_.usual_sync(),
           .disk_delay = slow_disks_.delay(),
-          .writes_fail = open_.failed_writes() > 1};
+          .writes_fail = open_.failed_writes() > 1,
+          .volume = volume_need()};
 }
 
 /// Takes a peer's message if it is for the host. These need no disk, so they are handled while the

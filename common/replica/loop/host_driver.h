@@ -24,12 +24,23 @@ struct Outage {
   bool refuses = false;  // false: the Replica still answers, and `why` is added to its refusals
 };
 
+/// The size of a volume or quota on which a replica takes writes for ever, with its present data.
+struct VolumeNeed {
+  std::uint64_t bytes = 0;  // 0 without a SnapshotRule
+  std::uint64_t missing_bytes = 0;
+
+  /// Adds the sizes to a message, if space is missing.
+  std::string added_to(std::string why) const;
+  bool operator==(const VolumeNeed&) const = default;
+};
+
 /// What troubles a replica that runs.
 struct Ailments {
   std::string why_distrusted{};  // its data is disputed or damaged, so it serves nobody; or empty
   Duration usual_sync{};         // of its own disk; 0 if that is fast
   Duration disk_delay{};         // how long the slowest member's syncs take now; 0 if all are fast
   bool writes_fail = false;      // during that delay, its last writes have failed
+  VolumeNeed volume{};
 
   bool operator==(const Ailments&) const = default;
 };

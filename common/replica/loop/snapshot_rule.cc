@@ -2,17 +2,12 @@
 
 #include <algorithm>
 #include <bit>
-#include <optional>
 
 namespace kv::host {
 namespace {
 
 /// A larger state may take more work to replay. So snapshots take a fixed share of the time.
 constexpr std::uint64_t replay_work_per_byte = 3;
-
-std::uint64_t minus(std::uint64_t amount, std::uint64_t less) {
-  return amount - std::min(amount, less);
-}
 
 /// The sizes in the comments are a server's.
 class DiskDecider {
@@ -22,19 +17,22 @@ class DiskDecider {
   DiskDecider(const SnapshotRule& rule, const DiskFacts& facts) : rule_(rule), facts_(facts) {}
 
   DiskDecision decide() const {
-    const bool wants = facts_.can_snapshot && (is_due() || holds_too_much() || runs_short());
-    if (const auto decision = wants && can_cycle() ? free_journal() : std::nullopt) {
-      return *decision;
+    // Space is short if a peer's snapshot and the next own one might not fit.
+    const bool is_short = free_ < 2 * (next_ + least_);
+    if (is_short && facts_.can_drop && (spare_copy_ > 0 || facts_.has_old_files)) {
+      return task(Step::drop_snapshot, minus(next_, spare_copy_));
     }
-    // The journal can't be freed. A snapshot still shortens a start, if it fits beside the reserve.
-    if (facts_.can_snapshot && is_due() && available() >= next_snapshot() + 3 * least_) {
-      return snapshot_within(next_snapshot());
+    if (free_ < applied_ + short_segment_ || needed_ + free_ < 2 * applied_ + least_) {
+      return without_snapshots();
     }
-    // Writes need the space more than a start needs the snapshot.
-    const bool gains = facts_.has_old_files || facts_.newest_snapshot_bytes >= least_ / 4;
-    const bool drops =
-        (wants || !can_cycle()) && available() < 2 * least_ && facts_.can_drop && gains;
-    return decision_for(drops ? Step::drop_snapshot : Step::none);
+    if (!facts_.can_snapshot || !(is_due() || holds_too_much() || fills_its_share())) {
+      return decision_for(Step::none);
+    }
+    const std::uint64_t bytes = next_ + minus(journal_.pending_bytes, journal_.last_unused_bytes);
+    DiskDecision decision =
+        task(free_ >= bytes + journal_.spare_bytes ? Step::snapshot : Step::await_space, bytes);
+    decision.journal.ends_long_segment = holds_too_much() || fills_its_share();
+    return decision;
   }
 
  private:
@@ -59,126 +57,91 @@ class DiskDecider {
   /// The state has shrunk, or the replica has time to tidy up.
   bool holds_too_much() const {
     const std::uint64_t journal = facts_.is_idle ? usual_interval() : 3 * interval();
-    return !only_fills() && facts_.snapshot_bytes + journal_.segment_bytes >
-                                2 * next_snapshot() + journal + 2 * segment_bytes();
+    return !only_fills() && needed_ + spare_copy_ > 2 * applied_ + journal + 2 * segment_bytes();
   }
 
-  /// The rest of the journal's share takes the writes that come during the snapshots.
-  bool runs_short() const {
-    const bool is_short = journal_.segment_bytes > journal_share() / 2 ||
-                          available() < two_snapshots() + journal_share() / 2 ||
-                          journal_.is_refused_space;
-    const bool has_garbage = journal_.segment_bytes > journal_.last_segment_bytes ||
-                             journal_.last_segment_bytes > 2 * segment_bytes() ||
-                             facts_.snapshot_bytes > 2 * next_snapshot() + segment_bytes();
-    return is_short && has_garbage && !only_fills();
-  }
+  /// The other two thirds of the room are for a peer's snapshot, and for the writes meanwhile.
+  bool fills_its_share() const { return tail_ > room_ / 3; }
 
-  /// The journal holds little but live data, so snapshots would only add to it. From 256 MiB on we
-  /// don't count on that, because release 0.4.0 takes its first snapshot there.
+  /// The journal holds little but live data, and less than 256 MiB.
   bool only_fills() const {
     return journal_.is_complete &&
-           journal_.written_bytes < std::min(state_ + state_ / 5, fixed_interval_);
-  }
-
-  // --- space ---
-
-  std::uint64_t volume() const { return journal_.capacity_bytes + facts_.snapshot_bytes; }
-  /// The free space, once all spares are gone.
-  std::uint64_t available() const { return minus(journal_.capacity_bytes, journal_.segment_bytes); }
-  /// The state's size is an estimate, and a snapshot has a head.
-  std::uint64_t next_snapshot() const { return state_ + state_ / 32 + least_ / 64; }
-
-  /// The space for the next two snapshots. The second one can use what the first one frees.
-  std::uint64_t two_snapshots() const {
-    const std::uint64_t freed =
-        facts_.snapshot_bytes - facts_.newest_snapshot_bytes + journal_.bytes_before;
-    return next_snapshot() + minus(next_snapshot(), freed);
-  }
-
-  /// The volume holds three snapshots, and a fourth that a peer may send through the journal. A
-  /// tight volume does without the fourth, so that snapshots don't follow each other too closely.
-  std::uint64_t journal_share() const {
-    return std::max(minus(volume(), 4 * state_),
-                    std::min({minus(volume(), 3 * state_), volume() / 3, 3 * fixed_interval_}));
-  }
-
-  /// True if the volume lets snapshots free the journal again and again, at a bearable cost.
-  bool can_cycle() const {
-    return journal_share() >= std::clamp(state_ / 4, least_, fixed_interval_);
-  }
-
-  /// Short segments are freed sooner. Long ones waste less at their ends, and need fewer syncs.
-  std::uint64_t segment_bytes() const {
-    if (only_fills() || !can_cycle()) {
-      return 4 * least_;
-    }
-    const std::uint64_t bytes = std::min(std::max(least_, state_ / 4), journal_share() / 8);
-    return std::clamp(std::bit_floor(bytes), least_ / 4, 2 * least_);
+           journal_.written_bytes < std::min(state_ + state_ / 5, 32 * least_);
   }
 
   // --- how ---
 
-  /// Returns the first step towards two snapshots, or nothing if they can't be made to fit.
-  std::optional<DiskDecision> free_journal() const {
-    const std::uint64_t short_segment = least_ / 16;  // for the records between the two
-    if (available() >= two_snapshots() + short_segment) {
-      DiskDecision decision = snapshot_within(two_snapshots() + journal_share() / 4);
-      // A quarter of the share stays for urgent records. A journal near or beyond that limit may
-      // still grow by an eighth of the share.
-      const std::uint64_t share = journal_share();
-      decision.journal.quota_bytes =
-          std::min(decision.journal.quota_bytes,
-                   std::max(share / 4 * 3, journal_.segment_bytes + share / 8));
-      decision.journal.ends_long_segment = holds_too_much() || runs_short();
-      return decision;
-    }
-    std::uint64_t trimmed = available() + journal_.trimmable_bytes;
-    if (trimmed >= short_segment && journal_.last_segment_bytes > 4 * short_segment) {
-      trimmed += journal_.last_unused_bytes;  // after a short segment has taken over
-    }
-    const bool fits_without_newest =
-        trimmed + facts_.newest_snapshot_bytes >= 2 * (next_snapshot() + short_segment);
-    if (facts_.can_drop && (facts_.has_old_files || fits_without_newest)) {
-      return decision_for(Step::drop_snapshot);
-    }
-    if (trimmed < two_snapshots() + 2 * short_segment) {
-      return std::nullopt;
-    }
-    DiskDecision decision = decision_for(Step::await_space);
-    decision.journal.segment_bytes = decision.journal.reusable_bytes_max = 0;
-    decision.journal.ends_long_segment = decision.journal.trims = true;
-    return decision;
-  }
-
-  /// The journal leaves `bytes` of the volume alone.
-  DiskDecision snapshot_within(std::uint64_t bytes) const {
-    const bool fits =
-        available() >= journal_.spare_bytes + next_snapshot() + facts_.unapplied_bytes;
-    DiskDecision decision = decision_for(fits ? Step::snapshot : Step::await_space);
-    decision.journal.quota_bytes =
-        minus(journal_.capacity_bytes, bytes + 2 * facts_.unapplied_bytes);
-    return decision;
+  /// Short segments are freed sooner. Long ones waste less at their ends, and need fewer syncs.
+  std::uint64_t segment_bytes() const {
+    const std::uint64_t ample =
+        only_fills() ? 4 * least_ : std::clamp(state_ / 4, least_, 2 * least_);
+    return std::bit_floor(std::clamp(room_ / 8, least_ / 8, ample));
   }
 
   DiskDecision decision_for(Step step) const {
     const std::uint64_t segment = segment_bytes();
-    const std::uint64_t reusable = std::min(interval() + 2 * segment, journal_share() / 2);
-    return {
-        .step = step,
-        .journal = {.segment_bytes = segment,
-                    .reserve_bytes = least_,
-                    .reusable_bytes_max = facts_.is_idle ? 0 : reusable - reusable % segment,
-                    .space_comes = step != Step::none},
-        .unapplied_bytes_max = can_cycle() ? std::max(least_, journal_share() / 8) : UINT64_MAX};
+    const std::uint64_t reusable = interval() + 2 * segment;
+    const std::uint64_t quota = journal_.bytes_before + room_ / 2;
+    return {.step = step,
+            .journal = {.segment_bytes = segment,
+                        .reserve_bytes = least_,
+                        .reusable_bytes_max = facts_.is_idle ? 0 : reusable - reusable % segment,
+                        .quota_bytes = std::min(quota, minus(journal_.capacity_bytes, next_)),
+                        .space_comes = true},
+            .unapplied_bytes_max = std::max(least_, minus(room_, state_) / 8),
+            .counted_on_bytes = needed_ + std::max(spare_copy_, tail_) + 2 * next_,
+            .needed_bytes =
+                std::max(rule_.volume_bytes_enough(state_, 0), needed_ + next_ + 2 * least_)};
+  }
+
+  /// A task needs `bytes` of the free space. Meanwhile the journal may take half of the rest.
+  DiskDecision task(Step step, std::uint64_t bytes) const {
+    DiskDecision decision = decision_for(step);
+    const std::uint64_t rest = minus(free_, bytes);
+    decision.step_quota_bytes = journal_.segment_bytes + rest / 2;
+    decision.journal.quota_bytes =
+        std::min(decision.journal.quota_bytes, decision.step_quota_bytes);
+    decision.paced_bytes = (rest + journal_.last_unused_bytes) / 3;
+    return decision;
+  }
+
+  /// The journal may fill the volume, but only so far that the planned size can free it again.
+  DiskDecision without_snapshots() const {
+    DiskDecision decision = decision_for(Step::none);
+    storage::JournalPlan& plan = decision.journal;
+    // The last segment's end can go once a short segment has taken over.
+    std::uint64_t trimmed = free_ + journal_.trimmable_bytes;
+    if (trimmed >= short_segment_ && journal_.last_segment_bytes > 4 * short_segment_) {
+      trimmed += journal_.last_unused_bytes;
+    }
+    if (needed_ >= 3 * state_ + least_ && trimmed >= next_ + 2 * short_segment_) {
+      decision.step = Step::await_space;
+      plan = {.segment_bytes = 0, .space_comes = true, .ends_long_segment = true, .trims = true};
+    } else {
+      plan = {.segment_bytes = 4 * least_,
+              .reserve_bytes = least_,
+              .quota_bytes = minus(2 * state_ + 4 * least_, facts_.snapshot_bytes)};
+    }
+    return decision;
   }
 
   const SnapshotRule& rule_;
   const DiskFacts& facts_;
   const storage::JournalUsage& journal_ = facts_.journal;
-  const std::uint64_t state_ = facts_.state_bytes;
   const std::uint64_t least_ = rule_.journal_bytes_least;  // 8 MiB
-  const std::uint64_t fixed_interval_ = 32 * least_;       // that of release 0.4.0
+  const std::uint64_t short_segment_ = least_ / 16;
+  const std::uint64_t state_ = facts_.state_bytes;
+  /// The next snapshot, without and with the unapplied entries. The state's size is an estimate.
+  const std::uint64_t applied_ = state_ + state_ / 32 + least_ / 64;
+  const std::uint64_t next_ = applied_ + facts_.unapplied_bytes;
+  /// The journal after the newest snapshot.
+  const std::uint64_t tail_ = journal_.segment_bytes - journal_.bytes_before;
+  // The volume has these three parts. Spare segments count as free.
+  const std::uint64_t needed_ = facts_.newest_snapshot_bytes + tail_;
+  const std::uint64_t spare_copy_ = facts_.snapshot_bytes + journal_.segment_bytes - needed_;
+  const std::uint64_t free_ = minus(journal_.capacity_bytes, journal_.segment_bytes);
+  /// What the newest snapshot and the next one leave of the volume.
+  const std::uint64_t room_ = minus(tail_ + spare_copy_ + free_, next_);
 };
 
 }  // namespace

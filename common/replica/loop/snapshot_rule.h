@@ -1,8 +1,9 @@
 // The rule by which a replica's disk follows the size of its state: when a snapshot is due, and
 // how snapshots and journal share the volume. It is a pure function. DiskKeeper carries it out.
 //
-// A replica keeps two snapshots, and the journal since the older one. So it takes *two* new
-// snapshots to free today's journal, and the rule must begin them while both still fit.
+// 1. A replica needs its newest snapshot, and the journal after it. Older files are a *spare copy*.
+// 2. When space runs short, the spare copy goes: see SnapshotWriter::drop().
+// 3. The journal leaves space for the next snapshot, wherever the volume can hold two.
 #pragma once
 
 #include <algorithm>
@@ -35,13 +36,18 @@ struct SnapshotRule {
   /// On a volume of this size, a state that never exceeds `state_bytes` can be written for ever.
   /// `request_bytes` is the longest write. Snapshots also hold the writes that are under way.
   std::uint64_t volume_bytes_enough(std::uint64_t state_bytes, std::uint64_t request_bytes) const {
-    return 6 * state_bytes + 11 * std::max(journal_bytes_least, 8 * request_bytes);
+    return 4 * state_bytes + 11 * std::max(journal_bytes_least, 8 * request_bytes);
   }
   /// The most that the files of an idle replica take.
   std::uint64_t idle_bytes_max(std::uint64_t state_bytes) const {
     return 6 * state_bytes + 6 * journal_bytes_least;
   }
 };
+
+/// Subtracts down to 0.
+inline std::uint64_t minus(std::uint64_t amount, std::uint64_t less) {
+  return amount - std::min(amount, less);
+}
 
 /// Makes a threshold 5 to 25 % higher, so that the replicas don't all reach it at once.
 template <typename Amount>
@@ -61,7 +67,7 @@ struct DiskFacts {
   std::uint64_t newest_snapshot_bytes = 0;
   storage::JournalUsage journal;  // its `bytes_before` refers to the newest snapshot
   bool is_idle = false;
-  bool owes_snapshot = false;  // the last one failed, was put off, or was dropped
+  bool owes_snapshot = false;  // the last one failed, was put off, or is damaged
   bool can_snapshot = true;    // a new one would cover more records than the newest
   bool can_drop = false;       // see SnapshotWriter::drop()
   bool has_old_files = false;  // see SnapshotFiles::has_old()
@@ -72,13 +78,17 @@ struct DiskDecision {
     none,
     await_space,  // a snapshot is due, and fits once the journal has followed its plan
     snapshot,
-    drop_snapshot,
+    drop_snapshot,  // the spare copy
   };
 
   Step step = Step::none;
   storage::JournalPlan journal;
-  /// With more unapplied entries, the next snapshots might not fit.
-  std::uint64_t unapplied_bytes_max = UINT64_MAX;
+  std::uint64_t unapplied_bytes_max = UINT64_MAX;  // with more, the next snapshots might not fit
+  /// Once the step has begun, the journal has this quota, and spreads so many bytes over its time.
+  std::uint64_t step_quota_bytes = 0;
+  std::uint64_t paced_bytes = storage::unlimited_bytes;
+  std::uint64_t counted_on_bytes = 0;  // the plan is safe if no quota is below this
+  std::uint64_t needed_bytes = 0;      // a volume of this size takes writes for ever
 };
 
 DiskDecision decide(const SnapshotRule& rule, const DiskFacts& facts);

@@ -1,5 +1,6 @@
 #include "common/replica/loop/snapshot_taker.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "common/wire/logfmt.h"
@@ -60,8 +61,8 @@ void SnapshotTaker::begin(Instant now) {
   batches_before_ = journal_.syncs();
   record_bytes_ = snapshot_bytes_ = 0;
   deferred_since_.reset();
-  is_wanted_ = has_dropped_ = false;
-  writer_.begin(record_);
+  is_wanted_ = is_in_doubt_ = false;
+  writer_.begin(record_, expected_bytes_);
 }
 
 void SnapshotTaker::defer(Instant now) {
@@ -94,8 +95,9 @@ void SnapshotTaker::end(Instant now, const Result<>& outcome) {
   stage_ = Stage::idle;
   failed_ = !outcome;
   if (failed_) {
-    not_before_ = now + options_.retry;
+    not_before_ = now + (options_.is_due ? options_.retry : lengthen(snapshot_pause_));
   } else {
+    snapshot_pause_ = {};
     driver_.see_snapshot(SnapshotEvent::taken);
   }
   driver_.note(failed_ ? Level::error : Level::info,
@@ -114,18 +116,27 @@ void SnapshotTaker::drop() {
 
 void SnapshotTaker::end_drop(Instant now, const Result<>& outcome) {
   stage_ = Stage::idle;
-  if (outcome) {
-    has_dropped_ = true;
-  } else {
-    drops_from_ = now + options_.retry;
+  is_in_doubt_ = writer_.files().is_in_doubt();
+  const auto note = [this](Level level, const char* event, std::string_view why) {
+    driver_.note(level, wire::LogFields{}.add("event", event).add("why", why).text());
+  };
+  if (!outcome) {
+    drops_from_ = now + lengthen(drop_pause_);
+    return note(Level::error, "snapshot_kept", outcome.error().message);
   }
-  driver_.note(
-      outcome ? Level::warn : Level::error,
-      wire::LogFields{}
-          .add("event", outcome ? "snapshot_dropped" : "snapshot_kept")
-          .add("why", outcome ? "the disk runs short, and the other files hold all its data"
-                              : outcome.error().message)
-          .text());
+  drop_pause_ = {};
+  if (is_in_doubt_) {
+    return note(Level::warn, "snapshot_dropped",
+                "a snapshot was damaged or unreadable, and the files that stay hold all its data: "
+                "check the disk");
+  }
+  note(Level::info, "spare_copy_dropped", "the disk runs short, and the newest snapshot is whole");
+}
+
+/// The pause doubles with each failure in a row.
+Duration SnapshotTaker::lengthen(Duration& pause) const {
+  pause = std::clamp(2 * pause, options_.retry / 64, options_.retry);
+  return pause;
 }
 
 }  // namespace kv::host

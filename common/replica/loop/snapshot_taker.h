@@ -27,7 +27,7 @@ class SnapshotTaker {
  public:
   struct Options {
     std::function<bool(const JournalGrowth&)> is_due;  // if it is empty, want() decides
-    Duration retry{};      // the pause after a snapshot found no disk space
+    Duration retry{};      // the pause after a failure; without `is_due`, the longest one
     Duration ask_again{};  // the pause after the Replica could not begin a snapshot
     Duration late{};       // the interval of warnings while the Replica can't begin one
   };
@@ -50,6 +50,9 @@ class SnapshotTaker {
 
   /// Says whether to begin a snapshot. That holds until one has begun.
   void want(bool is_wanted) { is_wanted_ = is_wanted; }
+  /// The next snapshot allocates so much when it begins.
+  void expect(std::uint64_t bytes) { expected_bytes_ = bytes; }
+  storage::SnapshotWriter& writer() { return writer_; }
   /// See SnapshotWriter::drop(). Call it only while idle().
   void drop();
   bool drops() const { return stage_ == Stage::dropping; }
@@ -59,7 +62,8 @@ class SnapshotTaker {
   JournalGrowth growth() const;
   bool is_deferred() const { return deferred_since_.has_value(); }
   bool backs_off(Instant now) const { return failed_ && !is_deferred() && now < not_before_; }
-  bool owes_snapshot() const { return failed_ || has_dropped_ || is_deferred(); }
+  bool owes_snapshot() const { return failed_ || is_in_doubt_ || is_deferred(); }
+  bool has_failed() const { return failed_; }
 
   // Names of release 0.3.0.
   void count_piece(ByteView chunk) { count_chunk(chunk); }
@@ -76,6 +80,7 @@ class SnapshotTaker {
   void pull_chunk();
   void end(Instant now, const Result<>& outcome);
   void end_drop(Instant now, const Result<>& outcome);
+  Duration lengthen(Duration& pause) const;
 
   Replica& replica_;
   storage::Journal& journal_;
@@ -90,7 +95,10 @@ class SnapshotTaker {
   std::uint64_t snapshot_bytes_ = 0;
   bool is_wanted_ = false;
   bool failed_ = false;
-  bool has_dropped_ = false;
+  bool is_in_doubt_ = false;  // the last drop found a snapshot damaged or unreadable
+  std::uint64_t expected_bytes_ = 0;
+  Duration snapshot_pause_{};  // after the last failure
+  Duration drop_pause_{};
   Instant drops_from_{};
   Instant not_before_{};
   std::optional<Instant> deferred_since_;  // restarts with each warning

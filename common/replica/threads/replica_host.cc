@@ -266,7 +266,9 @@ bool ReplicaHost::Driver::healthy() const {
 ReplicaHost::DiskState ReplicaHost::Driver::disk_state() const {
   const std::uint64_t appended = journal_->next_record();
   const std::uint64_t durable = journal_->durable_records();
-  return {.why_no_space = Journal::has_space(journal_->space()) ? "" : journal_->why_no_space(),
+  return {.why_no_space = Journal::has_space(journal_->space())
+                              ? ""
+                              : ailments().volume.added_to(journal_->why_no_space()),
           .durable_records = durable,
           .records_wait = durable < appended,
           .segment_syncs = journal_->segment_syncs()};

@@ -54,7 +54,7 @@ class MountedDisk::OpenFile final : public storage::File {
 
   std::error_code read_at(std::uint64_t offset, std::size_t count, Bytes& out) override {
     out = sim::Disk::read(file_, static_cast<std::size_t>(offset), count);
-    return {};
+    return owner_.unreadable_ ? std::make_error_code(std::errc::io_error) : std::error_code{};
   }
 
   std::error_code sync() override {

@@ -33,6 +33,8 @@ class MountedDisk final : public storage::Disk {
   void set_quota_bytes(std::uint64_t bytes) { quota_bytes_ = bytes; }
   /// Nothing can be changed or synced.
   void set_read_only(bool read_only) { read_only_ = read_only; }
+  /// Each read fails with EIO.
+  void set_unreadable(bool unreadable) { unreadable_ = unreadable; }
 
   /// How many syncs of files and of the directory have succeeded.
   std::uint64_t syncs() const { return syncs_; }
@@ -62,6 +64,7 @@ class MountedDisk final : public storage::Disk {
   std::uint64_t written_bytes_ = 0;
   bool full_ = false;
   bool read_only_ = false;
+  bool unreadable_ = false;
 };
 
 }  // namespace kv::sim

@@ -120,7 +120,7 @@ DiskStep Node::run_step(DiskJob job, Step step) {
     // A snapshot stands for one that is `scale` times as long. The disk sees the syncs of one part.
     const std::uint64_t other_parts = job == DiskJob::snapshot ? scale_of(scenario_.disk) - 1 : 0;
     return mounted_.syncs() +
-           other_parts * mounted_.written_bytes() / storage::SnapshotFiles::sync_bytes;
+           other_parts * mounted_.written_bytes() / process_->snapshot_writer->sync_bytes();
   };
   const std::uint64_t before = count_syncs();
   const DiskStep result = step();
@@ -224,9 +224,10 @@ void Node::write_snapshot() {
   if (!writer.finishes_next()) {
     return plan_after(DiskJob::snapshot, run_step(DiskJob::snapshot, write));
   }
-  // It writes, syncs, renames, and syncs the folder. The earlier point wins.
-  plan_power_loss(CrashPoint::after_rename, 3, 3);
-  plan_power_loss(CrashPoint::before_rename, 0, 2);
+  // It writes, cuts a reserved file, syncs, renames, and syncs the folder. The earlier point wins.
+  const std::uint64_t until_renamed = snapshot_rule_of(scenario_.disk) ? 4 : 3;
+  plan_power_loss(CrashPoint::after_rename, until_renamed, until_renamed);
+  plan_power_loss(CrashPoint::before_rename, 0, until_renamed - 1);
   run_step(DiskJob::snapshot, write);
   if (dies_at(CrashPoint::before_rename) || dies_at(CrashPoint::after_rename) ||
       dies_at(CrashPoint::before_truncate) || !is_armed(CrashPoint::after_truncate)) {

@@ -100,7 +100,9 @@ struct Host final : host::HostDriver, storage::DiskDriver {
     if (makes_segments) {
       process->journal.prepare_segments();
     }
-    process->writer.write();
+    if (time >= snapshot_steps_at && process->writer.write() == DiskStep::done) {
+      snapshot_steps_at = time + snapshot_step;
+    }
   }
   /// 30 s pass.
   void rest() {
@@ -126,7 +128,8 @@ struct Host final : host::HostDriver, storage::DiskDriver {
       const Command put{.verb = Verb::put,
                         .key = std::to_string(done % keys),
                         .value = Bytes(bytes, static_cast<char>('a' + requests % 26))};
-      if (ask(put).status != Status::ok) {
+      if (const Reply reply = ask(put); reply.status != Status::ok) {
+        refusal = reply.why;
         return done;
       }
       acknowledged[put.key] = put.value;
@@ -144,6 +147,10 @@ struct Host final : host::HostDriver, storage::DiskDriver {
   }
   /// Another program takes all free space but so much.
   void leave_free(std::uint64_t bytes) { mounted.set_volume_bytes(disk.used_bytes() + bytes); }
+  void limit(std::uint64_t bytes, bool by_quota) {
+    mounted.set_volume_bytes(by_quota ? 0 : bytes);
+    mounted.set_quota_bytes(by_quota ? bytes : 0);
+  }
   bool logged(const char* text) const { return log.find(text) != std::string::npos; }
 
   std::optional<host::SnapshotRule> rule;
@@ -159,6 +166,9 @@ struct Host final : host::HostDriver, storage::DiskDriver {
   int snapshots = 0;
   std::uint64_t replayed = 0;
   bool makes_segments = true;
+  Duration snapshot_step{};
+  Instant snapshot_steps_at{};
+  std::string refusal;  // the last one of write()
   std::unique_ptr<Process> process;
 };
 
@@ -168,6 +178,18 @@ void fill_as_release_0_4(Host& host) {
   host.leave_free(3 * wire::journal_unit_bytes);
   host.rule = scaled_rule;
   host.restart();
+}
+
+std::uint64_t planned_bytes(int keys) {
+  return scaled_rule.volume_bytes_enough(static_cast<std::uint64_t>(keys) * (long_value + 32), 0);
+}
+
+/// It has two snapshots. Then another program takes nearly all free space.
+void run_short(Host& host) {
+  BOOST_REQUIRE(host.write(200, 40) == 200);
+  BOOST_REQUIRE(host.snapshots == 2);
+  host.restart();  // which removes the spares
+  host.leave_free(scaled_mib);
 }
 
 bool has_short_segment(Host& host) {
@@ -201,13 +223,66 @@ BOOST_AUTO_TEST_CASE(
   BOOST_TEST(broken() == "");
 }
 
-BOOST_AUTO_TEST_CASE(no_write_is_refused_on_a_volume_of_four_times_the_store_and_a_little) {
-  for (const int keys : {1, 10, 60}) {
-    Host host{static_cast<std::uint64_t>(4 * keys + 30)};
-    BOOST_TEST(host.write(600, keys) == 600, keys << " keys");
-    host.restart();
-    BOOST_TEST(host.has_all());
+BOOST_AUTO_TEST_CASE(no_write_is_refused_on_a_volume_or_quota_of_the_least_size_in_the_manual) {
+  for (const bool by_quota : {false, true}) {
+    for (const int keys : {1, 10, 100}) {
+      Host host{0};
+      host.limit(static_cast<std::uint64_t>(keys) * long_value * 5 / 2 + 32 * scaled_mib, by_quota);
+      for (int starts = 0; starts < 2; ++starts) {
+        BOOST_TEST(host.write(300, keys) == 300, keys << " keys: " << host.refusal);
+        host.restart();
+      }
+      BOOST_TEST(host.has_all());
+    }
   }
+}
+
+BOOST_AUTO_TEST_CASE(a_volume_or_quota_that_grows_in_steps_recovers_at_the_planned_size) {
+  for (const bool by_quota : {false, true}) {
+    Host host{0};
+    for (std::uint64_t mib = 80; mib * scaled_mib < planned_bytes(60); mib += 20) {
+      host.limit(mib * scaled_mib, by_quota);
+      host.rest();
+      host.write(100, 60);
+    }
+    BOOST_TEST(host.refusal.starts_with("the disk is full: this replica needs 5 MiB"),
+               host.refusal);
+    host.limit(planned_bytes(60), by_quota);
+    host.rest();
+    BOOST_TEST(host.write(300, 60) == 300);
+    BOOST_TEST(host.process->core.ailments().volume.missing_bytes == 0U);
+  }
+}
+
+BOOST_AUTO_TEST_CASE(a_volume_or_quota_is_called_too_small_long_before_it_is_full) {
+  for (const bool by_quota : {false, true}) {
+    Host host{0};
+    host.limit(planned_bytes(30), by_quota);
+    BOOST_REQUIRE(host.write(200, 30) == 200);
+    BOOST_TEST(!host.logged("event=disk_too_small"));
+    BOOST_REQUIRE(host.write(40, 40) == 40);
+    BOOST_TEST((host.logged("event=disk_too_small") && !host.logged("event=disk_full")));
+  }
+}
+
+BOOST_AUTO_TEST_CASE(writes_slow_down_beside_a_slow_snapshot_and_none_is_refused) {
+  Host host{0};
+  host.limit(planned_bytes(200), false);
+  host.snapshot_step = std::chrono::seconds{1};  // so a snapshot takes about 15 s
+  BOOST_TEST(host.write(900, 200) == 900, host.refusal);
+  BOOST_TEST(host.snapshots >= 2);
+}
+
+BOOST_AUTO_TEST_CASE(the_disk_counts_as_full_once_all_writes_have_waited_5_s_for_space) {
+  Host host{100};
+  host.snapshot_step = std::chrono::hours{1};
+  BOOST_REQUIRE(host.write(100, 1) < 100);
+  host.rest();
+  BOOST_TEST(!storage::Journal::has_space(host.process->journal.space()));
+  host.snapshot_step = {};
+  host.snapshot_steps_at = {};
+  host.rest();
+  BOOST_TEST(host.write(100, 1) == 100);
 }
 
 BOOST_AUTO_TEST_CASE(a_volume_takes_as_many_new_keys_as_without_snapshots) {
@@ -265,22 +340,68 @@ BOOST_AUTO_TEST_CASE(a_shrunk_store_gives_its_disk_back_and_survives_a_damaged_s
   BOOST_TEST((host.logged("event=snapshot_damaged") && host.has_all()));
 }
 
-BOOST_AUTO_TEST_CASE(the_newest_snapshot_makes_way_for_writes_only_if_the_older_files_are_intact) {
-  for (const std::string damaged : {"", "snapshot", "segment"}) {
+BOOST_AUTO_TEST_CASE(the_spare_copy_goes_when_space_runs_short_wherever_the_power_fails) {
+  bool was_cut = true;
+  for (std::uint64_t changes = 0; was_cut; changes += 1 + changes / 8) {
     Host host{2000};
-    BOOST_REQUIRE(host.write(200, 40) == 200);
-    BOOST_REQUIRE(host.snapshots == 2);
-    if (!damaged.empty()) {
-      host.damage(host.disk.names("d/" + damaged).at(damaged == "segment" ? 2 : 0), 5000);
+    run_short(host);
+    const std::string older = host.disk.names("d/snapshot-").front();
+    host.random = Random{changes};
+    host.mounted.lose_power_after(changes);
+    for (int steps = 0; steps < 50 && !host.mounted.lost_power(); ++steps) {
+      host.step();
     }
-    host.restart();  // which removes the spares
-    host.leave_free(0);
+    was_cut = host.mounted.lost_power();
+    BOOST_TEST((was_cut || (host.logged("spare_copy_dropped") && !host.disk.holds(older))));
+    host.restart();
+    BOOST_TEST((host.has_all() && !has_short_segment(host)), changes);
+  }
+}
+
+BOOST_AUTO_TEST_CASE(a_damaged_snapshot_goes_only_if_the_spare_copy_is_whole) {
+  for (const std::string also : {"", "snapshot", "segment"}) {
+    Host host{2000};
+    run_short(host);
+    const std::vector<std::string> snapshots = host.disk.names("d/snapshot-");
+    host.damage(snapshots.back(), 5000);
+    if (!also.empty()) {
+      host.damage(host.disk.names("d/" + also).at(also == "segment" ? 2 : 0), 5000);
+    }
     host.rest();
-    BOOST_TEST(host.logged(damaged == "segment" ? "event=snapshot_kept" : "event=snapshot_dropped"),
-               damaged);
+    BOOST_TEST(host.logged(also.empty() ? "event=snapshot_dropped" : "event=snapshot_kept"), also);
+    if (!also.empty()) {
+      BOOST_TEST(host.disk.names("d/snapshot-") == snapshots);
+      host.leave_free(60 * scaled_mib);  // for a new snapshot
+      host.rest();
+    }
+    BOOST_TEST(!host.disk.holds(snapshots.back()));
     host.restart();
     BOOST_TEST(host.has_all());
   }
+}
+
+BOOST_AUTO_TEST_CASE(after_a_read_error_no_file_goes_even_if_a_new_snapshot_fits) {
+  Host host{2000};
+  run_short(host);
+  host.leave_free(60 * scaled_mib);
+  const std::vector<std::string> snapshots = host.disk.names("d/snapshot-");
+  const std::string oldest = host.disk.names("d/segment-").front();
+  host.mounted.set_unreadable(true);
+  host.rest();
+  BOOST_TEST((host.logged("event=snapshot_kept") && host.logged("event=no_snapshot")));
+  BOOST_TEST((host.disk.names("d/snapshot-") == snapshots && host.disk.holds(oldest)));
+  host.mounted.set_unreadable(false);
+  host.rest();
+  BOOST_TEST(host.write(200, 40) == 200);
+}
+
+BOOST_AUTO_TEST_CASE(with_ample_space_the_spare_copy_stays_and_the_files_keep_their_formula) {
+  Host host{2000};
+  for (int round = 0; round < 10; ++round) {
+    BOOST_REQUIRE(host.write(60, 60) == 60);
+    BOOST_TEST(host.disk.used_bytes() <= (8 * 60 + 100) * scaled_mib);
+  }
+  BOOST_TEST((host.disk.names("d/snapshot-").size() == 2 && !host.logged("dropped")));
 }
 
 BOOST_AUTO_TEST_CASE(work_makes_a_snapshot_due_although_the_journal_is_short) {

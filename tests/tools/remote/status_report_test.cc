@@ -31,6 +31,15 @@ BOOST_AUTO_TEST_CASE(writes_need_a_majority_or_in_phase_3_all_and_a_healthy_memb
   BOOST_TEST(!status_result(two_phase.survey()).has_value());
 }
 
+BOOST_AUTO_TEST_CASE(a_volume_that_is_too_small_is_named_with_the_size_that_it_needs) {
+  FakeCluster cluster{5, 3};
+  cluster.set(2, "disk_needed_bytes", "104857601");
+  BOOST_TEST(!report_has(status_text(cluster.survey()), "too small"));
+  cluster.set(2, "disk_missing_bytes", "20971520");
+  BOOST_TEST(
+      report_has(status_text(cluster.survey()), "node 2 is too small: it needs 101 MiB. Add 20"));
+}
+
 BOOST_AUTO_TEST_CASE(a_member_that_only_the_caller_misses_still_counts) {
   FakeCluster cluster{5, 3};
   cluster.kill(2);

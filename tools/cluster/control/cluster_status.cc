@@ -37,7 +37,7 @@ struct StatusSurvey {
   std::size_t open = 1;
 
   std::string_view role_of(const StatusRow& row) const;
-  void remark_on_dead_roles(NodeId node, std::vector<std::string>& remarks) const;
+  void remark_on_member(NodeId node, std::vector<std::string>& remarks) const;
   std::string level_line() const;
   void one_over();
 };
@@ -56,10 +56,13 @@ std::string_view StatusSurvey::role_of(const StatusRow& row) const {
   return row.runs && !row.has_page ? "silent" : row.etcd_role;
 }
 
-void StatusSurvey::remark_on_dead_roles(NodeId node, std::vector<std::string>& remarks) const {
+void StatusSurvey::remark_on_member(NodeId node, std::vector<std::string>& remarks) const {
   const remote::MemberView* const member = view.find(node);
   if (member == nullptr || !member->probe.status) {
     return;
+  }
+  if (std::string volume = remote::remark_on_volume(*member); !volume.empty()) {
+    remarks.push_back(std::move(volume));
   }
   for (const remote::DeadRole& role : remote::dead_roles_of(*member->probe.status)) {
     remarks.push_back(fmt::format(
@@ -91,7 +94,7 @@ void StatusSurvey::one_over() {
     const std::string_view role = role_of(row);
     lines.push_back(row.columns + std::string{role});
     has_leader = has_leader || role == "leader";
-    remark_on_dead_roles(row.node, remarks);
+    remark_on_member(row.node, remarks);
     if (role == "refused") {
       remarks.push_back(fmt::format(
           "refused: the disk of node {0} is no member's, so it serves nobody. Replace it: "
