@@ -146,7 +146,6 @@ class VolumeDraws {
                  .host = {.compares_every = scenario_.host.compares_every},
                  .has_default_timeouts = true};
     scenario_.disk.sync = {milliseconds{1}, milliseconds{1}};
-    scenario_.disk.limit = SpaceLimit::volume;  // nobody can slow down for a hidden limit
     scenario_.expect.successes_after = begins;
     draw_large_store();
     Load& load = scenario_.load;
