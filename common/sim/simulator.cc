@@ -6,7 +6,6 @@
 #include "common/checker/linearizability.h"
 #include "common/checker/proof.h"
 #include "common/core/check.h"
-#include "common/core/quorum.h"
 #include "common/kv/items/budget.h"
 #include "common/replica/members/introduction.h"
 #include "common/replica/members/members.h"
@@ -206,9 +205,8 @@ Outcome Simulator::run() {
   if (!violation() && scenario_.expect.linearizable) {
     judge_history();
   }
-  if (auto wrong = !violation() && protocol_.guests && !(operated_ && operated_->is_void())
-                       ? protocol_.guests->judge()
-                       : std::nullopt) {
+  if (auto wrong = !violation() && protocol_.guests && !is_void() ? protocol_.guests->judge()
+                                                                  : std::nullopt) {
     world_.fail(wrong->invariant, std::move(wrong->detail));
   }
   return {.violation = violation(),
@@ -232,7 +230,7 @@ bool Simulator::run_until(Instant end) {
       *progress_ = {.now = now(), .steps = world_.counts.steps};
     }
     ended_ = (clients_.done() && (!protocol_.guests || protocol_.guests->wind_down())) ||
-             world_.violation().has_value() || (operated_ && operated_->is_void());
+             world_.violation().has_value() || is_void();
   }
   return false;
 }
@@ -242,7 +240,7 @@ void Simulator::step(const Event& event) {
     return protocol_.guests->handle(event);
   }
   if (event.target == ailing_client) {
-    return world_.tells.give(event.item);
+    return event.kind == EventKind::issue ? expose_damage() : world_.tells.give(event.item);
   }
   switch (event.kind) {
     case EventKind::message:
@@ -315,11 +313,8 @@ void Simulator::check_cluster(NodeId stepped) {
       (operated_ && (operated_->is_void() || !operated_->has_one_cluster()))) {
     return;
   }
-  if (!has_damage_ && node(stepped).verdict() >= DataVerdict::questioned) {
-    world_.fail("sound_replicas_raise_no_alarm", "node " + std::to_string(stepped.value));
-  }
-  if (auto violation =
-          has_damage_ || ended_drill_ ? std::nullopt : protocol_.check(replicas_, stepped)) {
+  check_damage(node(stepped));
+  if (auto violation = ended_drill_ ? std::nullopt : check_sound_replicas(stepped)) {
     world_.fail(violation->invariant, std::move(violation->detail));
   }
   check_leader();
@@ -361,6 +356,11 @@ void Simulator::connect(NodeId one, NodeId other) {
 
 // --- the end -------------------------------------------------------------------------------------
 
+/// The run has left what the manual promises, so it ends.
+bool Simulator::is_void() const {
+  return has_damaged_majority_ || (operated_ && operated_->is_void());
+}
+
 std::uint32_t Simulator::nodes_up() const {
   return static_cast<std::uint32_t>(std::ranges::count_if(nodes_, [](const auto& each) {
     return each->up() && !each->held_down() && !each->busy() && !each->is_damaged() &&
@@ -397,7 +397,7 @@ void Simulator::demand_answers(bool serves) {
 /// a disk works.
 void Simulator::judge_volumes() {
   constexpr int rests_max = 6;
-  const auto goes_on = [this] { return !violation() && !(operated_ && operated_->is_void()); };
+  const auto goes_on = [this] { return !violation() && !is_void(); };
   const auto count_syncs = [this] {
     std::uint64_t syncs = 0;
     for (const auto& each : nodes_) {
@@ -422,26 +422,6 @@ void Simulator::judge_volumes() {
   }
   if (wrong && goes_on()) {
     world_.fail(wrong->invariant, wrong->detail);
-  }
-}
-
-/// The nodes that run must have their verdicts by now. A restart may have undone the damage.
-void Simulator::judge_damage() {
-  const auto runs = [](const auto& each) { return each->up() && !each->paused(); };
-  const auto sound = static_cast<std::size_t>(std::ranges::count_if(
-      nodes_, [&](const auto& each) { return runs(each) && !each->is_damaged(); }));
-  const bool is_tie =
-      sound < majority(nodes_.size()) && std::ranges::any_of(nodes_, &Node::is_damaged);
-  for (const auto& each : nodes_) {
-    const std::string name = "node " + std::to_string(each->id().value);
-    if (!runs(each)) {
-      continue;
-    }
-    if (is_tie != (each->verdict() == DataVerdict::disputed)) {
-      world_.fail(is_tie ? "in_a_tie_nobody_serves" : "a_majority_ends_a_dispute", name);
-    } else if (!is_tie && each->is_damaged() && each->verdict() != DataVerdict::damaged) {
-      world_.fail("the_majority_stops_a_damaged_replica", name);
-    }
   }
 }
 

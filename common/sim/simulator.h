@@ -8,6 +8,7 @@
 #include <cstdint>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -126,9 +127,16 @@ class Simulator {
   void check_cluster(NodeId stepped);
   void check_leader();
   void prepare_ailments();
-  void judge_damage();
+  bool is_void() const;
   void judge_volumes();
   void judge_history();
+
+  // simulator_damage.cc:
+  bool begin_damage(Node& victim);
+  void expose_damage();
+  void check_damage(const Node& stepped);
+  std::optional<Violation> check_sound_replicas(NodeId stepped);
+  void judge_damage();
 
   NodeId resolve(const std::string& who);
   Node& node(NodeId id) { return *nodes_.at(id.value - 1); }
@@ -151,8 +159,9 @@ class Simulator {
   std::vector<const Replica*> replicas_;
   std::vector<Active> active_;
   std::vector<Healing> healing_;
-  NodeId lasting_leader_;    // see Expectations::same_leader_after
-  bool has_damage_ = false;  // from then on, the protocol's own invariants don't hold
+  NodeId lasting_leader_;            // see Expectations::same_leader_after
+  std::set<NodeId> may_be_damaged_;  // by a fault, or by a snapshot that the manual allows
+  bool has_damaged_majority_ = false;
   bool ended_ = false;
 };
 

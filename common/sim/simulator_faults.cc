@@ -73,9 +73,7 @@ void Simulator::begin_node_fault(std::uint32_t index, Active& active) {
     case FaultKind::burst:
       return skip_unless(victim.begin_burst(fault.reads), fault, active);
     case FaultKind::damage:
-      skip_unless(victim.damage(), fault, active);
-      has_damage_ = has_damage_ || !active.skipped;
-      return;
+      return skip_unless(begin_damage(victim), fault, active);
     default:
       check(false);
   }

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "common/core/number_text.h"
+#include "common/sim/dialects/counters.h"
 #include "common/sim/dialects/doors.h"
 #include "common/sim/dialects/line_pipelines.h"
 #include "common/sim/dialects/position_trials.h"
@@ -131,6 +132,7 @@ class RespClients final : public sim::Guests {
   std::unique_ptr<PositionTrials> positions_;
   std::unique_ptr<Subscribers> subscribers_;
   std::unique_ptr<LinePipelines> lines_;
+  std::unique_ptr<Counters> counters_;
   Duration pause_max_{};
   bool is_light_ = false;
   std::array<Client, clients> clients_;
@@ -147,6 +149,7 @@ void RespClients::start(sim::World& world, const sim::Scenario& scenario) {
   pause_max_ = 8 * std::max<Duration>(faults_last, std::chrono::seconds{1}) / rounds;
   watchers_ = std::make_unique<Watchers>(world, *doors_, scenario.nodes, pause_max_ * rounds / 6);
   trials_ = std::make_unique<ScriptTrials>(world, *doors_, scenario.nodes, pause_max_ * rounds / 8);
+  counters_ = std::make_unique<Counters>(world, *doors_, scenario);
   // Where every request must succeed, the load stays light. Otherwise it overruns the few KiB of
   // log that a simulated leader keeps, and a follower behind a slow link needs a snapshot.
   is_light_ = scenario.expect.successes_after.has_value();

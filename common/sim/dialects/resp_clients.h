@@ -1,7 +1,7 @@
 // Clients that speak Redis's protocol to a simulated cluster, through the production front door:
 // pipelines, MULTI, WATCH, scripts, lists of keys, hashes, sets, sorted sets, and locks that
-// expire under wrong clocks. line_pipelines.h, script_trials.h, position_trials.h and subscribers.h
-// have further invariants.
+// expire under wrong clocks. counters.h, line_pipelines.h, script_trials.h, position_trials.h and
+// subscribers.h have further invariants.
 //
 //   transactions_are_strictly_serializable   see serializability.h
 //   a_transaction_is_whole                   all its writes happen

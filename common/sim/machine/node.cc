@@ -285,7 +285,7 @@ void Node::send(std::vector<Send>& sends) {
 }
 
 void Node::publish(std::vector<ChangeBatch>& changes) {
-  if (!process_->struck) {
+  if (!process_->struck && !hides_from_guests()) {
     world_.publish(self_, !std::exchange(process_->has_published, true), changes);
   }
 }
@@ -307,6 +307,9 @@ void Node::answer(RequestId id, const Reply& reply, const Service::Done& /*done*
                      .add("op", op.mapped())
                      .add("result", name_of(reply.status))
                      .text());
+  }
+  if (client_of(id) == guest_client && hides_from_guests()) {
+    return world_.answer({id, {.status = Status::unknown, .why = "its replica is damaged"}});
   }
   world_.answer({id, reply});
 }

@@ -75,6 +75,10 @@ class Node final : private host::HostDriver, private storage::DiskDriver {
   // These two return false if the node lacks the value that they need: see ailments.h.
   bool begin_burst(std::uint32_t reads);
   bool damage();
+  /// A snapshot may bring the damage of that node here.
+  void expect_damage_of(const Node& victim) { damaged_value_ = victim.damaged_value_; }
+  /// No digest sees the damage without the write that damage() has asked for.
+  void repeat_dependent_write();
 
   bool up() const { return process_ != nullptr; }
   bool paused() const { return pauses_ > 0; }
@@ -89,6 +93,10 @@ class Node final : private host::HostDriver, private storage::DiskDriver {
   std::uint64_t disk_syncs() const { return mounted_.syncs(); }
   /// True while its store has the value that damage() made.
   bool is_damaged() const;
+  bool was_damaged() const { return was_damaged_; }
+  bool has_executed_dependent_write() const;
+  /// True while it is damaged, and has no reason to withhold its snapshots.
+  bool may_spread_damage() const;
   DataVerdict verdict() const;
   NodeId id() const { return self_; }
   /// Returns how long it takes until this node's clock shows `local`.
@@ -136,6 +144,8 @@ class Node final : private host::HostDriver, private storage::DiskDriver {
     bool syncing = false;       // a batch is written and not synced
     bool released = false;      // effects that waited for the disk have left in this event
     bool has_published = false;
+    bool was_damaged = false;
+    Instant unconfirmed_until{};  // if it has started from damaged files
     /// The process has reached this crash point. Nothing that it still does has an effect.
     std::optional<Armed> struck;
 
@@ -203,6 +213,8 @@ class Node final : private host::HostDriver, private storage::DiskDriver {
   void ask_and_hang_up(Command command);
   void charge_reads();
   void check_verdict();
+  void start_with_damage();
+  bool hides_from_guests() const;
 
   // node_restart.cc: starts and crashes.
   Result<storage::JournalFiles> open_journal(std::uint64_t first_record);
@@ -247,6 +259,7 @@ class Node final : private host::HostDriver, private storage::DiskDriver {
   std::uint64_t hung_up_requests_ = 0;
   std::optional<Bytes> damaged_value_;
   std::optional<Command> dependent_write_;  // on that value
+  bool was_damaged_ = false;                // in any process on this disk
   bool was_marked_ = false;                 // as damaged, on this disk
   std::unique_ptr<Process> process_;
 };

@@ -7,6 +7,11 @@
 #include "common/store/store.h"
 
 namespace kv::sim {
+namespace {
+
+constexpr const char* dependent_value = "changed";
+
+}  // namespace
 
 const Store* Node::store() const {
   return up() ? protocol_.store_of(*process_->replica) : nullptr;
@@ -51,22 +56,54 @@ void Node::charge_reads() {
   }
 }
 
-/// The sound replicas execute the write, and this one finds a conflict.
+/// The sound replicas execute the write, and this one finds a conflict. From then on, it gives
+/// other revisions to all keys. Below feature level 3, no majority would judge it.
 bool Node::damage() {
   const ByteView value = ailing_value().value_or("");
-  if (value.empty()) {
+  if (value.empty() || process_->core->feature_level() < third_feature_level) {
     return false;
   }
-  Command write{.verb = Verb::compare_and_set, .key = std::string{ailing_key}, .value = "changed"};
+  Command write{
+      .verb = Verb::compare_and_set, .key = std::string{ailing_key}, .value = dependent_value};
   write.expected = value;
   write.origin = {.client = "ailing" + std::to_string(self_.value),
                   .sequence = hung_up_requests_ + 1,
                   .first_outstanding = hung_up_requests_ + 1};
   const_cast<char&>(value.back()) ^= 2;
   damaged_value_ = value;
-  dependent_write_ = write;
-  ask_and_hang_up(std::move(write));
+  was_damaged_ = process_->was_damaged = true;
+  dependent_write_ = std::move(write);
+  repeat_dependent_write();
   return true;
+}
+
+void Node::repeat_dependent_write() {
+  if (dependent_write_) {
+    ask_and_hang_up(*dependent_write_);
+  }
+}
+
+bool Node::has_executed_dependent_write() const {
+  return ailing_value() == ByteView{dependent_value};
+}
+
+void Node::start_with_damage() {
+  if (is_damaged()) {
+    process_->unconfirmed_until = world_.now() + host::DataAudit::unconfirmed_max;
+  }
+  repeat_dependent_write();
+}
+
+bool Node::may_spread_damage() const {
+  return is_damaged() && verdict() < DataVerdict::disputed &&
+         world_.now() >= process_->unconfirmed_until;
+}
+
+/// A damaged process may tell its guests anything, and their scripts would copy that to the other
+/// replicas. So they get neither its replies nor its changes. The scenario's own clients use no
+/// revisions, so their answers must still be right.
+bool Node::hides_from_guests() const {
+  return process_->was_damaged || is_damaged();
 }
 
 bool Node::is_damaged() const {
@@ -78,8 +115,11 @@ DataVerdict Node::verdict() const {
 }
 
 void Node::check_verdict() {
+  if (is_damaged()) {
+    was_damaged_ = process_->was_damaged = true;
+  }
   const bool is_marked = verdict() == DataVerdict::damaged;
-  const char* const broken = is_marked && !damaged_value_   ? "no_sound_replica_is_marked"
+  const char* const broken = is_marked && !was_damaged_     ? "no_sound_replica_is_marked"
                              : is_marked && plays("leader") ? "a_damaged_replica_does_not_lead"
                              : was_marked_ && !is_marked    ? "a_mark_survives_a_restart"
                                                             : nullptr;

@@ -125,9 +125,7 @@ void Node::start() {
   world_.see_process(self_, process_->subscribers);
   world_.see_host(self_, &*process_->core);
   process_->core->start();
-  if (dependent_write_) {  // a crash may have lost it, and no digest sees the damage without it
-    ask_and_hang_up(*dependent_write_);
-  }
+  start_with_damage();
   take_turn();
 }
 
@@ -276,6 +274,8 @@ void Node::crash(const Armed& armed) {
   if (armed.damage == DiskDamage::rot) {
     rot_disk();
   } else if (armed.damage == DiskDamage::wiped) {
+    was_damaged_ = false;
+    dependent_write_.reset();
     disk_.wipe();
     ledger_.forget();
     note_event(Level::warn, "disk_wiped");
