@@ -3,7 +3,9 @@
 #pragma once
 
 #include <algorithm>
+#include <chrono>
 #include <cstdint>
+#include <utility>
 
 #include "common/core/random.h"
 #include "common/core/time.h"
@@ -59,6 +61,10 @@ class ElectionTimer {
 
 /// With Leadership::none: a proposer tries again after a pause, which doubles with each lost
 /// ballot.
+///
+/// That pause has a low limit, so that the end of a partition is noticed soon. On slow links a
+/// ballot can take much longer. There the pause grows with the time that lost ballots have taken,
+/// and counts from the last long message that moved. It ends when any proposer gets a slot chosen.
 class DuelBackOff {
  public:
   explicit DuelBackOff(const PaxosOptions& options) : first_pause_(options.back_off) {}
@@ -71,15 +77,45 @@ class DuelBackOff {
   /// A value of this proposer was chosen.
   void reset() { losses_ = 0; }
 
+  void on_new_ballot(Instant now) {
+    ballot_began_ = now;
+    slow_pause_ = {};
+  }
+  /// Call it as well as on_lost_ballot(). The first one does not count: it may have led for long.
+  void on_slow_loss(Instant now, Random& random) {
+    wasted_ += std::exchange(is_stalled_, true) ? now - ballot_began_ : Duration{};
+    if (first_pause_ > Duration{} && wasted_ > first_pause_ * (1U << doublings_max)) {
+      const Duration most = std::min(wasted_, slow_pause_max);
+      slow_pause_ = random.between(most / 8, most);
+      quiet_since_ = now;
+    }
+  }
+  /// A part of a long message has moved to or from this replica.
+  void on_transfer(Instant now) { quiet_since_ = now; }
+  /// A slot was chosen, or this proposer leads with a majority.
+  void on_progress() {
+    is_stalled_ = false;
+    wasted_ = slow_pause_ = {};
+  }
+
   /// The earliest time for the next ballot.
-  Instant retry_at() const { return retry_at_; }
+  Instant retry_at() const {
+    return slow_pause_ > Duration{} ? std::max(retry_at_, quiet_since_ + slow_pause_) : retry_at_;
+  }
 
  private:
   static constexpr std::uint32_t doublings_max = 8;
+  static constexpr Duration slow_pause_max = std::chrono::seconds{30};
 
   Duration first_pause_;
   std::uint32_t losses_ = 0;  // in a row
   Instant retry_at_{};
+
+  Instant ballot_began_{};
+  bool is_stalled_ = false;  // it has lost a ballot on slow links since the last progress
+  Duration wasted_{};        // by the further ones
+  Duration slow_pause_{};
+  Instant quiet_since_{};
 };
 
 }  // namespace kv::paxos

@@ -32,6 +32,8 @@ class SlowLinks {
 
   /// A Promise came after its ballot had failed.
   void on_late_promise() { are_slow_ = true; }
+  /// Returns whether on_failed_ballot() would count a failure now.
+  bool are_slow() const { return are_slow_; }
   void on_failed_ballot() {
     failures_ += std::exchange(are_slow_, false) ? 1 : 0;
     is_contested_ = true;

@@ -105,6 +105,9 @@ Instant Proposer::wake_at() const {
 }
 
 void Proposer::on_progress(Instant now, const Progress& progress) {
+  if (progress.applied > learner_.applied()) {
+    back_off_.on_progress();
+  }
   if (learner_.on_progress(now, progress) && stage_ != Stage::following && !voters_have_changed()) {
     window_end_ = std::max(window_end_, learner_.applied() + options_.window_slots);
   }
@@ -121,6 +124,7 @@ void Proposer::begin_ballot(Instant now, RoleOutput& output) {
     note_transfer("transfer_aborted", Level::warn, output);
     transfer_.end_wait();
   }
+  back_off_.on_new_ballot(now);
   acceptors_.begin_ballot(quorums_);
   lease_.begin_ballot(quorums_);
   reconfiguration_.begin_ballot(quorums_);
@@ -150,6 +154,9 @@ void Proposer::announce_leadership(RoleOutput& output) const {
 void Proposer::end_ballot(Instant now, const char* why, RoleOutput& output) {
   if (stage_ != Stage::following) {
     note_stage("follow", why, output);
+    if (is_leaderless() && links_.are_slow()) {
+      back_off_.on_slow_loss(now, random_);
+    }
     links_.on_failed_ballot();
   }
   if (is_leaderless()) {
@@ -306,6 +313,7 @@ void Proposer::check_leadership(Instant now, RoleOutput& output) {
   if (chosen() >= adopted_end_ &&
       quorums_.is_majority_from(chosen() + 1, acceptors_.heard_after(since))) {
     links_.on_working_leader();
+    back_off_.on_progress();
   }
   if (learner_.applied() >= chosen()) {
     learner_.restart_timer(now);
@@ -399,6 +407,9 @@ void Proposer::on_link_signal(Instant now, NodeId from, const wire::LinkSignal& 
     return on_replica_busy(now);
   }
   links_.on_signal(now, from, signal);
+  if (signal.shows_transfer()) {
+    back_off_.on_transfer(now);
+  }
   if (signal.event == wire::LinkEvent::watched) {
     watched_until_[from] = now + wire::watched_for;
   }
