@@ -6,7 +6,7 @@
 //   TimeoutNow       leader → next leader   start an election now
 //   Stopping         follower → leader      don't hand leadership to me
 //   Forward          follower → leader      clients' writes
-//   Forwarded        leader → follower      the answer: how each command ended
+//   Forwarded        leader → follower      the answer: they are committed, or refused
 //   ReadQuery        follower → leader      up to where must I apply the log to answer reads?
 //   ReadGrant        leader → follower      the answer, when a majority has confirmed the leader
 //   Confirm          leader → follower      for reads: am I still the leader?
@@ -81,7 +81,7 @@ struct ForwardedReply {
   std::uint64_t number = 0;
   /// If not 0, the leader has ignored the copy in the Forward with this sequence, and always will.
   std::uint64_t not_taken = 0;
-  Reply reply;  // if it was accepted
+  Reply reply;  // if it was accepted; forwarded_writes.h says when the forwarder may use it
   /// If not 0, it was ignored because the leader lacks the commands from this number on.
   std::uint64_t lacks = 0;
 
@@ -98,10 +98,14 @@ struct ForwardedReply {
 struct Forwarded {
   std::uint64_t boot = 0;
   std::vector<ForwardedReply> replies;
+  Term term{};     // the sender's; 0 from releases up to 0.5.0, which send neither field
+  Index commit{};  // its commit index, which covers the commands that have a result here
 
   static void fields(auto& self, auto& visit) {
     visit("boot", self.boot);
     visit("replies", self.replies);
+    visit("term", self.term.value);
+    visit("commit", self.commit.value);
   }
 };
 

@@ -152,7 +152,7 @@ class Raft {
 
   // --- beyond the paper --------------------------------------------------------------------------
 
-  // Reads at followers, and commit notices:
+  // Requests at followers, and commit notices:
 
   /// The leader sends Confirm instead of a heartbeat to a follower whose disk is busy. The follower
   /// answers from memory.
@@ -160,6 +160,9 @@ class Raft {
   void on(Instant now, NodeId from, const Confirmed& confirmed, Effects& out);
   /// The leader said in this term that everything up to `commit` is committed.
   void learn_commit(Term term, Index commit);
+  /// A client of `follower` waits for the last entry. So the leader sends it at once, however many
+  /// messages that follower's disk has yet to acknowledge. The limit of bytes still holds.
+  void expedite_last_entry(NodeId follower);
   /// With the next tick(), the leader sends a message to `to`, as if a heartbeat were due.
   void schedule_heartbeat(Instant now, NodeId to);
 

@@ -32,6 +32,7 @@ struct Follower {
 
   Instant watched_until{};  // until then, its clients watch for changes
   Index told_commit{};      // the last index that send_commit_notices() sent it
+  Index awaited{};          // its clients wait for the entries up to here
 
   // Only a Tuning sets these:
   bool waits = false;  // it gets entries with heartbeats only

@@ -36,6 +36,10 @@ class Progress {
 
   /// Returns whether one more message with entries may leave.
   bool window_is_open(const RaftOptions& limits) const;
+  /// The same, without the limit on the number of messages.
+  bool has_byte_budget(const RaftOptions& limits) const {
+    return state_ == State::replicate && in_flight_bytes_ < limits.in_flight_bytes_max;
+  }
   /// A message of this size has left, with the entries from next() to `last`.
   void sent(Index last, std::size_t bytes, std::uint64_t next_round);
   /// A heartbeat is due, so a probe without an answer counts as lost.

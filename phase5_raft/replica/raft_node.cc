@@ -376,6 +376,7 @@ void RaftNode::after_step(Instant now, Effects& out) {
   if (halts_at(raft_.membership())) {
     return;
   }
+  const std::size_t forwarded_before = forwarded_.open();
   if (std::exchange(installed_, false)) {
     fail_unseen_writes(out);
   }
@@ -389,6 +390,10 @@ void RaftNode::after_step(Instant now, Effects& out) {
   apply_committed(out);
   if (diverged_) {
     return;
+  }
+  forwarded_.on_applied_up_to(applied_, out);
+  if (forwarded_.open() < forwarded_before) {
+    want_flush_of_forwarded(now);  // Later writes may have waited for the answered ones.
   }
   machine_->take_changes(out.changes);
   if (raft_.term() != seen_term_ || raft_.leader() != seen_leader_) {

@@ -3,7 +3,6 @@
 #include <algorithm>
 
 #include "common/core/check.h"
-#include "common/core/hash.h"
 #include "common/kv/command_group.h"
 #include "common/kv/session_expiry.h"
 #include "common/store/commands/execute.h"
@@ -15,8 +14,7 @@ namespace {
 
 constexpr const char* unseen_reply = "its reply was not seen here";
 
-/// This limit applies to each command of an entry. The forwarder takes a longer reply from its own
-/// log.
+/// The leader sends no longer result to a forwarder. The limit is for each command of an entry.
 constexpr std::size_t forwarded_value_bytes_max = 4096;
 
 /// Returns whether the command has a plain write of a key that a script has reserved (see
@@ -31,10 +29,6 @@ bool overtakes_a_turn(const Command& command, const StateMachine& machine) {
                               (has_turn({}) || std::ranges::any_of(owners_of(each), has_turn)));
   });
   return overtakes;
-}
-
-std::uint64_t hash_of_origin(const Origin& origin) {
-  return kv::hash_of(origin.client, origin.sequence);
 }
 
 }  // namespace
@@ -78,10 +72,7 @@ bool RaftNode::join_waiting(const Command& command, const Waiting& who) {
       found->second <= applied_) {
     return false;
   }
-  const EntryView entry = raft_.log().at(found->second);
-  const bool is_read = read_log_command(entry.payload, other_);
-  other_.command.stamp = command.stamp;  // A retry has a later stamp.
-  if (!is_read || other_.command != command) {
+  if (!is_logged_in(raft_.log().at(found->second).payload, command, other_)) {
     return false;
   }
   Waiting joined = who;
@@ -127,8 +118,14 @@ void RaftNode::want_flush_of_forwarded(Instant now) {
   }
 }
 
+/// after_step() then applies the entries, and so answers the writes.
 void RaftNode::on(Instant now, NodeId from, const Forwarded& forwarded, Effects& out) {
   forwarded_.on(from, forwarded, out);
+  if (forwarded.term != Term{}) {
+    raft_.learn_commit(forwarded.term, forwarded.commit);
+  } else if (from == raft_.leader() && forwarded_.open() > 0) {
+    reads_.ask_for_commit(out);  // An earlier release would tell it only with its next heartbeat.
+  }
   want_flush_of_forwarded(now);
 }
 
@@ -213,11 +210,17 @@ void RaftNode::on(Instant now, NodeId from, const Forward& forward, Effects& out
         now, entry_.command,
         {Index{}, raft_.term(), now + options_.request_patience, from, each.number, forward.boot},
         out);
+    raft_.expedite_last_entry(from);
   }
   want_flush(now);
 }
 
 void RaftNode::reply_to(NodeId forwarder, ForwardedReply reply, std::uint64_t boot) {
+  replies_for(forwarder, boot).push_back(std::move(reply));
+}
+
+/// The next tick() sends a Forwarded with the commit index, even if these replies stay empty.
+std::vector<ForwardedReply>& RaftNode::replies_for(NodeId forwarder, std::uint64_t boot) {
   auto found = std::ranges::find_if(replies_, [&](const Replies& each) {
     return each.to == forwarder && each.message.boot == boot;
   });
@@ -225,13 +228,15 @@ void RaftNode::reply_to(NodeId forwarder, ForwardedReply reply, std::uint64_t bo
     replies_.push_back({forwarder, {.boot = boot, .replies = {}}});
     found = std::prev(replies_.end());
   }
-  found->message.replies.push_back(std::move(reply));
+  return found->message.replies;
 }
 
 /// These replies report what a majority has on disk, or that nothing was done. So they need not
 /// wait for our own disk.
 void RaftNode::flush_replies(Effects& out) {
-  for (const Replies& each : replies_) {
+  for (Replies& each : replies_) {
+    each.message.term = raft_.term();
+    each.message.commit = raft_.commit();
     out.send_before_sync(each.to, encode_message(each.message));
   }
   replies_.clear();
@@ -304,16 +309,8 @@ void RaftNode::apply_one(const EntryView& entry, Effects& out) {
     const Waiting waiting = waiting_.front();
     waiting_.pop_front();
     check(waiting.term == entry.term);  // truncated requests are no longer in waiting_
-    // A follower that is far behind can't know of a script's reservation, and would overtake it
-    // again and again. So it takes this reply from its own log, or asks again.
-    if (waiting.from.value != 0 && !raft_.entries_behind(waiting.from, now_) &&
-        overtakes_a_turn(entry_.command, *machine_)) {
-      continue;
-    }
-    // A get of an expired item has found a newer value. The follower takes it from its own log too,
-    // so that its later reads don't show an older one.
-    if (waiting.from.value != 0 && entry_.command.verb == Verb::expire &&
-        !entry_.command.key.empty() && reply_.status == Status::ok) {
+    if (waiting.from.value != 0 && must_withhold_result(waiting.from)) {
+      replies_for(waiting.from, waiting.boot);
       continue;
     }
     const bool last = waiting_.empty() || waiting_.front().index != applied_;
@@ -321,15 +318,28 @@ void RaftNode::apply_one(const EntryView& entry, Effects& out) {
   }
 }
 
-/// A forwarder takes a long reply from its own log, and also one that a disputed state has given.
+/// A forwarder of release 0.5.0 or before passes the result of entry_ on, before it has applied
+/// that entry. Without a result, it takes its own or asks again.
+bool RaftNode::must_withhold_result(NodeId forwarder) const {
+  // A get of an expired item has found a newer value. Later reads must not show an older one.
+  if (entry_.command.verb == Verb::expire && !entry_.command.key.empty()) {
+    return reply_.status == Status::ok;
+  }
+  // A follower that is far behind can't know of a script's reservation, and would overtake it again
+  // and again.
+  return !raft_.entries_behind(forwarder, now_) && overtakes_a_turn(entry_.command, *machine_);
+}
+
+/// A forwarder gets only the commit index if the result is long, or comes from a disputed state.
 void RaftNode::send_result(const Waiting& waiting, Reply&& reply, Effects& out) {
   if (waiting.from.value == 0) {
-    out.answers.push_back(
+    return out.answers.push_back(
         {RequestId{waiting.number}, reply_after(waiting.repeated, std::move(reply))});
-  } else if (verdict_ != DataVerdict::disputed &&
-             reply.value.size() <= waiting.commands * forwarded_value_bytes_max) {
-    reply_to(waiting.from, {.number = waiting.number, .not_taken = 0, .reply = std::move(reply)},
-             waiting.boot);
+  }
+  std::vector<ForwardedReply>& replies = replies_for(waiting.from, waiting.boot);
+  if (verdict_ != DataVerdict::disputed &&
+      reply.value.size() <= waiting.commands * forwarded_value_bytes_max) {
+    replies.push_back({.number = waiting.number, .not_taken = 0, .reply = std::move(reply)});
   }
 }
 
@@ -377,7 +387,7 @@ void RaftNode::fail_unseen_writes(Effects& out) {
   };
   std::erase_if(waiting_, is_unseen);
   std::erase_if(truncated_, is_unseen);
-  forwarded_.on_snapshot();
+  forwarded_.on_snapshot(raft_.leader(), raft_.term());
   resolve_earlier_terms(out);
 }
 

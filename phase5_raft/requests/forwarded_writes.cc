@@ -1,6 +1,9 @@
 #include "phase5_raft/requests/forwarded_writes.h"
 
+#include <algorithm>
 #include <utility>
+
+#include <boost/container/small_vector.hpp>
 
 #include "common/kv/command_group.h"
 #include "common/kv/session_expiry.h"
@@ -11,6 +14,18 @@ namespace kv::raft {
 namespace {
 
 constexpr std::size_t places_max = 8;  // for each request that may wait
+
+constexpr const char* why_unseen = "its reply was not seen here";
+
+/// A client's retry has another stamp, and the leader adds no entry for it while the first waits.
+bool has_command(const EntryView& entry, ByteView encoded) {
+  if (entry.payload.ends_with(encoded)) {
+    return true;
+  }
+  const std::optional<Command> command = wire::decode<Command>(encoded);
+  Entry logged;
+  return command && is_logged_in(entry.payload, *command, logged);
+}
 
 }  // namespace
 
@@ -29,6 +44,8 @@ void ForwardedWrites::hold(RequestId id, const Command& command, Instant until) 
   fresh.repeatable = !command.origin.client.empty();
   if (fresh.repeatable) {
     append_command(fresh.command, command);
+    fresh.origin_hash = hash_of_origin(command.origin);
+    by_origin_.emplace(fresh.origin_hash, fresh.number);
   } else {
     numbered_ = command;
     numbered_.origin.first_outstanding = boot_ + fresh.number;
@@ -66,6 +83,12 @@ void ForwardedWrites::finish(Write& write, const Reply& reply, Effects& out) {
 }
 
 void ForwardedWrites::close(Write& write) {
+  if (write.repeatable) {
+    const auto [first, last] = by_origin_.equal_range(write.origin_hash);
+    by_origin_.erase(
+        std::find_if(first, last, [&](const auto& each) { return each.second == write.number; }));
+  }
+  write.leaders_result.reset();
   unsent_ -= write.unsent ? 1 : 0;
   write.unsent = false;
   write.done = true;
@@ -153,7 +176,7 @@ void ForwardedWrites::forward(Instant now, NodeId leader, Term term, Effects& ou
       continue;
     }
     if (on_their_way >= options_.forwarded_bytes_max) {
-      break;  // Replies will free the byte budget.
+      break;  // Answered writes will free the byte budget.
     }
     on_their_way += each.command.size();
     if (!forward.commands.empty() && bytes + each.command.size() > options_.forward_bytes_max) {
@@ -197,19 +220,27 @@ void ForwardedWrites::on(NodeId from, const Forwarded& forwarded, Effects& out) 
     }
     note_hop("forward_reply", *asked, "from", from, out);
     if (each.not_taken == 0) {
-      finish(*asked, each.reply, out);
+      if (forwarded.term != Term{}) {
+        asked->leaders_result = {{from, forwarded.term}, forwarded.commit, each.reply};
+        committed_.push_back(each.number);
+      }
     } else if (each.not_taken == asked->sequence && !asked->asked_before) {
       asked->maybe_taken = false;  // The sequence numbers keep that leader from accepting it.
+      if (asked->asked == Instant{}) {
+        send_again(*asked);  // on_new_leader() has kept it back, and later writes must not pass it.
+      }
     }
     if (each.lacks != 0 && each.not_taken == asked->sequence && !asked->unsent) {
       send_again_from(each.lacks);
     }
   }
-  drop_finished();
 }
 
 bool ForwardedWrites::may_await(const Origin& origin) const {
-  return open_ > 0 && origin.client.empty() && origin.first_outstanding != 0 &&
+  if (!origin.client.empty()) {
+    return !by_origin_.empty();
+  }
+  return open_ > 0 && origin.first_outstanding != 0 &&
          origin.first_outstanding - boot_ < next_number_;
 }
 
@@ -218,9 +249,42 @@ void ForwardedWrites::on_applied(const EntryView& entry, const Origin& origin, c
   if (!may_await(origin)) {
     return;
   }
-  Write* const asked = find(origin.first_outstanding - boot_);
-  if (asked != nullptr && entry.payload.ends_with(asked->command)) {
-    finish(*asked, reply, out);
+  boost::container::small_vector<std::uint64_t, 1> numbers;
+  if (origin.client.empty()) {
+    numbers.push_back(origin.first_outstanding - boot_);
+  } else {
+    const auto [first, last] = by_origin_.equal_range(hash_of_origin(origin));
+    std::for_each(first, last, [&](const auto& each) { numbers.push_back(each.second); });
+    std::sort(numbers.begin(), numbers.end());  // the same order with each standard library
+  }
+  for (const std::uint64_t number : numbers) {
+    if (Write* const asked = find(number); asked != nullptr && has_command(entry, asked->command)) {
+      finish(*asked, reply, out);
+    }
+  }
+}
+
+void ForwardedWrites::on_applied_up_to(Index applied, Effects& out) {
+  for (; !committed_.empty(); committed_.pop_front()) {
+    Write* const write = find(committed_.front());
+    if (write == nullptr || !write->leaders_result) {
+      continue;
+    }
+    if (write->leaders_result->commit > applied) {
+      break;
+    }
+    finish_unseen(*write, *std::exchange(write->leaders_result, std::nullopt), out);
+  }
+  drop_finished();
+}
+
+void ForwardedWrites::finish_unseen(Write& write, const LeadersResult& result, Effects& out) {
+  if (write.unseen && result.source == snapshot_source_) {
+    finish(write, result.reply, out);
+  } else if (write.repeatable) {
+    send_again(write);  // Its session here will give the result.
+  } else {
+    finish(write, outcome(Status::unknown, why_unseen), out);
   }
 }
 
@@ -232,7 +296,7 @@ void ForwardedWrites::on_applied_term(Term term, Effects& out) {
       continue;
     }
     if (each.unseen) {
-      finish(each, outcome(Status::unknown, "its reply was not seen here"), out);
+      finish(each, outcome(Status::unknown, why_unseen), out);
     } else {
       each.maybe_taken = false;
       send_again(each);
@@ -241,7 +305,8 @@ void ForwardedWrites::on_applied_term(Term term, Effects& out) {
   drop_finished();
 }
 
-void ForwardedWrites::on_snapshot() {
+void ForwardedWrites::on_snapshot(NodeId leader, Term term) {
+  snapshot_source_ = {leader, term};
   for (Write& each : writes_) {
     each.unseen = each.unseen || each.maybe_taken;
   }
@@ -253,12 +318,14 @@ void ForwardedWrites::expire(Instant now, Effects& out) {
       continue;
     }
     if (each.until <= now) {
+      const char* const why = each.leaders_result ? "this replica has not caught up in time"
+                                                  : "the leader did not answer in time";
       finish(each,
-             each.maybe_taken ? outcome(Status::unknown, "the leader did not answer in time")
+             each.maybe_taken ? outcome(Status::unknown, why)
                               : outcome(Status::unavailable, "there is no leader"),
              out);
-    } else if (!each.unsent && now - each.asked >= options_.ask_again_after &&
-               !each.is_in_doubt(forwarded_in_) &&
+    } else if (!each.unsent && !each.leaders_result &&
+               now - each.asked >= options_.ask_again_after && !each.is_in_doubt(forwarded_in_) &&
                links_.may_repeat(now, forwarded_to_, each.asked, bytes_, out.sends)) {
       send_again(each);
     }

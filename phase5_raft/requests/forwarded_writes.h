@@ -1,5 +1,9 @@
 // Writes that were requested here while another replica leads: they are forwarded to the leader,
-// and answered by it or by the log.
+// and answered when this replica applies their entries.
+//
+// The leader's reply brings its commit index, so the answer waits for no heartbeat. The reply also
+// has the leader's result, but that is wrong if the leader's data is damaged. It is used only if
+// that leader's snapshot has replaced the entry: then this replica has the same data.
 //
 // In Raft 5.1, a follower redirects the client. Here it asks the leader itself, so a client can
 // stay with any replica. A write is sent again only if it can't be executed twice: its session
@@ -16,6 +20,8 @@
 #include <cstdint>
 #include <deque>
 #include <functional>
+#include <optional>
+#include <unordered_map>
 
 #include "common/core/bytes.h"
 #include "common/core/time.h"
@@ -64,15 +70,29 @@ class ForwardedWrites {
   void on_new_leader();
   /// Returns false if on_applied() has no use for the reply to this command.
   bool may_await(const Origin& origin) const;
-  /// Answers a write from the applied log. The leader may have crashed before it answered.
+  /// Answers the writes that this entry executes, with this replica's own result.
   void on_applied(const EntryView& entry, const Origin& origin, const Reply& reply, Effects& out);
+  /// The log is applied up to here. Ends the committed writes that on_applied() has not seen.
+  void on_applied_up_to(Index applied, Effects& out);
   /// Entries of this term have been applied, and none of an earlier term will be.
   void on_applied_term(Term term, Effects& out);
-  /// A snapshot replaced a part of the log. The replies in that part are not known here.
-  void on_snapshot();
+  /// A snapshot of this leader replaced a part of the log, which on_applied() will not see.
+  void on_snapshot(NodeId leader = {}, Term term = {});
   void expire(Instant now, Effects& out);
 
  private:
+  /// A peer in one term. A restart or a received snapshot would end its leadership.
+  struct Source {
+    NodeId node;
+    Term term;
+
+    bool operator==(const Source&) const = default;
+  };
+  struct LeadersResult {
+    Source source;
+    Index commit;  // the write's entry is not after this one
+    Reply reply;
+  };
   /// Numbers have no gaps. If a write has no client's ID, its `first_outstanding` in the log is
   /// boot_ + number, which identifies it here and has no other meaning.
   struct Write {
@@ -90,6 +110,8 @@ class ForwardedWrites {
     bool unsent = true;          // not sent to the current leader
     bool done = false;
     bool is_ordered = false;
+    std::uint64_t origin_hash = 0;  // if it is repeatable
+    std::optional<LeadersResult> leaders_result;
 
     /// A new leader could execute it a second time.
     bool is_in_doubt() const { return !done && !repeatable && maybe_taken; }
@@ -99,6 +121,7 @@ class ForwardedWrites {
 
   Write* find(std::uint64_t number);
   void finish(Write& write, const Reply& reply, Effects& out);
+  void finish_unseen(Write& write, const LeadersResult& result, Effects& out);
   void close(Write& write);
   void send_again(Write& write);
   void send_again_from(std::uint64_t number);
@@ -113,6 +136,10 @@ class ForwardedWrites {
   Term forwarded_in_;    // its term
   wire::LinkMonitor links_;
   std::deque<Write> writes_;  // sorted by number
+  /// Maps the hash of a client's ID to the numbers of the unanswered writes that have it.
+  std::unordered_multimap<std::uint64_t, std::uint64_t> by_origin_;
+  std::deque<std::uint64_t> committed_;  // the writes that got a leaders_result, in that order
+  Source snapshot_source_;               // of the last snapshot
   std::uint64_t next_number_ = 1;
   std::uint64_t next_sequence_ = 1;
   std::size_t unsent_ = 0;

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "common/core/bytes.h"
+#include "common/core/hash.h"
 #include "common/store/state_machine.h"
 #include "common/wire/fields.h"
 
@@ -26,6 +27,17 @@ inline bool read_log_command(ByteView payload, Entry& entry) {
   reader("time", entry.time);
   Command::fields(entry.command, reader);
   return reader.good() && !payload.empty();
+}
+
+/// Returns whether the payload has this command, with any stamp: a retry has a later one.
+inline bool is_logged_in(ByteView payload, const Command& command, Entry& scratch) {
+  const bool is_read = read_log_command(payload, scratch);
+  scratch.command.stamp = command.stamp;
+  return is_read && scratch.command == command;
+}
+
+inline std::uint64_t hash_of_origin(const Origin& origin) {
+  return kv::hash_of(origin.client, origin.sequence);
 }
 
 }  // namespace kv::raft

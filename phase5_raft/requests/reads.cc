@@ -86,6 +86,10 @@ void Reads::ask_leader(std::uint64_t number, Effects& out) const {
   out.send_before_sync(raft_.leader(), encode_message(ReadQuery{.boot = boot_, .number = number}));
 }
 
+void Reads::ask_for_commit(Effects& out) const {
+  ask_leader(0, out);  // The queries of reads count from 1.
+}
+
 void Reads::note_hop(const char* event, const Batch& batch, const char* side, NodeId peer,
                      Effects& out) const {
   if (options_.note_level > Level::debug) {
@@ -139,6 +143,7 @@ void Reads::on(NodeId from, const ReadGrant& granted, Effects& out) {
   if (granted.boot != boot_) {
     return;  // an answer to an earlier boot's query is not valid for this one's
   }
+  raft_.learn_commit(granted.term, granted.index);
   const auto asked = std::ranges::find(asked_, granted.number, &Batch::number);
   if (asked == asked_.end()) {
     return;
@@ -147,7 +152,6 @@ void Reads::on(NodeId from, const ReadGrant& granted, Effects& out) {
   note_hop("read_grant", *asked, "from", from, out);
   granted_.push_back(std::move(*asked));
   asked_.erase(asked);
-  raft_.learn_commit(granted.term, granted.index);
 }
 
 void Reads::after_step(Instant now, StateMachine& machine, Index applied, Effects& out) {

@@ -19,6 +19,12 @@ void Raft::track_proposal(Instant now, std::size_t clients) {
   leader_disk_.on_proposal(clients);
 }
 
+void Raft::expedite_last_entry(NodeId follower) {
+  if (Follower* const found = followers_.find(follower)) {
+    found->awaited = log_.last();
+  }
+}
+
 /// New entries may wait briefly for more. A read or a heartbeat does not wait.
 bool Raft::rpcs_are_due(Instant now) const {
   const auto heartbeat_due = [&](const Follower& each) {
@@ -54,8 +60,10 @@ void Raft::track_round_start(Instant now, bool has_new_entries) {
 /// answer is probed with heartbeats only, because entries would just fill its connection.
 bool Raft::window_is_open(Instant now, const Follower& follower, bool heartbeat_due) const {
   const Progress& progress = follower.progress;
+  const bool is_expedited =
+      progress.next() <= follower.awaited && progress.has_byte_budget(options_);
   return (heartbeat_due || !follower.waits) && progress.next() > log_.base() &&
-         progress.window_is_open(options_) &&
+         (progress.window_is_open(options_) || is_expedited) &&
          (progress.state() != Progress::State::probe || followers_.heard_lately(follower, now));
 }
 

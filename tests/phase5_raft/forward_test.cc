@@ -9,6 +9,22 @@ namespace {
 using std::chrono::milliseconds;
 using std::chrono::seconds;
 
+/// Takes the next reply of node 1 to node 2 out of the network.
+Forwarded await_reply(RaftGroup& group) {
+  std::optional<Forwarded> reply;
+  BOOST_REQUIRE(group.run_until([&] {
+    reply = reply ? reply : group.take_mail<Forwarded>(1, 2);
+    return reply.has_value();
+  }));
+  return *reply;
+}
+
+RaftReplicaOptions short_log() {
+  RaftReplicaOptions options;
+  options.log_bytes_kept = 1024;
+  return options;
+}
+
 /// Node 1 leads and accepts a swap of `n` from 1 to 2, which node 2 forwarded. Only node 3 gets the
 /// entry, and leads next.
 struct SwapAtTwoLeaders {
@@ -58,6 +74,61 @@ struct SwapAtTwoLeaders {
   RaftGroup group{3};
   RequestId swap;
   Forward forward;
+};
+
+/// Node 2 has forwarded a put. Leader 1 has committed it, and its reply is held back. That reply
+/// has a wrong result, as from damaged data.
+struct WrongResult {
+  explicit WrongResult(const Origin& origin) {
+    BOOST_REQUIRE(group.make_leader(1));
+    put = group.ask(2, {.verb = Verb::put, .origin = origin, .key = "k", .value = "v"});
+    reply = await_reply(group);
+    reply.replies.at(0).reply.status = Status::conflict;
+    BOOST_REQUIRE(group.answer(put) == nullptr);
+  }
+
+  RaftGroup group{3};
+  RequestId put;
+  Forwarded reply;
+};
+
+/// Node 2 has forwarded a put, and lacks its entry, which the others have discarded. It has the
+/// reply of leader 1, with a result that shows whether it is used.
+struct EntryInSnapshot {
+  explicit EntryInSnapshot(const Origin& origin) {
+    BOOST_REQUIRE(group.make_leader(1));
+    put = group.ask(2, {.verb = Verb::put, .origin = origin, .key = "k", .value = "v"});
+    group.cut(1, 2);
+    group.settle();
+    const Forwarded reply{
+        .boot = sent_forward().boot,
+        .replies = {{.number = 1, .not_taken = 0, .reply = {.status = Status::conflict}}},
+        .term = group.raft(1).term(),
+        .commit = group.raft(1).commit()};
+    group.step(2, [&](RaftReplica& replica, Instant now, Effects& out) {
+      replica.receive(now, {1}, encode_message(reply), out);
+    });
+    for (int i = 0; i < 20; ++i) {
+      group.put(1, "other", std::string(50'000, 'v'));
+      group.settle();
+    }
+    BOOST_REQUIRE(group.raft(3).log().base() >= reply.commit);
+    BOOST_REQUIRE(group.answer(put) == nullptr);
+  }
+
+  Forward sent_forward() const {
+    Forward last;
+    for (const auto& each : group.sent) {
+      const std::optional<Message> message = decode_message(each.message);
+      if (message && std::holds_alternative<Forward>(*message)) {
+        last = std::get<Forward>(*message);
+      }
+    }
+    return last;
+  }
+
+  RaftGroup group{3, short_log()};
+  RequestId put;
 };
 
 }  // namespace
@@ -232,6 +303,91 @@ BOOST_AUTO_TEST_CASE(writes_that_waited_for_a_leader_are_records_of_bounded_leng
   for (const Bytes& record : group.records(1)) {
     BOOST_TEST(record.size() < 3U * 1024 * 1024);
   }
+}
+
+BOOST_AUTO_TEST_CASE(a_follower_answers_with_its_own_result_and_waits_for_no_heartbeat) {
+  for (const Origin& origin : {Origin{}, Origin{"c", 1, 1}}) {
+    for (const bool is_of_release_0_5 : {false, true}) {
+      WrongResult world{origin};
+      if (is_of_release_0_5) {
+        world.reply = {.boot = world.reply.boot, .replies = world.reply.replies};
+      }
+      world.group.post(1, 2, world.reply);
+      world.group.settle();
+      BOOST_TEST(world.group.is(world.put, Status::ok));
+    }
+  }
+}
+
+BOOST_AUTO_TEST_CASE(a_retry_that_joins_an_entry_of_another_replica_is_answered_by_that_entry) {
+  RaftGroup group{3};
+  BOOST_REQUIRE(group.make_leader(1));
+  Command put{.verb = Verb::put, .origin = {"c", 1, 1}, .key = "k", .value = "v"};
+  std::vector<RequestId> attempts;
+  for (const std::uint32_t node : {2U, 3U, 3U}) {
+    put.stamp.now_ms += 1000;
+    attempts.push_back(group.ask(node, put));
+  }
+  group.settle();
+  for (const RequestId attempt : attempts) {
+    BOOST_TEST(group.is(attempt, Status::ok));
+  }
+  BOOST_TEST((group.raft(1).log().last() == Index{2}));
+}
+
+BOOST_AUTO_TEST_CASE(another_command_with_the_same_id_does_not_get_the_first_ones_result) {
+  RaftGroup group{3};
+  BOOST_REQUIRE(group.make_leader(1));
+  const RequestId first = group.ask(2, {.verb = Verb::put, .origin = {"c", 1, 1}, .key = "a"});
+  const RequestId second = group.ask(2, {.verb = Verb::put, .origin = {"c", 1, 1}, .key = "b"});
+  group.settle();
+  BOOST_TEST(group.is(first, Status::ok));
+  BOOST_TEST(group.is(second, Status::bad_request));
+}
+
+BOOST_AUTO_TEST_CASE(a_followers_writes_do_not_wait_for_its_own_disk) {
+  RaftReplicaOptions options;
+  options.in_flight_max = 2;
+  RaftGroup group{3, options};
+  BOOST_REQUIRE(group.make_leader(1));
+  group.hang_disk(2);
+  for (int i = 0; i < 5; ++i) {
+    group.put(2, "k", "v");
+    group.settle();
+    BOOST_TEST((group.raft(2).commit() == Index{2} + static_cast<std::uint64_t>(i)));
+  }
+}
+
+BOOST_AUTO_TEST_CASE(the_result_of_a_leader_counts_once_the_follower_has_its_snapshot) {
+  EntryInSnapshot world{Origin{}};
+  world.group.heal();
+  world.group.run(seconds{1});
+  BOOST_TEST(world.group.is(world.put, Status::conflict));
+}
+
+BOOST_AUTO_TEST_CASE(after_the_snapshot_of_another_leader_only_a_session_knows_the_result) {
+  for (const Origin& origin : {Origin{}, Origin{"c", 1, 1}}) {
+    EntryInSnapshot world{origin};
+    world.group.crash(1);
+    world.group.run(seconds{3});
+    BOOST_TEST(world.group.is(world.put, origin.client.empty() ? Status::unknown : Status::ok));
+  }
+}
+
+BOOST_AUTO_TEST_CASE(a_write_that_a_former_leader_refuses_late_keeps_its_place) {
+  const RaftReplicaOptions options;
+  ForwardedWrites writes{options};
+  Command put{.verb = Verb::put, .key = "k"};
+  put.stamp = {.now_ms = 1000, .feature_level = third_feature_level};
+  writes.hold({1}, put, never);
+  Effects out;
+  writes.forward(Instant{} + seconds{1}, {1}, Term{1}, out);
+  writes.on_new_leader();
+  writes.hold({2}, put, never);
+  writes.on({1}, {.boot = 0, .replies = {{.number = 1, .not_taken = 1, .reply = {}}}}, out);
+  std::vector<std::uint64_t> proposed;
+  writes.hand_over([&](RequestId id, Instant, ByteView, bool) { proposed.push_back(id.value); });
+  BOOST_TEST((proposed == std::vector<std::uint64_t>{1, 2}));
 }
 
 BOOST_AUTO_TEST_SUITE_END()

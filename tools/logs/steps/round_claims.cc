@@ -237,12 +237,16 @@ bool ClaimFinder::is_applied(const Step& step, const std::vector<Attempt>& attem
          field_of(step, "key") == field_of(*attempts.front().begin, "key");
 }
 
-/// A leader of Paxos tells the waiting replica at once. All others learn it with a message that
-/// the leader sends anyway.
+/// A leader tells the waiting replica at once, in Raft by its forward_reply. All others learn it
+/// with a message that the leader sends anyway.
 void ClaimFinder::add_learners(const std::vector<Attempt>& attempts) {
   round_.clear();
   std::set<std::uint64_t> repeated;
   NodeSet told;
+  if (scene_.has_succeeded &&
+      std::ranges::count(scene_.claims, MessageKind::forward_reply, &Claim::message) > 0) {
+    told.insert(scene_.asked);
+  }
   for (const Step& step : steps_.window) {
     if (!is_applied(step, attempts)) {
       continue;

@@ -247,6 +247,8 @@ constexpr StepWords all_words[] = {
 
     // Several protocols.
     {0, Sent::forward, paxos::labels::forward.name, "to the leader"},
+    {5, Sent::forward_reply, raft::labels::forward_reply.name,
+     "committed: apply it and answer; or refused"},
     {0, Sent::forward_reply, raft::labels::forward_reply.name, "with the result, or a refusal"},
     {0, Fact::own_copy, "own copy", "while the others write theirs"},
     {0, Fact::silent, "no answer", "a majority is enough", "", Fate::enough},

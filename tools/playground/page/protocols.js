@@ -78,7 +78,7 @@ const protocols = {
           ? `Each node writes it to its disk, and tells ${to}. A majority is enough.`
           : `${from} lacks an earlier entry. The leader will send it.`,
         forward: `${from} passes “${text}” to the leader, ${to}.`,
-        forward_reply: `${from} tells ${to} the result: ${text}.`,
+        forward_reply: `${from} answers ${to}. Once the write is committed, ${to} applies it and tells the client.`,
         read_query: `${from} wants to read. It asks the leader for the newest entry.`,
         read_grant: `${from} still leads: a majority says so. It tells ${to} to read ${text}.`,
         install_snapshot: `${from} sends ${to} its whole store.`,
