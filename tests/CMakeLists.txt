@@ -87,12 +87,15 @@ foreach(phase 4 5)
   scenario(${phase} narrow_link 3)
   scenario(${phase} long_commands 4)
   scenario(${phase} hung_leader 3)
+  scenario(${phase} damaged_leader 10 --commands)
   scenario(${phase} damaged_replica_restarts 25)
   scenario(${phase} one_slow_link 5)
 endforeach()
 scenario(3 busy_participants 5)
 scenario(3 one_slow_link 5)
 scenario(4 busy_leader_cut_off 10 --reads lease)
+seeds(phase4_duel_over_long_values ci 6620064 2 phase4_sim --commands --leader none
+      --scenario tests/scenarios/duel_over_long_values.scn)
 
 # Runs that once failed. Their scenarios are saved, because what a seed draws may change.
 function(saved_run phase name seed)

@@ -19,7 +19,7 @@ Forwarded await_reply(RaftGroup& group) {
   return *reply;
 }
 
-RaftReplicaOptions short_log() {
+RaftReplicaOptions keeping_little_log() {
   RaftReplicaOptions options;
   options.log_bytes_kept = 1024;
   return options;
@@ -127,7 +127,7 @@ struct EntryInSnapshot {
     return last;
   }
 
-  RaftGroup group{3, short_log()};
+  RaftGroup group{3, keeping_little_log()};
   RequestId put;
 };
 

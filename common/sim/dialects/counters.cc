@@ -26,7 +26,8 @@ Counters::Counters(sim::World& world, Doors& doors, const sim::Scenario& scenari
       counters_.push_back({.connection = &doors.connect({node}),
                            .key = "counter" + std::to_string(counters_.size() + 1),
                            .until = Instant{} + fault.at + counting_lasts});
-      doors.after(fault.at, [this, &counter = counters_.back()] { increment(counter); });
+      doors.after(Instant{} + fault.at - world.now(),
+                  [this, &counter = counters_.back()] { increment(counter); });
     }
   }
 }
