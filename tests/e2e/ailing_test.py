@@ -1,15 +1,19 @@
 """A replica that is slow, swamped or damaged does not stop the others: docs/operations/ailing.md."""
 import contextlib
+import os
 import pathlib
+import signal
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
 from harness import resp
 from harness.clients import first_answer, is_refusal
+from harness.cluster import Cluster
 from harness.disks import TroubledDisks
 from harness.health import becomes_healthy, becomes_unhealthy, leader_first, start_healthy
 from harness.members import Ctl
+from harness.process import wait_until_stopped
 from harness.stalls import expect, may_time_out, undisturbed
 from harness.waiting import eventually
 
@@ -98,15 +102,16 @@ def test_writes_pass_a_burst_of_costly_reads_and_late_reads_are_dropped(box, rep
     assert first_answer(lambda: swamped.call("SCARD", "a")) == 100_000
 
 
-def flip_a_bit(server, text):
+def flip_a_bit(pid, text):
     """Changes each copy of the text in the server's memory."""
-    server.pause()
+    os.kill(pid, signal.SIGSTOP)
+    wait_until_stopped(pid)
     try:
-        memory = open(f"/proc/{server.pid}/mem", "r+b", buffering=0)
+        memory = open(f"/proc/{pid}/mem", "r+b", buffering=0)
     except PermissionError:
         pytest.skip("this machine does not let a test write to its server's memory")
     with memory:
-        for line in pathlib.Path(f"/proc/{server.pid}/maps").read_text().splitlines():
+        for line in pathlib.Path(f"/proc/{pid}/maps").read_text().splitlines():
             span, mode = line.split()[:2]
             begin, end = (int(each, 16) for each in span.split("-"))
             if mode == "rw-p":
@@ -115,7 +120,7 @@ def flip_a_bit(server, text):
                 while (at := content.find(text, at + 1)) >= 0:
                     memory.seek(begin + at)
                     memory.write(bytes([text[0] ^ 2]))
-    server.resume()
+    os.kill(pid, signal.SIGCONT)
 
 
 def start_with_number(replicas):
@@ -126,9 +131,9 @@ def start_with_number(replicas):
         replica.comes_to_answer("GET n", f"VALUE {NUMBER}$")
 
 
-def damage(replica, verdict):
+def damage(replica, verdict, pid=None):
     """One write depends on the damaged value, and no other follows. Waits until /healthz has the verdict."""
-    flip_a_bit(replica, str(NUMBER).encode())
+    flip_a_bit(pid or replica.pid, str(NUMBER).encode())
     replica.comes_to_answer("PUT it works", "OK$")
     answer = replica.call("INCR", "n")
     with may_time_out(f"the increment never ran ({answer})") if is_refusal(answer) else contextlib.nullcontext():
@@ -173,11 +178,27 @@ def test_the_majority_stops_a_damaged_replica_until_it_is_replaced(box, replicas
 
 
 @pytest.mark.real_time
+@every_phase
+def test_a_local_cluster_replaces_a_damaged_replica_that_still_runs(box, phase):
+    cluster = Cluster(box, phase, replicas=3)
+    cluster[1].comes_to_answer(f"PUT n {NUMBER}", "OK$")
+    rows = cluster.status()
+    odd = next((node for node, row in rows.items() if "leader" in row.role), 1)
+    cluster[odd].comes_to_answer("GET n", f"VALUE {NUMBER}$")
+    damage(cluster[odd], "this replica is damaged", rows[odd].pid)
+    cluster.ctl("replace", odd)
+    assert (cluster.dir / f"data/node{odd}.left/damaged").exists()
+    cluster.status()
+    have_the_right_number(cluster, cluster)
+    cluster[odd].comes_to_answer("PUT goes on", "OK$")
+
+
+@pytest.mark.real_time
 @pytest.mark.parametrize("phase", [3])
 def test_two_damaged_replicas_of_phase_3_are_removed_before_they_are_added(box, replicas):
     replicas.rpc.update({node: box.free_address() for node in (4, 5)})
     start_with_number(replicas)
-    flip_a_bit(replicas[2], str(NUMBER).encode())
+    flip_a_bit(replicas[2].pid, str(NUMBER).encode())
     damage(replicas[1], "this replica is damaged")
     becomes_unhealthy(replicas[2], "this replica is damaged")
     for node in 1, 2:

@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "common/kv/failure_reason.h"
+#include "common/replica/members/damage_reason.h"
 #include "common/replica/members/member_rules.h"
 
 namespace kv::remote {
@@ -26,6 +27,17 @@ struct CatchUp {
   double received_bytes = 0;
   double applied_entries = 0;
 };
+
+/// A damaged replica answers `status`, and takes part in nothing else.
+void count_as_stopped_if_damaged(NodeId node, ClusterView& view) {
+  const auto member = std::ranges::find(view.members, node, &MemberView::node);
+  if (member != view.members.end() && member->answers() &&
+      member->probe.status->why_unhealthy.starts_with(why_damaged)) {
+    member->probe.status = nullptr;
+    member->probe.why_silent = why_damaged;
+    member->is_connected = false;
+  }
+}
 
 class ChangeRun {
  public:
@@ -152,6 +164,7 @@ std::optional<Objection> ChangeRun::check_cluster() {
     return Objection{.why = "--force is only for phase 3: Paxos and Raft need a majority"};
   }
   if (own_ != nullptr && request_.verb == ChangeVerb::replace) {
+    count_as_stopped_if_damaged(request_.node, view_);  // prepare_newcomer() will stop it
     if (const MemberView* const member = view_.find(request_.node);
         member != nullptr && member->answers() && member->votes()) {
       return Objection{.why = fmt::format("{} still answers on its disk: `kill {}` first",

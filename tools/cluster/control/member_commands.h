@@ -37,8 +37,8 @@ class MemberCommands {
   /// Stops the process when the others work without it, and renames its data folder. It also
   /// removes members that only the replicas know. If `who` is a role, `tell` first gets the node.
   void remove(const std::string& who, bool force, const Tell& tell, Cluster::Done done);
-  /// For a member that does not answer on its own disk. Stops its process, renames its data folder,
-  /// and starts it with an empty one.
+  /// For a member that is damaged, or does not answer on its own disk. Stops its process, renames
+  /// its data folder, and starts it with an empty one.
   void replace(const std::string& who, bool force, const Tell& tell, const Cluster::Done& done);
   void transfer(const std::string& who, const Cluster::Done& done);
   void raise(const std::string& level, const Cluster::Done& done);

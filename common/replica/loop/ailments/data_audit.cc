@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "common/core/quorum.h"
+#include "common/replica/members/damage_reason.h"
 #include "common/wire/logfmt.h"
 
 namespace kv::host {
@@ -231,9 +232,9 @@ void DataAudit::send_reports(const std::vector<DataDigest>& own, Effects& out) c
 std::string DataAudit::explain_marks() const {
   if (marks_.is_damaged) {
     return fmt::format(
-        "this replica is damaged: its data differs from the majority's. Start it on an empty "
+        "{}: its data differs from the majority's. Start it on an empty "
         "directory with --join, and run `quintet ctl replace {}`",
-        self_.value);
+        why_damaged, self_.value);
   }
   if (marks_.disputes.empty()) {
     return {};
