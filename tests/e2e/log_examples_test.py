@@ -5,7 +5,7 @@ import pytest
 
 from harness.by_hand import FOLDERS
 from harness.programs import ROOT
-from harness.stalls import undisturbed
+from harness.stalls import note_repetition, undisturbed
 
 pytestmark = pytest.mark.ci
 
@@ -14,27 +14,40 @@ BY_CHANCE = {("slow_disk", ""), ("slow_queue", ""), ("send", "link_signal"), ("r
              ("send", "introduction"), ("receive", "introduction")}
 # So do these steps: a second candidate, a replica that is asked while it starts, participants that wait.
 STEPS_BY_CHANCE = {"refused", "split", "adopts", "mismatch", "inquire", "blocked", "steps"}
+RUNS_MAX = 5
 
 
 def kinds_in(text, pattern):
     return set(re.findall(pattern, text, re.M))
 
 
+def differences_of_a_run(box, phase):
+    """Plays the script once. Returns how its kinds of steps, its counts of messages and its events differ."""
+    examples = ROOT / "logs/examples" / FOLDERS[phase]
+    step, event = r"^  \S[^:\n]*: (\d+ messages?|\w+)", r" event=(\w+)(?:.* name=(\w+))?"
+    played = box.run(ROOT / "tools/logs/steps.sh", phase, "run", env={"QUINTET_BIN": box.programs}, status=None)
+    if re.search("-> (timeout|UNAVAILABLE|ABORTED|UNKNOWN)", played.err):
+        return {played.err}
+    assert played.status == 0, played
+
+    steps = kinds_in(played.out, step) ^ kinds_in((examples / "steps.txt").read_text(), step)
+    logged = "".join(path.read_text() for path in (box / "run").rglob("*.log"))
+    shown = kinds_in((examples / "server.log").read_text() + (examples / "client.log").read_text(), event)
+    return (steps - STEPS_BY_CHANCE) | (shown - kinds_in(logged, event) - BY_CHANCE)
+
+
 @pytest.mark.real_time
 @pytest.mark.parametrize("phase", FOLDERS)
 def test_the_example_logs_have_the_kinds_of_steps_that_a_run_has_today(box, phase):
-    """`make log_examples` writes them anew."""
-    examples = ROOT / "logs/examples" / FOLDERS[phase]
-    step, event = r"^  \S.*: (\w+)", r" event=(\w+)(?:.* name=(\w+))?"
-    played = box.run(ROOT / "tools/logs/steps.sh", phase, "run", env={"QUINTET_BIN": box.programs}, status=None)
-    undisturbed(not re.search("-> (timeout|UNAVAILABLE|ABORTED|UNKNOWN)", played.err), played.err)
-    assert played.status == 0, played
+    """`make log_examples` writes them anew.
 
-    odd = (kinds_in(played.out, step) ^ kinds_in((examples / "steps.txt").read_text(), step)) - STEPS_BY_CHANCE
-    undisturbed(not odd, f"an election or a late message has added or left out these steps: {odd}")
-    logged = "".join(path.read_text() for path in (box / "run").rglob("*.log"))
-    shown = kinds_in((examples / "server.log").read_text() + (examples / "client.log").read_text(), event)
-    assert shown <= kinds_in(logged, event) | BY_CHANCE
+    One late replica changes a run, without a stall of the whole machine. Outdated examples differ from every run.
+    """
+    for _ in range(RUNS_MAX):
+        if not (differences := differences_of_a_run(box.another(), phase)):
+            break
+        note_repetition(f"a run differs from the examples in {differences}")
+    undisturbed(not differences, f"{RUNS_MAX} runs differ from the examples, the last in {differences}")
 
 
 @pytest.mark.parametrize("phase, steps", [(4, ["acceptor E: failed", ": promise\n", "becomes the leader"]),

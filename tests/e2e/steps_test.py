@@ -53,6 +53,8 @@ def usual(run, node, line, names, cost):
         assert set(answers) <= {names[-1]}, block
         if late := re.search(DISTURBED, block):
             note_repetition(f"the steps of {line} say: {late[0]}")
+        elif "cost:" not in block:
+            note_repetition(f"the logs do not prove the cost of {line}")
         elif cost_in(block) != cost:
             misses.append(block)
             undisturbed(len(misses) < 3, f"three tries did not cost {cost}:\n{block}")
@@ -192,14 +194,9 @@ def test_without_a_leader_a_write_has_both_phases_of_paxos(box):
 @pytest.mark.parametrize("flags", [("--replicas", 1), ("--reads", "lease")], ids=["alone", "lease"])
 def test_a_read_without_messages_has_a_cost_too(box, flags):
     run = Run(box, 4, *flags)
-
-    def has_free_read():
-        """If a regular heartbeat leaves during a read, the logs don't prove the lease, and it gets no cost."""
-        run.nodes[run.lead()].ask("GET colour")
-        run.terminal.take("→ client .*\n")
-        return "cost: 0 messages between replicas, 0 syncs" in run.terminal.text
-
-    eventually(has_free_read, what="a read without messages")
+    # If a regular heartbeat leaves during a read, the logs don't prove the lease, and it gets no cost.
+    eventually(lambda: "cost: 0 messages between replicas, 0 syncs" in run.type(run.lead(), "GET colour"),
+               what="a read without messages")
 
 
 @pytest.mark.real_time
@@ -220,7 +217,7 @@ def test_a_reply_that_is_several_heartbeats_late_is_told_as_late(box, phase):
     lead, far = run.lead(), run.other()
     run.ctl("slow", far, lead, "delay=70ms")
     for _ in range(3):
-        read = run.type(lead, "GET colour")
+        read = eventually(lambda: run.type(lead, "GET colour"), lambda block: "cost:" in block, what="a proven read")
         undisturbed(re.search(rf"{far}.* → {lead} +confirmed +late", read), f"the reply is missing:\n{read}")
 
 

@@ -49,6 +49,8 @@ class Run:
 
     def block(self, title):
         self.terminal.take(f"^(?={title})")
+        if self.phase > 3 and title.startswith("GET"):  # it has a cost only if the logs prove its confirmation
+            return self.terminal.take("→ client .*\n(  .*\n)*")
         return self.terminal.take("^  cost: .*\n" if self.phase > 2 else "^  server → client .*\n")
 
     def ctl(self, *words):

@@ -10,7 +10,9 @@ bin=${QUINTET_BIN:-build/bin}
 phase=$1
 folder=$2
 timeout_s=60
-pause_s=0.2         # so that no two operations share a message or a sync
+# A scene takes replies that are up to 250 ms late (SceneReader::delay). The pause is longer, so that
+# no scene has a part of the next act, such as the reply of a restarted replica.
+pause_s=0.3
 catch_up_s=1
 coordinator=4       # of the key "colour", among five replicas
 flags=(--log-steps)
@@ -92,7 +94,7 @@ if [ "$phase" -ge 3 ]; then
   ctl kill "$dead"
   [ "$phase" -ge 4 ] || asked=$victim
   for ((tries = 0; asked == dead; ++tries)); do
-    [ "$tries" -lt $((5 * timeout_s)) ] || fail "it has no new leader"
+    [ "$tries" -lt $((3 * timeout_s)) ] || fail "it has no new leader"
     sleep "$pause_s"
     asked=$(last_leader)
   done

@@ -237,6 +237,14 @@ void ReplicaHost::Driver::flush_sends() {
   }
 }
 
+/// A message to this replica itself does not pass send(). The sync for which it has waited must
+/// still stand in the log before its effects.
+void ReplicaHost::Driver::see_call() {
+  if (writer_.wants(Level::debug) && durable_seen_ < write_records_end_) {
+    count_syncs();
+  }
+}
+
 void ReplicaHost::Driver::see_message(const PeerMessage& message) {
   ReplicaCounts::Peer& peer = counts_.peer(message.from);
   peer.messages_received.add();

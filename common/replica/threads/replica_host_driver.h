@@ -92,6 +92,7 @@ class ReplicaHost::Driver final : public ReplicaHost, private HostDriver {
   bool may_be_in_outage() const override { return options_.outage && !serving_; }
   Outage outage() override;
   void fail(const std::string& why) override;
+  void see_call() override;
   void see_message(const PeerMessage& message) override;
   void see_request(const WaitingRequest& request) override;
   void see_group(const Command& group, std::span<const Requester> requesters) override;
