@@ -1,6 +1,7 @@
 #include "phase4_paxos/replica/paxos_replica.h"
 
 #include <algorithm>
+#include <iterator>
 #include <utility>
 
 #include "common/core/check.h"
@@ -223,6 +224,16 @@ Role* PaxosReplica::take(Part part) {
     runs_elsewhere_[index_of(part)] = true;
   }
   return taken;
+}
+
+void PaxosReplica::filter_views(std::size_t first, Effects& out) {
+  const auto begin = out.answers.begin() + static_cast<std::ptrdiff_t>(first);
+  std::vector<Answer> views{std::move_iterator{begin}, std::move_iterator{out.answers.end()}};
+  out.answers.erase(begin, out.answers.end());
+  output_.begin(out);
+  for (Answer& view : views) {
+    output_.answer_view(view.request, std::move(view.reply));
+  }
 }
 
 Role* PaxosReplica::role(Part part) const {

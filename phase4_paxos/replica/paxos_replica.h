@@ -135,6 +135,8 @@ class PaxosReplica : public Replica, public Roles, public Members, public Audite
   virtual void end(Part part) { runs_elsewhere_[index_of(part)] = false; }
   /// Gets each message between parts of this replica, after the parts that run here.
   virtual void pass_on(Bytes) {}  // NOLINT(performance-unnecessary-value-param): overrides keep it
+  /// The answers of `out` from `first` on are a learner's views: see RoleOutput::expect_view().
+  void filter_views(std::size_t first, Effects& out);
   /// This replica's log differs from the others': no role may send anything.
   bool stopped() const { return diverged_; }
 

@@ -71,6 +71,9 @@ void ClientFrontend::request(Instant now, RequestId id, const Command& command,
     if (reads_.reads.empty()) {
       reads_.since = now;
     }
+    if (asks_for_view(command)) {
+      output.expect_view(id);
+    }
     reads_.reads.push_back({id, command});
     return;
   }
@@ -119,6 +122,11 @@ void ClientFrontend::answer(RequestId id, const Reply& reply, RoleOutput& output
     output.answer(again, reply);
   }
   numbered_.erase(repeated.mapped().operation);
+}
+
+void ClientFrontend::answer_read(const Read& read, const Reply& reply, RoleOutput& output) {
+  asks_for_view(read.command) ? output.answer_view(read.request, reply)
+                              : output.answer(read.request, reply);
 }
 
 void ClientFrontend::gather(Instant now, RequestId id, const Command& command, bool took_effect) {
@@ -292,7 +300,7 @@ void ClientFrontend::give_up(Instant oldest, const char* why_here, const char* w
   drop_closed();
   const auto refuse_reads = [&](const Reads& reads) {
     for (std::size_t i = reads.done; i < reads.reads.size(); ++i) {
-      output.answer(reads.reads[i].request, refusal(Status::unavailable, why_away));
+      answer_read(reads.reads[i], refusal(Status::unavailable, why_away), output);
     }
   };
   if (!reads_.reads.empty() && reads_.since <= oldest) {
@@ -450,7 +458,7 @@ void ClientFrontend::on_read_done(const ReadDone& done, RoleOutput& output) {
     const Read& read = found->reads[found->done];
     const Reply& reply = done.replies[found->done - done.first];
     if (!asks_for_view(read.command) || reply.status == Status::unavailable) {
-      output.answer(read.request, reply);
+      answer_read(read, reply, output);
     }
   }
   if (found->done == found->reads.size()) {

@@ -126,6 +126,7 @@ class ClientFrontend {
 
   bool waits_already(RequestId id, const Command& command);
   void answer(RequestId id, const Reply& reply, RoleOutput& output);
+  static void answer_read(const Read& read, const Reply& reply, RoleOutput& output);
   void gather(Instant now, RequestId id, const Command& command, bool took_effect = false);
   bool can_forward() const {
     return ready() && !gathered_.empty() && open_.size() < open_batches_max &&

@@ -17,8 +17,8 @@ void LearnerReads::answer(Instant now, StateMachine& machine, bool has_open_slot
       }
       if (viewers_ < reads.viewers.size() && asks_for_view(command)) {
         const RequestId viewer{reads.viewers[viewers_++]};
-        if (reply.status != Status::unavailable) {  // the frontend may have given it up
-          output.answer(viewer, std::exchange(reply, {}));
+        if (reply.status != Status::unavailable) {  // the frontend passes a refusal on
+          output.answer_view(viewer, std::exchange(reply, {}));
         }
       }
       done.replies.push_back(std::move(reply));

@@ -5,6 +5,7 @@
 #include <deque>
 #include <optional>
 #include <string>
+#include <unordered_set>
 #include <utility>
 #include <vector>
 
@@ -55,6 +56,19 @@ class RoleOutput {
     out_->answers.push_back({request, std::move(reply)});
   }
 
+  /// A view can't travel in a message, so the learner answers its request directly. Meanwhile the
+  /// frontend may refuse that request, or hand it over again. The frontend's output therefore
+  /// passes only the first answer. The outputs of other threads expect nothing, and pass all.
+  void expect_view(RequestId request) {
+    filters_views_ = true;
+    open_views_.insert(request.value);
+  }
+  void answer_view(RequestId request, Reply reply) {
+    if (!filters_views_ || open_views_.erase(request.value) > 0) {
+      answer(request, std::move(reply));
+    }
+  }
+
   /// Whether the log wants this level. Check it before building a line.
   bool notes(Level level) const { return level >= note_level_; }
   void note(Level level, std::string fields) {
@@ -77,6 +91,8 @@ class RoleOutput {
   const Level note_level_;
   Effects* out_ = nullptr;
   std::deque<Bytes> local_;
+  bool filters_views_ = false;
+  std::unordered_set<std::uint64_t> open_views_;
 };
 
 }  // namespace kv::paxos

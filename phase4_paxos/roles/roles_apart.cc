@@ -137,7 +137,9 @@ void RolesApart::start(Instant now, Effects& out) {
 }
 
 void RolesApart::tick(Instant now, Effects& out) {
+  const std::size_t earlier_answers = out.answers.size();
   collect(now, out);
+  filter_views(earlier_answers, out);
   for (const Letter& letter : take_home_letters()) {
     PaxosReplica::receive(now, letter.from, *letter.message, out);
   }
