@@ -391,9 +391,7 @@ std::string Runner::log_folder(std::uint64_t seed) const {
 Scenario draw_by_options(const ProtocolTraits& traits, const MakeProtocol& make,
                          const RunnerOptions& options, std::uint64_t seed) {
   Scenario scenario = draw_scenario(traits, seed);
-  if (options.ailing && options.volumes) {
-    scenario = with_an_ailment(scenario, traits, seed, /*times_all_syncs=*/true);
-  } else if (options.ailing) {
+  if (options.ailing) {
     const bool has_further_load = traits.members_change || options.restores || make()->guests;
     scenario = has_further_load ? with_audit(scenario) : with_ailments(scenario, traits, seed);
   }

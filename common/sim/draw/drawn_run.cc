@@ -16,7 +16,6 @@ namespace {
 /// A seed draws these only if no flag names a feature.
 constexpr Features workloads{Feature::commands, Feature::operated, Feature::restores,
                              Feature::volumes, Feature::ailing};
-constexpr Features with_servers_rule{Feature::defaults, Feature::volumes};
 constexpr double workload_chance = 0.2;
 constexpr double defaults_chance = 0.7;
 constexpr double full_load_chance = 0.1;
@@ -80,7 +79,7 @@ void lighten(Scenario& scenario, Features features) {
   constexpr std::uint32_t shorter_by = 8;
   Load& load = scenario.load;
   load.after = load.after == 0 ? after_max : std::min(load.after, after_max);
-  if (!features.has_any(with_servers_rule)) {
+  if (!features.has_any({Feature::defaults, Feature::volumes})) {
     return;
   }
   // These runs scale their limits down further, so the values still exceed them.
@@ -130,7 +129,7 @@ DrawnRun draw_run(const DrawOptions& options, std::uint64_t seed) {
   const ProtocolTraits traits = traits_of_run(options, features);
   Scenario scenario = draw_load_and_faults(traits, features, seed);
   if (features.has(Feature::ailing)) {
-    scenario = with_an_ailment(scenario, traits, seed, features.has_any(with_servers_rule));
+    scenario = with_an_ailment(scenario, traits, seed);
   }
   if (features.has(Feature::volumes)) {
     scenario = on_volumes(std::move(scenario), traits, seed, volume_load_of(features));
@@ -153,10 +152,11 @@ DrawnRun draw_run(const DrawOptions& options, std::uint64_t seed) {
 }
 
 /// Without a leader, a client can lose conflicts to guests that lock all keys. That is likely
-/// while slow links or disks make transactions long.
+/// while slow links, slow disks or a burst of reads make transactions long.
 Scenario beside_guests(Scenario scenario, const ProtocolTraits& traits) {
   const auto slows_down = [](const Fault& fault) {
-    return fault.kind == FaultKind::slow || fault.kind == FaultKind::disk;
+    return fault.kind == FaultKind::slow || fault.kind == FaultKind::disk ||
+           fault.kind == FaultKind::burst;
   };
   if (scenario.expect.successes_after && !traits.elects_leader &&
       std::ranges::any_of(scenario.faults, slows_down)) {

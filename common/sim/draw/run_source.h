@@ -6,9 +6,10 @@
 #include <memory>
 
 #include "common/sim/draw/drawn_run.h"
-#include "common/sim/runner.h"
 
 namespace kv::sim {
+
+struct RunnerOptions;
 
 struct RunSource {
   ProtocolTraits traits;  // of all runs together, for logs, scenario files and the summary

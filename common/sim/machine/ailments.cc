@@ -16,11 +16,9 @@ using std::chrono::seconds;
 
 class AilmentDraws {
  public:
-  AilmentDraws(const Scenario& drawn, const ProtocolTraits& protocol, Random& random,
-               bool times_all_syncs = false)
+  AilmentDraws(const Scenario& drawn, const ProtocolTraits& protocol, Random& random)
       : elects_(protocol.elects_leader),
         has_operator_(protocol.members_change),
-        times_all_syncs_(times_all_syncs),
         random_(random),
         scenario_{.title = drawn.title, .nodes = drawn.nodes, .disk = drawn.disk} {
     scenario_.has_default_timeouts = true;
@@ -119,8 +117,7 @@ class AilmentDraws {
   /// By then the cluster is founded, and has its leader.
   static constexpr Duration begins = seconds{4};
 
-  /// The manual's limits. It excepts a batch that begins a segment, which takes four syncs.
-  std::uint64_t slowest_sync_ms() const { return elects_ && !times_all_syncs_ ? 1000 : 450; }
+  std::uint64_t slowest_sync_ms() const { return elects_ ? 1000 : 450; }
   std::string victim() { return elects_ && random_.chance(0.6) ? "leader" : "any"; }
   Fault& add(FaultKind kind, std::string who, Duration at, Duration lasts) {
     return scenario_.faults.emplace_back(
@@ -166,7 +163,6 @@ class AilmentDraws {
 
   const bool elects_;
   const bool has_operator_;
-  const bool times_all_syncs_;
   Random& random_;
   Scenario scenario_;
 };
@@ -190,9 +186,9 @@ Scenario with_ailments(const Scenario& scenario, const ProtocolTraits& protocol,
 }
 
 Scenario with_an_ailment(const Scenario& scenario, const ProtocolTraits& protocol,
-                         std::uint64_t seed, bool times_all_syncs) {
+                         std::uint64_t seed) {
   Random random{wire::checksum("ailments", seed)};
-  AilmentDraws draws{scenario, protocol, random, times_all_syncs};
+  AilmentDraws draws{scenario, protocol, random};
   const std::uint64_t percentile = random.below(100);
   if (percentile < 45 && protocol.survives_delays) {
     return with_audit(percentile < 30 ? draws.slow_disks() : draws.burst());

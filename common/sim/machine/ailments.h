@@ -23,8 +23,7 @@ Scenario with_ailments(const Scenario& scenario, const ProtocolTraits& protocol,
                        std::uint64_t seed);
 
 /// Every seed gets an ailment, alone or among the scenario's faults, and with_audit().
-/// `times_all_syncs`: the run will have TimedSyncs::all.
 Scenario with_an_ailment(const Scenario& scenario, const ProtocolTraits& protocol,
-                         std::uint64_t seed, bool times_all_syncs);
+                         std::uint64_t seed);
 
 }  // namespace kv::sim

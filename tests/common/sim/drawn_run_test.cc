@@ -1,0 +1,115 @@
+#include "common/sim/draw/drawn_run.h"
+
+#include <algorithm>
+
+#include <boost/test/unit_test.hpp>
+
+#include "common/replica/loop/ailments/data_audit.h"
+#include "common/sim/draw/feature_pairs.h"
+#include "common/sim/scenario/scenario_text.h"
+
+namespace kv {
+
+BOOST_AUTO_TEST_SUITE(sim_drawn_run)
+
+using sim::Feature;
+using sim::Features;
+
+constexpr std::uint64_t drawn_seeds = 300;
+constexpr Features all_workloads{Feature::commands, Feature::operated, Feature::restores,
+                                 Feature::volumes, Feature::ailing};
+
+sim::DrawOptions naming(Features named) {
+  const auto traits = [](Features features) {
+    return sim::ProtocolTraits{.cluster_sizes = {1, 3, 5},
+                               .members_change = features.has(Feature::operated),
+                               .survives_narrow_links = true,
+                               .survives_delays = !features.has(Feature::operated),
+                               .elects_leader = true};
+  };
+  return {.traits = traits, .has_role_threads = true, .named = named};
+}
+
+std::vector<sim::DrawnRun> runs_of(const sim::DrawOptions& options) {
+  std::vector<sim::DrawnRun> runs;
+  runs.reserve(drawn_seeds);
+  for (std::uint64_t seed = 1; seed <= drawn_seeds; ++seed) {
+    runs.push_back(sim::draw_run(options, seed));
+  }
+  return runs;
+}
+
+BOOST_AUTO_TEST_CASE(plain_seeds_have_each_pair_of_features_and_each_workload_alone) {
+  const std::vector<sim::DrawnRun> runs = runs_of(naming({}));
+  sim::FeaturePairs pairs{sim::possible_features(naming({}))};
+  for (const sim::DrawnRun& run : runs) {
+    pairs.add(run.features);
+  }
+  BOOST_TEST(pairs.shortfall() == "");
+  for (const Feature each : sim::all_features) {
+    const auto has_it_alone = [each](const sim::DrawnRun& run) {
+      return run.features.has(each) &&
+             (run.features & all_workloads) == (Features{each} & all_workloads);
+    };
+    BOOST_TEST(std::ranges::any_of(runs, has_it_alone), name_of(each));
+  }
+}
+
+BOOST_AUTO_TEST_CASE(most_seeds_have_the_servers_rule_digests_and_threads_together) {
+  const auto has_defaults = [](const sim::DrawnRun& run) {
+    return run.scenario.disk.snapshot_least > 0 &&
+           run.scenario.host.compares_every == host::audit_interval &&
+           run.features.has(Feature::apart);
+  };
+  const std::vector<sim::DrawnRun> runs = runs_of(naming({}));
+  BOOST_TEST(std::ranges::count_if(runs, has_defaults) > std::ssize(runs) / 2);
+}
+
+BOOST_AUTO_TEST_CASE(flags_narrow_the_draw_to_what_they_name) {
+  for (const Features named :
+       {Features{Feature::apart}, Features{Feature::commands, Feature::volumes}}) {
+    for (const sim::DrawnRun& run : runs_of(naming(named))) {
+      BOOST_TEST(names_of(run.features & (all_workloads | named)) == names_of(named));
+    }
+  }
+}
+
+BOOST_AUTO_TEST_CASE(each_kind_of_ailment_is_drawn_beside_all_other_features) {
+  const std::vector<sim::DrawnRun> runs = runs_of(naming(all_workloads));
+  for (const auto kind : {sim::FaultKind::disk, sim::FaultKind::burst, sim::FaultKind::damage}) {
+    const auto has_it = [kind](const sim::DrawnRun& run) {
+      return has_volumes(run.scenario.disk) && run.scenario.follows_restore &&
+             std::ranges::count(run.scenario.faults, kind, &sim::Fault::kind) > 0;
+    };
+    BOOST_TEST(std::ranges::count_if(runs, has_it) > std::ssize(runs) / 5, name_of(kind));
+  }
+}
+
+BOOST_AUTO_TEST_CASE(fixed_members_get_no_operator) {
+  sim::DrawOptions options = naming({});
+  options.has_fixed_members = true;
+  for (const sim::DrawnRun& run : runs_of(options)) {
+    BOOST_TEST(!run.features.has_any({Feature::operated, Feature::restores}));
+  }
+}
+
+BOOST_AUTO_TEST_CASE(the_text_of_a_drawn_scenario_gives_the_same_scenario) {
+  for (const sim::DrawnRun& run : runs_of(naming({}))) {
+    const std::string text = sim::format_scenario(run.scenario);
+    const auto parsed = sim::parse_scenario(text);
+    const auto* const again = std::get_if<sim::Scenario>(&parsed);
+    BOOST_TEST((again != nullptr && *again == run.scenario), text);
+  }
+}
+
+BOOST_AUTO_TEST_CASE(features_that_never_met_are_a_shortfall) {
+  sim::FeaturePairs pairs{{Feature::commands, Feature::volumes, Feature::ailing}};
+  pairs.add({Feature::commands, Feature::volumes});
+  pairs.add({Feature::commands, Feature::ailing});
+  BOOST_TEST(pairs.text() == "runs with: commands=2 volumes=1 ailing=1\n");
+  BOOST_TEST(pairs.shortfall() == "never reached: volumes with ailing\n");
+}
+
+BOOST_AUTO_TEST_SUITE_END()
+
+}  // namespace kv
