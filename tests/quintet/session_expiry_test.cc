@@ -8,6 +8,7 @@
 #include "phase3_2pc/requests/forwards.h"
 #include "phase4_paxos/requests/client_frontend.h"
 #include "phase5_raft/requests/forwarded_writes.h"
+#include "phase5_raft/requests/log_command.h"
 #include "tests/phase4_paxos/role_step.h"
 
 namespace kv {
@@ -89,7 +90,11 @@ BOOST_AUTO_TEST_CASE(raft_tells_whether_it_repeated_the_write) {
       held.expire(later, out);
       held.forward(later, other_replica, raft::Term{1}, out);
     }
-    held.on(other_replica, {.replies = {{.number = 1, .reply = expired_reply()}}}, out);
+    Bytes payload;
+    raft::append_stamp(payload, {});
+    raft::append_command(payload, write_with_id());
+    held.on_applied({.term = raft::Term{1}, .kind = raft::EntryKind::command, .payload = payload},
+                    write_with_id().origin, expired_reply(), out);
     check_expiry(out, repeated);
   }
 }
