@@ -343,8 +343,9 @@ void PaxosReplica::start_role(std::string_view role, Instant now, Effects& out) 
 /// A snapshot covers all earlier records: the boot number, the promise, the applied slots, and
 /// later values that were accepted or learned.
 bool PaxosReplica::begin_snapshot() {
-  if (learner_ && may_vote() && acceptor() == nullptr) {
-    learner_->forgo_snapshot();  // a diskless acceptor may need a peer's snapshot to return
+  // A diskless acceptor reads nothing from a snapshot, so it may still be recovering.
+  if (learner_ && may_vote() && acceptor() == nullptr && durable()) {
+    learner_->forgo_snapshot();
     return false;
   }
   if (!learner_ || diverged_ || !learner_->begin_snapshot()) {
@@ -353,7 +354,7 @@ bool PaxosReplica::begin_snapshot() {
   snapshot_source_ = learner_;
   const Slot applied = snapshot_source_->applied();
   // A waiting acceptor counts on its recovered state being durable, so the snapshot keeps it.
-  const Acceptor* const kept = may_vote() ? acceptor_.get() : waiting_acceptor_.get();
+  const Acceptor* const kept = may_vote() ? acceptor() : waiting_acceptor_.get();
   const Ballot promised = kept != nullptr ? kept->promised() : Ballot{};
   first_chunks_.clear();
   first_chunks_.push_back(pack(Head{.boot = last_boot_, .promised = promised, .applied = applied},

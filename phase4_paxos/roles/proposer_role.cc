@@ -85,7 +85,14 @@ Instant Proposer::wake_at() const {
         return never;
       }
       if (is_leaderless()) {  // only its own clients are a reason to win a ballot
-        return !queue_.empty() || reads_.has_waiting() ? back_off_.retry_at() : never;
+        // They get no answer while the learner lacks forgotten slots, and each ballot would record
+        // all later values again. So the learner gets the time to catch up.
+        const Instant learner_ready =
+            phase1_.floor > learner_.applied()
+                ? now_ - learner_.stalled_for(now_) + 4 * options_.election_max
+                : Instant{};
+        const bool has_clients = !queue_.empty() || reads_.has_waiting();
+        return has_clients ? std::max(back_off_.retry_at(), learner_ready) : never;
       }
       return std::min(
           {transfer_.resume_at(), election_.turn(learner_.applied()),

@@ -19,20 +19,6 @@ void move_to_end(std::vector<T>& to, std::vector<T>& from) {
   }
 }
 
-/// A message that is counted in `total` while it exists.
-struct CountedMessage {
-  CountedMessage(Bytes message, std::atomic<std::uint64_t>& sum)
-      : bytes(std::move(message)), total(sum) {
-    total.fetch_add(bytes.size(), std::memory_order_relaxed);
-  }
-  CountedMessage(const CountedMessage&) = delete;
-  CountedMessage& operator=(const CountedMessage&) = delete;
-  ~CountedMessage() { total.fetch_sub(bytes.size(), std::memory_order_relaxed); }
-
-  const Bytes bytes;
-  std::atomic<std::uint64_t>& total;
-};
-
 }  // namespace
 
 void RolesApart::append(Effects& to, Effects& from) {
@@ -62,25 +48,23 @@ void RolesApart::receive(Instant now, NodeId from, ByteView message, Effects& ou
   }
 }
 
-std::shared_ptr<const Bytes> RolesApart::share(Bytes message) {
-  if (kind_of(message) != Kind::accept && kind_of(message) != Kind::written) {
-    return std::make_shared<const Bytes>(std::move(message));
-  }
-  const auto counted = std::make_shared<CountedMessage>(std::move(message), unread_value_bytes_);
-  return {counted, &counted->bytes};
+std::size_t RolesApart::Letter::value_bytes() const {
+  const auto kind = kind_of(*message);
+  return kind == Kind::accept || kind == Kind::written ? message->size() : 0;
 }
 
 std::optional<Footprint> RolesApart::footprint() const {
   std::optional<Footprint> footprint = PaxosReplica::footprint();
   if (footprint) {
-    footprint->unapplied_bytes += unread_value_bytes_.load(std::memory_order_relaxed);
+    footprint->unapplied_bytes +=
+        unread_value_bytes(Part::acceptor) + unread_value_bytes(Part::learner);
   }
   return footprint;
 }
 
 /// Returns the letter for the home part of the replica; without a message if there is none.
 RolesApart::Letter RolesApart::hand_to_roles(NodeId from, Bytes bytes) {
-  const auto shared = share(std::move(bytes));
+  const auto shared = std::make_shared<const Bytes>(std::move(bytes));
   const ByteView message = *shared;
   Parts receivers = receivers_of(message, from == self());
   Letter letter{from, shared};

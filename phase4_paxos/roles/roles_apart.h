@@ -12,7 +12,6 @@
 // Derived classes decide how roles run: RoleThreads with threads, LateRoles for the simulator.
 #pragma once
 
-#include <atomic>
 #include <cstdint>
 #include <memory>
 #include <optional>
@@ -41,6 +40,9 @@ class RolesApart : public PaxosReplica {
   struct Letter {
     NodeId from;
     std::shared_ptr<const Bytes> message;
+
+    /// Its size if it brings a proposed value, and otherwise 0.
+    std::size_t value_bytes() const;
   };
   enum class WakePolicy : bool {
     later,  // the role reads the message when it next wakes up
@@ -72,14 +74,14 @@ class RolesApart : public PaxosReplica {
   /// When there may be effects to collect.
   virtual Instant collect_at() const = 0;
   virtual bool leads() const = 0;
+  /// The Letter::value_bytes() that the role has not handled yet.
+  virtual std::size_t unread_value_bytes(Part /*part*/) const { return 0; }
 
  private:
   void pass_on(Bytes message) override { sent_from_home_.push_back(std::move(message)); }
   Letter hand_to_roles(NodeId from, Bytes bytes);
-  std::shared_ptr<const Bytes> share(Bytes message);
   void settle();
 
-  std::atomic<std::uint64_t> unread_value_bytes_{0};
   std::vector<Bytes> sent_from_home_;  // to roles that may be about to start
 };
 

@@ -29,6 +29,7 @@ void LateRoles::end(Part part) {
 
 void LateRoles::deliver(Part part, Letter letter, WakePolicy) {
   if (runs(part)) {
+    of(part).value_bytes += letter.value_bytes();
     of(part).mailbox.push_back(std::move(letter));
   }
 }
@@ -65,6 +66,7 @@ void LateRoles::step(RunningRole& running, Instant now) {
   if (!running.mailbox.empty()) {
     const Letter letter = std::move(running.mailbox.front());
     running.mailbox.pop_front();
+    running.value_bytes -= letter.value_bytes();
     running.role->receive(now, letter.from, *letter.message, output_);
   } else if (now >= running.role->wake_at()) {
     running.role->tick(now, output_);

@@ -19,6 +19,7 @@ class LateRoles : public RolesApart {
   struct RunningRole {
     Role* role = nullptr;
     std::deque<Letter> mailbox;
+    std::size_t value_bytes = 0;  // in it
   };
 
   void begin(Part part, Role& role) override;
@@ -30,6 +31,7 @@ class LateRoles : public RolesApart {
   void collect(Instant now, Effects& out) override;
   Instant collect_at() const override;
   bool leads() const override { return runs(Part::proposer) && proposer()->leading(); }
+  std::size_t unread_value_bytes(Part part) const override { return of(part).value_bytes; }
 
   RunningRole& of(Part part) { return roles_[index_of(part)]; }
   const RunningRole& of(Part part) const { return roles_[index_of(part)]; }

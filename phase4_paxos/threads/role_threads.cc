@@ -46,6 +46,7 @@ class RoleThreads::RoleThread {
   /// Locked during a step. The owner of the lock may look at the role.
   Mutex& steps() { return steps_; }
   host::WorkMeter& meter() { return meter_; }
+  std::size_t unread_value_bytes() const { return unread_value_bytes_; }
 
  private:
   void start_thread();
@@ -71,7 +72,8 @@ class RoleThreads::RoleThread {
   bool alive_ QUINTET_GUARDED_BY(mutex_) = false;
   bool unused_ QUINTET_GUARDED_BY(mutex_) = true;  // the first thread waits for its role
 
-  std::thread thread_;  // only for the caller of begin() and end()
+  std::atomic<std::size_t> unread_value_bytes_{0};  // also counts the letters of the present step
+  std::thread thread_;                              // only for the caller of begin() and end()
 };
 
 void RoleThreads::RoleThread::start_thread() {
@@ -95,6 +97,7 @@ void RoleThreads::RoleThread::begin(Role& role) {
   role_ = &role;
   MutexLock lock{mutex_};
   alive_ = true;
+  unread_value_bytes_ = 0;
   if (std::exchange(unused_, false)) {
     return wakes_.notify_all();
   }
@@ -129,6 +132,7 @@ void RoleThreads::RoleThread::deliver(Letter letter, bool own, WakePolicy wake_p
     return;
   }
   mailbox_bytes_ += bytes;
+  unread_value_bytes_ += letter.value_bytes();
   mailbox_.push_back(std::move(letter));
   if (wake_policy == WakePolicy::now && !std::exchange(must_wake_, true)) {
     lock.unlock();  // or else the thread may wake up only to wait for it
@@ -209,6 +213,7 @@ bool RoleThreads::RoleThread::step(const std::vector<Letter>& letters, RoleOutpu
     }
     role_->receive(host::run_now(), letter.from, *letter.message, output);
     tell_others();
+    unread_value_bytes_ -= letter.value_bytes();
   }
   if (const Instant now = host::run_now(); now >= role_->wake_at()) {
     role_->tick(now, output);
@@ -295,6 +300,11 @@ void RoleThreads::end(Part part) {
 
 bool RoleThreads::runs(Part part) const {
   return of(part).alive();
+}
+
+std::size_t RoleThreads::unread_value_bytes(Part part) const {
+  const std::size_t bytes = of(part).unread_value_bytes();
+  return bytes > 0 && runs(part) ? bytes : 0;
 }
 
 void RoleThreads::deliver(Part part, Letter letter, WakePolicy wake_policy) {

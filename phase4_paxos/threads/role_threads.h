@@ -62,6 +62,7 @@ class RoleThreads final : public RolesApart, public host::Threaded {
   void collect(Instant now, Effects& out) override;
   Instant collect_at() const override;
   bool leads() const override { return leads_.load(std::memory_order_relaxed); }
+  std::size_t unread_value_bytes(Part part) const override;
 
   void post(Effects& effects);
   bool proposer_may_act(Instant now, Role& role);
