@@ -130,7 +130,7 @@ std::uint64_t Journal::space_left_locked() const {
 Journal::Space Journal::space() const {
   const DiskDriver::Guard guard{driver_};
   const std::uint64_t left = space_left_locked();
-  const bool tight = left < limits_.segment_bytes / 4;
+  const bool tight = left < std::min(limits_.segment_bytes / 4, plan_.reserve_bytes);
   const bool lacks_spare = no_spare_ || quota_denies_spare_locked();
   const bool space_comes = plan_.space_comes && (!no_spare_ || is_full(no_spare_));
   const bool is_stuck = lacks_spare && !space_comes;
@@ -153,6 +153,11 @@ bool Journal::lacks_space() const {
   const DiskDriver::Guard guard{driver_};
   return is_paused_locked() ||
          ((was_full_ || awaits_spare_) && (no_spare_ || quota_denies_spare_locked()));
+}
+
+void Journal::end_segment() {
+  const DiskDriver::Guard guard{driver_};
+  wants_new_segment_ = spare_.has_value();
 }
 
 void Journal::pause_after(std::uint64_t bytes) {
@@ -213,7 +218,7 @@ DiskStep Journal::take_batch() {
   if (is_paused_locked() && durable_ >= plan_.urgent_records) {
     return DiskStep::idle;
   }
-  ends_segment_ = ends_segment_locked();
+  ends_segment_ = std::exchange(wants_new_segment_, false) || ends_segment_locked();
   const std::uint64_t bytes_max =
       std::min<std::uint64_t>(wire::journal_batch_bytes_max, usable_bytes(spare_bytes_)) / 2;
   batch_ = next_batch(unsynced_, static_cast<std::size_t>(bytes_max));

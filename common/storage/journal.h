@@ -12,7 +12,8 @@
 //
 // The reserve is the rest of the last segment, and one spare segment. It grows with the segments
 // (segment_sizes.h). If no spare can be made, the disk counts as full once less than a quarter of
-// Limits::segment_bytes is left. So a small journal refuses writes as soon as a spare fails.
+// Limits::segment_bytes, or the plan's reserve, is left. So a small journal refuses writes as soon
+// as a spare fails.
 //
 // Without a plan (journal_plan.h), the journal takes the space that it needs, and keeps one freed
 // segment for reuse.
@@ -80,6 +81,8 @@ class Journal {
   void measure();
   /// Like measure(). It also tries whether the journal's files could take `capacity_bytes`.
   void probe(std::uint64_t capacity_bytes);
+  /// The next batch begins a new segment, if a spare is ready.
+  void end_segment();
   /// Once bytes_written() exceeds `bytes`, only the plan's urgent records are written.
   void pause_after(std::uint64_t bytes);
   /// Call measure() first. JournalUsage::bytes_before refers to `record`.
@@ -224,6 +227,7 @@ class Journal {
   std::uint64_t measurements_wanted_ = 0;
   std::uint64_t measurements_done_ = 0;
   std::uint64_t usage_version_ = 0;
+  bool wants_new_segment_ = false;
   bool writer_idles_ = true;
   bool writer_needs_spare_ = false;  // the writer waits for a spare segment
   bool recovered_ = false;

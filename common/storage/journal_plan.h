@@ -31,7 +31,7 @@ struct JournalUsage {
 struct JournalPlan {
   /// Segments grow to this length, within the journal's own limits.
   std::uint64_t segment_bytes = unlimited_bytes;
-  /// Where space is short, a spare may be as short as this.
+  /// Where space is short, a spare may be as short as this. With less, the disk is full.
   std::uint64_t reserve_bytes = unlimited_bytes;
   /// So much of the freed segments stays for reuse.
   std::uint64_t reusable_bytes_max = 0;

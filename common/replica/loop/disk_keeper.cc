@@ -147,7 +147,7 @@ void DiskKeeper::follow_taker() {
 }
 
 /// Spreads the journal's share over the taker's task, so that writes slow down and never stop. If
-/// the journal is ahead, the snapshot hurries. If it is ahead by a quarter, it waits.
+/// the journal has half that pace, the snapshot hurries. If it is ahead by a quarter, it waits.
 void DiskKeeper::pace_journal() {
   const std::optional<std::uint64_t> done = taker_.writer().bytes_done();
   if (!done) {
@@ -157,7 +157,7 @@ void DiskKeeper::pace_journal() {
       std::min(static_cast<double>(*done) / static_cast<double>(task_bytes_ + 1), 2.0);
   const auto share = static_cast<double>(decision_.paced_bytes);
   const std::uint64_t even = written_before_ + static_cast<std::uint64_t>(share * progress);
-  taker_.writer().hurry(journal_.bytes_written() >= even);
+  taker_.writer().hurry(journal_.bytes_written() >= (written_before_ + even) / 2);
   journal_.pause_after(even + decision_.paced_bytes / 4);
 }
 
@@ -180,6 +180,10 @@ Bytes DiskKeeper::review(Instant now, storage::JournalUsage usage) {
     return {};
   }
   decision_ = decision;
+  // The journal sizes its last segments by the free space, which does not show a quota.
+  decision_.journal.quota_bytes =
+      std::min(decision.journal.quota_bytes,
+               minus(volume_.quota_bytes(), snapshots + rule_.journal_bytes_least / 64));
   // The file system and small files take a little of a volume that has the planned size.
   missing_bytes_ = minus(decision.needed_bytes, usage.capacity_bytes + snapshots);
   missing_bytes_ = missing_bytes_ > rule_.journal_bytes_least ? missing_bytes_ : 0;
@@ -199,6 +203,9 @@ Bytes DiskKeeper::carry_out(Instant now, const storage::JournalUsage& usage) {
   }
   if (drops || (host_ == Host::ready && !taker_.backs_off(now) && !taker_.is_deferred())) {
     plan.quota_bytes = std::max(plan.quota_bytes, decision_.step_quota_bytes);  // it begins at once
+    if (decision_.step == Step::snapshot && decision_.begins_segment) {
+      journal_.end_segment();
+    }
   }
   plan.space_comes = plan.space_comes && (drops || host_ != Host::lacks_role);
   pass_plan_on();

@@ -245,6 +245,7 @@ class HostCore {
   bool backlogged_ = false;
   std::uint64_t warned_need_bytes_ = 0;
   std::uint64_t segment_syncs_seen_ = 0;
+  Instant signalled_disk_at_{};
   std::optional<std::uint64_t> reported_members_version_;  // the driver has this version
   std::map<std::string, int> dead_roles_;      // counts each role's kills that still last
   std::vector<std::string> roles_to_restart_;  // these wait until the disk is idle

@@ -52,16 +52,21 @@ void HostCore::deliver_busy_signals() {
 }
 
 /// A new segment makes records wait for several syncs. After each one, the Replica and its peers
-/// learn that this disk works, so that nobody takes it for hung.
+/// learn that this disk works, so that nobody takes it for hung. They also learn it while records
+/// wait for a snapshot, until the disk counts as full.
 void HostCore::signal_new_segment() {
   if (withheld_.empty() || !options_.link_signals || input_paused()) {
     return;
   }
   const std::uint64_t syncs = journal_.segment_syncs();
   const Duration waited = now_ - withheld_.front().since;
-  if (std::exchange(segment_syncs_seen_, syncs) == syncs || waited < busy_after) {
+  const bool awaits_snapshot = keeper_ && disk_space_ == Space::wait &&
+                               now_ >= signalled_disk_at_ + busy_after && journal_.lacks_space();
+  const bool has_synced = std::exchange(segment_syncs_seen_, syncs) != syncs;
+  if (!(has_synced || awaits_snapshot) || waited < busy_after) {
     return;
   }
+  signalled_disk_at_ = now_;
   const Bytes signal = wire::encode_link_signal(wire::LinkSignal::busy(waited));
   send_to_peers(signal);
   own_messages_.push_back(signal);

@@ -31,6 +31,7 @@ class DiskDecider {
     const std::uint64_t bytes = next_ + minus(journal_.pending_bytes, journal_.last_unused_bytes);
     DiskDecision decision =
         task(free_ >= bytes + journal_.spare_bytes ? Step::snapshot : Step::await_space, bytes);
+    decision.begins_segment = fills_its_share();
     decision.journal.ends_long_segment = holds_too_much() || fills_its_share();
     return decision;
   }
@@ -119,7 +120,7 @@ class DiskDecider {
       plan = {.segment_bytes = 0, .space_comes = true, .ends_long_segment = true, .trims = true};
     } else {
       plan = {.segment_bytes = 4 * least_,
-              .reserve_bytes = least_,
+              .reserve_bytes = least_ / 2,
               .quota_bytes = minus(2 * state_ + 4 * least_, facts_.snapshot_bytes)};
     }
     return decision;

@@ -87,6 +87,7 @@ struct DiskDecision {
   /// Once the step has begun, the journal has this quota, and spreads so many bytes over its time.
   std::uint64_t step_quota_bytes = 0;
   std::uint64_t paced_bytes = storage::unlimited_bytes;
+  bool begins_segment = false;  // with the snapshot, so that it frees all the journal before it
   std::uint64_t counted_on_bytes = 0;  // the plan is safe if no quota is below this
   std::uint64_t needed_bytes = 0;      // a volume of this size takes writes for ever
 };

@@ -286,7 +286,7 @@ BOOST_AUTO_TEST_CASE(the_disk_counts_as_full_once_all_writes_have_waited_5_s_for
 }
 
 BOOST_AUTO_TEST_CASE(a_volume_takes_as_many_new_keys_as_without_snapshots) {
-  for (const std::uint64_t volume_mib : {50U, 80U, 110U, 174U, 220U}) {
+  for (const std::uint64_t volume_mib : {40U, 50U, 80U, 110U, 174U, 220U, 300U}) {
     const int without = Host{volume_mib, std::nullopt}.write(300, 300);
     BOOST_TEST(Host{volume_mib}.write(300, 300) >= without, volume_mib << " MiB");
   }
