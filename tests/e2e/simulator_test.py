@@ -28,7 +28,7 @@ def test_flags_that_contradict_each_other_are_refused(box, feature, mode):
 
 
 @pytest.mark.ci
-@pytest.mark.parametrize("flags", [[], ["--commands", "--volumes"]])
+@pytest.mark.parametrize("flags", [[], ["--apart"]])
 def test_both_repeat_lines_give_the_same_failure(box, flags):
     def failure_of(*command):
         return box.run(*command, status=1, timeout_s=120).out

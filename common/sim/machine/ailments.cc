@@ -99,6 +99,7 @@ class AilmentDraws {
       add_slow_disks(seconds{5});
     } else {
       add_burst();
+      repeat_put_at_all_nodes();
     }
     scenario_.weather = drawn.weather;
     for (Fault fault : drawn.faults) {
@@ -130,6 +131,14 @@ class AilmentDraws {
                                .key = std::string{ailing_key},
                                .value = "sound",
                                .padded_bytes = bytes});
+  }
+  /// The network may lose one request, and its node may be no member.
+  void repeat_put_at_all_nodes() {
+    Asked put = scenario_.asked.back();
+    for (std::uint32_t node = 1; node <= scenario_.nodes; ++node) {
+      put.who = std::to_string(node);
+      scenario_.asked.push_back(put);
+    }
   }
   /// Returns whether all disks are slow.
   bool add_slow_disks(Duration lasts) {

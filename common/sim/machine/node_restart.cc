@@ -287,10 +287,12 @@ void Node::crash(const Armed& armed) {
 }
 
 /// Only the servers' rule may let the spare copy go, and only where space can run short. Damage to
-/// the newest snapshot then loses the disk, as damage to the journal does.
+/// the newest snapshot then loses the disk, as damage to the journal does. A restored directory
+/// begins without a spare copy.
 void Node::rot_disk() {
   const DiskSpec& spec = scenario_.disk;
-  const bool may_lack_spare = spec.snapshot_least > 0 && (was_filled_ || has_volumes(spec));
+  const bool may_lack_spare =
+      scenario_.follows_restore || (spec.snapshot_least > 0 && (was_filled_ || has_volumes(spec)));
   const std::string file = disk_.rot(random_);
   lost_only_copy_ = may_lack_spare && is_only_copy(disk_, data_directory, file);
   note_event(Level::warn, "disk_rot", "file", file);

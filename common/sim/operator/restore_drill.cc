@@ -21,8 +21,6 @@ constexpr std::uint64_t backup_time_ms = 1'800'000'000'000;
 constexpr std::uint64_t backup_age_ms = 3'600'000;
 
 constexpr Duration drill_look_interval = milliseconds{40};
-/// Longer than a redial, so that what the replicas say is about the present.
-constexpr Duration reads_advice_after = milliseconds{800};
 constexpr Duration drill_faults_end = std::chrono::seconds{3};
 constexpr std::uint32_t drill_operations_max = 20;
 
@@ -100,6 +98,7 @@ RestoreDrill::RestoreDrill(World& world, OperatedProtocol& protocol,
                                         const Introduction& its) { node(to).hear(from, its); }}),
       probes_(world, static_cast<std::uint32_t>(nodes.size())),
       hands_over_(scenario.follows_restore),
+      reads_advice_after_(milliseconds{hands_over_ && scenario.has_default_timeouts ? 2000 : 800}),
       mistake_(random_.chance(0.15) ? Mistake::twice : static_cast<Mistake>(random_.below(6))),
       feature_level_(random_.chance(0.3) && !needs_newest_level(scenario) ? first_feature_level
                                                                           : newest_feature_level) {
@@ -161,7 +160,7 @@ void RestoreDrill::see_fault(std::uint32_t /*index*/, const Fault& fault, NodeId
 
 void RestoreDrill::begin_repair(Duration within) {
   repair_until_ = world_.now() + within + repair_time_max;
-  acts_at_ = std::max(acts_at_, world_.now() + (plan_.empty() ? reads_advice_after : Duration{}));
+  acts_at_ = std::max(acts_at_, world_.now() + (plan_.empty() ? reads_advice_after_ : Duration{}));
   world_.network.stop_losing();
   world_.hosts_drop_messages = false;
 }
@@ -235,9 +234,9 @@ void RestoreDrill::look() {
     plan_.front()();
     plan_.pop_front();
     const Duration pause_max = milliseconds{random_.chance(0.3) ? 400 : 60};
-    acts_at_ = now + (plan_.empty() ? reads_advice_after : random_.between(Duration{}, pause_max));
+    acts_at_ = now + (plan_.empty() ? reads_advice_after_ : random_.between(Duration{}, pause_max));
   } else if (now >= acts_at_ && repairs && follow_advice()) {
-    acts_at_ = now + reads_advice_after;
+    acts_at_ = now + reads_advice_after_;
     if (mistake_ == Mistake::none) {
       world_.fail("a_restore_works_in_any_order", "the operator needs " + last_command_);
     }
@@ -310,8 +309,14 @@ std::vector<NodeId> RestoreDrill::surviving_cluster() const {
   std::map<std::uint64_t, std::vector<NodeId>> members;
   std::map<std::uint64_t, std::size_t> needed;
   for (const NodeId id : all_) {
-    const Introduction seen = status(id).value_or(MemberList{}).introduction;
-    const std::size_t listed = seen.list.members.size();
+    const MemberList list = status(id).value_or(MemberList{});
+    const Introduction& seen = list.introduction;
+    const auto is_needed = [&list](const DiskOfMember& each) {
+      const auto member = std::ranges::find(list.members, each.node, &Member::node);
+      return member == list.members.end() || member->standing != MemberStanding::learner;
+    };
+    const auto listed =
+        static_cast<std::size_t>(std::ranges::count_if(seen.list.members, is_needed));
     if (seen.standing == DiskStanding::member && seen.list.cluster != 0) {
       members[seen.list.cluster].push_back(id);
       needed[seen.list.cluster] = protocol_.needs_majority() ? majority(listed) : listed - 1;

@@ -117,6 +117,8 @@ class RestoreDrill final : public OperatorDriver {
   Connections connections_;
   StoreProbes probes_;
   const bool hands_over_;
+  /// Longer than a redial and an election, so that what the replicas say is about the present.
+  const Duration reads_advice_after_;
   bool has_stopped_all_ = false;
   const Mistake mistake_;
   const FeatureLevel feature_level_;  // of the backups
