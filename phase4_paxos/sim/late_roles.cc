@@ -56,6 +56,10 @@ void LateRoles::collect(Instant now, Effects& out) {
   }
   if (random_.below(2) == 0) {
     append(out, outbox_);
+  } else {
+    // As in RoleThreads::collect(), no letter overtakes the changes that its answers show.
+    Effects changes{.changes = std::exchange(outbox_.changes, {})};
+    append(out, changes);
   }
   again_at_ = now + random_.between({}, late_max);
 }
