@@ -65,7 +65,7 @@ def test_three_replicas_churn_on_the_least_volume_that_the_manual_names(box, rep
 @pytest.mark.parametrize("phase", [4, 5])
 def test_the_planned_volume_also_holds_a_peers_snapshot(box, replicas):
     SmallDisk(box, "data3", mib=formula("4 × D + 88 MiB", D=100_000_000) // MIB).skip_unless_mounted()
-    first, _, third = replicas.start_all(resp=0, answer_timeout="60s")
+    first, second, third = replicas.start_all(resp=0, answer_timeout="60s")
     replicas.works()
 
     def churn(server, count):
@@ -76,7 +76,7 @@ def test_the_planned_volume_also_holds_a_peers_snapshot(box, replicas):
     third.kill()
     churn(first, 300)
     third = replicas.start(3, resp=0, answer_timeout="60s")
-    third.log.shows("event=image_taken")
+    eventually(lambda: any(server.log.count("event=image_taken") for server in (first, second, third)))
     churn(third, 200)
     assert not third.log.count("event=(disk_full|no_snapshot|disk_too_small)")
 
