@@ -121,7 +121,9 @@ std::uint64_t Journal::first_record() const {
 /// Returns a lower bound of the reserved space that is left. Pending records need at most two
 /// batches, and each batch adds the headers of its blocks and padding.
 std::uint64_t Journal::space_left_locked() const {
-  const std::uint64_t reserved = bytes_left_ + (spare_ ? usable_bytes(spare_bytes_) : 0);
+  const std::uint64_t reserved =
+      (next_segment_bytes_ > 0 ? usable_bytes(next_segment_bytes_) : bytes_left_) +
+      (spare_ ? usable_bytes(spare_bytes_) : 0);
   const std::uint64_t cost =
       pending_bytes_ == 0 ? 0 : 2 * (pending_bytes_ + wire::journal_unit_bytes);
   return reserved - std::min(reserved, cost);
