@@ -28,7 +28,7 @@ void add_machine_flags(auto& flags, RunnerOptions& options) {
                    "slow disks, bursts of costly reads, and a replica whose memory is damaged");
   flags.finally([&options]() -> std::string {
     if (options.ailing && !options.scenario.empty()) {
-      return "--ailing: it draws its own faults and disks";
+      return "--ailing: it draws its own faults and disks, so it takes no --scenario";
     }
     return options.volumes && !options.scenario.empty() ? "--volumes: a scenario sets its own disks"
                                                         : "";

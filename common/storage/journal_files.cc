@@ -172,7 +172,8 @@ Result<JournalFiles::Recovery> JournalFiles::recover(std::uint64_t from,
   if (from < segments_.first_record()) {
     return Error{fmt::format(
         "journal: {} begins at record {} but is needed from record {} on: the snapshot for the "
-        "earlier records is missing or damaged; let this replica join again as a new member",
+        "earlier records is missing or damaged; let this replica join again as a new member, or "
+        "restore a backup",
         directory_.path(), segments_.first_record(), from)};
   }
   Recovery recovery;
