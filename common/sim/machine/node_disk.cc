@@ -134,7 +134,11 @@ DiskStep Node::run_step(DiskJob job, Step step) {
 }
 
 void Node::take_step(DiskJob job) {
-  const bool held = pauses_ > 0 || process_->long_turn_at || disk_state_ == DiskState::hung;
+  // No thread takes a turn in the middle of a step, and the thread for segments takes none at all.
+  const bool works_on = owed_syncs(job) > 0 ||
+                        (job == DiskJob::segments && scenario_.disk.timed_syncs == TimedSyncs::all);
+  const bool awaits_turn = process_->long_turn_at && !works_on;
+  const bool held = pauses_ > 0 || awaits_turn || disk_state_ == DiskState::hung;
   state_of(job) = held ? JobState::held : JobState::idle;
   if (held) {
     return;
