@@ -120,6 +120,7 @@ saved_run(4 silent_founder_learns_nothing 5403080 --restores)
 saved_run(5 founder_between_two_restores 5304448 --restores)
 saved_run(5 restore_meets_a_slow_learner 30221 --restores)
 saved_run(3 restored_snapshot_rots 30634 --operated --restores)
+saved_run(3 burst_behind_a_lock 1256 --commands --conflict wait-die)
 saved_run(3 founder_hears_a_foreign_list 1798328377 --operated)
 saved_run(3 removed_disk_restarts 931595 --operated)
 

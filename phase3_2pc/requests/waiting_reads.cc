@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "common/kv/program.h"
+
 namespace kv::two_phase {
 
 bool WaitingReads::add_get(Instant now, RequestId id, const Command& command) {
@@ -10,7 +12,7 @@ bool WaitingReads::add_get(Instant now, RequestId id, const Command& command) {
     return false;
   }
   const Bytes key = item_key(0, command.key);
-  gets_[key].push_back({id, command});
+  gets_[key].push_back({now, id, command});
   get_dues_.push_back({now + options_.read_patience, id, key});
   ++gets_waiting_;
   return true;
@@ -21,45 +23,87 @@ bool WaitingReads::add_scan(Instant now, RequestId id, const Command& command, s
   if (is_full()) {
     return false;
   }
-  scans_.push_back({now + options_.read_patience, id, command, promised, last});
+  scans_.push_back({now + options_.read_patience, {now, id, command}, promised, last});
   return true;
 }
 
 void WaitingReads::serve_key(const std::string& key, CommittedState& state, Effects& out) {
+  if (!gets_.empty()) {
+    release_key(key, state, state.command_work(), out);
+  }
+}
+
+void WaitingReads::release_key(const std::string& key, CommittedState& state,
+                               std::uint64_t work_before, Effects& out) {
   const auto found = gets_.find(key);
   if (found == gets_.end()) {
     return;
   }
-  for (const Get& get : found->second) {
-    state.read(get.command, out.answers.emplace_back(Answer{get.id, {}}).reply);
+  for (Read& get : found->second) {
+    release(get, state, work_before, out);
     --gets_waiting_;
   }
   gets_.erase(found);
 }
 
 void WaitingReads::serve_all_keys(CommittedState& state, Effects& out) {
+  const std::uint64_t work_before = state.command_work();
   for (const GetDue& due : get_dues_) {
-    serve_key(due.key, state, out);
+    release_key(due.key, state, work_before, out);
   }
 }
 
 void WaitingReads::serve_scans(std::uint64_t number, CommittedState& state, Effects& out) {
+  const std::uint64_t work_before = state.command_work();
   for (Scan& scan : scans_) {
     if (number <= scan.last && --scan.promised == 0) {
-      state.read(scan.command, out.answers.emplace_back(Answer{scan.id, {}}).reply);
+      release(scan.read, state, work_before, out);
     }
   }
   std::erase_if(scans_, [](const Scan& scan) { return scan.promised == 0; });
 }
 
+/// A view is cheap, and must show the state at the decision.
+void WaitingReads::release(Read& read, CommittedState& state, std::uint64_t work_before,
+                           Effects& out) {
+  const bool fits =
+      released_.empty() && state.command_work() - work_before < options_.turn_work_max;
+  if (fits || asks_for_view(read.command)) {
+    state.read(read.command, out.answers.emplace_back(Answer{read.id, {}}).reply);
+  } else {
+    released_.push_back(std::move(read));
+  }
+}
+
+void WaitingReads::resume(Instant now, CommittedState& state, Effects& out) {
+  budget_.tick(now, !released_.empty());
+  for (; !released_.empty() && budget_.has_left(); released_.pop_front()) {
+    const Read& read = released_.front();
+    if (now >= read.since + options_.queued_read_timeout) {
+      out.answers.push_back({read.id, {Status::unavailable, {}, why_reads_are_late}});
+      continue;
+    }
+    const std::uint64_t work_before = state.command_work();
+    state.read(read.command, out.answers.emplace_back(Answer{read.id, {}}).reply);
+    budget_.spend(now, state.command_work() - work_before);
+  }
+}
+
+Instant WaitingReads::resume_at() const {
+  return released_.empty() ? never : budget_.has_left() ? Instant{} : budget_.wake_at();
+}
+
 void WaitingReads::die() {
   for (const auto& [_, gets] : gets_) {
-    for (const Get& get : gets) {
+    for (const Read& get : gets) {
       orphans_.push_back(get.id);
     }
   }
   for (const Scan& scan : scans_) {
-    orphans_.push_back(scan.id);
+    orphans_.push_back(scan.read.id);
+  }
+  for (const Read& read : std::exchange(released_, {})) {
+    orphans_.push_back(read.id);
   }
   gets_.clear();
   get_dues_.clear();
@@ -85,7 +129,7 @@ void WaitingReads::give_up(Instant now, Effects& out) {
     }
   }
   for (; !scans_.empty() && scans_.front().due <= now; scans_.pop_front()) {
-    out.answers.push_back({scans_.front().id, {Status::unavailable, {}, "a key is in doubt"}});
+    out.answers.push_back({scans_.front().read.id, {Status::unavailable, {}, "a key is in doubt"}});
   }
 }
 

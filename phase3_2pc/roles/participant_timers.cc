@@ -20,6 +20,7 @@ Participant::Held* Participant::next_timeout(Instant now) {
 }
 
 void Participant::expire_reads(Instant now, Effects& out) {
+  reads_.resume(now, *state_, out);
   reads_.give_up(outbox_.slack().passed(now), out);
   if (now >= thaws_at_) {
     thaws_at_ = now + thaw_interval;
@@ -32,7 +33,7 @@ Instant Participant::wake_at() const {
     return Instant{};
   }
   const Instant ask = ask_dues_.empty() ? never : ask_dues_.front().at;
-  return std::min(ask, outbox_.slack().extended(reads_.wake_at()));
+  return std::min({ask, reads_.resume_at(), outbox_.slack().extended(reads_.wake_at())});
 }
 
 void Participant::start_timer(Instant now, Held& held) {
