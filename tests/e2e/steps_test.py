@@ -241,9 +241,10 @@ def test_a_cluster_that_has_shrunk_keeps_its_counts_in_the_next_run(box, phase):
 @pytest.mark.ci
 def test_a_write_without_one_acceptor_does_not_show_that_a_replica_may_fail(box):
     run = Run(box, 4)
-    run.ctl("kill", run.other(), "acceptor")
+    run.ctl("kill", victim := run.other(), "acceptor")
     run.type(run.lead(), "PUT colour blue")
     run.type(run.lead(), "GET colour")
+    run.ctl("kill", victim)  # no write follows
     run.process.stop()
     assert re.search("^phase4_paxos +nothing yet$", box.quintet("compare", "logs").out, re.M)
 

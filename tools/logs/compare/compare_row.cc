@@ -169,7 +169,21 @@ NodeSet lost_throughout(const Interval& time, const HopelessTimes& hopeless) {
   return lost;
 }
 
-/// `dispensable`: the nodes without which a write succeeded.
+/// The nodes without which a write succeeded during these faults.
+NodeSet dispensable_nodes(const Group& group, const std::vector<Interval>& faults,
+                          const HopelessTimes& hopeless) {
+  const std::vector<Interval> outages = without(faults, hopeless.everywhere);
+  const std::vector<WritesMeanwhile> writes =
+      group.operations().writes_during(outages, hopeless.at_node);
+  NodeSet dispensable;
+  for (std::size_t i = 0; i < outages.size(); ++i) {
+    if (writes[i] == WritesMeanwhile::acknowledged) {
+      dispensable.merge(lost_throughout(outages[i], hopeless));
+    }
+  }
+  return dispensable;
+}
+
 void weigh_trials(const Group& group, const NodeSet& dispensable, Row& row) {
   NodeSet crashed;
   bool names_leader = false;
@@ -205,7 +219,6 @@ void count_outages(const Group& group, Row& row) {
   }
   const std::vector<WritesMeanwhile> writes =
       group.operations().writes_during(outages, hopeless.at_node);
-  NodeSet dispensable;
   for (std::size_t i = 0; i < outages.size(); ++i) {
     const bool survived = writes[i] == WritesMeanwhile::acknowledged;
     const bool failed =
@@ -213,14 +226,8 @@ void count_outages(const Group& group, Row& row) {
     row.outages_with_writes += survived || failed ? 1 : 0;
     row.outages_survived += survived ? 1 : 0;
     row.majority_stood_still |= failed && outages[i].end >= outages[i].begin + election_us_max;
-    const auto overlaps = [&outage = outages[i]](const Interval& each) {
-      return each.begin < outage.end && outage.begin < each.end;
-    };
-    if (survived && std::ranges::any_of(of_replicas, overlaps)) {
-      dispensable.merge(lost_throughout(outages[i], hopeless));
-    }
   }
-  weigh_trials(group, dispensable, row);
+  weigh_trials(group, dispensable_nodes(group, of_replicas, hopeless), row);
   for (const Mark& mark : group.marks()) {
     row.went_down |= mark.kind == Mark::Kind::down;
     row.acceptors_failed +=
