@@ -160,7 +160,7 @@ Result<> SnapshotWriter::drop_spare_copy() {
   return removed && files_.has_old() ? Error{"the file cannot be removed now"} : removed;
 }
 
-/// Returns the record of the newest whole snapshot, or 0 if the journal alone has everything.
+/// Returns the record of the newest whole snapshot, or 0 if a start must replay the whole journal.
 Result<std::uint64_t> SnapshotWriter::verify_needed_files() {
   using Verdict = SnapshotFiles::Verdict;
   const auto count = [this](ByteView chunk) {

@@ -1,6 +1,6 @@
 // Finds out how much a replica's files may take. The free space of a volume does not show a quota.
-// So before the replica counts on more space than it has ever had, it allocates that space for a
-// moment. It also probes after a refused write, and from time to time while it knows of a quota.
+// So the replica probes: it allocates space, and frees it at once. It probes before it relies on
+// more space, after a refused write, and from time to time while it knows of a quota.
 #pragma once
 
 #include <algorithm>

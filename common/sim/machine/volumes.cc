@@ -91,7 +91,7 @@ class VolumeDraws {
     load.operations = 12 * load.keys;
     load.puts = 1000;
     load.clients = std::max(load.clients, 4U);
-    load.patience = std::max<Duration>(load.patience, seconds{2});  // they outlast a full volume
+    load.patience = std::max<Duration>(load.patience, seconds{2});  // clients wait for space
     load.once = load.batches = {};
     load.shrinks_every = 0;
   }
