@@ -45,6 +45,7 @@ set_source_files_properties(common/os/process/version.cc PROPERTIES SKIP_UNITY_B
   COMPILE_DEFINITIONS "QUINTET_VERSION=\"${PROJECT_VERSION}\";QUINTET_COMMIT=\"${commit}\"")
 
 if(PROJECT_IS_TOP_LEVEL)
+  include(cmake/allocator.cmake)
   get_property(programs GLOBAL PROPERTY quintet_programs)
   add_custom_target(programs DEPENDS ${programs})
   add_custom_command(TARGET layout_check POST_BUILD  # its name in release 0.1

@@ -20,6 +20,7 @@ dependencies:
   - cli11
   - xxhash
   - lua=5.1
+  - jemalloc>=5.3
   # For `make test`.
   - git
   - python=3.13

@@ -8,7 +8,6 @@
 #include "common/os/process/signal_watch.h"
 #include "common/os/process/standard_output.h"
 #include "common/os/process/start_failure.h"
-#include "replica_server/health/heap_trimmer.h"
 #include "replica_server/operator/founding.h"
 #include "replica_server/replica_recorder.h"
 #include "replica_server/replica_server.h"
@@ -70,12 +69,10 @@ int run_replica_server(const ReplicaProgram& program, int argc, char** argv) {
       host::print_warning({program.name, ": ", line});
     };
   }
-  limit_heap_arenas();  // under `ulimit -v`, the next line sets another limit
   host::prepare_server_process(program.name);
   // The front door drains first, then the host.
   host::SignalWatch signals{program.name, 2 * settings.drain_patience};
   const host::ReloadRequests reloads;
-  const HeapTrimmer heap_trimmer;
   const auto started = ReplicaServer::start(
       settings.record.empty()
           ? program

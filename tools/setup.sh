@@ -10,7 +10,7 @@ packages_of() {
   case "$1" in
     build)
       echo "g++ make cmake ninja-build libevent-dev libspdlog-dev libfmt-dev libcli11-dev libxxhash-dev libssl-dev"
-      echo "liblua5.1-0-dev lua-cjson-dev lua-bitop-dev libboost"
+      echo "liblua5.1-0-dev lua-cjson-dev lua-bitop-dev libjemalloc-dev libboost"
       ;;
     test)
       echo "clang-format openssl shellcheck xfsprogs ccache git python3 python3-pytest"
@@ -130,10 +130,15 @@ install_packages() {
 
 # is_required SET MISSING
 is_required() {
-  case $1:$2 in
-    build:lua-cjson-dev | build:lua-bitop-dev | 'build:lua-cjson-dev lua-bitop-dev' | \
-      test:* | ci:* | test_deep:* | lint:* | fuzz:* | playground_test:*) [ "${CI:-}" = true ] ;;
-  esac
+  [ "${CI:-}" != true ] || return 0
+  for package in $2; do
+    case $1:$package in
+      build:lua-cjson-dev | build:lua-bitop-dev | build:libjemalloc-dev) ;;
+      test:* | ci:* | test_deep:* | lint:* | fuzz:* | playground_test:*) ;;
+      *) return 0 ;;
+    esac
+  done
+  return 1
 }
 
 has_conda_environment() {

@@ -4,6 +4,7 @@ import pytest
 from harness import resp, rpc
 from harness.certificates import make_certificate
 from harness.cluster import Cluster
+from harness.needs import needs_jemalloc
 from harness.process import memory_kib
 from harness.server import start_server
 from harness.waiting import eventually
@@ -35,6 +36,33 @@ def test_idle_connections_hold_nothing_of_the_megabyte_that_each_wrote(box):
     eventually(lambda: memory_kib(server.pid), lambda kib: kib < 20_000)
 
 
+@pytest.mark.ci
+@pytest.mark.parametrize("phase", [1, 2, 3, 4, 5])
+def test_the_memory_of_erased_items_goes_back_to_the_system(box, phase):
+    server = start_server(box, phase, udp="off", resp=0, history_max="1MiB")
+    needs_jemalloc(server)
+    server.comes_to_answer("PUT a 1", "OK$")
+    client = box.keep(server.resp())
+    keys = [f"key{number}" for number in range(3000)]
+    for key in keys:
+        client.ask("SET", key, VALUE[:50_000])
+    full_kib = memory_kib(server.pid)
+    del keys[::100]  # these keep the heap from shrinking at its end
+    client.ask("DEL", *keys)
+    eventually(lambda: full_kib - memory_kib(server.pid), lambda kib: kib > 120_000)
+
+
+def test_a_cache_stays_near_its_limit_whichever_thread_fills_it(box):
+    server = start_server(box, 1, udp="off", resp=0, threads=8, memory_max="16MiB", when_full="evict")
+    needs_jemalloc(server)
+    empty_kib = memory_kib(server.pid)
+    for job in range(8):
+        client = box.keep(server.resp())
+        for number in range(300):
+            assert client.ask("SET", f"{job}:{number}", VALUE[:60_000]) == ("+", b"OK")
+    assert memory_kib(server.pid) - empty_kib < 36_000
+
+
 @pytest.mark.deep
 @pytest.mark.parametrize("port, has_tls", [("rpc", False), *((port, True) for port in WRITE_AND_READ)])
 def test_an_idle_connection_keeps_little_of_a_long_request_and_a_long_answer(box, port, has_tls):
@@ -42,8 +70,9 @@ def test_an_idle_connection_keeps_little_of_a_long_request_and_a_long_answer(box
     certificate = make_certificate(box)
     flags = {**certificate.flags, "tls_ports": "tcp,resp,memcache"} if has_tls else {}
     tls = certificate.context() if has_tls else None
-    # With this setting, malloc() gives large blocks back at once.
-    server = start_server(box, 5, udp="off", resp=0, memcache=0, env={"MALLOC_MMAP_THRESHOLD_": 32768}, **flags)
+    # With this setting, `before` has no free pages.
+    server = start_server(box, 5, udp="off", resp=0, memcache=0, env={"MALLOC_CONF": "dirty_decay_ms:0"}, **flags)
+    needs_jemalloc(server)
     for _ in range(20):  # fills the history of changes
         server.comes_to_answer("PUT k " + VALUE.decode(), "OK$", tls=tls)
     before, links = memory_kib(server.pid), []

@@ -45,6 +45,7 @@ def test_a_missing_library_is_named_with_the_way_without_root(student):
 
 def test_an_optional_library_stops_nothing(student):
     assert "lua-cjson-dev" in student("tools/setup.sh", "build", LACKING="lua-cjson-dev", status=0)
+    assert "libjemalloc-dev" in student("tools/setup.sh", "build", LACKING="libjemalloc-dev", status=0)
 
 
 @pytest.mark.parametrize("command", ["make test", "deploy/deploy.sh"])

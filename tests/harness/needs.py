@@ -4,6 +4,7 @@ Call these in a test, in a fixture, or at the top of a file. For what the machin
 """
 import importlib
 import os
+import pathlib
 import shutil
 
 import pytest
@@ -34,6 +35,11 @@ def needs(*programs):
     for name in programs:
         if not shutil.which(name):
             lacks(f"the program {name}", PACKAGES.get(name, name))
+
+
+def needs_jemalloc(server):
+    if "jemalloc" not in pathlib.Path(f"/proc/{server.pid}/maps").read_text():
+        lacks("the servers' allocator", "libjemalloc-dev")
 
 
 def needs_python(module):

@@ -113,6 +113,17 @@ void add_announce_flag(Flags& flags, ServerFlags& target) {
   });
 }
 
+void add_limit_flags(Flags& flags, ServerFlags& target) {
+  flags.topic("Limits and timeouts");
+  flags.add("--memory-max", target.memory_max,
+            "of the store: beyond it writes are refused, and deletes go on; 0: no limit");
+  flags.add("--history-max", target.history_max,
+            "of the latest changes, for watchers and subscribers that are behind");
+  flags.add("--read-ahead-max", target.read_ahead_max,
+            "of requests that wait while their clients read no answers: for all connections, and "
+            "64 MiB for one; 0: none");
+}
+
 void add_replica_flags(Flags& flags, Phase phase, const std::vector<std::string>& roles,
                        ServerFlags& target) {
   flags.topic("Cluster and disk");
@@ -225,11 +236,7 @@ void add_server_flags(Flags& flags, Phase phase, ServerFlags& target,
         return why;
       },
       "instead of serving: sends SIGHUP to that server, waits, and fails if it refuses its files");
-  flags.topic("Limits and timeouts");
-  flags.add("--memory-max", target.memory_max,
-            "of the store: beyond it writes are refused, and deletes go on; 0: no limit");
-  flags.add("--history-max", target.history_max,
-            "of the latest changes, for watchers and subscribers that are behind");
+  add_limit_flags(flags, target);
   flags.topic("Other ports");
   flags.add_value(
       "--notify-keyspace-events", "LETTERS", "",

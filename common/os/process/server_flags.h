@@ -32,7 +32,7 @@ struct ServerFlags {
   Level log_level = Level::info;
   std::optional<std::uint64_t> seed;  // nothing: draw one and log it
 
-  std::uint32_t threads = 1;  // phases 1 and 2; the default is the number of cores
+  std::uint32_t threads = 1;  // phases 1 and 2; add_server_flags() sets the default
 
   Endpoint rpc{.host = "127.0.0.1", .port = 7111, .off = false};  // off in phase 1
 
@@ -56,6 +56,8 @@ struct ServerFlags {
   bool log_steps = false;  // see Log::Options::steps; then `log_level` is debug
 
   std::uint32_t reload_pid = 0;  // not 0: call request_reload() instead of serving
+
+  ByteCount read_ahead_max{256 * 1024 * 1024};
 };
 
 /// Declares the flags of `phase`. After parse(), `log` and `data` are set, and --peers includes

@@ -25,8 +25,8 @@ void fill_standard_descriptors(int flags) {
   }
 }
 
-/// malloc() reserves 64 MiB of addresses for a thread when that first allocates. Under `ulimit -v`
-/// this could take what was left at `ready`.
+/// For programs without jemalloc. glibc reserves 64 MiB of addresses for a thread when that first
+/// allocates. Under `ulimit -v` this could take what was left at `ready`.
 void fit_arenas_to_limit() {
   rlimit limit{};
   if (::getrlimit(RLIMIT_AS, &limit) == 0 && limit.rlim_cur != RLIM_INFINITY) {

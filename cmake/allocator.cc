@@ -1,0 +1,31 @@
+// Sets up jemalloc in a server, before main(). allocator.cmake says which programs link this file.
+#include <jemalloc/jemalloc.h>
+
+#include <utility>
+
+/// The environment variable MALLOC_CONF overrides each of these.
+const char* malloc_conf =
+    // Any thread reuses what another has freed. Unlike glibc's, this arena has no common lock. Most
+    // calls end in the thread's own cache, and behind that each size up to 14 KiB has its own lock.
+    // Only whole pages come from one pool.
+    "narenas:1,"
+    // An idle thread keeps its cache, so that is small.
+    "tcache_nslots_small_min:8,tcache_nslots_small_max:64,tcache_nslots_large:2,"
+    // Free pages go back to the system within this time.
+    "dirty_decay_ms:2000,"
+    // Huge pages would make a small heap several times as large.
+    "thp:never";
+
+namespace {
+
+/// Starts the thread that returns free pages while the server is idle. If the system refuses it, it
+/// also refuses the server's first own thread, and the server says in one line what to do. So
+/// jemalloc stays silent here.
+[[gnu::constructor]] void start_background_thread() {
+  const auto print = std::exchange(malloc_message, [](void*, const char*) {});
+  bool is_on = true;
+  mallctl("background_thread", nullptr, nullptr, &is_on, sizeof is_on);
+  malloc_message = print;
+}
+
+}  // namespace
