@@ -15,6 +15,9 @@ namespace {
 
 /// What an idle connection or a thread keeps of a buffer.
 constexpr std::size_t kept_bytes_max = 1024;
+/// After a program was too large, so many must succeed before a larger one is tried. The gateway to
+/// etcd would refuse it again.
+constexpr std::uint8_t programs_after_refusal = 8;
 
 void shrink(Bytes& bytes) {
   if (bytes.capacity() > kept_bytes_max) {
@@ -285,6 +288,7 @@ void Conversation::serve_plain(Service& service, Bytes& out, Owner& owner) {
     unread_.remove_prefix(request.bytes);
     next_request();
   }
+  shrink(command.key);
   shrink(command.value);
 }
 
@@ -339,10 +343,9 @@ void Conversation::hear(const ReplyView& reply, Bytes& out, Runner& runner) {
   const std::size_t sent = std::exchange(sent_, 0);
   const ProgramReply answer = program_reply_of(reply.value).value_or(ProgramReply{});
   if (reply.status == Status::ok && answer.done > 0) {
-    if (answer.done < sent) {  // the values are long: a service may fetch those of all requests
-      sent_max_ = static_cast<std::size_t>(2 * answer.done);
-    }
     const auto count = static_cast<std::size_t>(std::min<std::uint64_t>(answer.done, sent));
+    resize_programs(sent, count);
+    may_mix_ = may_mix_ || queued_.front().writes;
     ByteView answers = answer.answers;
     if (!early_answers_.empty()) {
       return answer_queued(count, out, [&] { out += wire::take_resp_answer(answers); });
@@ -359,11 +362,28 @@ void Conversation::hear(const ReplyView& reply, Bytes& out, Runner& runner) {
     }
   } else if (reply.status == Status::bad_request && sent > 1) {
     sent_max_ = sent / 2;  // one of them may be too large
+    programs_until_growth_ = programs_after_refusal;
   } else if (reply.status == Status::unavailable &&
              std::ranges::any_of(std::span{queued_}.first(sent), differs)) {
     may_mix_ = false;  // reads may still work
   } else if (reply.status != Status::aborted || !attempts_.after_abort(reply, now)) {
+    programs_until_growth_ = 0;
     refuse(sent, reply, out);
+  }
+}
+
+/// The store stops after a long request, and the rest is sent again. A service may also have
+/// fetched the values of that rest. So each stop halves the programs, and a pipeline of long
+/// requests is sent only a few times over. Each success doubles them, and short requests share
+/// their round trips.
+void Conversation::resize_programs(std::size_t sent, std::size_t done) {
+  if (done < sent) {
+    sent_max_ = std::min(sent_max_, queued_.size()) / 2;
+  }
+  if (programs_until_growth_ > 0) {
+    --programs_until_growth_;
+  } else {
+    sent_max_ = std::max(sent_max_, 2 * done);
   }
 }
 
@@ -384,7 +404,8 @@ void Conversation::drop(std::size_t count) {
   queued_.erase(queued_.begin(), queued_.begin() + static_cast<std::ptrdiff_t>(count));
   attempts_ = {};
   if (queued_.empty()) {
-    sent_max_ = SIZE_MAX;
+    sent_max_ = requests_together_max;
+    programs_until_growth_ = 0;
     jobs_max_ = Runner::jobs_together_max;
     may_mix_ = true;
     shrink(early_answers_);

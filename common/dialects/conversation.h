@@ -193,6 +193,7 @@ class Conversation {
   void send(Bytes& out, Owner& owner);
   void write_program(std::size_t count, Command& command) const;
   void hear(const ReplyView& reply, Bytes& out, Runner& runner);
+  void resize_programs(std::size_t sent, std::size_t done);
   void refuse(std::size_t count, const ReplyView& reply, Bytes& out);
   template <typename WriteAnswer>
   void answer_queued(std::size_t count, Bytes& out, WriteAnswer write_answer);
@@ -212,10 +213,11 @@ class Conversation {
   std::size_t sent_ = 0;          // the first of them, which are under way
   std::vector<Job> queued_jobs_;  // those, if the Runner has them
   Bytes early_answers_;           // of the requests that ran ahead
-  // How the queued requests are sent after a refusal.
-  std::size_t sent_max_ = SIZE_MAX;
+  // How the queued requests are sent after a refusal, or after the store has stopped early.
+  std::size_t sent_max_ = requests_together_max;
   std::size_t jobs_max_ = Runner::jobs_together_max;
-  bool may_mix_ = true;  // reads and writes
+  bool may_mix_ = true;                     // reads and writes
+  std::uint8_t programs_until_growth_ = 0;  // of sent_max_
   Attempts attempts_;
   std::unique_ptr<Job> job_;
   std::string_view ending_;

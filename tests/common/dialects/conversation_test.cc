@@ -19,6 +19,26 @@ struct World {
   RespTalk other{store, server};
 };
 
+std::string repeated(std::size_t count, const std::string& text) {
+  std::string all;
+  for (std::size_t i = 0; i < count; ++i) {
+    all += text;
+  }
+  return all;
+}
+
+/// Answers all programs, and refuses those that are too large. Returns the sum of their bytes.
+std::size_t answer_programs(WorldStore& store, std::size_t bytes_max = SIZE_MAX) {
+  std::size_t sum = 0;
+  while (!store.waiting.empty()) {
+    const std::size_t bytes = store.waiting.front().first.value.size();
+    store.refusal.status = bytes > bytes_max ? Status::bad_request : Status::ok;
+    store.answer_next();
+    sum += bytes;
+  }
+  return sum;
+}
+
 }  // namespace
 
 BOOST_AUTO_TEST_CASE(a_pipeline_is_one_command_and_one_of_reads_writes_nothing) {
@@ -69,6 +89,61 @@ BOOST_AUTO_TEST_CASE(long_answers_come_one_at_a_time) {
   world.store.answer_next();
   BOOST_TEST(world.talk.answered.size() / value_bytes_max == 1U);
   BOOST_TEST(world.talk.ask("").size() / value_bytes_max == 3U);
+}
+
+BOOST_AUTO_TEST_CASE(short_requests_share_their_round_trips_behind_a_long_one) {
+  for (const std::string head : {"SET a 1\nDBSIZE\n", "GET long\n", "DEL long\n"}) {
+    World world;
+    world.store.store.put("long", std::string(300'000, 'v'));
+    BOOST_TEST(world.talk.ask(head + repeated(300, "INCR n\n")).ends_with(":299\r\n:300\r\n"));
+    BOOST_TEST(world.store.answered <= 3U);
+  }
+}
+
+BOOST_AUTO_TEST_CASE(long_requests_among_short_ones_cost_a_round_trip_each) {
+  World world;
+  world.store.store.put("long", std::string(300'000, 'v'));
+  world.store.store.put("n", "0");
+  Talk<MemcacheConversation> memcache{world.store, world.server};
+  BOOST_TEST(memcache.ask(repeated(10, "get long\r\n" + repeated(50, "incr n 1\r\n")))
+                 .ends_with("499\r\n500\r\n"));
+  BOOST_TEST(world.store.answered == 11U);
+}
+
+BOOST_AUTO_TEST_CASE(a_pipeline_of_long_requests_is_sent_only_a_few_times_over) {
+  World world;
+  world.talk.send(repeated(250, "SET a 1\nDBSIZE\n") + repeated(500, "INCR n\n"));
+  const std::size_t whole_bytes = world.store.waiting.front().first.value.size();
+  BOOST_TEST(answer_programs(world.store) < 4 * whole_bytes);
+  BOOST_TEST(world.talk.answered.ends_with(":500\r\n"));
+  BOOST_TEST(world.store.answered < 260U);
+}
+
+BOOST_AUTO_TEST_CASE(short_requests_share_their_round_trips_behind_one_that_is_refused) {
+  World world;
+  world.talk.send(resp_request({"SET", "a", std::string(20'000, 'v')}) + repeated(300, "INCR n\n"));
+  answer_programs(world.store, 20'000);
+  BOOST_TEST(world.talk.answered.starts_with("-ERR "));
+  BOOST_TEST(world.talk.answered.ends_with(":300\r\n"));
+  BOOST_TEST(world.store.answered < 20U);
+}
+
+BOOST_AUTO_TEST_CASE(a_service_that_takes_only_small_programs_seldom_gets_a_larger_one) {
+  World world;
+  world.talk.send(repeated(1024, "INCR n\n"));
+  answer_programs(world.store, world.store.waiting.front().first.value.size() / 10);
+  BOOST_TEST(world.talk.answered.ends_with(":1024\r\n"));
+  BOOST_TEST(world.store.answered == 1024U / 64 + 5);
+}
+
+BOOST_AUTO_TEST_CASE(reads_and_writes_share_their_round_trips_again_after_an_outage) {
+  World world;
+  world.talk.send(repeated(100, "INCR n\nGET n\n"));
+  world.store.refusal.status = Status::unavailable;
+  world.store.answer_next();
+  world.store.refusal = {};
+  BOOST_TEST(world.talk.ask("").ends_with(":100\r\n$3\r\n100\r\n"));
+  BOOST_TEST(world.store.answered == 3U);
 }
 
 BOOST_AUTO_TEST_CASE(a_command_or_a_multi_takes_ten_thousand_keys) {
