@@ -267,12 +267,23 @@ Result<> Journal::make_spare() {
   return {};
 }
 
-/// True if writes will soon wait for the spare.
+/// True if writes will soon wait for the spare. Then it gets no more zeros, and each sync in its
+/// rest must also write the file's metadata.
 bool Journal::is_spare_late() const {
   const DiskDriver::Guard guard{driver_};
-  const bool is_used_up =
-      next_segment_bytes_ == 0 && pending_bytes_ > 0 && space_left_locked() < spare_bytes_ / 2;
-  return is_used_up || writer_needs_spare_ || awaits_spare_ || segments_end_;
+  if (writer_needs_spare_ || segments_end_) {
+    return true;
+  }
+  if (next_segment_bytes_ > 0) {
+    return awaits_spare_;
+  }
+  const std::uint64_t segment_bytes = files_.segments().back().header.bytes;
+  if (segment_bytes == files_.sizes().first_bytes() && segment_bytes < spare_bytes_) {
+    return false;  // a new journal always awaits its first spare, which is short
+  }
+  // While the segments grow, even an empty one has less than half of the spare's length.
+  const std::uint64_t low_bytes = std::min(spare_bytes_ / 2, segment_bytes / 4 * 3);
+  return awaits_spare_ || (pending_bytes_ > 0 && space_left_locked() < low_bytes);
 }
 
 /// Passes a new spare to DiskJob::records, or the reason why there is none.

@@ -20,6 +20,7 @@ using Lengths = std::vector<std::uint64_t>;
 
 constexpr std::uint64_t kib = 1024;
 constexpr std::uint64_t mib = 1024 * kib;
+constexpr std::uint64_t zeros_a_sync = 256 * kib;
 
 /// A journal that begins like a server's. The test takes its steps.
 struct SteppedJournal final : storage::DiskDriver {
@@ -39,6 +40,7 @@ struct SteppedJournal final : storage::DiskDriver {
         std::move(*files), storage::Journal::Limits{segment_bytes, 16 * mib}, *this);
     std::uint64_t records = 0;
     BOOST_REQUIRE(journal->recover(0, [&records](ByteView) { ++records; }).has_value());
+    space_at_start = journal->space();
     prepare_segments();
     return records;
   }
@@ -52,6 +54,14 @@ struct SteppedJournal final : storage::DiskDriver {
     journal->append(records);
     BOOST_REQUIRE(journal->write() == DiskStep::done);
     BOOST_REQUIRE(journal->sync() == DiskStep::done);
+  }
+  /// Makes the spare while a record is pending. Returns how many zeros it got.
+  std::uint64_t zeros_of_spare_under_load() {
+    std::vector<Bytes> records{"pending"};
+    journal->append(records);
+    const std::uint64_t before = disk.syncs();
+    prepare_segments();
+    return (disk.syncs() - before) * zeros_a_sync;
   }
   /// Writes until there are `count` segments, and makes each spare at once.
   void grow_to(std::size_t count) {
@@ -76,6 +86,7 @@ struct SteppedJournal final : storage::DiskDriver {
   }
 
   std::uint64_t segment_bytes;
+  Space space_at_start = Space::free;  // before the first spare
   host::MemoryDisk disk;
   std::unique_ptr<storage::Journal> journal;
 };
@@ -90,6 +101,22 @@ BOOST_AUTO_TEST_CASE(a_journal_with_one_record_takes_less_than_2_mib) {
   small.prepare_segments();
   BOOST_TEST(small.disk.bytes_used() < 2 * mib);
   BOOST_TEST((small.journal->space() == Space::free));
+}
+
+BOOST_AUTO_TEST_CASE(the_first_spare_gets_all_its_zeros_although_writes_wait_for_it) {
+  const SteppedJournal fresh;
+  BOOST_TEST((fresh.space_at_start == Space::wait));
+  BOOST_TEST(fresh.disk.syncs() * zeros_a_sync > fresh.disk.bytes_used());
+}
+
+BOOST_AUTO_TEST_CASE(a_growing_spare_gets_all_its_zeros_unless_writes_would_soon_wait) {
+  for (const bool is_late : {false, true}) {
+    SteppedJournal growing;
+    growing.write(250 * kib);
+    growing.write(is_late ? 500 * kib : 100 * kib);  // begins the second segment
+    BOOST_TEST((growing.journal->space() == Space::free));
+    BOOST_TEST(growing.zeros_of_spare_under_load() == (is_late ? zeros_a_sync : 2560 * kib));
+  }
 }
 
 BOOST_AUTO_TEST_CASE(segments_double_up_to_their_limit) {
