@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "common/store/commands/commit_size.h"
 #include "common/store/commands/replay.h"
 
 namespace kv::commands {
@@ -101,8 +102,13 @@ void call(DoorCall& call) {
   }
   Workspace& items = call.items;
   const std::uint64_t seed = items.seed();
+  const bool is_recorded =
+      command->access == Access::writes && builtin_commands().find(command->name) != nullptr;
+  if (is_recorded && items.commit_size() != nullptr) {
+    items.commit_size()->add_command(call.words);
+  }
   items.budget().run_command([&] { run(*command, call); });
-  if (command->access == Access::writes && builtin_commands().find(command->name) != nullptr) {
+  if (is_recorded) {
     record_command(items, call.words, items.seed() != seed ? seed : 0);
   }
 }

@@ -159,12 +159,10 @@ bool MemcacheConversation::is_builtin(ByteView bytes) {
 }
 
 bool MemcacheConversation::append_builtin(ByteView bytes, Bytes& out) {
-  words_ = reader_.words(bytes);
-  const bool writes = is_memcache_write(words_);
-  words_.push_back(reader_.data(bytes));
+  const std::vector<ByteView>& words = reader_.words(bytes);
   begin_request(out, {.dialect = Dialect::memcache});
-  append_words(out, words_);
-  return writes;
+  append_words(out, words, reader_.data(bytes));
+  return is_memcache_write(words);
 }
 
 /// A value that is too long removes the old one: see refuse_value().
@@ -174,6 +172,12 @@ void MemcacheConversation::announce_writes(ByteView bytes, Owner& owner) {
   }
   const std::vector<ByteView>& words = reader_.words(bytes);
   if (words.empty() || !is_memcache_write(words) || !is_memcache_builtin(words[0])) {
+    return;
+  }
+  if (words[0].starts_with("gat")) {  // its keys can be too many to copy
+    for (std::size_t i = 2; i < words.size(); ++i) {
+      owner.write_begins(Verb::update, words[i]);
+    }
     return;
   }
   const bool only_erases =

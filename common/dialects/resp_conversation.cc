@@ -227,6 +227,8 @@ void RespConversation::describe(ByteView bytes, Job& job) {
   const CommandInfo* const command = words.size() < 3 ? nullptr : command_of(words);
   if (command != nullptr && client_.trusted && !is_confined()) {
     job.may_share = runs_like_script(*command);
+    job.is_long_command =
+        builtin_commands().find(words[0]) != nullptr && takes(*command, words.size());
     describe_command(*command, words, job);
   }
 }
@@ -412,6 +414,7 @@ void RespConversation::watch(Call& call) {
     }
     bytes += key.size() + word_overhead_bytes;
     if (bytes > watched_bytes_max || call[i].size() > key_bytes_max) {
+      to_watch_.clear();
       return call.out.error("ERR WATCH takes keys of up to 4096 bytes, and 524288 bytes in all");
     }
     to_watch_.emplace(key, call.items.find(key).version());

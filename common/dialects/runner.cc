@@ -7,6 +7,7 @@
 #include "common/dialects/fetched_items.h"
 #include "common/dialects/items/viewed_items.h"
 #include "common/kv/failure_reason.h"
+#include "common/store/commands/commit_size.h"
 #include "common/store/commands/replay.h"
 #include "common/store/store.h"
 
@@ -56,6 +57,11 @@ std::vector<Job*> with_followers(const std::vector<Job*>& firsts) {
   return jobs;
 }
 
+/// Whether that is known before it runs.
+bool needs_store(const Job& job) {
+  return job.is_eval || job.is_long_command;
+}
+
 bool are_scripts(const std::vector<Job*>& firsts) {
   return std::ranges::all_of(with_followers(firsts), &Job::is_eval);
 }
@@ -84,7 +90,7 @@ bool cut_after_conflict(const std::vector<Job*>& firsts, std::size_t guards) {
 std::vector<Bytes> written_items(const Changes& changes) {
   std::vector<Bytes> keys;
   for (const Changes::Write& write : changes.writes) {
-    if (parts_of(write.key).space == KeySpace::item) {
+    if (keys.size() < Runner::held_lines_max && parts_of(write.key).space == KeySpace::item) {
       keys.push_back(write.key);
     }
   }
@@ -105,7 +111,7 @@ bool Runner::run(Job& job) {
     store->run_alone(work_of(job));
     return true;
   }
-  if (job.is_eval && run_alone(job)) {
+  if (needs_store(job) && run_alone(job)) {
     return true;
   }
   job.began = loop_.now();
@@ -181,7 +187,8 @@ bool Runner::collect_keys(Job& first) {
 void Runner::start_anew(Group& group) {
   using enum ViewedItems::Sees;
   if (service_.gives_views()) {
-    group.items = std::make_unique<ViewedItems>(are_scripts(group.jobs) ? values : revisions);
+    group.items =
+        std::make_unique<ViewedItems>(are_scripts(group.jobs) ? values : revisions, loop_.seed);
   } else {
     group.items = std::make_unique<FetchedItems>(service_);
   }
@@ -316,6 +323,12 @@ std::optional<Changes> Runner::run_jobs(Group& group) {
   if (service_.gives_views() && service_.store_level() >= third_feature_level) {
     items.record_in(&group.recording);
   }
+  CommitSize commit_size{group.items->guard_bytes(),
+                         {.may_hold_commands = items.recording() != nullptr,
+                          .is_of_one_command = group.jobs.front()->is_long_command}};
+  if (service_.gives_views()) {  // any other service may offer to run a large job alone
+    items.count_commit_in(&commit_size);
+  }
   Duration utc = time_of_run(group, items.basis());
   std::uint64_t work = 0;
   std::size_t places = jobs_together_max - group.jobs.size();  // for followers
@@ -325,6 +338,7 @@ std::optional<Changes> Runner::run_jobs(Group& group) {
       if (job != group.jobs.front()) {  // a store replays only the commit of a single job
         items.record_in(nullptr);
         group.recording.clear();
+        items.count_commit_in(nullptr);  // alone, this job may fit
       }
       const RunCost cost = run_once(*job, items, utc++);
       if (job->is_eval && !items.misses()) {
@@ -348,9 +362,9 @@ std::optional<Changes> Runner::run_jobs(Group& group) {
 
 /// Runs the jobs. Returns whether the store must execute group.command before they have ended.
 bool Runner::plan(Group& group) {
-  // A script always needs the store. Only a fetch needs to know for what.
+  // Only a fetch needs a first run, to know what to ask for.
   const bool lacks_view = !std::exchange(group.has_news, false) && service_.gives_views() &&
-                          group.jobs.front()->is_eval;
+                          needs_store(*group.jobs.front());
   std::optional<Changes> changes = lacks_view ? std::nullopt : run_jobs(group);
   group.commits = changes.has_value();
   if (!changes) {

@@ -50,6 +50,8 @@ class Runner {
   static constexpr Duration line_entry_age_max = std::chrono::seconds{2};
   /// After a run, a job enters at most so many further lines.
   static constexpr std::size_t further_lines_max = 256;
+  /// A group holds the lines of so many of its written keys. Its guards cover all of them.
+  static constexpr std::size_t held_lines_max = 10'000;
   /// After this time a job sends nothing more to the store, and fails.
   static constexpr Duration job_time_max = std::chrono::seconds{10};
   /// Of a turn at a replica. Beyond it a job asks for the whole store.

@@ -150,6 +150,16 @@ void append_words(Bytes& out, std::span<const ByteView> words) {
   to.finish();
 }
 
+void append_words(Bytes& out, std::span<const ByteView> words, ByteView last_word) {
+  BufferedAppend to{out};
+  to.varint(words.size() + 1);
+  for (const ByteView word : words) {
+    to.string(word);
+  }
+  to.string(last_word);
+  to.finish();
+}
+
 bool read_words(ByteView& commands, std::vector<ByteView>& words) {
   ProgramReader reader{commands};
   words.resize(reader.count());

@@ -114,6 +114,7 @@ struct ProgramReply {
 };
 
 void append_words(Bytes& out, std::span<const ByteView> words);
+void append_words(Bytes& out, std::span<const ByteView> words, ByteView last_word);
 /// Takes one command from the front. False at the end, or if it is damaged.
 bool read_words(ByteView& commands, std::vector<ByteView>& words);
 /// `words` is a buffer of the caller.

@@ -49,6 +49,7 @@ void ChangeRecorder::collect(const Changes& changes) {
   for (ByteView rest = changes.events; read_change(rest, event);) {
     steps_.push_back(event);
   }
+  steps_.reserve(steps_.size() + changes.writes.size());
   for (const Changes::Write& write : changes.writes) {
     if (is_item(write)) {
       steps_.push_back(change_of(write.key, write.stored, write.revision));

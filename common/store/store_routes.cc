@@ -37,6 +37,7 @@ void Store::apply(const Command& command, Reply& reply) {
   copy(reply.why, view.why);
   if (view.value.data() == reply_.value.data()) [[unlikely]] {
     reply.value = std::move(reply_.value);
+    free_bytes(reply_.value);  // a move leaves it the memory of the caller's last reply
   } else {
     copy(reply.value, view.value);
   }

@@ -1,6 +1,7 @@
 #include "phase3_2pc/replica/committed_state.h"
 
 #include <algorithm>
+#include <functional>
 #include <utility>
 
 #include "common/core/check.h"
@@ -22,11 +23,22 @@ constexpr std::size_t reused_changes_bytes_max = 4096;
 /// The place of the store's snapshot that a digest reads.
 constexpr std::size_t digest_place = 1;
 
+constexpr std::size_t part_overhead_bytes = 32;
+constexpr const char* why_parts_are_long = "in phase 3 one request changes at most 5 MiB";
+
+/// Whether a transaction can have a part for each of these, if it has no values.
+bool fit_as_parts(const auto& all, auto key_of) {
+  std::size_t bytes = 0;
+  for (const auto& each : all) {
+    bytes += part_overhead_bytes + std::invoke(key_of, each).size();
+  }
+  return bytes <= command_bytes_max;
+}
+
 std::size_t bytes_of(const std::vector<Part>& parts) {
-  constexpr std::size_t overhead_bytes = 32;
   std::size_t bytes = 0;
   for (const Part& part : parts) {
-    bytes += overhead_bytes + part.key.size() + part.value.size();
+    bytes += part_overhead_bytes + part.key.size() + part.value.size();
   }
   return bytes;
 }
@@ -35,6 +47,9 @@ std::size_t bytes_of(const std::vector<Part>& parts) {
 
 std::vector<std::string> keys_of(const Command& command) {
   std::vector<std::string> keys = owners_of(command);
+  if (!fit_as_parts(keys, std::identity{})) {
+    return {std::string{}};  // their locks would take many times the memory of the command
+  }
   if (keys.empty() && command.verb != Verb::batch) {
     keys.emplace_back("-");  // a claim needs a key
   }
@@ -89,10 +104,12 @@ CommittedState::Plan CommittedState::plan(const Command& command) {
   if (!plan.needs_transaction) {
     return plan;
   }
+  if (!fit_as_parts(changes.writes, &Changes::Write::key)) {
+    return {.reply = {.status = Status::bad_request, .why = why_parts_are_long}};
+  }
   plan.parts = parts_of(command, changes.writes);
   if (bytes_of(plan.parts) + changes.events.size() > command_bytes_max) {
-    return {.reply = {.status = Status::bad_request,
-                      .why = "in phase 3 one request changes at most 5 MiB"}};
+    return {.reply = {.status = Status::bad_request, .why = why_parts_are_long}};
   }
   if (command.stamp.now_ms != 0) {
     plan.stamped = {changes.now_ms,           changes.revision,    changes.erases_expired,

@@ -1,6 +1,9 @@
 """Requests in Redis's protocol that have many words or bytes, or do much work."""
 import pytest
 
+from harness import resp
+from harness.process import memory_kib
+from harness.server import start_server
 from harness.stores import redis, serve
 
 pytestmark = pytest.mark.ci
@@ -29,6 +32,23 @@ def test_a_long_request_is_executed_or_refused_on_a_connection_that_stays(replic
         with pytest.raises(redis.ResponseError, match="4 MiB"):
             db.mset(ten)
     assert db.client_id() == connection
+
+
+@pytest.mark.parametrize("phase, command, key, count, answer", [
+    (1, "SINTER", "{:04x}", 600_000, []),
+    (1, "EXISTS", "", 600_000, 0),
+    (3, "DEL", "{:07}", 300_000, 1),
+    (4, "SDIFF", "", 600_000, []),
+    (5, "SUNION", "{:07}", 400_000, []),
+    (5, "DEL", "{:04x}", 600_000, 0),
+])
+def test_a_request_of_many_keys_takes_at_most_15_times_its_size(box, phase, command, key, count, answer):
+    server = start_server(box, phase, udp="off", resp=0, threads=2)
+    server.comes_to_answer(f"PUT {'0000007' if answer else 'other'} v", "OK$")
+    words = [command, *map(key.format, range(count))]
+    before = memory_kib(server.pid, "VmRSS")
+    assert box.keep(server.resp()).call(*words) == answer
+    assert (memory_kib(server.pid, "VmHWM") - before) * 1024 <= 15 * len(resp.encode(*words))
 
 
 @pytest.mark.deep

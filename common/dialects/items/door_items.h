@@ -35,6 +35,14 @@ class DoorItems : public Items {
 
   /// The size of the values that it has.
   virtual std::size_t bytes() const = 0;
+  /// The least size of guards() in a program. It follows the run.
+  const std::size_t& guard_bytes() const { return guard_bytes_; }
+
+ protected:
+  void set_guard_bytes(std::size_t bytes) { guard_bytes_ = bytes; }
+
+ private:
+  std::size_t guard_bytes_ = 0;
 };
 
 }  // namespace kv::commands

@@ -1,6 +1,7 @@
 #include "common/dialects/items/viewed_items.h"
 
 #include <algorithm>
+#include <bit>
 #include <utility>
 
 #include "common/core/varint.h"
@@ -8,44 +9,77 @@
 namespace kv::commands {
 namespace {
 
-/// As a guard's version: the key is absent, whenever it was erased.
-constexpr std::uint64_t any_absence = UINT64_MAX - 1;
+/// A change of a page changes its item too. The text of a script needs no guard either: in phase 3,
+/// it would make all runs of the script wait for one lock.
+bool is_guarded(ByteView key) {
+  const KeySpace space = parts_of(key).space;
+  return space != KeySpace::page && space != KeySpace::script;
+}
+
+std::uint64_t version_of_guard(const ReadSet::Read& read) {
+  using enum ReadSet::Read::Guard;
+  if (read.guard == any_absence) {
+    return UINT64_MAX - 1;  // the key is absent, whenever it was erased
+  }
+  return Found{read.guard == stored ? std::optional<ByteView>{""} : std::nullopt, read.revision}
+      .version();
+}
+
+/// In a program, at least: its kind, the key with its length, and the version as a varint.
+std::size_t bytes_of_guard(const ReadSet::Read& read) {
+  const auto version_bits = static_cast<std::size_t>(std::bit_width(version_of_guard(read)));
+  return is_guarded(read.key) ? 2 + read.key.size() + (version_bits + 6) / 7 : 0;
+}
 
 }  // namespace
 
 // --- for a run -----------------------------------------------------------------------------------
 
 Found ViewedItems::find(ByteView key) {
-  const auto known = keys_.find(key);
-  const Read* const found = known != keys_.end() ? &known->second : read(key);
-  misses_ = misses_ || found == nullptr;
-  return found != nullptr ? Found{found->entry.stored, found->entry.revision} : Found{};
+  std::optional<Read> found = keys_.find(key);
+  if (!found) {
+    found = read(key);
+  }
+  misses_ = misses_ || !found;
+  return found ? Found{found->stored, found->revision} : Found{};
 }
 
-/// Null if the run can't go on.
-const ViewedItems::Read* ViewedItems::read(ByteView key) {
-  std::optional<StoreView::Entry> entry =
-      view_ && bytes_ <= bytes_max ? view_->find(key) : std::nullopt;
-  if (!entry) {
-    return nullptr;
+/// Nothing if the run can't go on.
+std::optional<ViewedItems::Read> ViewedItems::read(ByteView key) {
+  std::optional<Read> kept;
+  if (view_ && bytes_ <= bytes_max) {
+    const auto copy = [&](const Found& found) { kept = keep(key, found); };
+    view_->visit(key, std::cref(copy));
   }
+  return kept;
+}
+
+ViewedItems::Read ViewedItems::keep(ByteView key, const Found& found) {
   // No answer depends on a list of scripts, and a script's name stands for its text.
   const KeySpace space = parts_of(key).space;
-  if (space != KeySpace::script_list && (space != KeySpace::script || !entry->stored)) {
+  if (space != KeySpace::script_list && (space != KeySpace::script || !found.stored)) {
     has_met_undecided_ = has_met_undecided_ || view_->is_undecided(owner_of(key));
   }
-  std::uint64_t version = Found{entry->stored, entry->revision}.version();
+  Read read = read_of(key, found);
   if (sees_ == Sees::values) {
-    const Item item = item_of(entry->stored ? ByteView{*entry->stored} : ByteView{});
-    version = !entry->stored || item.is_over(now_ms_) ? any_absence : version;
+    const Item item = item_of(found.stored.value_or(""));
+    read.guard = item.is_over(now_ms_) ? Read::Guard::any_absence : read.guard;
     if (item.is_over(view_->facts().settled_ms)) {
-      entry->stored.reset();  // so a script that only reads has nothing to erase
+      read.stored.reset();  // so a script that only reads has nothing to erase
     } else if (item.is_over(now_ms_)) {
       has_read_expired_ = true;
     }
   }
-  bytes_ += key.size() + (entry->stored ? entry->stored->size() : 0);
-  return &keys_.emplace(key, Read{std::move(*entry), version}).first->second;
+  value_bytes_ += read.stored.value_or("").size();
+  bytes_ += key.size() + read.stored.value_or("").size();
+  set_guard_bytes(guard_bytes() + bytes_of_guard(read));
+  return keys_.add(read);
+}
+
+ViewedItems::Read ViewedItems::read_of(ByteView key, const Found& found) const {
+  using enum Read::Guard;
+  const Read::Guard if_absent = sees_ == Sees::values ? any_absence : erased;
+  return {key, found.stored, found.revision, found.stored ? stored : if_absent};
 }
 
 void ViewedItems::list(const Scan& scan, Budget& budget, Listing& listing) {
@@ -92,7 +126,8 @@ Basis ViewedItems::begin_run() {
   }
   keys_.clear();
   lists_.clear();
-  bytes_ = 0;
+  bytes_ = value_bytes_ = 0;
+  set_guard_bytes(0);
   if (!view_) {
     return {.now_ms = Stamp::time_unknown, .feature_level = newest_feature_level};
   }
@@ -115,21 +150,20 @@ void ViewedItems::end_run() {
     await_undecided_keys();
   }
   if (!keeps_values()) {
-    for (auto& [key, each] : keys_) {
-      each.entry.stored.reset();
-    }
+    keys_.drop_values();
   }
 }
 
 /// A run goes on after an undecided key, so that one wait is enough for all its keys.
 void ViewedItems::await_undecided_keys() {
   misses_ = true;
-  for (const auto& [key, each] : keys_) {
-    if (const KeySpace space = parts_of(key).space;
-        space == KeySpace::item || (space == KeySpace::script && !each.entry.stored)) {
-      awaited_.insert(key);
+  keys_.each([this](const Read& each) {
+    const KeySpace space = parts_of(each.key).space;
+    if (awaited_.size() <= awaited_keys_max &&
+        (space == KeySpace::item || (space == KeySpace::script && !each.stored))) {
+      awaited_.emplace(each.key);
     }
-  }
+  });
   if (!lists_.empty() || undecided_runs_ >= undecided_runs_max ||
       awaited_.size() > awaited_keys_max) {
     awaited_ = {Bytes{}};
@@ -144,16 +178,15 @@ Program ViewedItems::wanted() const {
   return program;
 }
 
-/// A change of a page changes its item too. The text of a script needs no guard either: in phase 3,
-/// it would make all runs of the script wait for one lock.
 std::vector<Question> ViewedItems::guards() const {
   std::vector<Question> questions;
-  for (const auto& [key, each] : keys_) {
-    if (const KeySpace space = parts_of(key).space;
-        space != KeySpace::page && space != KeySpace::script) {
-      questions.push_back({Question::Kind::short_key, key, each.version});
+  questions.reserve(keys_.size() + lists_.size());
+  keys_.each([&questions](const Read& each) {
+    if (is_guarded(each.key)) {
+      questions.push_back({Question::Kind::short_key, each.key, version_of_guard(each)});
     }
-  }
+  });
+  std::ranges::sort(questions, {}, &Question::text);
   for (const auto& [scan, each] : lists_) {
     questions.push_back({Question::Kind::list, scan, each.version});
   }
@@ -164,13 +197,11 @@ void ViewedItems::learn(const std::vector<Question>& asked, const ProgramReply& 
                         const std::shared_ptr<StoreView>& view) {
   view_ = view;
   // A view serves expired items better: a run may write only because it has met one.
-  const auto has_expired_since = [&reply](const auto& each) {
-    const std::optional<Bytes>& stored = each.second.entry.stored;
-    return stored && item_of(*stored).is_over(reply.now_ms);
-  };
   reuses_keys_ = !view && keeps_values() && lists_.empty() && !has_read_expired_ &&
-                 update_keys(asked, reply.answers) &&
-                 std::ranges::none_of(keys_, has_expired_since);
+                 update_keys(asked, reply.answers);
+  keys_.each([&](const Read& each) {
+    reuses_keys_ = reuses_keys_ && !item_of(each.stored.value_or("")).is_over(reply.now_ms);
+  });
   now_ms_ = reuses_keys_ ? reply.now_ms : now_ms_;
 }
 
@@ -179,17 +210,21 @@ bool ViewedItems::update_keys(const std::vector<Question>& guards, ByteView answ
   bool has_changed = false;
   for (const Question& guard : guards) {
     ByteView answer = read_string(answers).value_or("");
-    const auto known = keys_.find(guard.text);
+    const std::optional<Read> known = keys_.find(guard.text);
     const std::optional<std::uint64_t> version = read_varint(answer);
-    if (!version || known == keys_.end()) {
+    if (!version || !known) {
       continue;
     }
     if (item_of(answer).pages > 0) {
       return false;
     }
     const bool exists = *version % 2 == 1;
-    known->second = {.entry = {exists ? std::optional{Bytes{answer}} : std::nullopt, *version / 2},
-                     .version = exists || sees_ == Sees::revisions ? *version : any_absence};
+    const Read read =
+        read_of(guard.text, {exists ? std::optional{answer} : std::nullopt, *version / 2});
+    keys_.erase(read.key);
+    keys_.add(read);
+    value_bytes_ += answer.size();  // the old value keeps its memory
+    set_guard_bytes(guard_bytes() - bytes_of_guard(*known) + bytes_of_guard(read));
     has_changed = true;
   }
   return has_changed;

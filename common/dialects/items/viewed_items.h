@@ -13,11 +13,13 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <set>
 #include <vector>
 
 #include "common/core/bytes.h"
 #include "common/dialects/items/door_items.h"
+#include "common/dialects/items/read_set.h"
 #include "common/store/views/store_view.h"
 
 namespace kv::commands {
@@ -33,7 +35,7 @@ class ViewedItems final : public DoorItems {
   /// A script can't ask for revisions. So for it, a key that came and went has not changed, and an
   /// expired item is as good as an erased one.
   enum class Sees : bool { values, revisions };
-  explicit ViewedItems(Sees sees) : sees_(sees) {}
+  ViewedItems(Sees sees, std::uint64_t hash_seed) : sees_(sees), keys_(hash_seed) {}
 
   Found find(ByteView key) override;
   void list(const Scan& scan, Budget& budget, Listing& listing) override;
@@ -53,19 +55,18 @@ class ViewedItems final : public DoorItems {
   std::size_t bytes() const override { return bytes_; }
 
  private:
-  struct Read {
-    StoreView::Entry entry;
-    std::uint64_t version = 0;  // for its guard
-  };
+  using Read = ReadSet::Read;
 
   struct Listed {
     std::uint64_t version = 0;
     std::uint64_t items = 0;
   };
 
-  const Read* read(ByteView key);
+  std::optional<Read> read(ByteView key);
+  Read keep(ByteView key, const Found& found);
+  Read read_of(ByteView key, const Found& found) const;
   /// Many jobs can wait for their commits, so none keeps much.
-  bool keeps_values() const { return bytes_ <= Budget::read_bytes_max; }
+  bool keeps_values() const { return value_bytes_ <= Budget::read_bytes_max; }
   void await_undecided_keys();
   bool update_keys(const std::vector<Question>& guards, ByteView answers);
 
@@ -73,10 +74,11 @@ class ViewedItems final : public DoorItems {
   std::shared_ptr<StoreView> view_;  // from learn() to end_run()
 
   // Of the current run.
-  std::map<Bytes, Read, std::less<>> keys_;
+  ReadSet keys_;
   std::uint64_t now_ms_ = Stamp::time_unknown;
   std::map<Bytes, Listed> lists_;
-  std::size_t bytes_ = 0;
+  std::size_t bytes_ = 0;  // of keys and values
+  std::size_t value_bytes_ = 0;
   bool misses_ = false;
   bool has_met_undecided_ = false;
   bool has_read_expired_ = false;

@@ -37,6 +37,8 @@ struct Job {
   Job* next = nullptr;
   /// The store can execute it too, and without conflicts. So a conflict cuts it off.
   bool is_builtin = false;
+  /// It is one builtin command, which is too long for a program.
+  bool is_long_command = false;
 };
 
 }  // namespace kv::commands

@@ -33,6 +33,10 @@ std::size_t length_word_of(ByteView verb) {
 
 void split(ByteView line, std::vector<ByteView>& words) {
   words.clear();
+  if (line.size() > memcache_line_bytes_max) [[unlikely]] {  // doubling would take thrice as much
+    const auto blanks = static_cast<std::size_t>(std::ranges::count(line, ' '));
+    words.reserve(std::min(blanks + 1, line.size() - blanks));
+  }
   for (;;) {
     line.remove_prefix(std::min(line.find_first_not_of(' '), line.size()));
     if (line.empty()) {

@@ -1,6 +1,7 @@
 #include "common/dialects/parsers/resp.h"
 
 #include <algorithm>
+#include <charconv>
 #include <utility>
 
 #include "common/core/number_text.h"
@@ -10,7 +11,7 @@ namespace kv::wire {
 namespace {
 
 constexpr std::string_view line_end = "\r\n";
-/// A reader keeps the memory for so many words between requests.
+/// A reader keeps the memory for so many words between requests, and notes where so many begin.
 constexpr std::size_t words_kept_max = 1024;
 
 /// Parses the number between the kind's byte and CR LF.
@@ -110,7 +111,8 @@ void RespReader::forget_words() {
   found_.clear();
   words_.clear();
   words_of_ = nullptr;
-  if (found_.capacity() > words_kept_max) [[unlikely]] {
+  further_words_ = 0;
+  if (std::max(found_.capacity(), words_.capacity()) > words_kept_max) [[unlikely]] {
     found_.shrink_to_fit();
     words_.shrink_to_fit();
   }
@@ -251,7 +253,9 @@ RespReader::Found RespReader::look_at_word(ByteView bytes, const RespLimits& lim
   if (bytes.size() < end) {
     return Found::partial;
   }
-  if (!is_too_long_) {
+  if (found_.size() == words_kept_max) [[unlikely]] {
+    ++further_words_;
+  } else if (!is_too_long_) {
     found_.push_back({.begin = at_, .bytes = length_});
   }
   at_ = end;
@@ -270,7 +274,23 @@ const std::vector<ByteView>& RespReader::words(ByteView bytes) {
   for (const Word& word : found_) {
     words_.push_back(from.substr(word.begin, word.bytes));
   }
+  if (further_words_ > 0) [[unlikely]] {
+    add_further_words(bytes);
+  }
   return words_;
+}
+
+/// look() has checked their heads.
+void RespReader::add_further_words(ByteView bytes) {
+  words_.reserve(found_.size() + further_words_);
+  bytes.remove_prefix(found_.back().begin + found_.back().bytes + line_end.size());
+  for (std::size_t left = further_words_; left > 0; --left) {
+    std::size_t length = 0;
+    std::from_chars(bytes.data() + 1, bytes.data() + bytes.size(), length);
+    bytes.remove_prefix(bytes.find('\n') + 1);
+    words_.push_back(bytes.substr(0, length));
+    bytes.remove_prefix(length + line_end.size());
+  }
 }
 
 }  // namespace kv::wire

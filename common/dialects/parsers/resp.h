@@ -79,6 +79,7 @@ class RespReader {
   Found look_at_line(ByteView line);
   Found look_at_word(ByteView bytes, const RespLimits& limits);
   bool split(ByteView line);
+  void add_further_words(ByteView bytes);
   void forget_words();
   Found broken(std::string_view why) {
     why_ = why;
@@ -93,7 +94,8 @@ class RespReader {
   bool has_length_ = false;  // of the next word
   std::size_t length_ = 0;
   std::size_t words_left_ = 0;
-  std::vector<Word> found_;
+  std::vector<Word> found_;        // of a long array, only the first ones
+  std::size_t further_words_ = 0;  // words() finds these again
   std::vector<ByteView> words_;
   const char* words_of_ = nullptr;  // the bytes into which words_ point
   Bytes unquoted_;                  // an inline line's words, one after the other

@@ -2,6 +2,7 @@
 #include "common/core/number_text.h"
 #include "common/store/commands/call.h"
 #include "common/store/commands/collections/hash.h"
+#include "common/store/commands/commit_size.h"
 #include "common/store/commands/glob.h"
 
 namespace kv::commands {
@@ -104,6 +105,10 @@ std::optional<std::int64_t> set_fields(Call& call) {
     return std::nullopt;
   }
   Hash hash = hash_at(call, call.size() / 2 - 1);
+  const auto pairs = std::span{call.words}.subspan(2);
+  foresee_writes(call.items, {pairs, 2}, [pairs](std::size_t number) {
+    return Hash::least_bytes_of(pairs[2 * number], pairs[2 * number + 1]);
+  });
   std::int64_t added = 0;
   for (std::size_t i = 2; i < call.size(); i += 2) {
     added += hash.set(call[i], call[i + 1]) ? 1 : 0;

@@ -201,10 +201,6 @@ const MemcacheCommand* classic_command(ByteView name) {
   return found == classic_commands.end() ? nullptr : &*found;
 }
 
-bool names_many_keys(ByteView name) {
-  return name.starts_with("get") || name.starts_with("gat");
-}
-
 }  // namespace
 
 bool is_memcache_key(ByteView key) {
@@ -245,6 +241,10 @@ std::optional<std::uint64_t> add_to(const Item& item, std::uint64_t delta, bool 
 
 bool is_memcache_builtin(ByteView name) {
   return classic_command(name) != nullptr || is_meta(name);
+}
+
+bool names_many_keys(ByteView name) {
+  return name.starts_with("get") || name.starts_with("gat");
 }
 
 bool is_memcache_write(const std::vector<ByteView>& words) {

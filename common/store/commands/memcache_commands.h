@@ -40,6 +40,8 @@ struct MemcacheCall {
 
 /// Whether the store executes this command: a classic one about items, or a meta one.
 bool is_memcache_builtin(ByteView name);
+/// For such a command: whether it is get, gets, gat or gats.
+bool names_many_keys(ByteView name);
 bool is_memcache_write(const std::vector<ByteView>& words);
 /// Whether it ends with `noreply`.
 bool is_silent(const std::vector<ByteView>& words);

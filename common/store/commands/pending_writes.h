@@ -27,13 +27,7 @@ class PendingWrites {
   std::size_t size() const { return size_; }
   /// In the order in which they were added, or in that of sort().
   std::span<const std::unique_ptr<PendingWrite>> all() const { return {entries_.data(), size_}; }
-  const Index& by_key() {
-    while (index_.size() < size_) {
-      PendingWrite& entry = *entries_[index_.size()];
-      index_.emplace(entry.key, &entry);
-    }
-    return index_;
-  }
+  const Index& by_key();
   /// Null if there is none.
   [[gnu::always_inline]] PendingWrite* find(ByteView key) {
     if (size_ > few_entries) [[unlikely]] {
@@ -64,21 +58,14 @@ class PendingWrites {
     entry.key.append(key);  // shorter than assign(), which allows for an overlap
     return entry;
   }
-  void remove_last() {
-    if (index_.size() == size_) {
-      index_.erase(entries_[size_ - 1]->key);
-    }
-    --size_;
-  }
+  void remove_last();
   void sort() {
-    index_.clear();
+    indexes_.reset();
     std::sort(entries_.begin(), entries_.begin() + static_cast<std::ptrdiff_t>(size_),
               [](const auto& one, const auto& other) { return one->key < other->key; });
   }
   void clear() {
-    if (!index_.empty()) [[unlikely]] {
-      index_.clear();
-    }
+    indexes_.reset();
     size_ = 0;
   }
   /// clear(), and frees what a large request has taken.
@@ -96,15 +83,18 @@ class PendingWrites {
   }
 
  private:
+  struct Indexes;
+  struct DeleteIndexes {
+    void operator()(Indexes* indexes) const;
+  };
+
+  Indexes& indexes();
   [[gnu::noinline]] void add_spare() { entries_.push_back(std::make_unique<PendingWrite>()); }
-  [[gnu::noinline]] PendingWrite* find_in_index(ByteView key) {
-    const auto found = by_key().find(key);
-    return found == index_.end() ? nullptr : found->second;
-  }
+  [[gnu::noinline]] PendingWrite* find_in_index(ByteView key);
 
   std::vector<std::unique_ptr<PendingWrite>> entries_;  // those from size_ on are spare
   std::size_t size_ = 0;
-  Index index_;  // of the first so many entries
+  std::unique_ptr<Indexes, DeleteIndexes> indexes_;  // null until one is needed
 };
 
 }  // namespace kv

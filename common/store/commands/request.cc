@@ -60,12 +60,27 @@ void run_resp(const Request& request, Workspace& items, std::vector<ByteView>& w
   }
 }
 
-void add_resp_keys(const std::vector<ByteView>& words, unsigned database,
+/// For a command whose words from `first` on are keys. A copy of a short key takes many times its
+/// size. So if they are many, this drops the repeated ones, and makes room for the others.
+void prepare_many_keys(std::vector<ByteView>& words, std::ptrdiff_t first,
+                       std::vector<std::string>& keys) {
+  constexpr std::size_t few_words = 4096;
+  if (words.size() > few_words) {
+    std::sort(words.begin() + first, words.end());
+    words.erase(std::unique(words.begin() + first, words.end()), words.end());
+    keys.reserve(keys.size() + words.size());
+  }
+}
+
+void add_resp_keys(std::vector<ByteView>& words, unsigned database,
                    std::vector<std::string>& keys) {
   const CommandInfo* const command = builtin_commands().find(words[0]);
   if (command == nullptr || command->keys == Keys::every) {
     keys.emplace_back();
     return;
+  }
+  if (command->keys == Keys::all) {
+    prepare_many_keys(words, 1, keys);
   }
   const auto [first, last, step] = key_places(command->keys);
   const std::size_t end =
@@ -86,6 +101,9 @@ void add_keys(const Request& request, std::vector<ByteView>& words,
               std::vector<std::string>& keys) {
   if (request.dialect == Dialect::memcache) {
     if (read_memcache(request, words)) {
+      if (names_many_keys(words[0])) {
+        prepare_many_keys(words, 2, keys);  // gat begins with a time
+      }
       add_memcache_keys(words, keys);
     }
     return;

@@ -1,10 +1,10 @@
 // Redis's commands for sets. A set is stored as a hash (hash.h) whose values are empty.
 #include <algorithm>
-#include <deque>
 #include <unordered_set>
 
 #include "common/store/commands/call.h"
 #include "common/store/commands/collections/hash.h"
+#include "common/store/commands/commit_size.h"
 #include "common/store/commands/glob.h"
 
 namespace kv::commands {
@@ -101,6 +101,10 @@ void sscan(Call& call) {
 
 void sadd(Call& call) {
   Hash members = set_of_named_members(call);
+  const auto names = std::span{call.words}.subspan(2);
+  foresee_writes(call.items, {names}, [&](std::size_t number) {
+    return members.find(names[number]) ? 0 : Hash::least_bytes_of(names[number], {});
+  });
   std::int64_t added = 0;
   for (std::size_t i = 2; i < call.size(); ++i) {
     added += !members.find(call[i]) && members.set(call[i], {}) ? 1 : 0;
@@ -245,7 +249,53 @@ void smove(Call& call) {
   call.out.integer(is_member ? 1 : 0);
 }
 
-using Sets = std::deque<Hash>;
+/// The sets that a command names. An open set takes 20 times the bytes of a short name. So only the
+/// first ones stay open, and the others are opened again for each use. The command pays once.
+class Sets {
+ public:
+  Sets(const Call& call, std::size_t first) : call_(call), first_(first) {
+    open_.reserve(std::min(size(), open_max));
+    for (std::size_t number = 0; number < size(); ++number) {
+      Hash set = set_at(call, first + number);
+      members_ += set.size();
+      work_of_fields_ += set.work_of_fields();
+      if (set.size() < smallest_size_) {
+        smallest_ = number;
+        smallest_size_ = set.size();
+      }
+      if (number < open_max) {
+        open_.push_back(std::move(set));
+      }
+    }
+  }
+
+  std::size_t size() const { return call_.size() - first_; }
+  /// The number of the first one with the fewest members.
+  std::size_t smallest() const { return smallest_; }
+  // Of all of them.
+  std::uint64_t members() const { return members_; }
+  std::uint64_t work_of_fields() const { return work_of_fields_; }
+
+  /// Call it once for a set. Its members point into the transaction, and outlive it.
+  Hash take(std::size_t number) {
+    if (number < open_.size()) {
+      return std::move(open_[number]);
+    }
+    return call_.items.without_cost([&] { return set_at(call_, first_ + number); });
+  }
+
+ private:
+  static constexpr std::size_t open_max = 64;
+
+  const Call& call_;
+  const std::size_t first_;
+  std::vector<Hash> open_;
+  std::size_t smallest_ = 0;
+  std::uint64_t smallest_size_ = UINT64_MAX;
+  std::uint64_t members_ = 0;
+  std::uint64_t work_of_fields_ = 0;
+};
+
 using Members = Hash::Fields;
 using Member = Members::value_type;
 /// The members are sorted.
@@ -294,12 +344,16 @@ void keep_by_merge(Members& members, const Members& others, bool keeps_found, Bu
 
 /// Its work follows the smallest set.
 Members intersection_of(Sets& sets, Budget& budget) {
-  Hash& smallest = *std::ranges::min_element(sets, {}, &Hash::size);
+  Hash smallest = sets.take(sets.smallest());
   Members members = smallest.fields();
-  for (Hash& other : sets) {
-    if (&other == &smallest && budget.counts_all_work()) {
+  for (std::size_t number = 0; number < sets.size(); ++number) {
+    if (number == sets.smallest()) {
+      if (!budget.counts_all_work()) {  // level 1 pays for this search
+        keep_by_search(members, smallest, true, budget);
+      }
       continue;
     }
+    Hash other = sets.take(number);
     if (is_worth_reading(other, members.size(), budget)) {
       keep_by_merge(members, other.fields(), true, budget);
     } else {
@@ -311,14 +365,15 @@ Members intersection_of(Sets& sets, Budget& budget) {
 
 /// The first without the others.
 Members difference_of(Sets& sets, Budget& budget) {
-  Members members = sets.front().fields();
+  Members members = sets.take(0).fields();
   Members unwanted;
-  for (auto other = sets.begin() + 1; other != sets.end() && !budget.is_refused(); ++other) {
-    if (is_worth_reading(*other, members.size(), budget) &&
-        may_collect(unwanted.size() + other->size(), budget)) {
-      other->add_fields_to(unwanted);
+  for (std::size_t number = 1; number < sets.size() && !budget.is_refused(); ++number) {
+    Hash other = sets.take(number);
+    if (is_worth_reading(other, members.size(), budget) &&
+        may_collect(unwanted.size() + other.size(), budget)) {
+      other.add_fields_to(unwanted);
     } else {
-      keep_by_search(members, *other, false, budget);
+      keep_by_search(members, other, false, budget);
     }
   }
   if (!unwanted.empty()) {
@@ -330,12 +385,8 @@ Members difference_of(Sets& sets, Budget& budget) {
 
 Members union_of(Sets& sets, Budget& budget) {
   const std::size_t work_of_a_member = budget.counts_all_work() ? work_of_a_merge : 64;
-  std::uint64_t work = 0;
-  std::uint64_t count = 0;
-  for (const Hash& set : sets) {
-    work += set.work_of_fields() + work_of_a_member * set.size();
-    count += set.size();
-  }
+  const std::uint64_t count = sets.members();
+  const std::uint64_t work = sets.work_of_fields() + work_of_a_member * count;
   if (!may_collect(count, budget)) {
     budget.refuse("a union takes at most 2,500,000 members in all: use SSCAN");
     return {};
@@ -344,9 +395,9 @@ Members union_of(Sets& sets, Budget& budget) {
   if (budget.foresee(work, 1) && budget.counts_all_work()) {
     members.reserve(static_cast<std::size_t>(count));
   }
-  for (Hash& set : sets) {
+  for (std::size_t number = 0; number < sets.size(); ++number) {
     const std::size_t before = members.size();
-    set.add_fields_to(members);
+    sets.take(number).add_fields_to(members);
     for (const auto& [name, value] : std::span{members}.subspan(before)) {
       budget.spend(work_of_a_member + name.size() / Budget::bytes_in_work);
     }
@@ -369,10 +420,7 @@ std::optional<Members> combined(Call& call, std::size_t first, Combine combine) 
   if (call.items.has_failed()) {
     return Members{};
   }
-  Sets sets;
-  for (std::size_t word = first; word < call.size(); ++word) {
-    sets.push_back(set_at(call, word));
-  }
+  Sets sets{call, first};
   return combine(sets, call.items.budget());
 }
 

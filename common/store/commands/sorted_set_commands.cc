@@ -5,6 +5,7 @@
 
 #include "common/store/commands/call.h"
 #include "common/store/commands/collections/sorted_set.h"
+#include "common/store/commands/commit_size.h"
 #include "common/store/commands/glob.h"
 
 namespace kv::commands {
@@ -109,6 +110,7 @@ std::optional<Additions> read_additions(Call& call) {
     call.out.error(why);
     return std::nullopt;
   }
+  additions.members.reserve((call.size() - first) / 2);
   for (std::size_t i = first; i < call.size(); i += 2) {
     call.items.budget().spend_from_level_2(work_of_a_score + call[i].size());
     const std::optional<double> score = read_score(call[i]);
@@ -130,6 +132,17 @@ bool may_score(const GivenOptions& options, std::optional<double> old, double sc
          !(options.has("lt") && score >= *old);
 }
 
+/// If the last mention of a member would change its old score, earlier ones can't prevent a change.
+void foresee_additions(Call& call, const Additions& additions, SortedSet& members) {
+  const NamedWords names{std::span{call.words}.last(2 * additions.members.size() - 1), 2};
+  foresee_writes(call.items, names, [&](std::size_t number) {
+    const auto& [name, score] = additions.members[number];
+    const std::optional<double> old = members.find(name);
+    const bool changes = old != score && may_score(additions.options, old, score);
+    return changes ? SortedSet::least_bytes_of(name) : 0;
+  });
+}
+
 void zadd(Call& call) {
   const std::optional<Additions> additions = read_additions(call);
   if (!additions) {
@@ -137,6 +150,9 @@ void zadd(Call& call) {
   }
   SortedSet members{call.items, call[1]};
   call.items.budget().foresee(additions->members.size(), SortedSet::work_of_a_search);
+  if (!additions->increments) {
+    foresee_additions(call, *additions, members);
+  }
   std::int64_t added = 0;
   std::int64_t changed = 0;
   std::optional<double> last_score;

@@ -3,6 +3,7 @@
 
 #include "common/core/number_text.h"
 #include "common/store/commands/call.h"
+#include "common/store/commands/commit_size.h"
 
 namespace kv::commands {
 namespace {
@@ -169,6 +170,11 @@ bool comes_in_pairs(Call& call) {
 }
 
 void put_pairs(Call& call) {
+  const auto pairs = std::span{call.words}.subspan(1);
+  foresee_writes(call.items, {pairs, 2}, [pairs](std::size_t number) {
+    constexpr std::size_t frame_bytes = 3;  // see append_program()
+    return frame_bytes + pairs[2 * number].size() + pairs[2 * number + 1].size();
+  });
   for (std::size_t i = 1; i < call.size(); i += 2) {
     call.items.put(call[i], {.value = call[i + 1]});
   }

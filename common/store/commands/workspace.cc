@@ -5,15 +5,13 @@
 
 #include "common/core/hash.h"
 #include "common/core/varint.h"
-#include "common/kv/program.h"
-#include "common/store/commands/glob.h"
+#include "common/store/commands/commit_size.h"
+#include "common/store/commands/replay.h"
 
 namespace kv::commands {
 namespace {
 
-// See Budget::spend().
-constexpr std::size_t work_of_a_key = 32;
-// From level 2 on.
+// From level 2 on; see Budget::spend().
 /// To search the changes so far, for each level of their tree.
 constexpr std::size_t work_of_a_level = 4;
 /// To find an entry of the store that is not in the cache.
@@ -42,11 +40,6 @@ std::size_t held_bytes(ByteView key, const PendingWrite::Content& content) {
 /// What an item counts when the store is full. Its head does not, so that EXPIRE still works.
 std::int64_t weight_of(ByteView key, const std::optional<ByteView>& stored) {
   return stored ? static_cast<std::int64_t>(key.size() + content_bytes(item_of(*stored))) : 0;
-}
-
-bool is_item_of(ByteView key, unsigned database) {
-  const KeyParts parts = parts_of(key);
-  return parts.space == KeySpace::item && parts.database == database;
 }
 
 }  // namespace
@@ -152,7 +145,7 @@ std::int64_t Workspace::growth() {
 void Workspace::take_back() {
   unpin();
   for (; !undo_.empty(); undo_.pop_back()) {
-    if (std::optional<Content>& before = undo_.back().before) {
+    if (const std::unique_ptr<Content>& before = undo_.back().before) {
       undo_.back().entry->content = std::move(*before);
     } else {
       entries_.remove_last();
@@ -171,6 +164,9 @@ Changes Workspace::take_changes() {
                   .writes = {},
                   .events = events_.empty() ? Bytes{} : std::exchange(events_, {}),
                   .settles_time = settles_time_};
+  if (undo_.capacity() > PendingWrites::few_entries) [[unlikely]] {
+    undo_.shrink_to_fit();  // before the writes take their memory
+  }
   entries_.sort();
   changes.writes.reserve(entries_.size());
   for (const auto& entry : entries_.all()) {
@@ -242,6 +238,9 @@ Found Workspace::find(ByteView key) {
     found = {.stored = std::nullopt, .revision = revision()};
   }
   pay_for_finding(key.size(), found.stored.value_or("").size());
+  if (commit_size_ != nullptr) [[unlikely]] {
+    check_commit_size();  // it may have one more guard
+  }
   return found;
 }
 
@@ -280,7 +279,17 @@ void Workspace::set_staged(ByteView key) {
   const std::size_t held = held_bytes(key, content);
   budget_->hold(held);
   budget_->spend_from_level_2(work_of_a_commit + held / committed_bytes_in_work);
-  undo_.push_back({&entries_.add(key), std::nullopt});
+  undo_.push_back({&entries_.add(key), nullptr});
+  if (commit_size_ != nullptr) [[unlikely]] {
+    commit_size_->add_write(key);
+    check_commit_size();
+  }
+}
+
+void Workspace::check_commit_size() {
+  if (commit_size_->is_too_long()) {
+    budget_->refuse(why_too_much_is_written);
+  }
 }
 
 void Workspace::replace(PendingWrite& entry, Content& content) {
@@ -294,7 +303,7 @@ void Workspace::replace(PendingWrite& entry, Content& content) {
                               (old_pages - std::min(old_pages, pages)) * work_of_a_key);
   Content old = std::exchange(entry.content, std::exchange(content, {}));
   if (!is_own) {
-    undo_.push_back({&entry, std::move(old)});
+    undo_.push_back({&entry, std::make_unique<Content>(std::move(old))});
   }
   // The store erases the pages that it has. These it has never seen.
   for (std::uint32_t number = pages; number < old_pages; ++number) {
@@ -439,161 +448,6 @@ void Workspace::move_page(ByteView key, std::uint32_t number, Bytes content) {
       spare_pages_.push_back(std::move(content));
     }
   }
-}
-
-// --- events --------------------------------------------------------------------------------------
-
-void Workspace::flush_databases(std::uint32_t spaces) {
-  flush(spaces);
-  for (unsigned database = 0; database < databases; ++database) {
-    if ((spaces >> database & 1) != 0) {
-      add_event({.kind = ChangeKind::flush, .database = database});
-    }
-  }
-}
-
-void Workspace::notify(Notice notice, ByteView key) {
-  if (wants_notices_ && notice != Notice::none && notice_bytes_ <= notice_bytes_max) {
-    const std::size_t before = events_.size();
-    add_event({.kind = ChangeKind::notice, .notice = notice, .database = database_, .key = key});
-    notice_bytes_ += events_.size() - before;
-  }
-}
-
-/// One notice without a name takes the place of the request's others: see Changes::events.
-void Workspace::shorten_notices() {
-  const Bytes own = events_.substr(events_before_);
-  events_.resize(events_before_);
-  ChangeView event;
-  for (ByteView rest = own; read_change(rest, event);) {
-    if (event.kind != ChangeKind::notice) {
-      append_change(events_, event);
-    }
-  }
-  append_change(events_, {.position = {revision(), 0}, .kind = ChangeKind::notice});
-}
-
-void Workspace::publish(ByteView channel, ByteView message) {
-  if (channel.size() > key_bytes_max || message.size() > value_bytes_max) {
-    budget_->refuse("channel: up to 4096 bytes; message: up to 1048576 bytes");
-  }
-  add_event({.kind = ChangeKind::message, .key = channel, .value = message});
-}
-
-void Workspace::adopt_events(ByteView events) {
-  std::vector<ChangeView> all;
-  for (ChangeView event; read_change(events, event);) {
-    all.push_back(event);
-  }
-  std::ranges::stable_sort(all, {}, [](const ChangeView& each) { return each.position.revision; });
-  for (const ChangeView& event : all) {
-    add_event(event);
-  }
-}
-
-void Workspace::adopt_steps(const Changes& changes) {
-  Revision before_last = revision_;
-  const auto enter_step = [&](Revision at_door) {
-    const Revision step =
-        std::clamp<Revision>(at_door, oldest_revision + 1, oldest_revision + program_steps_max) -
-        oldest_revision;
-    revision_ = revision_before_ + step - 1;
-    before_last = std::max(before_last, revision_);
-  };
-  ChangeView event;
-  for (ByteView rest = changes.events; read_change(rest, event);) {
-    enter_step(event.position.revision);
-    add_event(event);
-  }
-  for (const Changes::Write& each : changes.writes) {
-    enter_step(each.revision);
-    write(each.key, each.stored);
-  }
-  revision_ = before_last;
-}
-
-void Workspace::add_event(ChangeView event) {
-  if (budget_->hold(sizeof event + event.key.size() + event.value.size())) {
-    event.position = {revision(), 0};
-    append_change(events_, event);
-  }
-}
-
-/// The store gets only the last value of a key. Watchers also get those of earlier requests.
-void Workspace::keep_replaced() {
-  for (const auto& [entry, before] : undo_) {
-    if (before && parts_of(entry->key).space == KeySpace::item) {
-      append_change(events_, change_of(entry->key, before->stored(), before->revision));
-    }
-  }
-}
-
-// --- all keys ------------------------------------------------------------------------------------
-
-/// A list leaves out expired items without naming them, and no client may see them later. At the
-/// first feature level, or for all databases, they are all erased. Otherwise it is enough that the
-/// store's time passes their end.
-Listing Workspace::list_stored(Scan scan) {
-  const std::uint64_t latest_ms = basis_.now_ms != Stamp::time_unknown ? basis_.now_ms : UINT64_MAX;
-  const bool erases =
-      basis_.feature_level == first_feature_level || scan.database == Scan::every_database;
-  if (erases && items_.has_expired(latest_ms)) {
-    now_ms();
-    is_wide_ = is_wide_ || !std::exchange(erases_expired_, true);
-  } else if (!erases && items_.has_expired_in(scan.database, latest_ms)) {
-    now_ms();
-    settles_time_ = true;
-  }
-  scan.which = Scan::Which::alive;
-  scan.now_ms = basis_.now_ms;
-  Listing listing;
-  if (!has_failed()) {
-    items_.list(scan, *budget_, listing);
-  }
-  touched_bytes_ += listing.keys.size() + scan_page_bytes_max;
-  return listing;
-}
-
-/// Whether the store shows this key in one of the scan's pages, if the pattern fits.
-bool Workspace::was_listed(const Scan& scan, ByteView key) {
-  const std::optional<ByteView> before = stored_before(key);
-  return before && !has_expired(*before) && scan.wants(*before);
-}
-
-/// A key keeps its page when it changes. The first page has all new keys.
-ScanPage Workspace::list(Scan scan) {
-  scan.database = database_;
-  has_listed_ = true;
-  listing_ = (flushed_ >> database_ & 1) != 0 ? Listing{} : list_stored(scan);
-  ScanPage page{.next = listing_.next, .items = listing_.items, .keys = {}};
-  const auto is_wanted = [&scan](const PendingWrite* own) {
-    return own->content.exists && scan.wants(own->content.bytes);
-  };
-  for (ByteView rest = listing_.keys; const std::optional<ByteView> key = read_string(rest);) {
-    const PendingWrite* const own = entries_.find(item_key(database_, *key, key_buffer_));
-    if (own == nullptr || is_wanted(own)) {
-      page.keys.push_back(*key);
-    }
-  }
-  budget_->spend(page.keys.size() + work_of_a_key * entries_.size());
-  for (const auto& [key, entry] : entries_.by_key()) {
-    if (scan.from == 0 && scan.keys_most > 0 && is_item_of(key, database_) && is_wanted(entry) &&
-        matches_glob(scan.pattern, parts_of(key).name, *budget_) && !was_listed(scan, key)) {
-      page.keys.push_back(parts_of(key).name);
-    }
-  }
-  return page;
-}
-
-std::uint64_t Workspace::size() {
-  std::uint64_t count = list({.keys_most = 0}).items;
-  for (const auto& [key, entry] : entries_.by_key()) {
-    if (is_item_of(key, database_)) {
-      count += entry->content.exists ? 1 : 0;
-      count -= was_listed({}, key) ? 1 : 0;
-    }
-  }
-  return count;
 }
 
 }  // namespace kv::commands

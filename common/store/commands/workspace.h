@@ -15,6 +15,7 @@
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <memory>
 #include <optional>
 #include <utility>
 #include <vector>
@@ -29,6 +30,8 @@
 #include "common/store/commands/pending_writes.h"
 
 namespace kv::commands {
+
+class CommitSize;
 
 class Workspace {
  public:
@@ -52,6 +55,9 @@ class Workspace {
   /// A front door collects the request's writing commands there: see commands/replay.h.
   void record_in(Bytes* commands) { recording_ = commands; }
   Bytes* recording() const { return recording_; }
+  /// The budget refuses the request once `size` is too long. Null: its commit has no limit.
+  void count_commit_in(CommitSize* size) { commit_size_ = size; }
+  CommitSize* commit_size() const { return commit_size_; }
   /// The seed decides all further results of random().
   std::uint64_t seed() const { return random_; }
   void reseed(std::uint64_t seed) { random_ = seed; }
@@ -139,6 +145,16 @@ class Workspace {
   Revision revision() const { return revision_ + 1; }
   Budget& budget() { return *budget_; }
   bool has_failed() const { return budget_->is_refused(); }
+  /// Returns `read()`, and leaves the budget and touched_bytes() as they were. It may only read
+  /// items that the request has read before, and their pages.
+  auto without_cost(const auto& read) {
+    const Budget budget = *budget_;
+    const std::uint64_t touched_bytes = touched_bytes_;
+    auto result = read();
+    *budget_ = budget;
+    touched_bytes_ = touched_bytes;
+    return result;
+  }
   /// Drops what this request has changed so far.
   void take_back();
 
@@ -167,11 +183,14 @@ class Workspace {
   Listing list_stored(Scan scan);
 
  private:
+  /// See Budget::spend().
+  static constexpr std::size_t work_of_a_key = 32;
+
   using Content = PendingWrite::Content;
   /// What a key had before this request.
   struct Undo {
     PendingWrite* entry;
-    std::optional<Content> before;
+    std::unique_ptr<Content> before;  // null: the entry is new
   };
 
   struct Pinned {
@@ -191,6 +210,7 @@ class Workspace {
   void write_staged(ByteView key);
   void set_staged(ByteView key);
   void replace(PendingWrite& entry, Content& content);
+  void check_commit_size();
   std::int64_t growth();
   void add_event(ChangeView event);
   void shorten_notices();
@@ -210,6 +230,7 @@ class Workspace {
   Bytes events_;  // see Changes
   bool wants_notices_ = true;
   Bytes* recording_ = nullptr;
+  CommitSize* commit_size_ = nullptr;
 
   // Of the current request.
   Budget* budget_ = nullptr;

@@ -37,14 +37,19 @@ StoreView::~StoreView() {
 }
 
 std::optional<StoreView::Entry> StoreView::find(ByteView key) const {
+  std::optional<Entry> entry;
+  visit(key, [&entry](const Found& found) {
+    entry = Entry{std::optional<Bytes>{found.stored}, found.revision};
+  });
+  return entry;
+}
+
+void StoreView::visit(ByteView key, const std::function<void(const Found&)>& see) const {
   const MutexLock lock{log_->mutex};
-  Store* const store = log_->store_for(moment_);
-  if (store == nullptr) {
-    return std::nullopt;
+  if (Store* const store = log_->store_for(moment_)) {
+    const std::optional<Found> old = log_->find({store->address_of_key(key), key}, moment_);
+    see(old ? *old : store->find(key));
   }
-  const std::optional<Found> old = log_->find({store->address_of_key(key), key}, moment_);
-  const Found found = old ? *old : store->find(key);
-  return Entry{std::optional<Bytes>{found.stored}, found.revision};
 }
 
 /// Lists the store as it is now, and takes back what has changed.

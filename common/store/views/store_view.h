@@ -7,6 +7,7 @@
 
 #include <array>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -45,6 +46,8 @@ class StoreView {
   const Facts& facts() const { return facts_; }
   /// Nothing if the view is lost.
   std::optional<Entry> find(ByteView key) const;
+  /// The same without a copy. The store waits during `see`. A lost view does not call it.
+  void visit(ByteView key, const std::function<void(const Found&)>& see) const;
   /// As Items::list(), for one database. False if the view is lost.
   bool list(const Scan& scan, commands::Budget& budget, Listing& listing) const;
 

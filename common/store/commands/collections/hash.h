@@ -34,6 +34,10 @@ class Hash {
   std::uint64_t size() const { return size_; }
   /// Of all names and values, with their lengths.
   std::uint64_t bytes() const { return bytes_; }
+  /// What such a field takes in its page.
+  static std::size_t least_bytes_of(ByteView name, ByteView value) {
+    return 2 + name.size() + value.size();
+  }
   std::optional<ByteView> find(ByteView name);
   /// All of them, sorted by name.
   Fields fields();

@@ -124,6 +124,11 @@ std::optional<double> read_score(ByteView text) {
 
 // --- reading -------------------------------------------------------------------------------------
 
+std::size_t SortedSet::least_bytes_of(ByteView name) {
+  const std::size_t by_score = 2 + score_bytes + name.size();  // with its length and its half
+  return 2 * by_score + name_hash_bytes + 1;
+}
+
 std::optional<double> SortedSet::find(ByteView name) {
   if (!budget_.spend_from_level_2(work_of_a_search + name.size() / name_bytes_in_work)) {
     return std::nullopt;

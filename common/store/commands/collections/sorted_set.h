@@ -51,6 +51,8 @@ class SortedSet {
   SortedSet(Workspace& items, ByteView key) : budget_(items.budget()), tree_(items, key) {}
 
   std::uint64_t size() const { return tree_.size() / 2; }
+  /// What both entries of such a member take in their pages.
+  static std::size_t least_bytes_of(ByteView name);
   std::optional<double> find(ByteView name);
   /// How many members come before this one. It need not be in the set.
   std::uint64_t rank_of(const Member& member);

@@ -1,0 +1,79 @@
+// The least size that the commit of a job will have, while the job runs at a replica's front door.
+// The job ends as soon as that exceeds program_bytes_max.
+//
+// A commit holds its guards, and either its writes or its writing commands (replay.h). A job that
+// writes nothing needs no commit. This class counts only what no later command can take back. So it
+// counts the key of a write, but not the value: a script may erase that again.
+#pragma once
+
+#include <algorithm>
+#include <cstddef>
+#include <functional>
+#include <span>
+
+#include "common/core/bytes.h"
+#include "common/kv/program.h"
+#include "common/store/commands/workspace.h"
+
+namespace kv::commands {
+
+class CommitSize {
+ public:
+  struct Form {
+    bool may_hold_commands = false;
+    bool is_of_one_command = false;
+  };
+
+  /// `guard_bytes` grows while the job reads.
+  CommitSize(std::reference_wrapper<const std::size_t> guard_bytes, Form form)
+      : guard_bytes_(guard_bytes), form_(form) {}
+
+  /// Call it before each builtin command that may write.
+  void add_command(std::span<const ByteView> words) {
+    for (const ByteView word : words) {
+      command_bytes_ += 1 + word.size();
+    }
+  }
+  /// Call it once for each entry that the job writes or erases. A script succeeds even if its text
+  /// is not stored, so that does not count.
+  void add_write(ByteView key) { key_bytes_ += space_of(key) == databases ? 0 : 2 + key.size(); }
+
+  /// Whether it is too long if its writes take at least so many bytes, with or without their keys.
+  bool is_too_long(std::size_t write_bytes = 0) const {
+    const std::size_t writes = std::max(key_bytes_, write_bytes);
+    const std::size_t shorter = form_.may_hold_commands ? std::min(writes, command_bytes_) : writes;
+    return writes > 0 && guard_bytes_ + shorter > program_bytes_max;
+  }
+  /// Whether the values of the current command decide if the commit fits.
+  bool depends_on_values() const {
+    return form_.is_of_one_command && is_too_long(program_bytes_max + 1);
+  }
+
+ private:
+  const std::size_t& guard_bytes_;
+  const Form form_;
+  std::size_t command_bytes_ = 0;
+  std::size_t key_bytes_ = 0;
+};
+
+/// The keys, fields or members that a command names: each `step`th word, from the first on.
+struct NamedWords {
+  std::span<const ByteView> words;
+  std::size_t step = 1;
+};
+
+/// As foresee_writes(), once the commit depends on the values.
+void weigh_writes(Workspace& items, const NamedWords& names,
+                  const std::function<std::size_t(std::size_t)>& bytes_of);
+
+/// Refuses a command before it changes anything, if its writes can't fit into its commit.
+/// `bytes_of(n)` is the least that the command writes for its nth name, if no later name repeats
+/// that one. It may read the command's own collection, which costs no work.
+void foresee_writes(Workspace& items, const NamedWords& names, const auto& bytes_of) {
+  if (const CommitSize* const size = items.commit_size();
+      size != nullptr && size->depends_on_values()) [[unlikely]] {
+    weigh_writes(items, names, bytes_of);
+  }
+}
+
+}  // namespace kv::commands
