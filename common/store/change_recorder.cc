@@ -1,6 +1,7 @@
 #include "common/store/change_recorder.h"
 
 #include <algorithm>
+#include <iterator>
 #include <utility>
 
 namespace kv {
@@ -126,6 +127,18 @@ void ChangeRecorder::add(const RequestChanges& request, Items& items) {
   }
 }
 
+void ChangeRecorder::add_edit(const RequestChanges& request, ByteView stored) {
+  add_events(request);
+  ChangeView change = change_of(request.writes.front()->key, stored, request.revision);
+  change.notice = request.events.empty() ? Notice::set : Notice::none;
+  append(change);
+  // See long_value_bytes. The host can't tell that from a short request.
+  if (stored.size() >= long_value_bytes && ended_bytes_ + changes_.size() <= ended_bytes_max) {
+    ended_bytes_ += changes_.size();
+    end_batch(ended_);
+  }
+}
+
 /// At the beginning of their revision they have the right positions already.
 void ChangeRecorder::add_events(const RequestChanges& request) {
   if (next_.revision == request.revision || changes_.size() + request.events.size() > bytes_max) {
@@ -204,6 +217,15 @@ void ChangeRecorder::shed() {
 }
 
 void ChangeRecorder::take(std::vector<ChangeBatch>& out) {
+  if (!ended_.empty()) [[unlikely]] {
+    std::ranges::move(ended_, std::back_inserter(out));
+    ended_.clear();
+    ended_bytes_ = 0;
+  }
+  end_batch(out);
+}
+
+void ChangeRecorder::end_batch(std::vector<ChangeBatch>& out) {
   if (changes_.empty() && begins_after_ == 0 && turns_.empty()) {
     return;
   }

@@ -31,6 +31,8 @@ class ChangeRecorder {
   /// Call it before `changes` are committed to `items`. It leaves out Changes::erases_expired.
   void add(const Changes& changes, Items& items);
   void add(const RequestChanges& request, Items& items);
+  /// A request with a splice, which has left its string as `stored`.
+  void add_edit(const RequestChanges& request, ByteView stored);
   /// A request that only writes a string of database 0.
   void add_string(ByteView key, ByteView value, Notice notice, Revision revision);
   // Single changes. Key and value are in their stored form.
@@ -39,10 +41,12 @@ class ChangeRecorder {
   void add_expiry(ByteView key, Revision revision);
   void add_turn(TurnChange turn) { turns_.push_back(std::move(turn)); }
 
-  /// Appends a batch, if there is news.
+  /// Appends batches, if there is news.
   void take(std::vector<ChangeBatch>& out);
 
  private:
+  static constexpr std::size_t ended_bytes_max = bytes_max / 4;
+
   /// Whether a key exists at some point within one commit.
   enum class Exists : std::uint8_t { as_before, yes, no };
   struct Existence {
@@ -56,8 +60,11 @@ class ChangeRecorder {
   void add_events(const RequestChanges& request);
   void append(ChangeView& change);
   void shed();
+  void end_batch(std::vector<ChangeBatch>& out);
 
   const ChangeOrder order_;
+  std::vector<ChangeBatch> ended_;  // each ends with a long value, and comes before changes_
+  std::size_t ended_bytes_ = 0;
   Bytes changes_;
   std::vector<TurnChange> turns_;
   Position next_{0, 0};

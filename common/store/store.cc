@@ -239,6 +239,21 @@ void Store::write(const HashedKey& key, ByteView value, Revision revision) {
   }
 }
 
+/// As write(), for a long string that exists. Returns what is stored now.
+ByteView Store::edit(const HashedKey& key, ByteView head, const Splice& splice, Revision revision) {
+  const Changing changing{*this};
+  changing.save(key);
+  const EntryTable::Entry entry = table_.find(key);
+  check(entry.exists());
+  count(key, entry.value(), false);
+  table_.edit(entry, {item_of(entry.value()).value, head, splice}, revision);
+  const ByteView value = entry.value();
+  count(key, value, true);
+  digest(key, value, revision);
+  work_ += work_of_a_write + value.size() / 8;
+  return value;
+}
+
 bool Store::remove(const HashedKey& key, Revision revision) {
   const EntryTable::Entry entry = table_.find(key);
   if (!entry.exists()) {

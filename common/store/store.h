@@ -246,6 +246,7 @@ class Store : public Items {
   void expect_requests(ByteView requests) const;
   Basis basis_of_write(const Stamp& stamp);
   void commit_request(const RequestChanges& request);
+  void commit_edit(const RequestChanges& request);
   std::size_t apply_in_place(const Request& request, std::uint64_t now_ms, Bytes& answers);
   void put_in_place(const HashedKey& key, ByteView value, Notice notice, std::uint64_t now_ms);
 
@@ -258,6 +259,7 @@ class Store : public Items {
   Revision next_revision() { return clock_ ? ++revision_ : oldest_revision; }
   void write_alone(const HashedKey& key, ByteView value, Revision revision);
   void write(const HashedKey& key, ByteView value, Revision revision);
+  ByteView edit(const HashedKey& key, ByteView head, const Splice& splice, Revision revision);
   bool remove(const HashedKey& key, Revision revision);
   void count_erasure(const HashedKey& key, ByteView value, Revision revision);
   void count(const HashedKey& key, ByteView value, bool comes);

@@ -58,6 +58,9 @@ bool has_name(ByteView word, std::string_view name) {
 
 /// As record() and commit(). The sweep waits for the command's end, since it takes revisions.
 void Store::commit_request(const RequestChanges& request) {
+  if (request.splice != nullptr) [[unlikely]] {
+    return commit_edit(request);
+  }
   if (recorder_) {
     recorder_->add(request, *this);
   }
@@ -75,6 +78,20 @@ void Store::commit_request(const RequestChanges& request) {
     } else if (!remove(key, request.revision) && !is_page(key.key)) {
       erasures_.add(key.hash, request.revision);  // it came and went in between
     }
+  }
+}
+
+/// Only the table has the new value in one piece. So the history gets it afterwards.
+void Store::commit_edit(const RequestChanges& request) {
+  const PendingWrite& change = *request.writes.front();
+  const Changing changing{*this};
+  time_ms_ = std::max(time_ms_, request.now_ms);
+  see_revision(request.revision);
+  ++early_writes_;
+  const ByteView value =
+      edit(table_.hashed(change.key), change.content.bytes, *request.splice, request.revision);
+  if (recorder_) {
+    recorder_->add_edit(request, value);
   }
 }
 

@@ -11,7 +11,8 @@
 //    needs no Workspace.
 // 5. commit_request(): a request of a program takes effect as it ends, from the Workspace's own
 //    buffers. This needs the time and feature level 2. The rest of the program takes route 6 once a
-//    request changes several keys, or lists keys while some have expired.
+//    request changes several keys, or lists keys while some have expired. EXPIRE or APPEND of a
+//    long string ends in edit() instead of write(), and leaves the other bytes where they are.
 // 6. commit(): all other changes of a command or a script, together, after execute() has planned
 //    them. Phase 3 always takes this route, because the replicas vote between plan and commit.
 // 7. restore_piece(): an entry of a snapshot. It keeps its revision, and no watcher hears of it.
@@ -119,7 +120,7 @@ ReplyView Store::apply_planned(const Command& command) {
     return reply_;
   }
   if (!executor_) {
-    executor_ = std::make_unique<Executor>(*this);
+    executor_ = std::make_unique<Executor>(*this, Executor::Edits::deferred);
   }
   const Basis now = writes ? basis_of_write(stamp_for_execution(command)) : basis(command.stamp);
   // Without the time, a later request can abort the whole command. At the first level, what a

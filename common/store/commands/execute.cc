@@ -23,6 +23,9 @@ using commands::Workspace;
 constexpr std::size_t touched_bytes_enough = 256 * 1024;
 /// From level 2 on, it also stops after this much work: a request can work long on a few bytes.
 constexpr std::uint64_t work_enough = Budget::work_max / 16;
+/// STRLEN does not pass the value that it finds. So in a read, a value counts at most as a page
+/// does, and the answers count too. Where a write stops is part of its feature level.
+constexpr std::size_t found_bytes_of_a_read_max = 2048;
 
 Reply refusal_for(std::string_view why) {
   return {.status = reason_in(why) == FailureReason::store_is_full ? Status::unavailable
@@ -285,12 +288,20 @@ bool Executor::write_in_place(const Shortcuts& shortcuts) {
 }
 
 /// Returns how many requests it has executed.
-std::uint64_t Executor::run_requests(const Program& program, const Shortcuts* shortcuts) {
+std::uint64_t Executor::run_requests(const Program& program, Verb verb,
+                                     const Shortcuts* shortcuts) {
   Workspace& items = workspace_;
   std::uint64_t done = 0;
   std::uint64_t work = 0;
+  std::size_t answer_bytes_enough = SIZE_MAX;
+  if (verb == Verb::view && items.basis().feature_level > first_feature_level) {
+    items.limit_found_bytes(found_bytes_of_a_read_max);
+    answer_bytes_enough = touched_bytes_enough;
+  }
   for (ByteView rest = program.requests;
-       items.touched_bytes() < touched_bytes_enough && work < work_enough; ++done) {
+       items.touched_bytes() < touched_bytes_enough && answers_.size() < answer_bytes_enough &&
+       work < work_enough;
+       ++done) {
     const std::optional<ByteView> bytes = read_string(rest);
     if (!bytes || !read_request(*bytes, request_)) {
       break;
@@ -332,7 +343,7 @@ Reply Executor::run_program(const Command& command, const Shortcuts* shortcuts) 
   }
   Budget budget{items.basis().feature_level};
   answers_.clear();
-  const std::uint64_t done = !program->is_guarded ? run_requests(*program, shortcuts)
+  const std::uint64_t done = !program->is_guarded ? run_requests(*program, command.verb, shortcuts)
                              : run_guarded(items, *program, budget, answers_) ? 1
                                                                               : 0;
   work_ += budget.work() + budget.nested_work();

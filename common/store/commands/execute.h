@@ -30,7 +30,10 @@ Plan execute(const Command& command, Items& items, const Basis& basis);
 /// nothing.
 class Executor {
  public:
-  explicit Executor(Items& items) : items_(items), workspace_(items, {}) {}
+  using Edits = commands::Workspace::Edits;
+
+  explicit Executor(Items& items, Edits edits = Edits::copied)
+      : items_(items), workspace_(items, {}, commands::Workspace::Place::store, edits) {}
 
   /// A store passes these if its requests take effect as they end. Their basis must have the time.
   struct Shortcuts {
@@ -50,7 +53,7 @@ class Executor {
 
  private:
   Reply run_program(const Command& command, const Shortcuts* shortcuts);
-  std::uint64_t run_requests(const Program& program, const Shortcuts* shortcuts);
+  std::uint64_t run_requests(const Program& program, Verb verb, const Shortcuts* shortcuts);
   bool write_in_place(const Shortcuts& shortcuts);
   void trim();
 

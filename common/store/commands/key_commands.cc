@@ -125,7 +125,7 @@ void expire(Call& call, TimeUnit unit, std::uint64_t from_ms) {
   const bool does = item && may_end(call.options, *item, ends_ms);
   if (does) {
     item->ends_ms = std::max<std::uint64_t>(ends_ms, 1);  // 0 would be never
-    call.items.put(call[1], *item);
+    call.items.edit(call[1], *item);
   }
   call.out.integer(does ? 1 : 0);
 }
@@ -171,7 +171,7 @@ void persist(Call& call) {
   std::optional<Item> item = call.items.get(call[1]);
   const bool does = item && std::exchange(item->ends_ms, 0) != 0;
   if (does) {
-    call.items.put(call[1], *item);
+    call.items.edit(call[1], *item);
   }
   call.out.integer(does ? 1 : 0);
 }

@@ -80,26 +80,25 @@ void store(MemcacheCall& call) {
       !memcache_number_of<std::uint32_t>(call[4])) {
     return call.line(bad_format);
   }
-  Item item{.value = call.data, .ends_ms = ends_ms_of(*seconds, call.items), .flags = *flags};
+  const Item item{.value = call.data, .ends_ms = ends_ms_of(*seconds, call.items), .flags = *flags};
   std::optional<Item> old;
   if (verb != "set") {
     old = call.get(call[1]);
   }
-  Bytes joined;
   if (verb == "append" || verb == "prepend") {
     if (!old) {
       return call.line("NOT_STORED");
     }
-    joined = verb == "append" ? Bytes{old->value}.append(call.data)
-                              : Bytes{call.data}.append(old->value);
-    if (joined.size() > value_bytes_max) {
+    if (!call.insert_data(call[1], *old, verb == "append" ? old->value.size() : 0)) {
       const bool is_level_1 = call.items.basis().feature_level == first_feature_level;
       return call.line(is_level_1 ? "SERVER_ERROR object too large for cache" : "NOT_STORED");
     }
-    item = {.value = joined, .ends_ms = old->ends_ms, .flags = old->flags};
-  } else if ((verb == "add" && old) || (verb == "replace" && !old)) {
+    return call.line("STORED");
+  }
+  if ((verb == "add" && old) || (verb == "replace" && !old)) {
     return call.line("NOT_STORED");
-  } else if (compares && (!old || call.unique_of(call[1]) != *unique)) {
+  }
+  if (compares && (!old || call.unique_of(call[1]) != *unique)) {
     return call.line(old ? "EXISTS" : "NOT_FOUND");
   }
   call.items.put(call[1], item);
@@ -218,7 +217,16 @@ std::uint64_t MemcacheCall::unique_of(ByteView key) {
 void MemcacheCall::touch(ByteView key, Item item, std::uint64_t ends_ms) {
   item.ends_ms = ends_ms;
   item.unique = unique_of(key);
-  items.put_with_marks(key, item);
+  items.edit_with_marks(key, item);
+}
+
+bool MemcacheCall::insert_data(ByteView key, const Item& old, std::size_t offset) {
+  if (old.value.size() + data.size() > value_bytes_max) {
+    return false;
+  }
+  items.edit(key, {.value = old.value, .ends_ms = old.ends_ms, .flags = old.flags},
+             {.offset = offset, .bytes = data});
+  return true;
 }
 
 std::uint64_t ends_ms_of(std::int64_t seconds, Workspace& items) {

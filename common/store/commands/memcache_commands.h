@@ -32,6 +32,8 @@ struct MemcacheCall {
   std::uint64_t unique_of(ByteView key);
   /// Changes only when the item expires.
   void touch(ByteView key, Item item, std::uint64_t ends_ms);
+  /// Into the value that get() has returned. False if that would get too long.
+  bool insert_data(ByteView key, const Item& old, std::size_t offset);
 
   std::size_t size() const { return words.size(); }
   ByteView operator[](std::size_t number) const { return words[number]; }

@@ -222,18 +222,20 @@ void meta_set(MemcacheCall& call) {
     return answer_without(call, meta, "NS");
   }
   Item item{.value = call.data, .ends_ms = ends_ms_of(*seconds, call.items), .flags = *flags};
-  Bytes joined;
+  bool fits = item.value.size() <= value_bytes_max;
   if (old && (mode == 'a' || mode == 'p')) {
-    joined =
-        mode == 'a' ? Bytes{old->value}.append(call.data) : Bytes{call.data}.append(old->value);
-    item = {.value = joined, .ends_ms = old->ends_ms, .flags = old->flags};
+    fits = call.insert_data(meta.key, *old, mode == 'a' ? old->value.size() : 0);
+    if (meta.has('s')) {  // no other flag of the answer looks at the item
+      item = call.items.without_cost([&] { return call.items.get(meta.key).value_or(Item{}); });
+    }
+  } else if (fits) {
+    call.items.put(meta.key, item);
   }
-  if (item.value.size() > value_bytes_max) {
+  if (!fits) {
     return call.items.basis().feature_level == first_feature_level
                ? call.line("SERVER_ERROR object too large for cache")
                : answer_without(call, meta, "NS");
   }
-  call.items.put(meta.key, item);
   answer_usual(call, meta, item);
 }
 

@@ -10,6 +10,7 @@
 
 #include "common/core/bytes.h"
 #include "common/kv/command.h"
+#include "common/kv/items/splice.h"
 
 namespace kv {
 
@@ -20,7 +21,10 @@ struct PendingWrite {
     Revision revision = 0;
     bool exists = false;
     bool has_expired = false;  // no request has erased it
+    /// Not 0: `bytes` has only the item's head, and its value has this size. See Workspace::Edits.
+    std::uint32_t deferred_bytes = 0;
 
+    std::size_t size() const { return bytes.size() + deferred_bytes; }
     std::optional<ByteView> stored() const {
       return exists ? std::optional<ByteView>{bytes} : std::nullopt;
     }
@@ -37,6 +41,8 @@ struct RequestChanges {
   std::span<const std::unique_ptr<PendingWrite>> writes;
   /// Its notices and messages, as in Changes. Each notice has a name.
   ByteView events;
+  /// Not null: the only write has just a head. Its value is the stored one, with this change.
+  const Splice* splice = nullptr;
 };
 
 using CommitRequest = std::function<void(const RequestChanges&)>;

@@ -146,7 +146,7 @@ void getex(Call& call) {
     const bool changes = std::exchange(item->ends_ms, *ends_ms) != 0 || *ends_ms != 0;
     if (changes) {
       call.items.notify_as(*ends_ms != 0 ? Notice::expire : Notice::persist);
-      call.items.put(call[1], *item);
+      call.items.edit(call[1], *item);
     }
   }
 }
@@ -208,22 +208,19 @@ void length_of(Call& call) {
   call.out.integer(item ? static_cast<std::int64_t>(item->value.size()) : 0);
 }
 
-/// Puts the value, keeps the old one's end and flags, and answers with the length.
-void put_longer(Call& call, const std::optional<Item>& old, const Bytes& value) {
-  if (value.size() > value_bytes_max) {
+/// Writes `bytes` at `offset`, keeps the item's end and flags, and answers with the length.
+void write_at(Call& call, const Item& old, std::uint64_t offset, ByteView bytes) {
+  if (offset + bytes.size() > value_bytes_max) {
     return call.out.error("ERR string exceeds maximum allowed size (1048576 bytes)");
   }
-  Item item = old.value_or(Item{});
-  item.value = value;
-  call.items.put(call[1], item);
-  call.out.integer(static_cast<std::int64_t>(value.size()));
+  const Splice splice{static_cast<std::size_t>(offset), bytes.size(), bytes};
+  call.out.integer(static_cast<std::int64_t>(splice.new_size(old.value)));
+  call.items.edit(call[1], old, splice);
 }
 
 void append(Call& call) {
-  const std::optional<Item> old = call.items.get(call[1]);
-  Bytes value{old ? old->value : ByteView{}};
-  value += call[2];
-  put_longer(call, old, value);
+  const Item old = call.items.get(call[1]).value_or(Item{});
+  write_at(call, old, old.value.size(), call[2]);
 }
 
 void setrange(Call& call) {
@@ -234,18 +231,11 @@ void setrange(Call& call) {
   if (*offset < 0) {
     return call.out.error("ERR offset is out of range");
   }
-  const std::optional<Item> old = call.items.get(call[1]);
-  Bytes value{old ? old->value : ByteView{}};
+  const Item old = call.items.get(call[1]).value_or(Item{});
   if (call[3].empty()) {
-    return call.out.integer(static_cast<std::int64_t>(value.size()));
+    return call.out.integer(static_cast<std::int64_t>(old.value.size()));
   }
-  const auto begin = static_cast<std::uint64_t>(*offset);
-  if (begin > value_bytes_max) {
-    return call.out.error("ERR string exceeds maximum allowed size (1048576 bytes)");
-  }
-  value.resize(std::max<std::size_t>(value.size(), begin + call[3].size()), '\0');
-  value.replace(begin, call[3].size(), call[3]);
-  put_longer(call, old, value);
+  write_at(call, old, static_cast<std::uint64_t>(*offset), call[3]);
 }
 
 /// Both ends count; negative ones from behind.

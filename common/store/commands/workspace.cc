@@ -34,12 +34,22 @@ static_assert(key_bytes_max == 4096 && value_bytes_max == 1048576);
 constexpr std::size_t held_bytes_of_an_entry = 56;
 
 std::size_t held_bytes(ByteView key, const PendingWrite::Content& content) {
-  return held_bytes_of_an_entry + key.size() + (content.exists ? content.bytes.size() : 0);
+  return held_bytes_of_an_entry + key.size() + (content.exists ? content.size() : 0);
 }
 
 /// What an item counts when the store is full. Its head does not, so that EXPIRE still works.
 std::int64_t weight_of(ByteView key, const std::optional<ByteView>& stored) {
   return stored ? static_cast<std::int64_t>(key.size() + content_bytes(item_of(*stored))) : 0;
+}
+
+/// Appends what stands before the item's value after the splice. That depends on its first bytes.
+void append_head(Bytes& out, Item item, const Splice& splice) {
+  Bytes front;
+  if (splice.offset == 0 || item.value.starts_with(head_mark.front())) {
+    splice.append_to(front, item.value, std::min(splice.new_size(item.value), head_mark.size()));
+  }
+  item.value = {};
+  append_stored(out, item, has_head(front) ? Head::always : Head::if_needed);
 }
 
 }  // namespace
@@ -96,7 +106,12 @@ void Workspace::hand_over(const CommitRequest& commit) {
   if (entries_.size() > 1 && std::ranges::count_if(entries_.all(), is_item) > 1) {
     return;  // their order in the history depends on later requests: see keep_replaced()
   }
-  commit({basis_.now_ms, revision_, entries_.all(), events_});
+  if (entries_.size() > 1) {
+    complete(entries_.all().front()->content);
+  }
+  const bool is_edit = entries_.size() == 1 && entries_.all().front()->content.deferred_bytes != 0;
+  commit(
+      {basis_.now_ms, revision_, entries_.all(), events_, is_edit ? &deferred_.splice : nullptr});
   entries_.clear();
   events_.clear();
   events_before_ = 0;
@@ -110,6 +125,7 @@ void Workspace::restart(const Basis& basis, bool wants_notices) {
   erases_expired_ = settles_time_ = lacks_time_ = is_wide_ = false;
   grown_bytes_ = 0;
   touched_bytes_ = 0;
+  found_bytes_max_ = SIZE_MAX;
   entries_.clear();
   events_.clear();
   undo_.clear();
@@ -120,9 +136,11 @@ void Workspace::trim() {
   undo_.clear();
   events_.clear();
   if (undo_.capacity() > PendingWrites::few_entries ||
-      events_.capacity() + listing_.keys.capacity() > PendingWrites::kept_bytes_max) [[unlikely]] {
+      events_.capacity() + listing_.keys.capacity() + deferred_.bytes.capacity() >
+          PendingWrites::kept_bytes_max) [[unlikely]] {
     undo_.shrink_to_fit();
     free_bytes(events_);
+    free_bytes(deferred_.bytes);
     free_bytes(listing_.keys);
   }
 }
@@ -135,7 +153,7 @@ std::int64_t Workspace::growth() {
     const KeyParts parts = parts_of(key);
     if (parts.space == KeySpace::item &&
         (!is_flushed(key, flushed_) || items_.totals().keys[parts.database] == 0)) {
-      bytes += weight_of(key, entry->content.stored()) -
+      bytes += weight_of(key, entry->content.stored()) + entry->content.deferred_bytes -
                weight_of(key, before ? before->stored() : stored_before(key));
     }
   }
@@ -171,6 +189,7 @@ Changes Workspace::take_changes() {
   changes.writes.reserve(entries_.size());
   for (const auto& entry : entries_.all()) {
     Content& content = entry->content;
+    complete(content);
     changes.writes.push_back(
         {std::move(entry->key),
          content.exists ? std::optional{std::move(content.bytes)} : std::nullopt,
@@ -214,7 +233,7 @@ bool Workspace::has_expired(ByteView stored) {
 
 [[gnu::always_inline]] inline void Workspace::pay_for_finding(std::size_t key_bytes,
                                                               std::size_t bytes) {
-  touched_bytes_ += bytes;
+  touched_bytes_ += std::min(bytes, found_bytes_max_);
   budget_->spend(budget_->counts_all_work()
                      ? work_of_a_key + work_of_a_miss + work_of_searching(entries_.size()) +
                            key_bytes / Budget::bytes_in_work + bytes / found_bytes_in_work
@@ -223,7 +242,8 @@ bool Workspace::has_expired(ByteView stored) {
 
 Found Workspace::find(ByteView key) {
   Found found{.stored = std::nullopt, .revision = revision()};
-  if (const PendingWrite* const own = entries_.find(key)) {
+  if (PendingWrite* const own = entries_.find(key)) {
+    complete(own->content);
     found = {own->content.stored(), own->content.revision};
   } else if (flushed_ == 0 || !is_flushed(key, flushed_)) {
     found = items_.find(key);
@@ -259,11 +279,12 @@ Workspace::Content& Workspace::stage(bool exists) {
   content.revision = revision();
   content.exists = exists;
   content.has_expired = false;
+  content.deferred_bytes = 0;
   return content;
 }
 
 void Workspace::write_staged(ByteView key) {
-  const std::size_t bytes = key.size() + entries_.next().bytes.size();
+  const std::size_t bytes = key.size() + entries_.next().size();
   touched_bytes_ += bytes;
   budget_->spend_from_level_2(work_of_searching(entries_.size()));
   if (budget_->spend(work_of_a_key + bytes / Budget::bytes_in_work)) {
@@ -293,6 +314,7 @@ void Workspace::check_commit_size() {
 }
 
 void Workspace::replace(PendingWrite& entry, Content& content) {
+  complete(entry.content);
   const std::uint32_t old_pages = item_of(entry.content.stored().value_or("")).pages;
   const std::uint32_t pages = item_of(content.stored().value_or("")).pages;
   const std::size_t old_held = held_bytes(entry.key, entry.content);
@@ -379,6 +401,49 @@ void Workspace::put_with_marks(ByteView key, const Item& item) {
       notify(Notice::expire, key);
       notify(Notice::expired, key);
     }
+  }
+}
+
+void Workspace::edit(ByteView key, Item item, const Splice& splice) {
+  item.unique = 0;
+  item.is_awaited = false;
+  edit_with_marks(key, item, splice);
+}
+
+void Workspace::edit_with_marks(ByteView key, const Item& item, const Splice& splice) {
+  const bool defers = defers_edit_of(item);
+  if ((splice.bytes.empty() && !defers) || (item.ends_ms != 0 && item.is_over(now_ms()))) {
+    return put_with_marks(key, item);
+  }
+  const std::optional<ByteView> name = stored_key(key);
+  if (!name) {
+    return;
+  }
+  Content& content = stage(true);
+  append_head(content.bytes, item, splice);
+  if (const std::size_t size = splice.new_size(item.value); defers) {
+    content.deferred_bytes = static_cast<std::uint32_t>(size);
+    deferred_.old = item.value;
+    deferred_.bytes = splice.bytes;
+    deferred_.splice = {splice.offset, splice.replaced, deferred_.bytes};
+  } else {
+    splice.append_to(content.bytes, item.value, size);
+  }
+  write_staged(*name);
+  notify(notice_, key);
+}
+
+/// Without other entries, the value lies in the store. That does not change before the commit.
+bool Workspace::defers_edit_of(const Item& item) const {
+  return item.value.size() >= edited_bytes_least && item.value.size() <= value_bytes_max &&
+         item.kind == ItemKind::string && item.pages == 0 && edits_ == Edits::deferred &&
+         entries_.size() == 0;
+}
+
+void Workspace::complete(Content& content) const {
+  if (content.deferred_bytes != 0) [[unlikely]] {
+    deferred_.splice.append_to(content.bytes, deferred_.old,
+                               std::exchange(content.deferred_bytes, 0));
   }
 }
 

@@ -26,6 +26,7 @@
 #include "common/kv/items/budget.h"
 #include "common/kv/items/item.h"
 #include "common/kv/items/items.h"
+#include "common/kv/items/splice.h"
 #include "common/kv/scan.h"
 #include "common/store/commands/pending_writes.h"
 
@@ -37,12 +38,16 @@ class Workspace {
  public:
   /// `door`: its changes will get their revisions elsewhere.
   enum class Place : bool { store, door };
+  /// `deferred`: hand_over() may pass the edit() of a long string as RequestChanges::splice. The
+  /// workspace builds the new value only if something else needs it.
+  enum class Edits : bool { copied, deferred };
 
   /// Beyond it, a request's notices are only `set` or `del`, one for each key.
   static constexpr std::size_t notice_bytes_max = 64 * 1024;
 
-  Workspace(Items& items, const Basis& basis, Place place = Place::store)
-      : items_(items), basis_(basis), place_(place), revision_(basis.revision) {}
+  Workspace(Items& items, const Basis& basis, Place place = Place::store,
+            Edits edits = Edits::copied)
+      : items_(items), basis_(basis), place_(place), edits_(edits), revision_(basis.revision) {}
   Workspace(const Workspace&) = delete;
   Workspace& operator=(const Workspace&) = delete;
 
@@ -92,6 +97,8 @@ class Workspace {
   bool has_flushed() const { return flushed_ != flushed_before_; }
   /// How much all requests have read and written. It is the same at all replicas.
   std::uint64_t touched_bytes() const { return touched_bytes_; }
+  /// Until restart(), an entry that is found counts at most so much in touched_bytes().
+  void limit_found_bytes(std::size_t bytes) { found_bytes_max_ = bytes; }
   /// This request has listed keys that an earlier one may have changed. Then their order and pages
   /// are not those that it would get alone.
   bool has_listed_after_writes() const { return has_listed_ && revision_ > basis_.revision; }
@@ -108,6 +115,10 @@ class Workspace {
   /// If the item has already expired, this erases the key. It drops memcached's marks.
   void put(ByteView key, Item item);
   void put_with_marks(ByteView key, const Item& item);
+  /// As put(), at the same cost in the budget. `item.value` is what get() has just returned for the
+  /// key, or empty. With `splice` it must not exceed value_bytes_max.
+  void edit(ByteView key, Item item, const Splice& splice = {});
+  void edit_with_marks(ByteView key, const Item& item, const Splice& splice = {});
   void erase(ByteView key);
   /// Nothing if it is not known yet: see Place.
   std::optional<Revision> revision_of(ByteView key);
@@ -200,6 +211,13 @@ class Workspace {
     std::size_t stored_bytes = 0;
   };
 
+  /// Only the first entry can have one.
+  struct DeferredEdit {
+    ByteView old;  // in the store
+    Splice splice;
+    Bytes bytes;  // of the splice
+  };
+
   std::optional<ByteView> stored_key(ByteView key);
   void pay_for_finding(std::size_t key_bytes, std::size_t bytes);
   std::optional<ByteView> stored_before(ByteView key);
@@ -210,6 +228,8 @@ class Workspace {
   void write_staged(ByteView key);
   void set_staged(ByteView key);
   void replace(PendingWrite& entry, Content& content);
+  bool defers_edit_of(const Item& item) const;
+  void complete(Content& content) const;
   void check_commit_size();
   std::int64_t growth();
   void add_event(ChangeView event);
@@ -219,7 +239,9 @@ class Workspace {
   Items& items_;
   Basis basis_;
   const Place place_;
+  const Edits edits_;
   PendingWrites entries_;
+  DeferredEdit deferred_;
   Revision revision_;  // of the last request that wrote
   std::uint32_t flushed_ = 0;
   bool erases_expired_ = false;
@@ -227,6 +249,7 @@ class Workspace {
   bool lacks_time_ = false;
   std::int64_t grown_bytes_ = 0;
   std::uint64_t touched_bytes_ = 0;
+  std::size_t found_bytes_max_ = SIZE_MAX;
   Bytes events_;  // see Changes
   bool wants_notices_ = true;
   Bytes* recording_ = nullptr;

@@ -74,7 +74,7 @@ class EntryTable {
   /// The first entry with this hash that `is_wanted`.
   Entry find_if(unsigned space, std::uint64_t hash, const Choice& is_wanted) const;
 
-  // These three take what find() has returned.
+  // These four take what find() has returned.
   void insert(const Entry& absent, const HashedKey& key, ByteView value, Revision revision) {
     absent.subtable_->insert(tag_of(key.hash), key.key, value, revision);
     if (any_snapshot_open_) [[unlikely]] {
@@ -88,6 +88,13 @@ class EntryTable {
     }
     entry.subtable_->overwrite(entry.slot_, value, revision);
     split_if_overfull(entry);
+  }
+  /// `entry` stays valid.
+  void edit(const Entry& entry, const Subtable::Edit& change, Revision revision) {
+    if (any_snapshot_open_) [[unlikely]] {
+      save_entry(*entry.subtable_, entry.slot_);
+    }
+    entry.subtable_->edit(entry.slot_, change, revision);
   }
   void erase(const Entry& entry);
 

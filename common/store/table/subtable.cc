@@ -103,20 +103,29 @@ void copy_bytes(char* to, ByteView from) {
 struct Subtable::Outside {
   std::uint32_t sharers;
   std::uint32_t bytes;
-  std::uint32_t capacity;
+  std::uint32_t capacity : 24;  // with the gap
+  std::uint32_t gap : 8;        // before the value
 
-  char* begin() { return reinterpret_cast<char*>(this + 1); }
+  /// A long value can get a longer head without moving.
+  static std::uint8_t gap_for(std::size_t size) {
+    return size >= edited_bytes_least ? std::uint8_t{head_bytes_max} : 0;
+  }
+
+  char* begin() { return reinterpret_cast<char*>(this + 1) + gap; }
   std::size_t memory_bytes() const { return sizeof(Outside) + capacity; }
   /// A page of a collection changes its size a little with most writes. It keeps its memory then.
   bool suits(std::size_t size) const {
-    return size > inline_value_bytes_max && size <= capacity && size >= capacity - capacity / 8;
+    const std::size_t has = capacity;
+    return size > inline_value_bytes_max && gap_for(size) + size <= has && size >= has - has / 8;
   }
-  static Outside* make(ByteView value) {
-    void* memory = ::operator new(sizeof(Outside) + value.size());
-    const auto size = static_cast<std::uint32_t>(value.size());
-    auto* made = new (memory) Outside{1, size, size};
-    copy_bytes(made->begin(), value);
-    return made;
+  /// The caller writes the value.
+  static Outside* make(std::size_t size, std::size_t spare_bytes = 0) {
+    constexpr std::uint32_t capacity_max = (1U << 24) - 1;
+    static_assert(2 * entry_bytes_max < capacity_max);
+    const auto all = static_cast<std::uint32_t>(gap_for(size) + size + spare_bytes);
+    void* memory = ::operator new(sizeof(Outside) + all);
+    return new (memory)
+        Outside{1, static_cast<std::uint32_t>(size), all & capacity_max, gap_for(size)};
   }
 };
 
@@ -296,6 +305,7 @@ void Subtable::overwrite(Slot slot, ByteView value, Revision revision) {
   const std::size_t then = stored_bytes(value.size());
   if (outside != nullptr && outside->sharers == 1 && outside->suits(value.size())) {
     outside->bytes = static_cast<std::uint32_t>(value.size());
+    outside->gap = Outside::gap_for(value.size());
     std::memmove(outside->begin(), value.data(), value.size());
     return;
   }
@@ -315,6 +325,39 @@ void Subtable::overwrite(Slot slot, ByteView value, Revision revision) {
     group.places[slot % group_slots] = place | (group.places[slot % group_slots] & all_marks);
   }
   compact_if_sparse();
+}
+
+void Subtable::edit(Slot slot, const Edit& change, Revision revision) {
+  const auto& [kept, head, splice] = change;
+  const Entry entry = entry_at(slot);
+  Outside* const old = entry.outside();
+  const std::size_t body_bytes = splice.new_size(kept);
+  const std::size_t size = head.size() + body_bytes;
+  check(old != nullptr && body_bytes >= edited_bytes_least && size <= entry_bytes_max);
+  const std::size_t before_body = std::size_t{old->gap} + old->bytes - kept.size();
+  Outside* outside = old;
+  if (old->sharers == 1 && head.size() <= before_body &&
+      before_body + body_bytes <= old->capacity) {
+    old->gap = static_cast<std::uint8_t>(before_body - head.size());
+    old->bytes = static_cast<std::uint32_t>(size);
+  } else {
+    outside = Outside::make(size, body_bytes > kept.size() ? size / 32 : 0);  // it may grow again
+    count_memory(static_cast<std::ptrdiff_t>(outside->memory_bytes()));
+    copy_bytes(outside->begin() + head.size(), splice.before(kept));
+  }
+  char* const body = outside->begin() + head.size();
+  const ByteView after = splice.after(kept);
+  if (char* const to = body + body_bytes - after.size(); to != after.data()) {
+    std::memmove(to, after.data(), after.size());
+  }
+  std::fill(body + splice.before(kept).size(), body + splice.offset, '\0');
+  copy_bytes(body + splice.offset, splice.bytes);
+  copy_bytes(outside->begin(), head);
+  std::memcpy(entry.code() - sizeof revision, &revision, sizeof revision);
+  if (outside != old) {
+    std::memcpy(entry.code() + 1, &outside, sizeof(void*));
+    unshare(old);
+  }
 }
 
 void Subtable::erase(Slot slot) {
@@ -444,7 +487,8 @@ void Subtable::write_value(char* to, ByteView value) {
     std::memcpy(to, &length, sizeof length);
     to += sizeof length;
   } else {
-    Outside* outside = Outside::make(value);
+    Outside* outside = Outside::make(value.size());
+    copy_bytes(outside->begin(), value);
     count_memory(static_cast<std::ptrdiff_t>(outside->memory_bytes()));
     ++values_outside_;
     *to++ = static_cast<char>(stands_outside);
@@ -480,6 +524,10 @@ void Subtable::drop_entry(const Entry& entry) {
     return;
   }
   --values_outside_;
+  unshare(outside);
+}
+
+void Subtable::unshare(Outside* outside) {
   if (--outside->sharers == 0) {
     count_memory(-static_cast<std::ptrdiff_t>(outside->memory_bytes()));
     ::operator delete(outside);

@@ -24,6 +24,7 @@
 
 #include "common/core/bytes.h"
 #include "common/kv/command.h"
+#include "common/kv/items/splice.h"
 
 namespace kv {
 
@@ -65,6 +66,14 @@ class Subtable {
   /// `key` must be new.
   void insert(Tag tag, ByteView key, ByteView value, Revision revision = oldest_revision);
   void overwrite(Slot slot, ByteView value, Revision revision = oldest_revision);
+  /// The new value is `head`, and then `kept` with the splice.
+  struct Edit {
+    ByteView kept;  // the end of value_at(); at least edited_bytes_least
+    ByteView head;
+    Splice splice;
+  };
+  /// It copies the value only if a snapshot shares it, or if it outgrows its memory.
+  void edit(Slot slot, const Edit& change, Revision revision);
   void erase(Slot slot);
 
   /// The first occupied slot from `slot` on, or `nowhere`.
@@ -128,6 +137,7 @@ class Subtable {
   void write_value(char* to, ByteView value);
   void lay_out(std::size_t groups);
   void drop_entry(const Entry& entry);
+  void unshare(Outside* outside);
   void compact_if_sparse();
   void compact();
   void release();
