@@ -35,6 +35,7 @@ function(library_targets variable)
 endfunction()
 
 # quintet_library(NAME HAS FOLDER... [USES NAME...] [FAST] [OPTIONAL]): quintet_add_libraries() makes its target.
+# HAS names a single source only if it stands in another library's folder for its readers' sake.
 # FAST: it is on the path of a request. OPTIONAL: it is built only for a target that needs it, and not installed.
 function(quintet_library name)
   cmake_parse_arguments(PARSE_ARGV 1 arg "FAST;OPTIONAL" "" "HAS;USES")
@@ -42,8 +43,8 @@ function(quintet_library name)
   set_property(GLOBAL APPEND PROPERTY quintet_paths ${arg_HAS})
   set_property(GLOBAL PROPERTY quintet_arguments_of_${name} ${ARGN})
   foreach(path ${arg_HAS})
-    if(NOT path MATCHES /$ OR NOT IS_DIRECTORY ${PROJECT_SOURCE_DIR}/${path})
-      message(FATAL_ERROR "The library ${name} has ${path}. Name a whole folder, with a slash at its end.")
+    if(NOT path MATCHES "(/|\\.cc)$" OR NOT EXISTS ${PROJECT_SOURCE_DIR}/${path})
+      message(FATAL_ERROR "The library ${name} has ${path}. Name a whole folder, with a slash at its end, or a source.")
     endif()
     set_property(GLOBAL PROPERTY quintet_owner_of_${path} ${name})
   endforeach()

@@ -1,3 +1,7 @@
+// Both ends of a request's way over TCP. The steps have these numbers in all files:
+//
+//   1 receive ─▶ 2 find a line ─▶ 3 parse ─▶ 4 execute ─▶ 5 answer ─▶ 6 send
+//   here         └────────────── line_conversation.cc ───────────┘    here
 #include "phase1_sockets/connection.h"
 
 #include <sys/socket.h>
@@ -9,48 +13,12 @@
 
 namespace kv::sockets {
 
-Connection::Connection(ConnectionHome& home, ClientSocket client)
-    : home_(home),
-      context_(home.context),
-      socket_(std::move(client.socket)),
-      peer_(std::move(client.peer)),
-      id_(client.id),
-      tls_(client.tls == nullptr ? nullptr : std::make_unique<TlsLayer>(*this, *client.tls)) {
-  // One event reports input, free space for output, and the client's FIN. It is edge-triggered
-  // (EV_ET): it reports each change once, so we register it only once.
-  constexpr short all = EV_READ | EV_WRITE | EV_CLOSED | EV_ET | EV_PERSIST;
-  check(event_assign(&event_, context_.loop->base(), socket_.number(), all, on_event, this) == 0);
-}
-
-Connection::~Connection() {
-  context_.counters.answer_bytes_held.subtract(budget_.published_bytes());
-  if (stage_ != Stage::closed) {
-    event_del(&event_);
-  }
-}
-
-void Connection::open() {
-  context_.log.opened(logged_client());
-  if (event_add(&event_, nullptr) != 0) {
-    return close("no_event");
-  }
-  timeouts_.update();
-}
-
 /// The event loop calls this when the socket has become ready.
 void Connection::on_event(evutil_socket_t, short what, void* self) {
   EventLoop::begin_turn();
   auto* const connection = static_cast<Connection*>(self);
   connection->readiness_.note_event(what);
   connection->serve();
-}
-
-/// The event loop calls this when the connection has asked for another turn.
-void Connection::again() {
-  if (stage_ == Stage::closed) {
-    return home_.remove(*this);  // its last reply has come
-  }
-  serve();
 }
 
 /// Runs one turn: receives, executes the requests, and sends the answers.
@@ -82,6 +50,8 @@ void Connection::serve() {
   plan_next_turn();
 }
 
+// --- step 1: receive -----------------------------------------------------------------------------
+
 /// Reads once. The bytes may be half a request, or many. They are valid until the turn ends.
 ByteView Connection::receive() {
   if (!readiness_.may_read()) {
@@ -107,6 +77,8 @@ ByteView Connection::receive() {
   }
   return {};
 }
+
+// --- step 6: send --------------------------------------------------------------------------------
 
 bool Connection::send_answers(Bytes& out) {
   return tls_ ? tls_->encrypt() && send_output(unsent_) : send_output(out);
@@ -143,6 +115,8 @@ void Connection::keep_unsent(Bytes& out, std::size_t sent) {
   }
 }
 
+// --- between turns -------------------------------------------------------------------------------
+
 /// Decides what follows this turn: the close, another turn, or a wait for the next event.
 void Connection::plan_next_turn() {
   closer_.check_drain();
@@ -161,6 +135,14 @@ void Connection::plan_next_turn() {
   timeouts_.update();
 }
 
+/// The event loop calls this when the connection has asked for another turn.
+void Connection::again() {
+  if (stage_ == Stage::closed) {
+    return home_.remove(*this);  // its last reply has come
+  }
+  serve();
+}
+
 /// Returns whether another turn can make progress without a new event.
 bool Connection::has_work() const {
   switch (stage_) {
@@ -173,6 +155,36 @@ bool Connection::has_work() const {
     default:
       return readiness_.may_read();
   }
+}
+
+// --- the beginning and the end -------------------------------------------------------------------
+
+Connection::Connection(ConnectionHome& home, ClientSocket client)
+    : home_(home),
+      context_(home.context),
+      socket_(std::move(client.socket)),
+      peer_(std::move(client.peer)),
+      id_(client.id),
+      tls_(client.tls == nullptr ? nullptr : std::make_unique<TlsLayer>(*this, *client.tls)) {
+  // One event reports input, free space for output, and the client's FIN. It is edge-triggered
+  // (EV_ET): it reports each change once, so we register it only once.
+  constexpr short all = EV_READ | EV_WRITE | EV_CLOSED | EV_ET | EV_PERSIST;
+  check(event_assign(&event_, context_.loop->base(), socket_.number(), all, on_event, this) == 0);
+}
+
+Connection::~Connection() {
+  context_.counters.answer_bytes_held.subtract(budget_.published_bytes());
+  if (stage_ != Stage::closed) {
+    event_del(&event_);
+  }
+}
+
+void Connection::open() {
+  context_.log.opened(logged_client());
+  if (event_add(&event_, nullptr) != 0) {
+    return close("no_event");
+  }
+  timeouts_.update();
 }
 
 void Connection::enter(Stage next) {

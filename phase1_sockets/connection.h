@@ -22,9 +22,9 @@
 
 #include <boost/intrusive/list.hpp>
 
+#include "phase1_sockets/replicated/late_replies.h"
 #include "phase1_sockets/tcp/connection_budget.h"
 #include "phase1_sockets/tcp/connection_close.h"
-#include "phase1_sockets/tcp/connection_late_replies.h"
 #include "phase1_sockets/tcp/connection_protocol.h"
 #include "phase1_sockets/tcp/connection_timeouts.h"
 #include "phase1_sockets/tcp/connection_tls.h"

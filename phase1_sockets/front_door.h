@@ -29,7 +29,7 @@
 #include "common/os/process/server_flags.h"
 #include "common/os/sockets/address.h"
 #include "common/store/service/expiry_sweeper.h"
-#include "phase1_sockets/access_policy.h"
+#include "phase1_sockets/admin/access_policy.h"
 #include "phase1_sockets/tcp_server.h"
 #include "phase1_sockets/udp_server.h"
 

@@ -10,45 +10,44 @@
 
 namespace kv::sockets {
 
-class LineConnection final : public Connection {
+class LineConnection final : public Connection, private LineOwner {
  public:
   LineConnection(ConnectionHome& home, ClientSocket client);
 
   void deliver(std::uint64_t number, const Reply& reply, ReplySpace space) override;
-  std::size_t unanswered() const override { return conversation_.unanswered(); }
+  std::size_t unanswered() const override { return conversation_.queue().unanswered(); }
 
  private:
   // The conversation calls these.
-  friend class LineConversation;
-  bool may_go_on();
-  Store* near_store() const { return context_.near_store; }
-  LineConversation::Shortcut shortcut() const;
-  void served(const LineConversation::Served& served);
-  void submit(std::uint64_t number, Command& command);
-  void submit_again(std::uint64_t number, Command& command, LineConversation::Place place);
-  void malformed(std::size_t bytes);
+  bool may_go_on() override;
+  void submit(std::uint64_t number, Command& command) override;
+  void malformed(std::size_t bytes) override;
+  Store* near_store() override { return context_.near_store; }
+  LookAhead::Shortcut shortcut() override;
+  void served(const LookAhead::Served& served) override;
 
   // Connection calls these.
   State feed(ByteView bytes, Bytes& out) override;
   void end_input() override { conversation_.end_input(); }
   void close_input() override { conversation_.close_input(); }
-  bool quiet() const override { return conversation_.quiet(); }
+  bool quiet() const override { return conversation_.queue().empty(); }
   bool is_idle(State state) const override { return state == State::need_input && quiet(); }
-  std::size_t parked_bytes() const override { return conversation_.parked_bytes(); }
+  std::size_t parked_bytes() const override { return conversation_.queue().parked_bytes(); }
   std::size_t held_bytes() const override { return conversation_.held_bytes(); }
   bool dialect_undecided() const override { return conversation_.may_be_empty_line(); }
   void decide_dialect() override { conversation_.assume_line_dialect(); }
-  void on_output_space(std::size_t bytes) override {
-    conversation_.resubmit_deferred(bytes, *this);
-  }
+  void on_output_space(std::size_t bytes) override;
   std::string_view close_reason() const override;
 
   // A reply takes this way back.
   void on_reply(std::uint64_t number, const Reply& reply);
+  void answer(std::uint64_t number, const ReplyView& reply, Bytes& out);
+
+  // replicated/line_replies.cc
   void on_late_reply(std::uint64_t number, const Reply& reply, ReplySpace space);
   /// Takes a reply that did not come during submit(). If it does not fit, it is empty.
   void answer_late(std::uint64_t number, const Reply& reply, ReplySpace space);
-  void answer(std::uint64_t number, const ReplyView& reply, Bytes& out);
+  void submit_again(std::uint64_t number, Command& command, AnswerQueue::Place place);
 
   LineConversation conversation_;
   Bytes* output_ = nullptr;  // answers go here while feed() runs

@@ -1,3 +1,6 @@
+// A request's way over UDP. It has the steps of TCP, except that there is no line to find:
+//
+//   1 receive ─▶ 3 parse ─▶ 4 execute ─▶ 5 answer ─▶ 6 send
 #include "phase1_sockets/udp_server.h"
 
 #include <algorithm>
@@ -9,37 +12,12 @@
 
 namespace kv::sockets {
 
-UdpServer::UdpServer(LoopContext& context, Descriptor socket, std::uint64_t id,
-                     const UdpLimits& limits)
-    : context_(context),
-      socket_(std::move(socket)),
-      id_(id),
-      limits_(limits),
-      input_(std::make_unique_for_overwrite<char[]>(batch_max * input_stride)),
-      controls_(brings_destinations(socket_.number()) ? batch_max : 0),
-      late_(*context.loop, [this](Late& late) { answer_late(late.ticket, late.reply); }) {
-  for (std::size_t i = 0; i < batch_max; ++i) {
-    buffers_[i] = {.iov_base = input_.get() + i * input_stride, .iov_len = 64 * 1024};
-  }
-  event_ = context.loop->watch<&UdpServer::again>(socket_, *this, EV_ET);
-}
-
-UdpServer::~UdpServer() {
-  drained_ = nullptr;
-  late_.deliver();
-  check(unanswered_ == 0);
-}
-
-void UdpServer::drain(std::function<void()> done) {
-  drained_ = std::move(done);
-  context_.loop->again(*this);
-}
-
 /// The event loop calls this when the socket is readable, or the server has asked for another turn.
 /// It receives a batch of datagrams, executes their requests, and sends the answers.
 void UdpServer::again() {
   const bool has_more = event_ && receive_batch();
   send_all();
+  // drained_ is set only while the server stops.
   if (drained_ && (!has_more || ++last_batches_ == last_batches_max)) {
     event_.reset();  // Stop reading: the loop could end before we answer a new request.
   }
@@ -51,19 +29,7 @@ void UdpServer::again() {
   }
 }
 
-/// Tells the kernel where to put each datagram and its sender's address.
-void UdpServer::prepare_headers() {
-  const bool has_controls = !controls_.empty();
-  for (std::size_t i = 0; i < batch_max; ++i) {
-    headers_[i].msg_hdr = {.msg_name = &requests_[i].from.bytes,
-                           .msg_namelen = sizeof requests_[i].from.bytes,
-                           .msg_iov = &buffers_[i],
-                           .msg_iovlen = 1,
-                           .msg_control = has_controls ? &controls_[i] : nullptr,
-                           .msg_controllen = has_controls ? sizeof controls_[i] : 0,
-                           .msg_flags = 0};
-  }
-}
+// --- step 1: receive -----------------------------------------------------------------------------
 
 /// Returns whether more datagrams may wait.
 bool UdpServer::receive_batch() {
@@ -88,6 +54,22 @@ bool UdpServer::receive_batch() {
   return static_cast<std::size_t>(got) == batch_max;
 }
 
+/// Tells the kernel where to put each datagram and its sender's address.
+void UdpServer::prepare_headers() {
+  const bool has_controls = !controls_.empty();
+  for (std::size_t i = 0; i < batch_max; ++i) {
+    headers_[i].msg_hdr = {.msg_name = &requests_[i].from.bytes,
+                           .msg_namelen = sizeof requests_[i].from.bytes,
+                           .msg_iov = &buffers_[i],
+                           .msg_iovlen = 1,
+                           .msg_control = has_controls ? &controls_[i] : nullptr,
+                           .msg_controllen = has_controls ? sizeof controls_[i] : 0,
+                           .msg_flags = 0};
+  }
+}
+
+// --- step 3: parse -------------------------------------------------------------------------------
+
 /// UDP keeps message boundaries, so a datagram is exactly one request.
 void UdpServer::serve(ByteView datagram, Request& request) {
   const ByteView text = wire::without_line_end(datagram);
@@ -104,6 +86,31 @@ void UdpServer::serve(ByteView datagram, Request& request) {
   execute(parsed.command, request);
 }
 
+/// Logs `event=malformed` with the length and the sender, and answers with ERROR.
+void UdpServer::refuse(ByteView datagram, wire::LineRequest& parsed, const Request& request) {
+  if (parsed.kind == wire::LineRequest::Kind::exit) {
+    parsed.why = "there is nothing to exit from: UDP has no connection";
+  } else if (parsed.kind != wire::LineRequest::Kind::malformed) {
+    parsed.why = "a batch needs a connection: ask over TCP";
+  }
+  context_.counters.malformed.add();
+  context_.log.malformed(logged_client(request.from), datagram.size());
+  // If we answered an answer, two servers could send errors to each other forever.
+  if (is_an_answer(wire::without_line_end(datagram))) {
+    return;
+  }
+  const std::size_t begin = output_.size();
+  if (request.is_legacy) {
+    output_ += wire::legacy_malformed_answer;
+  } else {
+    wire::append_line_answer(output_, parsed.command.origin, Verb::get,
+                             {.status = Status::bad_request, .why = parsed.why});
+  }
+  outgoing_.push_back({.begin = begin, .bytes = output_.size() - begin, .to = request.from});
+}
+
+// --- step 4: execute -----------------------------------------------------------------------------
+
 void UdpServer::execute(Command& command, Request& request) {
   context_.name_for_log(command);
   context_.counters.count(command.verb);
@@ -112,12 +119,40 @@ void UdpServer::execute(Command& command, Request& request) {
   if (context_.logs_requests) {
     context_.log.request(logged_client(request.from), request.number, command);
   }
-  // The store of phase 1 answers at once. A replicated service answers later.
+  // The service is the store. try_now() executes a request without an ID, and gives its reply.
   if (ReplyView reply; context_.service.try_now(command, reply)) {
     return answer(command, reply, request);
   }
+  // A request with an ID may be a retry, so it goes through the Deduplicator. In phase 1, submit()
+  // calls answer() at once. Only a replica answers later.
   submit(command, request);
 }
+
+// --- step 5: answer ------------------------------------------------------------------------------
+
+void UdpServer::answer(const Command& command, const ReplyView& reply, const Request& request) {
+  if (context_.logs_requests) {
+    context_.log.answer(logged_client(request.from), request.number, command, reply, request.at);
+  }
+  const std::size_t begin = output_.size();
+  format(command, reply, request.is_legacy);
+  const std::size_t bytes = output_.size() - begin;
+  if (bytes > limits_.answer_bytes_max && reply.status != Status::bad_request) {
+    output_.resize(begin);
+    format(command, too_large(bytes), request.is_legacy);
+  }
+  outgoing_.push_back({.begin = begin, .bytes = output_.size() - begin, .to = request.from});
+}
+
+void UdpServer::format(const Command& command, const ReplyView& reply, bool is_legacy) {
+  if (is_legacy) {
+    wire::append_legacy_answer(output_, command, reply);
+  } else {
+    wire::append_line_answer(output_, command.origin, command.verb, reply);
+  }
+}
+
+// --- step 6: send --------------------------------------------------------------------------------
 
 void UdpServer::send_all() {
   for (std::size_t next = 0; next < outgoing_.size();) {
@@ -148,6 +183,7 @@ std::size_t UdpServer::send_some(std::size_t first) {
       send_from(one.to.local, headers[i].msg_hdr, controls[i]);
     }
   }
+  // sendmmsg() works like sendto(), but it takes many datagrams with one system call.
   const int sent =
       ::sendmmsg(socket_.number(), headers.data(), static_cast<unsigned>(count), MSG_DONTWAIT);
   if (sent > 0) [[likely]] {
@@ -160,6 +196,34 @@ std::size_t UdpServer::send_some(std::size_t first) {
   // UDP may lose any datagram, so we drop this answer. The client will retry with the same ID.
   report_unsendable(outgoing_[first]);
   return 1;
+}
+
+// --- the beginning and the end -------------------------------------------------------------------
+
+UdpServer::UdpServer(LoopContext& context, Descriptor socket, std::uint64_t id,
+                     const UdpLimits& limits)
+    : context_(context),
+      socket_(std::move(socket)),
+      id_(id),
+      limits_(limits),
+      input_(std::make_unique_for_overwrite<char[]>(batch_max * input_stride)),
+      controls_(brings_destinations(socket_.number()) ? batch_max : 0),
+      late_(*context.loop, [this](Late& late) { answer_late(late.ticket, late.reply); }) {
+  for (std::size_t i = 0; i < batch_max; ++i) {
+    buffers_[i] = {.iov_base = input_.get() + i * input_stride, .iov_len = 64 * 1024};
+  }
+  event_ = context.loop->watch<&UdpServer::again>(socket_, *this, EV_ET);
+}
+
+UdpServer::~UdpServer() {
+  drained_ = nullptr;
+  late_.deliver();
+  check(unanswered_ == 0);
+}
+
+void UdpServer::drain(std::function<void()> done) {
+  drained_ = std::move(done);
+  context_.loop->again(*this);
 }
 
 }  // namespace kv::sockets

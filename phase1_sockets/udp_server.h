@@ -86,19 +86,20 @@ class UdpServer final : private Again {
   void prepare_headers();
   bool receive_batch();
   void serve(ByteView datagram, Request& request);
+  void refuse(ByteView datagram, wire::LineRequest& parsed, const Request& request);
   void execute(Command& command, Request& request);
+  void answer(const Command& command, const ReplyView& reply, const Request& request);
+  void format(const Command& command, const ReplyView& reply, bool is_legacy);
   void send_all();
   std::size_t send_some(std::size_t first);
 
-  // udp/udp_answers.cc formats the answers.
-  void answer(const Command& command, const ReplyView& reply, const Request& request);
-  void format(const Command& command, const ReplyView& reply, bool is_legacy);
+  // udp/udp_errors.cc
+  static bool is_an_answer(ByteView text);
   static Reply too_large(std::size_t bytes);
-  void refuse(ByteView datagram, wire::LineRequest& parsed, const Request& request);
   void report_unsendable(const Outgoing& datagram);
   LoggedClient logged_client(const Address& address);
 
-  // udp/udp_pending.cc keeps the requests that a service answers later.
+  // replicated/udp_replies.cc keeps the requests that a service answers later.
   void submit(const Command& command, const Request& request);
   std::uint32_t take_ticket();
   void on_reply(std::uint32_t ticket, const Reply& reply);

@@ -1,6 +1,5 @@
+// How TcpTransport connects, and explains failures. ../tcp_client.cc has the way of an operation.
 #include "phase1_sockets/client/tcp_transport.h"
-
-#include <poll.h>
 
 #include <system_error>
 #include <utility>
@@ -47,31 +46,6 @@ TcpTransport::TcpTransport(ServerAddresses addresses, std::string server, client
       stop_(stop),
       filter_(events),
       access_(std::move(access)) {}
-
-CallResult TcpTransport::call(const Command& command, Duration timeout) {
-  CallDeadline deadline{host::run_now() + timeout, stop_};
-  CallResult result = exchange(command, deadline);
-  filter_.stop_waiting();
-  return result;
-}
-
-CallResult TcpTransport::exchange(const Command& command, CallDeadline& deadline) {
-  if (const Result<> started = driver_.start(command); !started) {
-    return not_sent(started.error().message);
-  }
-  discard_stale_answers(deadline);
-  if (!driver_.is_open()) {
-    if (auto failure = connect(deadline)) {
-      return *std::move(failure);
-    }
-  }
-  had_input_ = false;
-  filter_.expect(command);
-  if (auto failure = send_request(deadline)) {
-    return *std::move(failure);
-  }
-  return await_answer(deadline);
-}
 
 // --- connecting ----------------------------------------------------------------------------------
 
@@ -156,22 +130,7 @@ void TcpTransport::disconnect(std::string_view why) {
       wire::LogFields{}.add("event", "disconnected").add("from", peer_).add("why", why).text());
 }
 
-// --- one operation -------------------------------------------------------------------------------
-
-/// Returns the operation's result, or nothing if it has sent the whole request.
-std::optional<CallResult> TcpTransport::send_request(CallDeadline& deadline) {
-  for (;;) {
-    if (const Result<> sent = driver_.send(); !sent) {
-      return sending_failed(sent.error().message);
-    }
-    if (driver_.sent() == ClientDriver::Sent::all) {
-      return std::nullopt;
-    }
-    if (!deadline.wait(driver_.socket().number(), POLLOUT) || deadline.has_passed()) {
-      return sending_failed("the server does not read");
-    }
-  }
-}
+// --- failures ------------------------------------------------------------------------------------
 
 /// The connection may hold half a request, so we can't use it again. A server executes no line
 /// without its end. The server may have sent the reason why it stopped reading.
@@ -185,36 +144,6 @@ CallResult TcpTransport::sending_failed(const std::string& why) {
   return not_sent(with_server_error(why), Obstacle::server, {});
 }
 
-CallResult TcpTransport::await_answer(CallDeadline& deadline) {
-  client::WaitNotice notice{host::run_now(), deadline.at()};
-  for (;;) {
-    const bool readable = deadline.wait(driver_.socket().number(), POLLIN, notice.due());
-    const Result<bool> received = readable ? receive() : false;
-    if (auto reply = take_answer()) {
-      silent_calls_ = 0;
-      if (!received) {
-        disconnect(received.error().message);
-      }
-      return {.outcome = Outcome::answered, .reply = *std::move(reply), .why = {}};
-    }
-    if (!other_protocol_.empty()) {
-      return wrong_port();
-    }
-    if (!received) {
-      return connection_lost(received.error().message);
-    }
-    if (driver_.unread().size() > answer_bytes_max) {
-      return connection_lost("it sends no line ends");
-    }
-    if (deadline.has_passed()) {
-      return time_out();
-    }
-    if (!readable) {
-      notice.tell(events_, client::advice_silent(client::Protocol::tcp, server_));
-    }
-  }
-}
-
 CallResult TcpTransport::connection_lost(const std::string& why) {
   disconnect(why);
   const std::string text = with_server_error("the connection was lost, " + why);
@@ -225,18 +154,6 @@ CallResult TcpTransport::connection_lost(const std::string& why) {
           .reply = {},
           .why = text,
           .advice = awaits_first_byte_ ? client::advice_wrong_port(client::Protocol::tcp) : ""};
-}
-
-CallResult TcpTransport::time_out() {
-  silent_calls_ = had_input_ ? 0 : silent_calls_ + 1;
-  if (silent_calls_ >= silent_calls_max) {
-    disconnect("nothing came for several operations");
-    addresses_.rotate();
-  }
-  return {.outcome = Outcome::timed_out,
-          .reply = {},
-          .why = "no answer in time",
-          .advice = had_input_ ? "" : client::advice_silent(client::Protocol::tcp, server_)};
 }
 
 CallResult TcpTransport::wrong_port() {
@@ -274,17 +191,6 @@ Result<bool> TcpTransport::receive() {
     }
   }
   return received;
-}
-
-/// Returns the awaited answer, if it is among the received lines.
-std::optional<Reply> TcpTransport::take_answer() {
-  std::optional<Reply> reply;
-  while (const auto line = driver_.next_line()) {
-    if (auto taken = filter_.take(*line, peer_)) {
-      reply = std::move(taken);
-    }
-  }
-  return reply;
 }
 
 std::string TcpTransport::with_server_error(const std::string& why) const {

@@ -1,8 +1,7 @@
+// How UdpTransport finds its server, and explains failures. ../udp_client.cc has the way of an
+// operation.
 #include "phase1_sockets/client/udp_transport.h"
 
-#include <poll.h>
-
-#include <algorithm>
 #include <cerrno>
 #include <system_error>
 #include <utility>
@@ -10,7 +9,6 @@
 #include "common/client/advice.h"
 #include "common/os/clock.h"
 #include "common/wire/logfmt.h"
-#include "common/wire/text/line.h"
 
 namespace kv::sockets {
 
@@ -21,7 +19,6 @@ using client::Outcome;
 
 namespace {
 
-constexpr Duration interval_min = std::chrono::milliseconds{1};
 constexpr int stale_datagrams_max = 1000;
 
 bool is_refusal(const Error& error) {
@@ -29,21 +26,6 @@ bool is_refusal(const Error& error) {
 }
 
 }  // namespace
-
-/// The sending side of one operation.
-struct UdpTransport::Attempts {
-  std::string op;
-  Instant next{};  // when to send again
-  Duration interval{};
-  int sent = 0;  // number of datagrams
-  int refused = 0;
-  bool newest_refused = false;
-  std::size_t addresses_failed = 0;  // since the last pause
-  std::string failure;               // why the last one could not be sent
-
-  /// Returns true if no program has received a datagram.
-  bool all_failed() const { return refused >= sent; }
-};
 
 UdpTransport::UdpTransport(ServerAddresses addresses, std::string server, client::EventSink& events,
                            int stop)
@@ -71,45 +53,12 @@ CallResult UdpTransport::perform(const Command& command, Duration timeout, bool 
   return result;
 }
 
-CallResult UdpTransport::exchange(const Command& command, Duration timeout, bool waits_for_start) {
-  const Instant begin = host::run_now();
-  CallDeadline deadline{begin + timeout, stop_};
-  if (const Result<> started = driver_.start(command); !started) {
-    return not_sent(started.error().message);
-  }
-  discard_stale_datagrams();
-  filter_.expect(command);
-  Attempts attempts;
-  wire::append_origin(attempts.op, command.origin);
-  attempts.next = begin;
-  attempts.interval = std::clamp(timeout / 15, interval_min, resend_interval_max_at_first);
-  client::WaitNotice notice{begin, deadline.at()};
-  for (;;) {
-    send_if_due(attempts, deadline);
-    const bool last_sent = attempts.next + interval_min >= deadline.at();
-    const bool no_address_left = attempts.next > host::run_now();
-    if (waits_for_start ? last_sent && no_address_left && attempts.all_failed()
-                        : no_address_left && (attempts.all_failed() || attempts.newest_refused)) {
-      return give_up(attempts);
-    }
-    if (deadline.wait(driver_.socket().number(), POLLIN, std::min(attempts.next, notice.due()))) {
-      if (auto reply = receive(attempts)) {
-        has_lost_server_ = false;
-        CallResult result{.outcome = Outcome::answered, .reply = *std::move(reply), .why = {}};
-        if (attempts.sent - attempts.refused > 1) {
-          result.copies_under_way = true;
-          client::note_sent_twice(command.verb, result);
-        }
-        return result;
-      }
-    }
-    if (deadline.has_passed()) {
-      return give_up(attempts);
-    }
-    if (host::run_now() >= notice.due()) {
-      notice.tell(events_, advice(attempts));
-    }
-  }
+/// Returns true if the datagrams were refused, and no further one is worth the wait.
+bool UdpTransport::is_hopeless(const Attempts& attempts, Instant deadline, bool waits_for_start) {
+  const bool last_sent = attempts.next + interval_min >= deadline;
+  const bool no_address_left = attempts.next > host::run_now();
+  return no_address_left && (waits_for_start ? last_sent && attempts.all_failed()
+                                             : attempts.all_failed() || attempts.newest_refused);
 }
 
 CallResult UdpTransport::give_up(const Attempts& attempts) {
@@ -146,37 +95,6 @@ std::string UdpTransport::advice(const Attempts& attempts) const {
 
 // --- sending -------------------------------------------------------------------------------------
 
-void UdpTransport::send_if_due(Attempts& attempts, CallDeadline& deadline) {
-  if (host::run_now() < attempts.next) {
-    return;
-  }
-  if (has_lost_server_ && attempts.all_failed()) {
-    find_server(attempts, deadline);
-  }
-  attempts.next = host::run_now() + attempts.interval;
-  attempts.interval *= 2;
-  if (addresses_.all().empty()) {
-    return;
-  }
-  if (const Result<> sent = send_once(attempts); !sent) {
-    driver_.close();  // this machine may have another address now
-    attempts.failure = sent.error().message;
-    attempts.newest_refused = is_refusal(sent.error());
-    wire::LogFields line;
-    line.add("event", "send_failed").add("op", attempts.op).add("to", peer_);
-    events_.event(Level::warn, line.add("why", attempts.failure).text());
-    try_next_address(attempts);
-    return;
-  }
-  ++attempts.sent;
-  attempts.newest_refused = false;
-  if (attempts.sent > 1) {
-    wire::LogFields line;
-    line.add("event", "resend").add("op", attempts.op).add("to", peer_);
-    events_.event(Level::info, line.add("datagram", attempts.sent).text());
-  }
-}
-
 /// Call it only while no program has received the operation.
 void UdpTransport::find_server(const Attempts& attempts, CallDeadline& deadline) {
   if (attempts.addresses_failed == 0) {
@@ -204,6 +122,16 @@ Result<> UdpTransport::send_once(Attempts& attempts) {
     return socket_error(EAGAIN);  // the kernel's buffer is full, but a later attempt may succeed
   }
   return sent;
+}
+
+void UdpTransport::on_send_failed(const Error& error, Attempts& attempts) {
+  driver_.close();  // this machine may have another address now
+  attempts.failure = error.message;
+  attempts.newest_refused = is_refusal(error);
+  wire::LogFields line;
+  line.add("event", "send_failed").add("op", attempts.op).add("to", peer_);
+  events_.event(Level::warn, line.add("why", attempts.failure).text());
+  try_next_address(attempts);
 }
 
 void UdpTransport::on_refused(Attempts& attempts) {

@@ -37,7 +37,22 @@ class UdpTransport final : public client::Transport {
   static constexpr Duration resend_interval_max_at_first = std::chrono::milliseconds{200};
 
  private:
-  struct Attempts;
+  static constexpr Duration interval_min = std::chrono::milliseconds{1};
+
+  /// The sending side of one operation.
+  struct Attempts {
+    std::string op;
+    Instant next{};  // when to send again
+    Duration interval{};
+    int sent = 0;  // number of datagrams
+    int refused = 0;
+    bool newest_refused = false;
+    std::size_t addresses_failed = 0;  // since the last pause
+    std::string failure;               // why the last one could not be sent
+
+    /// Returns true if no program has received a datagram.
+    bool all_failed() const { return refused >= sent; }
+  };
 
   client::CallResult perform(const Command& command, Duration timeout, bool waits_for_start);
   client::CallResult exchange(const Command& command, Duration timeout, bool waits_for_start);
@@ -48,6 +63,8 @@ class UdpTransport final : public client::Transport {
   void discard_stale_datagrams();
   std::optional<Reply> take_datagram();
 
+  static bool is_hopeless(const Attempts& attempts, Instant deadline, bool waits_for_start);
+  void on_send_failed(const Error& error, Attempts& attempts);
   void on_refused(Attempts& attempts);
   void try_next_address(Attempts& attempts);
   client::CallResult give_up(const Attempts& attempts);

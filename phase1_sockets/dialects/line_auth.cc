@@ -1,4 +1,5 @@
 // How a LineConversation admits its client: it refuses HTTP, and asks for the password.
+#include <algorithm>
 #include <optional>
 
 #include "common/wire/text/http_request_line.h"
@@ -24,20 +25,24 @@ std::optional<ByteView> password_in(ByteView request) {
 
 }  // namespace
 
+bool LineConversation::begins_with_http() {
+  return dialect_ == Dialect::line && input_.find_line() &&
+         wire::begins_with_http_request(input_.unread());
+}
+
 /// This runs only until the first request is accepted, so later requests don't pay for it.
-LineConversation::Access LineConversation::admit(wire::LineRequest& scratch, Bytes& out) {
-  if (dialect_ == Dialect::line && unread_.find('\n', scanned_) != ByteView::npos &&
-      wire::begins_with_http_request(unread_)) {
-    answer_before_auth({}, "this is no HTTP port", out);
-    finish(Ending::http);
-    return Access::answered;
+LineConversation::Stop LineConversation::greet(const Turn& turn) {
+  if (begins_with_http()) {
+    answer_before_auth({}, "this is no HTTP port", turn.out);
+    return finish(Ending::http);
   }
-  return needs_auth() ? authenticate(scratch, out) : Access::open;
+  return authenticate(turn);
 }
 
 /// Takes one request. It accepts only AUTH and EXIT, and executes nothing.
-LineConversation::Access LineConversation::authenticate(wire::LineRequest& scratch, Bytes& out) {
-  ByteView rest = unread_.substr(0, request_before_auth_bytes_max);
+LineConversation::Stop LineConversation::authenticate(const Turn& turn) {
+  const ByteView front = input_.unread().substr(0, request_before_auth_bytes_max);
+  ByteView rest = front;
   ByteView text = rest;
   bool is_whole = false;
   if (dialect_ == Dialect::legacy) {
@@ -47,27 +52,26 @@ LineConversation::Access LineConversation::authenticate(wire::LineRequest& scrat
     text = wire::without_line_end(rest.substr(0, end + 1));
     rest.remove_prefix(end + 1);
   }
-  if (!is_whole && unread_.size() < request_before_auth_bytes_max && !input_ended_) {
-    return Access::partial;
+  if (!is_whole && front.size() < request_before_auth_bytes_max && !input_ended_) {
+    return State::need_input;
   }
-  unread_.remove_prefix(std::min(unread_.size(), request_before_auth_bytes_max) - rest.size());
-  wire::parse_line(text, scratch);
+  input_.consume(front.size() - rest.size());
+  wire::parse_line(text, turn.request);
+  if (is_whole && turn.request.kind == wire::LineRequest::Kind::exit) {
+    return finish(Ending::exit);
+  }
+  const Origin& origin = turn.request.command.origin;
   const Bytes request = dialect_ == Dialect::legacy ? wire::from_frame_text(text) : Bytes{text};
   const std::optional<ByteView> guess = is_whole ? password_in(request) : std::nullopt;
-  if (is_whole && scratch.kind == wire::LineRequest::Kind::exit) {
-    finish(Ending::exit);
-  } else if (guess && (*password_)(*guess)) {
-    answer_before_auth(scratch.command.origin, {}, out);
+  if (guess && (*password_)(*guess)) {
+    answer_before_auth(origin, {}, turn.out);
     password_ = nullptr;
     ++next_number_;
-  } else {
-    answer_before_auth(scratch.command.origin,
-                       guess ? wire::password_wrong_why : wire::password_needed_why, out);
-    if (guess || !is_whole) {
-      finish(Ending::no_password);
-    }
+    return go_on;
   }
-  return Access::answered;
+  answer_before_auth(origin, guess ? wire::password_wrong_why : wire::password_needed_why,
+                     turn.out);
+  return guess || !is_whole ? finish(Ending::no_password) : go_on;
 }
 
 /// Answers OK if `refusal` is empty. No earlier answer can be missing.

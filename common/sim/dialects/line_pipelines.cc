@@ -18,7 +18,7 @@ constexpr std::uint64_t line_keys = 3;
 }  // namespace
 
 /// One connection to one process.
-class LinePipelines::Client {
+class LinePipelines::Client final : public sockets::LineOwner {
  public:
   Client(LinePipelines& home, NodeId node, Duration pause_max)
       : home_(home),
@@ -42,25 +42,18 @@ class LinePipelines::Client {
   }
 
   // The conversation calls these.
-  static bool may_go_on() { return true; }
-  static Store* near_store() { return nullptr; }
-  static LineConversation::Shortcut shortcut() { return {}; }
-  static void served(const LineConversation::Served& /*served*/) { check(false); }
-  static void malformed(std::size_t /*bytes*/) { check(false); }
-  void submit(std::uint64_t number, const Command& command) {
+  bool may_go_on() override { return true; }
+  void malformed(std::size_t /*bytes*/) override { check(false); }
+  void submit(std::uint64_t number, Command& command) override {
     const auto hear = [this, number](const Reply& reply) {
-      if (conversation_.overtakes(number)) {
-        conversation_.defer(number);
+      if (conversation_.queue().overtakes(number)) {
+        conversation_.queue().defer(number);
       } else {
         conversation_.answer(number, reply, output_);
       }
       feed({});
     };
     home_.doors_.submit(node_, command, hear, sim::in_process_bit);
-  }
-  void submit_again(std::uint64_t number, const Command& command,
-                    LineConversation::Place /*place*/) {
-    submit(number, command);
   }
 
  private:
@@ -85,9 +78,11 @@ class LinePipelines::Client {
 
   void feed(ByteView bytes) {
     if (is_connected()) {
-      conversation_.see_order(process_.host->order());
+      conversation_.queue().see_order(process_.host->order());
       conversation_.feed(bytes, {}, scratch_, output_, *this);
-      conversation_.resubmit_deferred(value_bytes_max, *this);
+      conversation_.queue().resubmit_deferred(
+          value_bytes_max,
+          [this](std::uint64_t number, Command& get, auto) { submit(number, get); });
     }
     for (wire::LineAnswer answer; !output_.empty(); asked_.pop_front()) {
       const std::size_t end = output_.find('\n');
@@ -115,7 +110,7 @@ class LinePipelines::Client {
     }
     of_key = reply.revision;
     highest_ = std::max(highest_, reply.revision);
-    if (writes && conversation_.unanswered() > 0) {
+    if (writes && conversation_.queue().unanswered() > 0) {
       home_.world_.marks.emplace("a line client has pipelined;");
     }
   }

@@ -1,4 +1,4 @@
-#include "phase1_sockets/access_policy.h"
+#include "phase1_sockets/admin/access_policy.h"
 
 #include <utility>
 

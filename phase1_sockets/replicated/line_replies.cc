@@ -1,0 +1,56 @@
+// How a LineConnection takes a reply that comes outside of feed(), and repeats deferred reads.
+#include "phase1_sockets/line_connection.h"
+
+namespace kv::sockets {
+
+void LineConnection::on_late_reply(std::uint64_t number, const Reply& reply, ReplySpace space) {
+  if (context_.loop->is_here()) {
+    if (conversation_.queue().needs_replies_in_order()) {
+      home_.late.deliver();  // another thread may have given earlier replies
+    }
+    return answer_late(number, space == ReplySpace::none ? Reply{} : reply, space);
+  }
+  if (space == ReplySpace::none) {
+    return late_replies_.hand_over(number, {}, space);
+  }
+  budget_.begin_transit(reply.value.size());
+  late_replies_.hand_over(number, reply, space);
+}
+
+void LineConnection::deliver(std::uint64_t number, const Reply& reply, ReplySpace space) {
+  const std::size_t bytes = reply.value.size();
+  answer_late(number, reply, space);
+  budget_.end_transit(bytes);  // the budget counts them as output now
+}
+
+void LineConnection::answer_late(std::uint64_t number, const Reply& reply, ReplySpace space) {
+  if (space == ReplySpace::none || conversation_.queue().overtakes(number)) {
+    conversation_.queue().defer(number);
+  } else {
+    answer(number, reply, late_output());
+  }
+  late_replies_.schedule_send();
+}
+
+void LineConnection::on_output_space(std::size_t bytes) {
+  if (!quiet()) {
+    conversation_.queue().resubmit_deferred(bytes, [this](auto&&... get) { submit_again(get...); });
+  }
+}
+
+/// The first request's answer always fits, so that every connection makes progress.
+void LineConnection::submit_again(std::uint64_t number, Command& command,
+                                  AnswerQueue::Place place) {
+  context_.counters.reads_put_off.add();
+  if (place == AnswerQueue::Place::front) {
+    context_.service.gather(command, [this, number](const Reply& reply) {
+      on_late_reply(number, reply, ReplySpace::reserved);
+    });
+  } else {
+    context_.service.gather(command, [this, number](const Reply& reply) {
+      on_late_reply(number, reply, budget_.space_for(reply));
+    });
+  }
+}
+
+}  // namespace kv::sockets

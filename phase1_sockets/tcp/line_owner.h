@@ -1,0 +1,52 @@
+// What a LineConversation asks of its owner. LineConnection is the owner in the servers. The
+// simulator has one without a socket.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+
+#include "common/kv/command.h"
+#include "phase1_sockets/fast/look_ahead.h"
+
+namespace kv::sockets {
+
+class LineOwner {
+ public:
+  /// The conversation asks before each request. False pauses it.
+  virtual bool may_go_on() = 0;
+  /// Executes a request. LineConversation::answer() must follow, at once or later.
+  virtual void submit(std::uint64_t number, Command& command) = 0;
+  /// Reports an invalid request of this length. It has its ERROR already.
+  virtual void malformed(std::size_t bytes) = 0;
+
+  // These are for the LookAhead.
+
+  /// Returns the store if only this thread uses it.
+  virtual Store* near_store() { return nullptr; }
+  /// The conversation asks only if there is a near store.
+  virtual LookAhead::Shortcut shortcut() { return {}; }
+  /// So many requests took the shortcut, and have their answers.
+  virtual void served(const LookAhead::Served& /*served*/) {}
+
+ protected:
+  ~LineOwner() = default;
+};
+
+/// Adapts an owner of releases up to 0.5.0, which has the same functions without the base class.
+template <typename Owner>
+class LineOwnerOf final : public LineOwner {
+ public:
+  explicit LineOwnerOf(Owner& owner) : owner_(owner) {}
+
+  bool may_go_on() override { return owner_.may_go_on(); }
+  void submit(std::uint64_t number, Command& command) override { owner_.submit(number, command); }
+  void malformed(std::size_t bytes) override { owner_.malformed(bytes); }
+  Store* near_store() override { return owner_.near_store(); }
+  LookAhead::Shortcut shortcut() override { return owner_.shortcut(); }
+  void served(const LookAhead::Served& served) override { owner_.served(served); }
+
+ private:
+  Owner& owner_;
+};
+
+}  // namespace kv::sockets
