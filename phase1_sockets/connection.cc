@@ -10,6 +10,7 @@
 #include <utility>
 
 #include "common/core/check.h"
+#include "phase1_sockets/tcp/read_ahead.h"
 
 namespace kv::sockets {
 
@@ -26,9 +27,9 @@ void Connection::serve() {
   check(stage_ != Stage::closed);
   requests_left_ = home_.limits.requests_per_turn;
   requests_done_ = 0;
-  has_sent_ = false;
+  has_progress_ = false;
   if (stage_ == Stage::lingering) {
-    return closer_.linger();
+    return closer_.linger();  // extension: the connection is closing
   }
 
   // New answers go behind the unsent output. If no output waits, we borrow the loop's buffer.
@@ -36,21 +37,34 @@ void Connection::serve() {
   if (stage_ == Stage::flushing) {
     receive();  // Discard input. A client that is blocked in send() would never read our answers.
   } else if (!budget_.is_exceeded()) {  // back-pressure: a client that does not read is not served
-    const ByteView bytes = stage_ == Stage::reading ? receive() : ByteView{};
-    const State next = feed(tls_ ? tls_->decrypt(bytes) : bytes, out);
-    if (stage_ < Stage::flushing) {  // feed() itself can begin the close
+    const ByteView bytes = stage_ == Stage::reading ? next_input() : ByteView{};  // step 1
+    const State next = feed(bytes, out);  // steps 2 to 5: see LineConnection::feed()
+    if (stage_ < Stage::flushing) {       // feed() itself can begin the close
       enter(static_cast<Stage>(next));
     }
+  } else if (may_read_ahead()) {
+    read_ahead();  // extension: the client may want to send more before it reads
   }
 
-  if (failure_ != nullptr || !send_answers(out)) {
+  if (failure_ != Failure::none || !send_answers(out)) {  // step 6
     context_.output.clear();
-    return close(failure_ != nullptr ? failure_ : "reset");
+    return close(failure_ == Failure::tls ? "tls" : "reset");
   }
   plan_next_turn();
 }
 
 // --- step 1: receive -----------------------------------------------------------------------------
+
+ByteView Connection::next_input() {
+  return read_ahead_ ? take_read_ahead() : receive_plain();
+}
+
+ByteView Connection::receive_plain() {
+  const ByteView received = receive();
+  closer_.note_received(read_ahead_ ? 0 : received.size());
+  has_progress_ = !received.empty() && !needs_auth_;
+  return tls_ ? tls_->decrypt(received) : received;
+}
 
 /// Reads once. The bytes may be half a request, or many. They are valid until the turn ends.
 ByteView Connection::receive() {
@@ -63,17 +77,16 @@ ByteView Connection::receive() {
   if (got > 0) [[likely]] {
     const auto bytes = static_cast<std::size_t>(got);
     context_.counters.bytes_in.add(bytes);
-    closer_.note_received(bytes);
     readiness_.note_received(/*filled_buffer=*/bytes == read_bytes_max);
     return {buffer, bytes};
   }
-  if (got == 0) {  // the client has sent its FIN, but it may still wait for answers
+  if (got == 0 && !read_ahead_) {  // the client has sent its FIN, but it may still wait for answers
     readiness_.note_fin_received();
     end_input();
-  } else if (errno == EAGAIN) {  // nothing has arrived
+  } else if (got == 0 || errno == EAGAIN) {  // nothing has arrived, or the FIN must wait its turn
     readiness_.note_empty();
   } else if (errno != EINTR) {
-    failure_ = "reset";
+    failure_ = Failure::reset;
   }
   return {};
 }
@@ -96,7 +109,7 @@ bool Connection::send_output(Bytes& out) {
     sent = taken < 0 ? 0 : static_cast<std::size_t>(taken);
     context_.counters.bytes_out.add(sent);
     readiness_.note_sent(/*took_all=*/sent == out.size());
-    has_sent_ = sent > 0;
+    has_progress_ = has_progress_ || sent > 0;
   }
   keep_unsent(out, sent);
   return true;
@@ -128,7 +141,7 @@ void Connection::plan_next_turn() {
     // A reset can arrive with the last input. With nothing to send, only a recv() can find it.
     readiness_.probe_for_reset();
   }
-  if (has_work()) {
+  if (has_work() || (may_read_ahead() && (!read_ahead_ || read_ahead_->wants_turn()))) {
     context_.loop->again(*this);  // the other connections get their turns first
   }
   budget_.end_turn();
@@ -147,7 +160,7 @@ void Connection::again() {
 bool Connection::has_work() const {
   switch (stage_) {
     case Stage::reading:
-      return readiness_.may_read() && !budget_.is_exceeded();
+      return has_input() && !budget_.is_exceeded();
     case Stage::paused:
       return !budget_.is_exceeded();
     case Stage::waiting:
@@ -155,6 +168,34 @@ bool Connection::has_work() const {
     default:
       return readiness_.may_read();
   }
+}
+
+// --- extension: clients that read late -----------------------------------------------------------
+
+bool Connection::may_read_ahead() const {
+  return !unsent_.empty() && readiness_.may_read() && !needs_auth_ &&
+         home_.read_ahead_bytes != nullptr && budget_.is_exceeded();
+}
+
+void Connection::read_ahead() {
+  if (!read_ahead_) {
+    read_ahead_ = std::make_unique<ReadAhead>(*this);
+  }
+  read_ahead_->read();
+}
+
+ByteView Connection::take_read_ahead() {
+  const ByteView bytes = read_ahead_->take();
+  closer_.note_received(bytes.size());
+  if (read_ahead_->bytes() == 0) {
+    end_read_ahead();
+  }
+  return bytes;
+}
+
+void Connection::end_read_ahead() {
+  read_ahead_.reset();
+  readiness_.assume_readable();  // recv() reports a FIN again, but no event does
 }
 
 // --- the beginning and the end -------------------------------------------------------------------
@@ -191,6 +232,9 @@ void Connection::enter(Stage next) {
   check(stage_ < Stage::flushing || next > stage_);  // once it closes, it only goes forwards
   check(next != Stage::lingering || (stage_ == Stage::flushing && unsent_.empty()));
   stage_ = next;
+  if (next >= Stage::flushing && read_ahead_) {
+    end_read_ahead();
+  }
 }
 
 /// Closes the socket now. Destroys the connection too, unless the service still owes it a reply.

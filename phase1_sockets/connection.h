@@ -6,9 +6,10 @@
 // memcached.
 //
 // Back-pressure: the connection keeps the answers that the kernel does not take. While it keeps too
-// many, it reads nothing. The kernel's buffers then fill, and TCP stops the client.
+// many, it executes nothing, and reads only up to a limit (tcp/read_ahead.h). The kernel's buffers
+// then fill, and TCP stops the client.
 //
-// The objects in tcp/ add TLS, graceful closing, timeouts, and replies from other threads.
+// The objects in tcp/ add TLS, graceful closing and timeouts.
 #pragma once
 
 #include <event2/event.h>
@@ -32,6 +33,7 @@
 
 namespace kv::sockets {
 
+class ReadAhead;
 class TcpShare;
 
 /// A TcpShare creates, uses and destroys a connection on its loop's thread.
@@ -70,6 +72,7 @@ class Connection : public ConnectionProtocol,
   friend class GracefulClose;
   friend class LateReplies;
   friend class OutputBudget;
+  friend class ReadAhead;
   friend class TlsLayer;
 
   ///  ┌───────────────────────────┐  EXIT, the client's FIN,           all answers
@@ -88,29 +91,39 @@ class Connection : public ConnectionProtocol,
     closed,                                         // the object lives until its last reply comes
   };
 
+  enum class Failure : std::uint8_t { none, reset, tls };
+
   static void on_event(evutil_socket_t, short what, void* self);
   void again() override;
   void serve();
   ByteView receive();
+  ByteView receive_plain();
+  ByteView next_input();
   bool send_answers(Bytes& out);
   bool send_output(Bytes& out);
   void keep_unsent(Bytes& out, std::size_t sent);
   void plan_next_turn();
   bool has_work() const;
+  bool has_input() const { return readiness_.may_read() || read_ahead_; }
+  bool may_read_ahead() const;
+  void read_ahead();
+  ByteView take_read_ahead();
+  void end_read_ahead();
   void enter(Stage next);
   void close(std::string_view why);
 
   Stage stage_ = Stage::reading;
   SocketReadiness readiness_;
-  bool has_sent_ = false;  // the kernel took bytes in this turn's last send()
+  bool has_progress_ = false;  // this turn has sent answers, or received requests
+  Failure failure_ = Failure::none;
   Descriptor socket_;
   event event_{};
-  Bytes unsent_;                   // the output that the kernel has not taken yet
-  const char* failure_ = nullptr;  // why the socket or TLS has failed
+  Bytes unsent_;  // the output that the kernel has not taken yet
   const std::string peer_;
   const std::uint64_t id_;
 
-  std::unique_ptr<TlsLayer> tls_;  // null without TLS
+  std::unique_ptr<TlsLayer> tls_;          // null without TLS
+  std::unique_ptr<ReadAhead> read_ahead_;  // mostly null
   ConnectionTimeouts timeouts_{*this};
   GracefulClose closer_{*this};
 

@@ -56,6 +56,9 @@ bool UdpServer::receive_batch() {
 
 /// Tells the kernel where to put each datagram and its sender's address.
 void UdpServer::prepare_headers() {
+  if (!input_) {
+    allocate_input();
+  }
   const bool has_controls = !controls_.empty();
   for (std::size_t i = 0; i < batch_max; ++i) {
     headers_[i].msg_hdr = {.msg_name = &requests_[i].from.bytes,
@@ -206,12 +209,8 @@ UdpServer::UdpServer(LoopContext& context, Descriptor socket, std::uint64_t id,
       socket_(std::move(socket)),
       id_(id),
       limits_(limits),
-      input_(std::make_unique_for_overwrite<char[]>(batch_max * input_stride)),
       controls_(brings_destinations(socket_.number()) ? batch_max : 0),
       late_(*context.loop, [this](Late& late) { answer_late(late.ticket, late.reply); }) {
-  for (std::size_t i = 0; i < batch_max; ++i) {
-    buffers_[i] = {.iov_base = input_.get() + i * input_stride, .iov_len = 64 * 1024};
-  }
   event_ = context.loop->watch<&UdpServer::again>(socket_, *this, EV_ET);
 }
 
@@ -219,6 +218,26 @@ UdpServer::~UdpServer() {
   drained_ = nullptr;
   late_.deliver();
   check(unanswered_ == 0);
+}
+
+void UdpServer::allocate_input() {
+  input_ = std::make_unique_for_overwrite<char[]>(batch_max * input_stride);
+  for (std::size_t i = 0; i < batch_max; ++i) {
+    buffers_[i] = {.iov_base = input_.get() + i * input_stride, .iov_len = 64 * 1024};
+  }
+  shrink_.arm(large_buffer_lifetime);
+}
+
+/// Long datagrams can fill megabytes of each buffer.
+void UdpServer::free_buffers_if_idle() {
+  if (std::exchange(number_at_shrink_, last_number_) != last_number_ || unanswered_ > 0 ||
+      !outgoing_.empty()) {
+    return shrink_.arm(large_buffer_lifetime);
+  }
+  input_.reset();
+  free_bytes(output_);
+  pending_ = std::vector<Pending>{};
+  free_tickets_.clear();
 }
 
 void UdpServer::drain(std::function<void()> done) {

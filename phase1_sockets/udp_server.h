@@ -92,6 +92,8 @@ class UdpServer final : private Again {
   void format(const Command& command, const ReplyView& reply, bool is_legacy);
   void send_all();
   std::size_t send_some(std::size_t first);
+  void allocate_input();
+  void free_buffers_if_idle();
 
   // udp/udp_errors.cc
   static bool is_an_answer(ByteView text);
@@ -113,7 +115,7 @@ class UdpServer final : private Again {
   std::uint64_t last_number_ = 0;
 
   // These have one entry for each datagram of a batch.
-  std::unique_ptr<char[]> input_;
+  std::unique_ptr<char[]> input_;  // null while the socket is idle
   std::array<mmsghdr, batch_max> headers_{};
   std::array<iovec, batch_max> buffers_{};
   std::array<Request, batch_max> requests_{};
@@ -129,6 +131,9 @@ class UdpServer final : private Again {
   std::vector<std::uint32_t> free_tickets_;
   std::size_t unanswered_ = 0;
   Inbox<Late> late_;
+
+  Alarm shrink_{*context_.loop, [this] { free_buffers_if_idle(); }};
+  std::uint64_t number_at_shrink_ = 0;
 
   std::function<void()> drained_;
   std::size_t last_batches_ = 0;

@@ -27,6 +27,10 @@ namespace kv::sockets {
 
 inline constexpr std::size_t read_bytes_max = 64 * 1024;  // a connection reads this much in a turn
 
+/// A loop frees larger buffers after this time. A busy loop so allocates them once a second.
+inline constexpr std::size_t kept_buffer_bytes_max = 256 * 1024;
+inline constexpr Duration large_buffer_lifetime = std::chrono::seconds{1};
+
 struct LoopContext {
   LoopContext(std::unique_ptr<EventLoop> event_loop, Service& its_service, host::Log& to,
               const Deadlines::Timeouts& timeouts)
@@ -41,7 +45,21 @@ struct LoopContext {
         log(*loop, to),
         logs_requests(log.wants_requests()),
         deadlines(*loop, timeouts) {
-    loop->at_turn_end([&its_service] { its_service.begin(); });
+    loop->at_turn_end([this] { end_turn(); });
+  }
+
+  void end_turn() {
+    service.begin();
+    const Command& parsed = lines.request.command;
+    if (output.capacity() + parsed.value.capacity() + parsed.expected.capacity() >
+        kept_buffer_bytes_max) {
+      shrink.arm(large_buffer_lifetime);
+    }
+  }
+  void free_buffers() {
+    free_bytes(output);
+    free_bytes(lines.request.command.value);
+    free_bytes(lines.request.command.expected);
   }
 
   /// Gives a request without an ID a name if the log will show it, so that all its log lines can be
@@ -71,6 +89,7 @@ struct LoopContext {
   Bytes decrypted;                  // the input after decryption
   Bytes output;                     // empty between turns
   LineConversation::Scratch lines;  // the connection that is being served parses into it
+  Alarm shrink{*loop, [this] { free_buffers(); }};
 
   // Names of release 0.3.0.
   void name(Command& command) { name_for_log(command); }

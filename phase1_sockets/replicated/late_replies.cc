@@ -26,12 +26,13 @@ void LateReplies::send_from_service_thread() {
   const SocketReadiness& readiness = connection_.readiness_;
   const bool is_closing = connection_.stage_ >= Connection::Stage::flushing ||
                           readiness.has_received_fin() || connection_.closer_.is_draining();
-  if (is_closing || readiness.may_read() ||
+  if (is_closing || connection_.has_input() ||
       !connection_.is_idle(static_cast<Connection::State>(connection_.stage_))) {
     return;
   }
   if (!connection_.send_answers(connection_.unsent_)) {
-    connection_.failure_ = "reset";  // only the loop's thread may use libevent, so its turn closes
+    // Only the loop's thread may use libevent, so its turn closes.
+    connection_.failure_ = Connection::Failure::reset;
   } else if (connection_.unsent_.empty() && !readiness.may_hide_reset()) {
     connection_.enter(Connection::Stage::reading);
     connection_.context_.loop->forget(connection_);
@@ -55,7 +56,7 @@ void LateReplies::schedule_send() {
 void LateReplies::schedule_feed() {
   using Stage = Connection::Stage;
   const Stage stage = connection_.stage_;
-  if (stage == Stage::waiting || (stage == Stage::reading && !connection_.readiness_.may_read())) {
+  if (stage == Stage::waiting || (stage == Stage::reading && !connection_.has_input())) {
     connection_.enter(Stage::paused);  // this stage takes turns without an event
   }
   if (stage != Stage::closed) {

@@ -21,6 +21,7 @@ struct Occupancy {
   std::atomic<std::size_t> connections{0};
   std::atomic<std::size_t> refused{0};
   std::atomic<std::uint64_t> last_id{0};
+  std::atomic<std::size_t> read_ahead_bytes{0};
 };
 
 /// The protocol of a listener's connections.

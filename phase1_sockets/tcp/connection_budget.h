@@ -12,7 +12,7 @@ class OutputBudget {
  public:
   explicit OutputBudget(Connection& connection) : connection_(connection) {}
 
-  /// Returns true if so much output waits that the connection must stop reading.
+  /// Returns true if so much output waits that the connection must stop executing.
   bool is_exceeded() const;
   /// Offers the free space to the protocol, and calls publish().
   void end_turn();

@@ -6,6 +6,7 @@
 
 #include "common/core/check.h"
 #include "phase1_sockets/connection.h"
+#include "phase1_sockets/tcp/read_ahead.h"
 
 namespace kv::sockets {
 
@@ -26,7 +27,9 @@ void GracefulClose::drain() {
     return;
   }
   is_draining_ = true;
-  drain_bytes_left_ = static_cast<std::uint32_t>(unread_bytes(connection_.socket_.number()));
+  const std::size_t read_ahead = connection_.read_ahead_ ? connection_.read_ahead_->bytes() : 0;
+  drain_bytes_left_ =
+      static_cast<std::uint32_t>(read_ahead + unread_bytes(connection_.socket_.number()));
   if (connection_.stage_ < Connection::Stage::flushing) {
     limit_unsent(connection_.socket_.number(), TcpLimits::draining_queue_bytes);
   }
@@ -36,7 +39,7 @@ void GracefulClose::drain() {
 
 void GracefulClose::check_drain() {
   if (is_draining_ && connection_.stage_ == Connection::Stage::reading &&
-      (drain_bytes_left_ == 0 || !connection_.readiness_.may_read())) {
+      (drain_bytes_left_ == 0 || !connection_.has_input())) {
     begin_flushing();
   }
 }
@@ -91,7 +94,8 @@ void GracefulClose::begin_graceful_close() {
 void GracefulClose::linger() {
   check(connection_.stage_ == Connection::Stage::lingering);
   had_input_ |= !connection_.receive().empty();
-  if (connection_.readiness_.has_received_fin() || connection_.failure_ != nullptr) {
+  if (connection_.readiness_.has_received_fin() ||
+      connection_.failure_ != Connection::Failure::none) {
     return finish();
   }
   connection_.readiness_.probe_for_reset();

@@ -58,7 +58,7 @@ class GracefulClose {
   std::string_view reason() const;
 
   Connection& connection_;
-  std::uint32_t drain_bytes_left_ = 0;  // the unread part of what drain() found in the socket
+  std::uint32_t drain_bytes_left_ = 0;  // the unread part of the input that drain() found
   Cause cause_ = Cause::other;
   bool is_draining_ = false;
   bool had_input_ = false;  // the client has sent bytes since the last check_client()

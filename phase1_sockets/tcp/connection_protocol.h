@@ -1,6 +1,7 @@
 // The two sides of a Connection: what it gets from its server, and what it asks of its protocol.
 #pragma once
 
+#include <atomic>
 #include <cstddef>
 #include <cstdint>
 #include <functional>
@@ -14,8 +15,8 @@
 namespace kv::sockets {
 
 struct TcpLimits {
-  /// While more output waits for the client, the server reads none of its requests. This includes
-  /// late answers that wait for earlier ones, or that are on their way from other threads. The
+  /// While more output waits for the client, the server executes none of its requests. This
+  /// includes late answers that wait for earlier ones, or are on their way from other threads. The
   /// server drops an answer that does not fit, and repeats its request later. One answer may exceed
   /// the limit (two with a late service), and so may the short answers of open requests. Only the
   /// number of open requests limits the answers inside the service (AnswerQueue).
@@ -25,6 +26,9 @@ struct TcpLimits {
   /// The limit for has_vanished(), and how often the server calls it.
   Duration silence_max = peer_silence_max;
   Duration check_interval = vanish_check_interval;
+  /// The requests that wait meanwhile (ReadAhead): of all connections, and of one.
+  std::size_t read_ahead_bytes_max = 256 * 1024 * 1024;
+  static constexpr std::size_t pipeline_bytes_max = 64 * 1024 * 1024;
   /// This replaces output_bytes_max until the client has given the password.
   static constexpr std::size_t output_before_auth_bytes_max = 16 * 1024;
   /// Values up to this size always fit, because repeating the request would save nothing.
@@ -61,6 +65,8 @@ struct ConnectionHome {
   std::function<void(Connection&)> remove;
   /// Checks the password of the line and legacy protocols. If it is empty, they ask for none.
   PasswordCheck line_password = {};
+  /// The memory of each ReadAhead, in all loops of the server. Without it, none reads ahead.
+  std::atomic<std::size_t>* read_ahead_bytes = nullptr;
 };
 
 /// An accepted client.

@@ -3,12 +3,13 @@
 #include "common/core/check.h"
 #include "common/os/sockets/send_progress.h"
 #include "phase1_sockets/connection.h"
+#include "phase1_sockets/tcp/read_ahead.h"
 
 namespace kv::sockets {
 
 void ConnectionTimeouts::update() {
   if (!connection_.unsent_.empty()) {
-    return wait_for(Wait::progress, /*restarts=*/connection_.has_sent_);
+    return wait_for(Wait::progress, /*restarts=*/connection_.has_progress_);
   }
   if (connection_.dialect_undecided()) {
     return wait_for(Wait::dialect, /*restarts=*/true);
@@ -64,6 +65,9 @@ void ConnectionTimeouts::on_deadline(Wait wait) {
     return connection_.closer_.finish();
   }
   if (wait == Wait::progress) {
+    if (connection_.read_ahead_) {
+      connection_.read_ahead_->warn_of_limit();
+    }
     return connection_.close("deadline_progress");
   }
   connection_.closer_.time_out(wait);

@@ -28,7 +28,7 @@ ByteView TlsLayer::decrypt(ByteView received) {
   pipe.take_output(alert);
   [[maybe_unused]] const auto sent =
       ::send(connection_.socket_.number(), alert.data(), alert.size(), MSG_NOSIGNAL);
-  connection_.failure_ = "tls";
+  connection_.failure_ = Connection::Failure::tls;
   return {};
 }
 

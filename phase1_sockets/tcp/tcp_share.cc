@@ -22,7 +22,8 @@ TcpShare::TcpShare(LoopContext& context, const TcpLimits& limits, Occupancy& occ
                        late.connection->deliver(late.number, late.reply, late.room);
                      }},
             .remove = [this](Connection& connection) { remove(connection); },
-            .line_password = std::move(line_password)},
+            .line_password = std::move(line_password),
+            .read_ahead_bytes = &occupancy.read_ahead_bytes},
       arrivals_(*context.loop, [this](Accepted& accepted) { start_serving(accepted); }),
       check_(*context.loop, [this] { check_clients(); }) {}
 

@@ -10,6 +10,7 @@ import sys
 
 sys.dont_write_bytecode = True
 
+import late_reader  # noqa: E402
 import servers  # noqa: E402
 from servers import require  # noqa: E402
 
@@ -74,9 +75,9 @@ def agree(theirs, ours):
 
 class Comparison:
     def __init__(self, run):
-        flags = ["-s", str(run.folder / "socket"), "-u", getpass.getuser(), "-t", "1"]
-        self.memcached = Client(servers.start_original(run, "memcached", flags)())
-        self.quintet = Client(servers.start_quintet(run, "memcache")())
+        flags = ["-s", str(run.folder / "socket"), "-u", getpass.getuser(), "-t", "1", "-m", "256"]
+        self.connects = servers.start_original(run, "memcached", flags), servers.start_quintet(run, "memcache")
+        self.memcached, self.quintet = (Client(connect()) for connect in self.connects)
         self.run, self.random = run, run.random
         self.changes = 0
 
@@ -194,6 +195,12 @@ class Comparison:
         keys = [f"{number:039}" for number in range(6000)] + KEYS
         self.compare(self.line(self.random.choice(["get", "gets"]), *keys, may_be_silent=False))
 
+    def read_late(self):
+        def round_with(key, value):
+            write = b"set %b 0 0 %d%b\r\n%b\r\n" % (key, len(value), self.random.choice(SILENCES).encode(), value)
+            return write + self.random.choice([b"get %b\r\n", b"mg %b v\r\n"]) % key + b"ma late N0 v\r\n"
+        late_reader.compare(self.run, self.connects, round_with, b"quit\r\n")
+
     def contents(self):
         self.compare("".join(f"mg {key} f t v\r\n" for key in KEYS))
 
@@ -213,6 +220,7 @@ def play(run):
     for _ in range(3):
         comparison.large()
     comparison.many_keys()
+    comparison.read_late()
     comparison.compare("flush_all\r\n" * run.chance(0.5))
     comparison.contents()
     comparison.differences()

@@ -8,11 +8,12 @@ import sys
 
 sys.dont_write_bytecode = True
 
+import late_reader  # noqa: E402
 import lua_scripts  # noqa: E402
 import servers  # noqa: E402
 from subscribers import Subscribers  # noqa: E402
 from redis_requests import COMMANDS, KEYS, NAMES, SETS, SORTED_SETS, Requests  # noqa: E402
-from harness.resp import Client, Value, words_of  # noqa: E402
+from harness.resp import Client, Value, encode, words_of  # noqa: E402
 from harness.waiting import becomes  # noqa: E402
 from servers import require  # noqa: E402
 
@@ -132,6 +133,7 @@ class Comparison:
         start_ours = start_gateway or servers.start_quintet
         connects = servers.start_original(run, "redis-server", flags), start_ours(run, "resp")
         self.run, self.random = run, run.random
+        self.connects = connects
         self.is_gateway = start_gateway is not None
         self.requests = Requests(run.random)
         self.pair, self.other = Pair(run, connects), Pair(run, connects)
@@ -237,6 +239,13 @@ class Comparison:
         reads += [["zrange", key, 0, -1, "withscores"] for key in keys]
         self.other.pipeline([["keys", "*"], *reads, ["dbsize"]])
 
+    def read_late(self):
+        def round_with(key, value):
+            reads = [["get", key], ["mget", key, "absent"], ["eval", "return redis.call('get', KEYS[1])", 1, key]]
+            read = self.random.choices(reads, [20, 4, 1])[0]
+            return encode("set", key, value) + encode(*read) + encode("incr", "late")
+        late_reader.compare(self.run, self.connects, round_with, encode("quit"))
+
     def table(self):
         """Quintet declares each command as Redis does, and this test knows all of them."""
         names = [name.content.decode() for name in self.other.quintet.ask("command", "list").content]
@@ -299,6 +308,7 @@ def play(run):
         comparison.subscribers.compare()
     comparison.contents()
     comparison.table()
+    comparison.read_late()
     comparison.differences()
 
 

@@ -9,21 +9,29 @@ sys.path.append(str(pathlib.Path(__file__).parent.parent / "lives"))
 
 import seeds  # noqa: E402
 from harness.waiting import eventually  # noqa: E402
+from link import tls_context  # noqa: E402
 
 MANUAL = pathlib.Path(__file__).parent.parent.parent / "docs" / "REDIS.md"
 main, require = seeds.main, seeds.require
 
 
 def start_quintet(run, protocol):
-    """A server of any phase; a replica is its cluster's only one. Returns a function that connects."""
+    """A server of any phase, perhaps with TLS; a replica is its cluster's only one. Returns a function that connects."""
     phase = run.random.choice([1, 1, 2, 3, 4, 5])
     flags = ["--tcp", "off", "--udp", "off", "--http", "off", f"--{protocol}", 0, "--log", "server.log"]
     flags += ["--rpc", 0] * (phase > 1)
-    flags += ["--data", "data", "--sync", "never"] if phase > 2 else ["--threads", run.random.randint(1, 3)]
+    flags += ["--data", "data", "--sync", "never"] if phase > 2 else ["--threads", run.random.choice([1, 2, 8])]
+    tls = tls_context(run.certificate) if run.chance(0.3) else None
+    flags += [*run.tls_flags(), "--tls-ports", protocol] if tls else []
     ready = run.start(f"phase{phase}_server", flags, stdout=subprocess.PIPE).stdout.readline().decode()
     port = re.search(rf"{protocol}=127.0.0.1:(\d+)", ready)
     require(port, "a server starts", f"it printed {ready!r}")
-    return lambda: run.keep(socket.create_connection(("127.0.0.1", int(port[1])), run.timeout_s))
+
+    def connect():
+        link = socket.create_connection(("127.0.0.1", int(port[1])), run.timeout_s)
+        link.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+        return run.keep(tls.wrap_socket(link, server_hostname="127.0.0.1") if tls else link)
+    return connect
 
 
 def start_original(run, program, flags):

@@ -1,0 +1,154 @@
+"""Clients that send a whole pipeline before they read. tests/oracles compares their answers with Redis's."""
+import contextlib
+import resource
+import signal
+import socket
+
+import pytest
+
+from harness import resp
+from harness.certificates import make_certificate
+from harness.process import memory_kib
+from harness.server import start_server
+from harness.waiting import eventually
+
+MIB = 1 << 20
+PAGE = b"x" * 100_000
+BLOCKING = b"PUT page %b\n" % PAGE + b"GET page\n" * 200  # no kernel takes these answers
+BLOCKED = b"OK\n" + b"VALUE %b\n" % PAGE * 200
+
+
+def pipeline_of(mib):
+    """Requests of nearly this size, and their answers."""
+    values = [b"%06d" % number + PAGE for number in range(mib * MIB // (len(PAGE) + 20))]
+    return (b"".join(b"PUT k %b\nGET k\n" % value for value in values),
+            b"".join(b"OK\nVALUE %b\n" % value for value in values))
+
+
+def blocked_client(box, server):
+    link = box.keep(server.connect("tcp"))
+    link.sendall(BLOCKING)
+    return link
+
+
+def ends_with_answers(link, answers):
+    with link.makefile("rb") as stream:
+        return stream.read() == answers
+
+
+def send_until_closed(link, request):
+    with pytest.raises(ConnectionError):
+        for _ in range(100):
+            link.sendall(request * (MIB // len(request)))
+
+
+@pytest.mark.parametrize("phase, has_tls", [(1, False), *(
+    pytest.param(*each, marks=pytest.mark.ci) for each in [(1, True), (2, False), (3, False), (4, False), (5, True)])])
+def test_a_line_client_sends_64_mib_and_half_closes_before_it_reads(box, phase, has_tls):
+    certificate = make_certificate(box)
+    tls = certificate.context() if has_tls else None
+    server = start_server(box, phase, udp="off", **{**certificate.flags, "tls_ports": "tcp"} if has_tls else {})
+    server.comes_to_answer("PUT k 1", "OK$", tls=tls)
+    requests, answers = pipeline_of(64)
+    link = box.keep(server.connect("tcp", tls=tls))
+    link.sendall(requests)
+    socket.socket.shutdown(link, socket.SHUT_WR)  # an SSLSocket's own shutdown() would stop decrypting
+    assert ends_with_answers(link, answers)
+
+
+def test_waiting_requests_are_executed_only_when_the_client_reads(box):
+    server = start_server(box, 1)
+    link = blocked_client(box, server)
+    requests, answers = pipeline_of(20)
+    link.sendall(requests + b"EXIT\n" + requests)
+    server.comes_to_answer("GET k", "NOT_FOUND$")
+    assert ends_with_answers(link, BLOCKED + answers)
+
+
+def test_a_stop_answers_the_waiting_requests(box):
+    server = start_server(box, 1, http=0, drain_timeout="60s")
+    link = blocked_client(box, server)
+    requests, answers = pipeline_of(5)
+    link.sendall(requests)
+    eventually(lambda: server.metrics()["received_bytes_total"] == len(BLOCKING + requests))
+    witness = box.keep(server.connect("tcp"))
+    server.signal(signal.SIGTERM)
+    with contextlib.suppress(ConnectionResetError):
+        witness.recv(1)
+    assert ends_with_answers(link, BLOCKED + answers)
+
+
+@pytest.mark.ci
+@pytest.mark.parametrize("shared, limit", [("256MiB", "64 MiB for one connection"), ("1MiB", "--read-ahead-max"),
+                                           (0, "--read-ahead-max")])
+def test_a_warning_names_the_limit_that_has_stopped_a_client(box, shared, limit):
+    server = start_server(box, 1, read_ahead_max=shared, write_timeout="1s")
+    send_until_closed(blocked_client(box, server), b"PING\n")
+    server.stop()
+    [warning] = [line for line in server.log.text.splitlines() if "event=read_ahead_full" in line]
+    assert "level=warn" in warning and limit in warning
+
+
+def test_a_client_goes_on_when_another_has_freed_the_shared_memory(box):
+    server = start_server(box, 1, http=0, threads=2, read_ahead_max="24MiB")
+    requests, answers = pipeline_of(23)
+    first, second = blocked_client(box, server), blocked_client(box, server)
+    first.sendall(requests)
+    eventually(lambda: server.metrics()["received_bytes_total"] > len(requests))
+    second.settimeout(0.2)
+    sent = 0
+    with pytest.raises(TimeoutError):
+        while sent < len(requests):
+            sent += second.send(requests[sent:sent + MIB])
+    second.settimeout(first.gettimeout())
+    first.close()
+    second.sendall(requests[sent:] + b"EXIT\n")
+    assert ends_with_answers(second, BLOCKED + answers)
+
+
+@pytest.mark.ci
+def test_receiving_counts_as_progress(box):
+    server = start_server(box, 1, http=0, write_timeout="1s")
+    sender, pings = blocked_client(box, server), []
+    for timeouts in 1, 2:  # so much time passes
+        blocked_client(box, server)
+        eventually(lambda: pings.append(sender.sendall(b"PING\n")) or server.log.text.count("deadline_progress"),
+                   timeouts.__le__)
+    sender.sendall(b"EXIT\n")
+    assert ends_with_answers(sender, BLOCKED + b"OK\n" * len(pings))
+
+
+def test_nothing_is_read_ahead_before_the_password(box):
+    box.write("password", "a long secret\n").chmod(0o600)
+    server = start_server(box, 1, http=0, resp=0, requirepass_file="password", write_timeout="100ms")
+    send_until_closed(box.keep(server.connect("resp")), resp.encode("GET", "k"))
+    assert server.metrics()["received_bytes_total"] < 20 * MIB
+
+
+@pytest.mark.ci
+def test_a_thousand_clients_that_never_read_share_one_budget(box):
+    resource.setrlimit(resource.RLIMIT_NOFILE, (resource.getrlimit(resource.RLIMIT_NOFILE)[1],) * 2)
+    server = start_server(box, 1, http=0, threads=2, log_level="warn", read_ahead_max="32MiB", output_max="4KiB")
+    server.comes_to_answer("PUT k " + "x" * 4000, "OK$")
+    links = [box.keep(socket.socket()) for _ in range(1000)]
+    for link in links:
+        link.setsockopt(socket.IPPROTO_TCP, socket.TCP_MAXSEG, 1000)  # so the kernel's buffers stay small
+        link.connect(("127.0.0.1", server.ports["tcp"]))
+    for _ in range(10):
+        for link in links:
+            with contextlib.suppress(BlockingIOError):
+                link.send(b"GET k\n" * 10_000, socket.MSG_DONTWAIT)
+        server.comes_to_answer("PUT other 1", "OK$")
+    eventually(lambda: server.metrics()["received_bytes_total"] > 32 * MIB)
+    own_buffers_kib = 64 + 16  # one recv(), and its answers
+    assert memory_kib(server.pid) < (32 + 16) * 1024 + len(links) * own_buffers_kib
+
+
+@pytest.mark.ci
+def test_idle_loops_free_the_buffers_of_long_answers(box):
+    server = start_server(box, 1, resp=0, threads=8)
+    for _ in range(8):
+        client = box.keep(server.resp())
+        client.ask("SET", "page", PAGE)
+        assert len(client.ask("MGET", *["page"] * 150).content) == 150
+    eventually(lambda: memory_kib(server.pid), lambda kib: kib < 30_000)
