@@ -1,7 +1,7 @@
 // Both ends of a request's way over TCP. The steps have these numbers in all files:
 //
 //   1 receive ─▶ 2 find a line ─▶ 3 parse ─▶ 4 execute ─▶ 5 answer ─▶ 6 send
-//   here         └────────────── line_conversation.cc ───────────┘    here
+//   here         └─ line_conversation.cc, line_connection.cc ────┘    here
 #include "phase1_sockets/connection.h"
 
 #include <sys/socket.h>
@@ -56,9 +56,10 @@ void Connection::serve() {
 // --- step 1: receive -----------------------------------------------------------------------------
 
 ByteView Connection::next_input() {
-  return read_ahead_ ? take_read_ahead() : receive_plain();
+  return read_ahead_ ? take_read_ahead() : receive_plain();  // the first is an extension
 }
 
+/// Calls receive(), and tells the extensions: graceful closing, timeouts and TLS.
 ByteView Connection::receive_plain() {
   const ByteView received = receive();
   closer_.note_received(read_ahead_ ? 0 : received.size());

@@ -26,12 +26,12 @@ void LineConnection::submit(std::uint64_t number, Command& command) {
   if (context_.logs_requests) {
     context_.log.request(logged_client(), number, command);
   }
-  // The service is the store. try_now() executes a request without an ID, and gives its reply.
+  // try_now() executes a request without an ID, and gives its reply.
   if (ReplyView reply; context_.service.try_now(command, reply)) {
     return answer(number, reply, *output_);
   }
-  // A request with an ID may be a retry, so it goes through the Deduplicator. The callback gets its
-  // reply: in phase 1 at once, and from a replica later.
+  // A request with an ID may be a retry. gather() executes it unless the Deduplicator knows the ID.
+  // The callback gets the reply: in phase 1 at once, and from a replica later.
   context_.service.gather(command, [this, number](const Reply& reply) { on_reply(number, reply); });
 }
 

@@ -1,5 +1,6 @@
 // The middle of a request's way over TCP: find a line, parse it, execute it, and answer it.
-// connection.cc has received the bytes (step 1), and will send the answers (step 6).
+// connection.cc has received the bytes (step 1), and will send the answers (step 6). The owner is
+// the LineConnection (line_connection.cc), which has the store and the log.
 //
 // Lines marked "extension" leave that way. You can skip them on a first reading.
 #include "phase1_sockets/line_conversation.h"
@@ -39,7 +40,7 @@ inline LineConversation::Stop LineConversation::serve_next(const Turn& turn) {
     return serve_legacy_frame(turn);  // extension: the clients of the original course
   }
   if (turn.ahead.has_plain_line(input_)) {
-    return serve_plain_lines(turn);  // extension: the same steps, for many lines at once
+    return serve_plain_lines(turn);  // extension: a faster way for lines without an ID
   }
 
   const std::optional<ByteView> line = input_.find_line();
@@ -116,7 +117,7 @@ void LineConversation::append_answer(Bytes& out, const Command& command,
 
 // --- malformed requests --------------------------------------------------------------------------
 
-/// Answers with ERROR and the reason. The owner logs it. The next line is a new request.
+/// Answers with ERROR and the reason. The next line is a new request.
 void LineConversation::refuse(ByteView text, const Turn& turn) {
   Bytes error;
   if (dialect_ == wire::Dialect::legacy) {
@@ -126,7 +127,7 @@ void LineConversation::refuse(ByteView text, const Turn& turn) {
                              {.status = Status::bad_request, .why = turn.request.why});
   }
   answer_at_once(std::move(error), turn.out);
-  turn.owner.malformed(text.size());
+  turn.owner.malformed(text.size());  // logs event=malformed
 }
 
 LineConversation::Stop LineConversation::refuse_and_finish(ByteView text, Ending ending,

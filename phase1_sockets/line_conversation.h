@@ -75,7 +75,7 @@ class LineConversation {
 
   // --- extensions ---
 
-  /// Returns the requests whose replies come after submit(). In phase 1 it stays empty.
+  /// Returns the requests whose replies come after submit(), as a replica's do.
   AnswerQueue& queue() { return queue_; }
   const AnswerQueue& queue() const { return queue_; }
 

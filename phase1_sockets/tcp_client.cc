@@ -2,7 +2,7 @@
 //
 // driver_ has the socket, and calls send() and recv() (client/client_driver.cc). The socket never
 // blocks: deadline.wait() sleeps in ppoll() until it is ready, or the time is over.
-// client/tcp_transport.cc connects, and explains failures.
+// client/tcp_transport.cc connects, and explains failures. main() is in client/tcp_client_main.cc.
 #include <poll.h>
 
 #include <utility>

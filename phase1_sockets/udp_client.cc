@@ -2,7 +2,8 @@
 //
 // The request or its answer may get lost, and the client can't tell which. So each retry has the
 // same ID, and the server executes only the first copy. tcp_client.cc explains driver_ and
-// deadline. client/udp_transport.cc finds the server, and explains failures.
+// deadline. client/udp_transport.cc has send_once(), receive() and give_up(), which mostly deal
+// with failures. main() is in client/udp_client_main.cc.
 #include <poll.h>
 
 #include <algorithm>

@@ -1,6 +1,9 @@
 // A request's way over UDP. It has the steps of TCP, except that there is no line to find:
 //
 //   1 receive ─▶ 3 parse ─▶ 4 execute ─▶ 5 answer ─▶ 6 send
+//
+// You can skip two extensions. controls_ chooses the address from which an answer leaves, on a
+// machine with several. is_legacy marks a request in the text of the original course.
 #include "phase1_sockets/udp_server.h"
 
 #include <algorithm>
@@ -122,12 +125,12 @@ void UdpServer::execute(Command& command, Request& request) {
   if (context_.logs_requests) {
     context_.log.request(logged_client(request.from), request.number, command);
   }
-  // The service is the store. try_now() executes a request without an ID, and gives its reply.
+  // try_now() executes a request without an ID, and gives its reply.
   if (ReplyView reply; context_.service.try_now(command, reply)) {
     return answer(command, reply, request);
   }
-  // A request with an ID may be a retry, so it goes through the Deduplicator. In phase 1, submit()
-  // calls answer() at once. Only a replica answers later.
+  // A request with an ID may be a retry. submit() executes it unless the Deduplicator knows the ID,
+  // and calls answer(). It is in replicated/udp_replies.cc, because a replica's reply comes later.
   submit(command, request);
 }
 
