@@ -44,6 +44,7 @@ void FrontDoorOptions::take(const host::ServerFlags& flags) {
   security = flags.security;
   tls_ports = flags.tls_ports;
   open_port_warnings = host::open_port_warnings(flags);
+  tcp_limits.read_ahead_bytes_max = flags.read_ahead_max.value;
   memory_max = flags.memory_max.value;
   has_journal = !flags.data.empty();
   syncs_journal = flags.sync == "always";

@@ -89,7 +89,7 @@ struct FrontDoorOptions {
   /// also while the store is locked.
   std::function<std::uint64_t()> evicted{};
 
-  /// Copies the ports, their protection, and the description of the service from the flags.
+  /// Copies the ports, their protection and limits, and the description of the service.
   void take(const host::ServerFlags& flags);
 };
 
