@@ -10,7 +10,7 @@
 #include <utility>
 
 #include "common/core/check.h"
-#include "phase1_sockets/tcp/read_ahead.h"
+#include "phase1_sockets/tcp/connection_read_ahead.h"
 
 namespace kv::sockets {
 

@@ -6,7 +6,7 @@
 // memcached.
 //
 // Back-pressure: the connection keeps the answers that the kernel does not take. While it keeps too
-// many, it executes nothing, and reads only up to a limit (tcp/read_ahead.h). The kernel's buffers
+// many, it executes nothing, and reads only up to a limit (ReadAhead). The kernel's buffers
 // then fill, and TCP stops the client.
 //
 // The objects in tcp/ add TLS, graceful closing and timeouts.
@@ -23,7 +23,7 @@
 
 #include <boost/intrusive/list.hpp>
 
-#include "phase1_sockets/replicated/late_replies.h"
+#include "phase1_sockets/replicated/connection_late_replies.h"
 #include "phase1_sockets/tcp/connection_budget.h"
 #include "phase1_sockets/tcp/connection_close.h"
 #include "phase1_sockets/tcp/connection_protocol.h"

@@ -6,7 +6,7 @@
 
 #include "common/core/check.h"
 #include "phase1_sockets/connection.h"
-#include "phase1_sockets/tcp/read_ahead.h"
+#include "phase1_sockets/tcp/connection_read_ahead.h"
 
 namespace kv::sockets {
 

@@ -86,7 +86,7 @@ def test_a_warning_names_the_limit_that_has_stopped_a_client(box, shared, limit)
     send_until_closed(blocked_client(box, server), b"PING\n")
     server.stop()
     [warning] = [line for line in server.log.text.splitlines() if "event=read_ahead_full" in line]
-    assert "level=warn" in warning and limit in warning
+    assert " warn " in warning and limit in warning
 
 
 def test_a_client_goes_on_when_another_has_freed_the_shared_memory(box):

@@ -75,7 +75,7 @@ def make_certificate(folder):
     """One file with a key and a self-signed certificate, for both sides."""
     key, certificate = folder / "key.pem", folder / "tls.pem"
     subprocess.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes",
-                    "-days", "2", "-subj", "/CN=test", "-addext", "subjectAltName=IP:127.0.0.1",
+                    "-days", "90", "-subj", "/CN=test", "-addext", "subjectAltName=IP:127.0.0.1",
                     "-keyout", key, "-out", certificate], check=True, capture_output=True)
     certificate.write_text(certificate.read_text() + key.read_text())
     certificate.chmod(0o600)

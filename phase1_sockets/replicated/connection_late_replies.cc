@@ -1,4 +1,4 @@
-#include "phase1_sockets/replicated/late_replies.h"
+#include "phase1_sockets/replicated/connection_late_replies.h"
 
 #include "phase1_sockets/connection.h"
 

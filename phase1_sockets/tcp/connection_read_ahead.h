@@ -35,7 +35,7 @@ class ReadAhead {
 
  private:
   /// The shared limit counts whole blocks. One long string would take up to thrice its size.
-  static constexpr std::size_t block_bytes = 16 * 1024;
+  static constexpr std::size_t block_bytes = 8 * 1024;
   /// Other threads free the shared memory, and no event reports that.
   static constexpr Duration retry_interval = std::chrono::milliseconds{200};
 

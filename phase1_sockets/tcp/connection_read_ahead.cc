@@ -1,4 +1,4 @@
-#include "phase1_sockets/tcp/read_ahead.h"
+#include "phase1_sockets/tcp/connection_read_ahead.h"
 
 #include <string>
 
