@@ -55,15 +55,15 @@ GROUPS = {
     "lifetime": (5, ["p99.9 across a snapshot, ms N", "Restart, large / small N", "| Raft, ratio of the two | N",
                      "skipped etcd:"]),
     "rpc": (3, ["asio N", "pool N", "asleep N", "ours N", "skipped the RPC peers:"]),
-    "pipelines": (5, ["Processor time, us a command ours baseline redis", "ours / redis, INCR",
-                      "ours / baseline, HSET", "Redis is faster at"]),
+    "pipelines": (5, ["Processor time, us a command ours baseline ours*8 baseline*8 redis", "ours / redis, INCR",
+                      "ours*8 / ours, SET", "ours / baseline, HSET", "ours*8 / baseline*8, SADD", "Redis is faster at"]),
     "baseline": (6, ["Baseline: Quintet", "Phase 2, rpc,", "baseline N", "ours / baseline N"]),
     "tcp": (6, ["ours N", "quiet N", "echo N", "redis N", "memcached N", "ours / memcached N"]),
     "udp": (1, ["ours+ids N", "ours with IDs / memcached N", "ours / echo N"]),
     "clients": (5, ["redis-benchmark -t get -P 16", "ours / redis N", "ours / memcached N"]),
     "latency": (2, ["ours / echo, median latency N", "ours / echo, mean latency N"]),
     "log": (1, ["quiet N", "ours lines written", "baseline lines written", "ours / baseline N"]),
-    "memory": (4, ["Memory, N items that expire:",
+    "memory": (4, ["Memory, N items that expire:", "ours*8 N bytes an item",
                    "ours N bytes an item", "redis N bytes an item", "memcached N bytes an item"]),
     "connections": (2, ["memcached N bytes a connection", "as fast as they come: N a second"]),
 }
@@ -186,6 +186,9 @@ def published(box, tables):
     for figure, system in figures_of(tables, size=5000):
         run.figures[figure][system] = [1000] if figure.startswith("memory.") else [1000, 1000, 1000]
     run.figures["writes.small"]["phase 5"] = [25360, 26800, 24100]
+    run.figures["tcp.16.ops_per_s"] = {system: [1000] * 11 for system in tables["pipelined"].systems} | {
+        "ours": [990] * 3 + [1200] * 8, "quiet": [990] * 2 + [1200] * 9}
+    run.figures["writes.large"]["phase 4"] = [700, 800, 900]
     run.figures["memory.5000.bytes"]["ours"] = [762]
     run.figures["memory.5000.expiring"]["ours"] = [843]
     run.figures["failover.freeze"]["phase 5"] = [470, 470, 470]
@@ -224,13 +227,13 @@ def test_the_page_says_where_a_peer_is_ahead_and_where_the_client_was_the_limit(
     places = places_in(published[1])
     assert [name for name, text in places.items() if "is ahead" in text] == ["commands"]
     assert "**Redis is ahead of Quintet**" in places["commands"]
-    assert "| ZADD | 1,000.00 (1,000.00 to 1,000.00) | **3.00** (2.00 to 4.00) |" in places["commands"]
+    assert "| ZADD |" + " 1,000.00 (1,000.00 to 1,000.00) |" * 2 + " **3.00** (2.00 to 4.00) |" in places["commands"]
     assert [name for name, text in places.items() if "†" in text] == ["pipelined"]
 
 
 def test_each_claim_of_the_readme_is_a_ratio_and_links_to_a_section_with_a_chart(published, box):
     claims = places_in(published[0])["headlines"]
-    assert "1 and 25 times" in claims and "76 % of Redis's; 84 % if" in claims and "25,360" not in claims, claims
+    assert "and 25 times" in claims and "76 % of Redis's; 84 % if" in claims and "25,360" not in claims, claims
     assert "100 and 47 % if it falls silent" in claims, claims
     sections = {text.partition("\n")[0].lower().replace(" ", "-"): text for text in published[1].split("\n## ")}
     whiskers = []
@@ -238,6 +241,20 @@ def test_each_claim_of_the_readme_is_a_ratio_and_links_to_a_section_with_a_chart
         [chart] = re.findall(r"\((charts/\w+.svg)\)", sections[anchor])
         whiskers.append(len(xml.etree.ElementTree.parse(box / "docs" / chart).findall("{*}path")))
     assert whiskers == [5, 0, 4, 4]  # memory is measured once
+
+
+def test_a_rate_is_about_equal_if_its_quartiles_include_one(published):
+    claims = places_in(published[0])["headlines"]
+    assert "| about equal to the rate of Redis, while it logs each request; 1.2 times Redis's" in claims, claims
+    assert "; 0.8 times and about equal to etcd's with 100 KiB" in claims, claims
+
+
+def test_a_published_headline_has_eleven_rounds_although_the_run_has_fewer():
+    only_tcp = ("import os; os.getloadavg = lambda: (0, 0, 0); run.PUBLISHED_GROUPS = {'tcp'}\n"
+                "run.pages.publish = lambda report, root: None")
+    output = output_of("--publish", size=("--rounds", 2, "--seconds", 0.02), patch=only_tcp)
+    assert "in flight (ops_per_s, 2 rounds" in output and "16 deep (ops_per_s, 11 rounds" in output, output
+    assert "Settings: 11 rounds for the README's rates" in output, output
 
 
 def test_a_busy_machine_gives_a_warning():

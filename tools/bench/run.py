@@ -95,7 +95,8 @@ def parse_flags() -> argparse.Namespace:
               "durable, writes, paced, failover, log, memory, lifetime, pipelines and baseline")
     flag("--quick", action="store_true", help="tiny times and sizes: shows that all runs, but the figures mean nothing")
     flag("--publish", action="store_true",
-         help="waits for a quiet machine, measures all that the docs and the README show, and writes it there")
+         help="waits for a quiet machine, measures all that the docs and the README show, and writes it there; "
+              f"the README's rates get at least {pages.HEADLINE_ROUNDS_MIN} rounds")
     flags = parser.parse_args()
     if flags.publish and (flags.quick or flags.baseline or set(flags.groups) != set(GROUPS)):
         parser.error("--publish takes one whole run of this version: leave out --quick, --groups and --baseline")
@@ -107,6 +108,8 @@ def settings_of(flags: argparse.Namespace) -> Settings:
     given = {name: value for name, value in vars(flags).items() if name in names and value is not None}
     if flags.backup_keys:
         given["keys"] = flags.backup_keys[0]
+    if flags.publish:
+        given["headline_rounds_min"] = pages.HEADLINE_ROUNDS_MIN
     return dataclasses.replace(QUICK if flags.quick else Settings(), **given)
 
 

@@ -20,12 +20,17 @@ HOST = "127.0.0.1"
 class Settings:
     seconds: float = 3
     rounds: int = 5
+    headline_rounds_min: int = 1
     items: tuple[int, ...] = (1_000_000,)
     keys: int = 1000
     accept_seconds: float = 60
     scale: float = 1  # of the times and counts that have no flag
     backup_keys: tuple[int, ...] = (1_000_000, 10_000_000)
     counted_phases: tuple[int, ...] = (5, 4, 3, 1)  # a server takes seconds to start under callgrind
+
+    def headline_rounds(self) -> int:
+        """For the rates that the README shows."""
+        return max(self.rounds, self.headline_rounds_min)
 
     def scaled_seconds(self, seconds: float) -> float:
         return seconds * self.scale

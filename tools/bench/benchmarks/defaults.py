@@ -23,7 +23,7 @@ BUSY_PROCESSES = (0, 2)
 def writes(bench: Bench) -> None:
     clusters = default_clusters(bench, 4, 5, 3, size=SIZE) + etcd_cluster(bench, SIZE)
     rounds, rows = Rounds(), {"small": "64 bytes", "large": "100 KiB"}
-    for _ in range(bench.settings.rounds):
+    for _ in range(bench.settings.headline_rounds()):
         for cluster in clusters:
             with cluster.running():
                 rounds.add(cluster.name, {"small": _small_writes(bench, cluster),

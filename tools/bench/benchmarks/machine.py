@@ -33,6 +33,8 @@ def describe(bench: Bench) -> None:
     peer = [f"REDIS_SERVER={Path(REDIS_SERVER).name}"] if os.environ.get("REDIS_SERVER") else []
     say("Command", f"`{shlex.join([*peer, 'tools/bench/run.py', *sys.argv[1:]])}`")
     say("Settings", f"{settings.rounds} rounds of {settings.seconds:g} s a system, over {settings.keys:,} keys")
+    if settings.headline_rounds() > settings.rounds:
+        say("Settings", f"{settings.headline_rounds()} rounds for the README's rates")
     say("Machine", f"{_processor()}, {len(bench.cores)} cores, Linux {os.uname().release.partition('-')[0]}")
     say("Versions", f"Quintet {run([bench.program('quintet'), '--version']).split()[1]} ({_commit(bench)})")
     if bench.baseline:

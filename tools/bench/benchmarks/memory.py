@@ -10,8 +10,8 @@ from .bench import HOST, Bench
 from .processes import WAIT_TIMEOUT_S, Failure
 from .report import at_most
 from .rounds import Rounds, quotient
-from .servers import (CONNECTIONS_MAX, Server, installed, start_default, start_echo, start_memcached, start_ours,
-                      start_redis)
+from .servers import (CONNECTIONS_MAX, MANY_THREADS, Server, installed, start_default, start_echo, start_memcached,
+                      start_ours, start_redis)
 
 SETTLE_S = 2  # after the fill, a server may still move and free memory
 READ_BACK_S = 1
@@ -29,7 +29,8 @@ ACCEPTS = 100_000
 
 def items(bench: Bench) -> None:
     starts: list[Callable[[Bench], Server | None]] = [
-        *(functools.partial(start_default, is_baseline=each) for each in bench.versions()),
+        *(functools.partial(start_default, is_baseline=each, threads=threads)
+          for threads in (1, MANY_THREADS) for each in bench.versions()),
         start_redis, start_memcached]
     for count in bench.settings.items:
         for figure, words, fill, goal in (("bytes", "items", _fill, 0.999),

@@ -11,11 +11,12 @@ from pathlib import Path
 from .charts import chart
 from .comparison import LOAD_BUSY_MAX
 from .report import Report
-from .rounds import median, quotients, spread
+from .rounds import is_about_one, median, quotients, spread
 from .tables import CLAIMS, CONSENSUS, NAMES, OURS, PEERS, REFERENCES, TABLES, Row, Table
 
 PAGES = ("README.md", "docs/BENCHMARKS.md")
 PLACE = re.compile(r"^(<!-- make bench: (\S+) -->\n).*?^(<!-- end -->)$", re.MULTILINE | re.DOTALL)
+HEADLINE_ROUNDS_MIN = 11  # of a rate, so that its quartiles mean something
 SYSTEM_COLUMNS_MAX = 5  # a table with more systems gives each a row
 
 
@@ -38,31 +39,38 @@ def _facts(report: Report) -> str:
 
 
 def _headlines(report: Report) -> str:
-    def ratio(claim: str, figure: str, system: str, factor: int = 1) -> str:
-        """With two significant digits."""
+    def ratios(claim: str, figure: str, system: str) -> list[float]:
         table = CLAIMS[claim]
         [row] = [row for row in table.rows if row.per and row.figure.endswith(figure)]
-        value = factor * median(_values(report, table, _for_each_size(report, row)[0])[system])
-        return f"{float(f'{value:.2g}'):g}"
+        return _values(report, table, _for_each_size(report, row)[0])[system]
 
-    def both(claim: str, figure: str, factor: int = 1) -> str:
-        return " and ".join(ratio(claim, figure, system, factor) for system in CONSENSUS)
+    def rate(claim: str, figure: str, *systems: str) -> str:
+        """The words before "the rate of"."""
+        return " and ".join("about equal to" if is_about_one(each) else f"{_two_digits(median(each))} times"
+                            for each in (ratios(claim, figure, system) for system in systems))
+
+    def percent(claim: str, figure: str, *systems: str) -> str:
+        return " and ".join(_two_digits(100 * median(ratios(claim, figure, system))) for system in systems) + " %"
 
     page = PAGES[1]
     return markdown([
         ["Measured with default flags, unless the row names one", "Quintet beside its peer"],
         [f"[Pipelined requests]({page}#pipelined-requests), one core and `--threads 1`, in its own protocol",
-         f"{ratio('pipelined', 'ops_per_s', 'ours')} times the rate of Redis, while it logs each request; "
-         f"{ratio('pipelined', 'ops_per_s', 'quiet')} times with `--log-level warn`"],
+         f"{rate('pipelined', 'ops_per_s', 'ours')} the rate of Redis, while it logs each request; "
+         f"{rate('pipelined', 'ops_per_s', 'quiet')} Redis's with `--log-level warn`"],
         [f"[Memory for a small item]({page}#memory-for-an-item), with `--threads 1`",
-         f"{ratio('memory', 'bytes', 'ours', 100)} % of Redis's; "
-         f"{ratio('memory', 'expiring', 'ours', 100)} % if the item expires"],
+         f"{percent('memory', 'bytes', 'ours')} of Redis's; "
+         f"{percent('memory', 'expiring', 'ours')} if the item expires"],
         [f"[Durable writes]({page}#durable-writes) of Paxos and Raft, three replicas on one machine",
-         f"{both('writes', 'small')} times the rate of etcd with values of 64 bytes; "
-         f"{both('writes', 'large')} times with 100 KiB"],
+         f"{rate('writes', 'small', *CONSENSUS)} the rate of etcd with values of 64 bytes; "
+         f"{rate('writes', 'large', *CONSENSUS)} etcd's with 100 KiB"],
         [f"[Failover]({page}#failover) of Paxos and Raft, until the next write",
-         f"{both('failover', 'kill', 100)} % of etcd's time if the leader's process is killed; "
-         f"{both('failover', 'freeze', 100)} % if it falls silent, because their timeouts are shorter"]])
+         f"{percent('failover', 'kill', *CONSENSUS)} of etcd's time if the leader's process is killed; "
+         f"{percent('failover', 'freeze', *CONSENSUS)} if it falls silent, because their timeouts are shorter"]])
+
+
+def _two_digits(value: float) -> str:
+    return f"{float(f'{value:.2g}'):g}"
 
 
 def _chart(report: Report, table: Table) -> str:

@@ -6,7 +6,7 @@ from .bench import Bench
 from .redis_load import DEPTH, KEYS, TESTS, fill, one_turn, pipelined
 from .report import at_least
 from .rounds import Rounds
-from .servers import REDIS_TOOLS, installed, start_ours_by_resp, start_redis
+from .servers import MANY_THREADS, REDIS_TOOLS, installed, phase_1_name, start_ours_by_resp, start_redis
 
 GOALS = {"set": 1, "incr": 1, "hset": 0.8, "sadd": 0.8, "zadd": 0.5}
 
@@ -14,8 +14,8 @@ GOALS = {"set": 1, "incr": 1, "hset": 0.8, "sadd": 0.8, "zadd": 0.5}
 def pipelines(bench: Bench) -> None:
     if not bench.has(REDIS_TOOLS):
         return
-    ours = [start_ours_by_resp(bench, "baseline" if is_baseline else "ours", is_baseline=is_baseline)
-            for is_baseline in bench.versions()]
+    ours = [start_ours_by_resp(bench, is_baseline, threads)
+            for threads in (1, MANY_THREADS) for is_baseline in bench.versions()]
     servers, rounds = installed(*ours, start_redis(bench)), Rounds()
     for test in TESTS:
         for server in servers:
@@ -32,8 +32,10 @@ def pipelines(bench: Bench) -> None:
     ratios = {test: rounds.ratio("redis", "ours", test) for test in TESTS}
     for test, ratio in ratios.items():
         report.judge(f"ours / redis, {test.upper()}", ratio, at_least(GOALS[test]))
-    for test in TESTS:
-        report.show_pairs(f"ours / baseline, {test.upper()}", rounds.ratios("baseline", "ours", test))
+    threaded, threaded_baseline = (phase_1_name(is_baseline, MANY_THREADS) for is_baseline in (False, True))
+    for system, other in (threaded, "ours"), ("ours", "baseline"), (threaded, threaded_baseline):
+        for test in TESTS:
+            report.show_pairs(f"{system} / {other}, {test.upper()}", rounds.ratios(other, system, test))
     if "redis" in rounds:
         report.words("Redis is faster at", ", ".join(test.upper() for test, ratio in ratios.items()
                                                      if ratio is not None and ratio < 1) or "none")

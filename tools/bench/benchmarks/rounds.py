@@ -18,6 +18,12 @@ def spread(values: Sequence[float]) -> tuple[float, float, float]:
     return median(values), min(values), max(values)
 
 
+def is_about_one(ratios: Sequence[float]) -> bool:
+    """Whether 1 lies between the quartiles. It needs two ratios or more."""
+    lower, _, upper = statistics.quantiles(ratios)
+    return lower <= 1 <= upper
+
+
 def quotients(values: Sequence[float], others: Sequence[float]) -> list[float]:
     return [quotient(value, other) for value, other in zip(values, others, strict=True)]
 

@@ -12,6 +12,7 @@ from .processes import Command, Cores, Failure, Process
 
 START_ATTEMPTS = 3  # for example, the UDP port of a free TCP port may be in use
 CONNECTIONS_MAX = 19_000
+MANY_THREADS = 8  # a laptop's default
 
 REDIS_SERVER = os.environ.get("REDIS_SERVER") or "redis-server"
 REDIS = Peer("Redis", (REDIS_SERVER,))
@@ -65,18 +66,23 @@ def start_ours(bench: Bench, *flags: str | int, name: str = "ours") -> Server:
     return start_server(bench, name, command, "line")
 
 
-def start_default(bench: Bench, is_baseline: bool = False) -> Server:
-    """Phase 1. It has one thread for its one core, and otherwise default flags. So it logs each request."""
-    name = "baseline" if is_baseline else "ours"
+def phase_1_name(is_baseline: bool = False, threads: int = 1) -> str:
+    return ("baseline" if is_baseline else "ours") + (f"*{threads}" if threads > 1 else "")
+
+
+def start_default(bench: Bench, is_baseline: bool = False, threads: int = 1) -> Server:
+    """Phase 1 with default flags, except for its threads. So it logs each request."""
+    name = phase_1_name(is_baseline, threads)
     command: Command = [bench.program("phase1_server", is_baseline), "--tcp", 0, "--udp", 0, "--resp", 0,
-                        "--threads", 1, "--log", log_of(bench, name)]
+                        "--threads", threads, "--log", log_of(bench, name)]
     return start_server(bench, name, command, "line")
 
 
-def start_ours_by_resp(bench: Bench, name: str = "ours", launcher: Command = (), is_baseline: bool = False) -> Server:
-    """Phase 1, with one thread. `launcher` stands before the server's command."""
+def start_ours_by_resp(bench: Bench, is_baseline: bool = False, threads: int = 1, launcher: Command = ()) -> Server:
+    """Phase 1 without the request log. `launcher` stands before the server's command."""
+    name = phase_1_name(is_baseline, threads)
     command: Command = [*launcher, bench.program("phase1_server", is_baseline), "--tcp", "off", "--udp", "off",
-                        "--resp", 0, "--threads", 1, "--log", log_of(bench, name), "--log-level", "warn"]
+                        "--resp", 0, "--threads", threads, "--log", log_of(bench, name), "--log-level", "warn"]
     return start_server(bench, name, command, "resp")
 
 

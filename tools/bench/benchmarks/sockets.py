@@ -18,7 +18,8 @@ def tcp(bench: Bench) -> None:
     cases = [Case(server) for server in servers]
     for depth, words, echo_goal, redis_goal, logging_goal in ((1, "one request each in flight", 0.97, 1.12, 1),
                                                               (16, "16 deep", 0.85, 1.6, 1.5)):
-        rounds = compare(bench, f"TCP, {CLIENTS} connections, {words}", "ops_per_s", cases, Load(CLIENTS, depth))
+        load = Load(CLIENTS, depth, rounds=bench.settings.headline_rounds() if depth > 1 else bench.settings.rounds)
+        rounds = compare(bench, f"TCP, {CLIENTS} connections, {words}", "ops_per_s", cases, load)
         bench.report.judge("quiet / echo", rounds.ratio("quiet", "echo", "ops_per_s"), at_least(echo_goal))
         bench.report.judge("quiet / redis", rounds.ratio("quiet", "redis", "ops_per_s"), at_least(redis_goal))
         bench.report.judge("ours / redis", rounds.ratio("ours", "redis", "ops_per_s"), at_least(logging_goal))

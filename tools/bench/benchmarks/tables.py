@@ -7,6 +7,7 @@ from .sentinel import CASES, OTHER_LIBRARIES
 # The page's name for each system of the groups. A reference is no store, so it never counts as the best.
 OURS = {"ours": "Quintet", "phase 3": "2PC", "phase 4": "Paxos", "phase 5": "Raft", "gateway": "Quintet's gateway",
         "ours+ids": "Quintet with request IDs", "quiet": "Quintet with `--log-level warn`",
+        "ours*8": "Quintet with `--threads 8`",
         "asleep": "Quintet with `--spin 0s`", "pool": "Quintet with `--handlers pool`",
         "phase 2": "One server, no disk", "phase 4+": "Paxos, a thread for each role",
         "phase 3*": "2PC", "phase 4*": "Paxos", "phase 5*": "Raft"}
@@ -57,7 +58,7 @@ WRITES = "replicas.w{}.ops_per_s"
 CLAIMS = {
     "pipelined": Table("Pipelined GETs and PUTs", TCP_SERVERS, [
         Row("Requests a second", "tcp.16.ops_per_s"), Row("Ratio to Redis", "tcp.16.ops_per_s", 2, per="redis")]),
-    "memory": Table("Memory for an item", SERVERS[:3], [
+    "memory": Table("Memory for an item", ("ours", "ours*8", "redis", "memcached"), [
         Row("Bytes, with {} items stored", "memory.{}.bytes", 1),
         Row("Ratio to Redis", "memory.{}.bytes", 2, per="redis"),
         Row("Bytes, with {} items that expire", "memory.{}.expiring", 1),
@@ -120,7 +121,7 @@ TABLES = CLAIMS | {
         *(Row(f"{words}, {depth} in flight", f"clients.{load}.{depth}.ops_per_s") for depth in (1, 16)
           for load, words in (("resp", "GET and SET by `quintet bench`"), ("get", "GET"), ("set", "SET"))),
         Row("HSET, 1 in flight", "commands.hset"), Row("A one-line script, 1 in flight", "commands.script")]),
-    "commands": Table("Processor time for a command, µs", BESIDE_REDIS, [
+    "commands": Table("Processor time for a command, µs", ("ours", "ours*8", "redis"), [
         Row(test.upper(), f"pipelines.{test}", 2) for test in ("set", "incr", "hset", "sadd", "zadd")]),
     "memcache": Table("Requests a second", ("ours", "memcached"), [
         Row("memcached's protocol", "clients.memcache.ops_per_s")]),
