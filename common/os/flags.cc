@@ -489,7 +489,7 @@ std::optional<int> Flags::parse(std::vector<std::string> arguments, std::string&
   }
   error = parser_->program + ": " + why + " (see --help)";
   std::ranges::replace_if(
-      error, [](char byte) { return byte >= 0 && byte < ' '; }, '?');
+      error, [](unsigned char byte) { return byte < ' '; }, '?');
   error += '\n';
   return exit_wrong_flag;
 }

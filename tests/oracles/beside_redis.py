@@ -89,6 +89,13 @@ def comparable(words, answer):
     return Value(answer.kind, sorted(parts)) if name in UNORDERED else answer
 
 
+def as_on_x86(answer):
+    """A script's number from 2^63 on gives the highest integer in Redis on Arm. No smaller double gives that one."""
+    if answer == Value(":", 2**63 - 1):
+        return Value(":", -2**63)
+    return Value(answer.kind, tuple(map(as_on_x86, answer.content))) if isinstance(answer.content, tuple) else answer
+
+
 def agree(words, theirs, ours):
     name = words[0].lower()
     if theirs.kind == ours.kind == ":" and name in TIMES and min(theirs.content, ours.content) > 0:
@@ -117,7 +124,9 @@ class Pair:
     def answers(self, requests):
         self.run.story[1:] = self.run.story[1:][-8:]
         self.run.tell(" | ".join(str(words_of(request))[:400] for request in requests))
-        return list(zip(self.redis.pipeline(requests), self.quintet.pipeline(requests)))
+        theirs = [as_on_x86(answer) if words_of(request)[0].lower().startswith(b"eval") else answer
+                  for request, answer in zip(requests, self.redis.pipeline(requests))]
+        return list(zip(theirs, self.quintet.pipeline(requests)))
 
     def compare(self, request, theirs, ours):
         require(agree(words_of(request), theirs, ours), SAME, f"{request}\n    Redis: {theirs}\n  Quintet: {ours}")

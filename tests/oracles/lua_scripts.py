@@ -29,6 +29,7 @@ STATEMENTS = [
     "math.randomseed(7) return {math.random(1000), math.random(-5, 5), tostring(math.random())}", "math.random(0)",
     "local t = {3, 1, 2} table.sort(t) table.insert(t, 2, 9) return {table.remove(t, 1), t}", "table.sort({1, 'a'})",
     "return {unpack({1, 2, 3}, 2)}", "return unpack({}, 1, 1e6)", "return string.rep('ab', 2) .. ('x'):rep(-1)",
+    "return {('aa'):gsub('a', 'b', math.huge)}", "return {('aa'):gsub('a', 'b', 2^32 + 1)}",
     "return loadstring('return 1 + 1')()", "return {bit.band(12, 10), bit.tohex(255, -4), bit.lshift(1, 31)}",
     "return cjson.decode('{')", "return cjson.decode('[1, null, \"\\\\u00e9\"]')[3]", "return cjson.encode({[99]=1})",
     "local t = {} t[1] = t return cjson.encode(t)", "local t = {} t[1] = t return cmsgpack.pack(t)",

@@ -428,7 +428,8 @@ int string_gsub(lua_State* lua) {
   const ByteView text = string_argument(lua, 1);
   ByteView pattern = pattern_at(lua, 2);
   const bool is_text = lua_isstring(lua, 3) != 0;
-  const lua_Integer most = luaL_optinteger(lua, 4, std::ssize(text) + 1);
+  // An int, as in Lua's own gsub. So math.huge replaces nothing: it is 0 on x86, and -1 on Arm.
+  const int most = luaL_optint(lua, 4, std::ssize(text) + 1);
   luaL_argcheck(lua, is_text || lua_isfunction(lua, 3) || lua_istable(lua, 3), 3,
                 "string/function/table expected");
   const std::size_t last = take_anchor(pattern) ? 0 : text.size();

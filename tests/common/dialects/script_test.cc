@@ -55,6 +55,12 @@ BOOST_AUTO_TEST_CASE(a_lock_is_released_by_who_holds_it) {
   }
 }
 
+BOOST_AUTO_TEST_CASE(gsub_takes_its_count_as_an_int_on_every_processor) {
+  World world;
+  BOOST_TEST(world.eval("return (('aa'):gsub('a', 'b', math.huge))") == "$2\r\naa\r\n");
+  BOOST_TEST(world.eval("return (('aa'):gsub('a', 'b', 2^32 + 1))") == "$2\r\nba\r\n");
+}
+
 BOOST_AUTO_TEST_CASE(scripts_are_known_by_their_hash) {
   World world;
   const std::string name = sha1_of("return 1");
