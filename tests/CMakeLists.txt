@@ -124,6 +124,10 @@ saved_run(3 burst_behind_a_lock 1256 --commands --conflict wait-die)
 saved_run(3 founder_hears_a_foreign_list 1798328377 --operated)
 saved_run(3 removed_disk_restarts 931595 --operated)
 
+# It builds the simulators with a second compiler.
+check_with_pytest(compilers "compilers;deep" tests/compilers_test.py)
+set_tests_properties(compilers PROPERTIES PROCESSORS ${two_cores} COST ${before_suites} TIMEOUT 3000)
+
 add_subdirectory(e2e)
 
 # The judge finds planted bugs, and passes right programs.

@@ -375,7 +375,8 @@ void Swarm::draw_losses(Random& random) {
   const auto drawn = static_cast<std::uint32_t>(random.between(std::min(spare, 1U), spare));
   // Where writes need all members, the operator removes missing ones early, and has fewer left.
   const double often = protocol_.one_disk_is_enough ? 0.55 : 0.8;
-  const std::uint32_t losses = (random.chance(often) ? drawn : 0) + (random.chance(0.01) ? 1 : 0);
+  const std::uint32_t tolerated = random.chance(often) ? drawn : 0;
+  const std::uint32_t losses = tolerated + (random.chance(0.01) ? 1 : 0);
   const auto deaths =
       static_cast<std::uint32_t>(random.chance(0.3) ? random.between(0, losses) : 0);
   for (std::uint32_t i = deaths; i < losses; ++i) {
@@ -435,8 +436,8 @@ void Swarm::draw_narrow_links() {
 void Swarm::draw_loss(Random& random) {
   Fault fault;
   fault.who = random.chance(0.3) ? "leader" : std::to_string(random.between(1, scenario_.nodes));
-  fault.at = random.between(first_fault_at, first_fault_at + horizon_) +
-             (random.chance(0.96) ? founded_at : Duration{});
+  fault.at = random.chance(0.96) ? founded_at : Duration{};
+  fault.at += random.between(first_fault_at, first_fault_at + horizon_);
   fault.lasts = random.between(milliseconds{5}, milliseconds{800});
   fault.damage = random.chance(0.75) ? DiskDamage::wiped : DiskDamage::rot;
   scenario_.faults.push_back(fault);

@@ -94,7 +94,8 @@ void World::refuse_redial(Link link, Share chance) {
   const Send signal{link.from, wire::encode_link_signal({.event = wire::LinkEvent::refused})};
   const std::uint32_t item = enclose(link.to, signal, 0);
   envelopes[item].is_local = true;
-  after(random_.between(redial_least, 2 * redial_least) + 2 * door_delay({}),
+  const Duration round_trip = 2 * door_delay({});
+  after(random_.between(redial_least, 2 * redial_least) + round_trip,
         {.kind = EventKind::message, .target = link.from.value, .item = item});
 }
 

@@ -86,7 +86,8 @@ Workload::Workload(const Mix& mix)
   const std::size_t wanted = script_requests(mix);
   const KeyDraw keys{mix.keys, mix.skew};
   while (script_.count() < wanted) {
-    append(script_, keys.draw(random), random.below(100) < mix.gets_percent);
+    const bool gets = random.below(100) < mix.gets_percent;
+    append(script_, keys.draw(random), gets);
   }
 }
 
