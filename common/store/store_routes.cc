@@ -1,3 +1,6 @@
+// A PUT ends in Store::write() of store.cc, which puts the value into the hash table. If you follow
+// your first PUT, go on there: this file only chooses the shortest way to it.
+//
 // The routes by which a written string reaches the table. The first one that fits applies. All end
 // in write(). Routes 5 and 6 are the general ones; 1, 3 and 4 only save time.
 //

@@ -13,9 +13,11 @@
 
 #include "common/core/bytes.h"
 #include "common/kv/program.h"
-#include "common/store/commands/workspace.h"
 
 namespace kv::commands {
+
+inline constexpr const char* why_too_much_is_written =
+    "one request writes at most 4 MiB, with the names of all keys that it has read";
 
 class CommitSize {
  public:
@@ -55,25 +57,5 @@ class CommitSize {
   std::size_t command_bytes_ = 0;
   std::size_t key_bytes_ = 0;
 };
-
-/// The keys, fields or members that a command names: each `step`th word, from the first on.
-struct NamedWords {
-  std::span<const ByteView> words;
-  std::size_t step = 1;
-};
-
-/// As foresee_writes(), once the commit depends on the values.
-void weigh_writes(Workspace& items, const NamedWords& names,
-                  const std::function<std::size_t(std::size_t)>& bytes_of);
-
-/// Refuses a command before it changes anything, if its writes can't fit into its commit.
-/// `bytes_of(n)` is the least that the command writes for its nth name, if no later name repeats
-/// that one. It may read the command's own collection, which costs no work.
-void foresee_writes(Workspace& items, const NamedWords& names, const auto& bytes_of) {
-  if (const CommitSize* const size = items.commit_size();
-      size != nullptr && size->depends_on_values()) [[unlikely]] {
-    weigh_writes(items, names, bytes_of);
-  }
-}
 
 }  // namespace kv::commands

@@ -12,12 +12,10 @@
 
 #include "common/core/bytes.h"
 #include "common/kv/program.h"
+#include "common/store/commands/commit_size.h"
 #include "common/store/commands/workspace.h"
 
 namespace kv::commands {
-
-inline constexpr const char* why_too_much_is_written =
-    "one request writes at most 4 MiB, with the names of all keys that it has read";
 
 /// Adds a builtin command to Workspace::recording(), unless that is null or too long for a program.
 /// If the command has drawn random numbers, `seed` is the workspace's seed before it.

@@ -4,7 +4,7 @@
 
 #include "common/store/commands/call.h"
 #include "common/store/commands/collections/hash.h"
-#include "common/store/commands/commit_size.h"
+#include "common/store/commands/foreseen_writes.h"
 #include "common/store/commands/glob.h"
 
 namespace kv::commands {

@@ -3,7 +3,7 @@
 
 #include "common/core/number_text.h"
 #include "common/store/commands/call.h"
-#include "common/store/commands/commit_size.h"
+#include "common/store/commands/foreseen_writes.h"
 
 namespace kv::commands {
 namespace {

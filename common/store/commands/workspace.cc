@@ -6,7 +6,6 @@
 #include "common/core/hash.h"
 #include "common/core/varint.h"
 #include "common/store/commands/commit_size.h"
-#include "common/store/commands/replay.h"
 
 namespace kv::commands {
 namespace {

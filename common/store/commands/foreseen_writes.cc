@@ -1,11 +1,11 @@
-#include "common/store/commands/commit_size.h"
+#include "common/store/commands/foreseen_writes.h"
 
+#include <algorithm>
 #include <cstdint>
 
 #include <boost/unordered/unordered_flat_set.hpp>
 
 #include "common/core/hash.h"
-#include "common/store/commands/replay.h"
 
 namespace kv::commands {
 
