@@ -1,6 +1,9 @@
 // Sets up jemalloc in a server, before main(). allocator.cmake says which programs link this file.
 #include <jemalloc/jemalloc.h>
+#include <sys/mman.h>
 
+#include <cstddef>
+#include <exception>
 #include <utility>
 
 /// The environment variable MALLOC_CONF overrides each of these.
@@ -17,6 +20,17 @@ const char* malloc_conf =
     "thp:never";
 
 namespace {
+
+/// If `ulimit -v` has left no space for the first thread's cache, jemalloc crashes in the next
+/// allocation. This runs after before_main.h, whose handler finds ENOMEM in errno, and says so.
+[[gnu::constructor(102)]] void ensure_address_space() {
+  constexpr std::size_t bytes = 8 * 1024 * 1024;
+  void* const space = ::mmap(nullptr, bytes, PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+  if (space == MAP_FAILED) {
+    std::terminate();
+  }
+  ::munmap(space, bytes);
+}
 
 /// Starts the thread that returns free pages while the server is idle. If the system refuses it, it
 /// also refuses the server's first own thread, and the server says in one line what to do. So

@@ -147,7 +147,7 @@ def test_with_any_number_of_descriptors_a_server_serves_or_says_why_not(box, pha
 
 @each_phase
 def test_with_any_memory_a_server_serves_or_says_why_not(box, phase):
-    assert any(serves_under(box, phase, f"--as={most * MIB}") for most in range(32, 1024, 3))
+    assert any(serves_under(box, phase, f"--as={most * MIB}") for most in range(20, 1024, 3))
 
 
 @pytest.mark.parametrize("protocol", PROTOCOLS)
