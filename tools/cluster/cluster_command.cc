@@ -7,10 +7,10 @@
 #include <csignal>
 #include <filesystem>
 #include <functional>
-#include <thread>
 
 #include "common/os/flags.h"
 #include "common/os/log.h"
+#include "common/os/process/processors.h"
 #include "common/os/process/server_process.h"
 #include "common/os/process/signal_watch.h"
 #include "common/os/process/standard_output.h"
@@ -80,8 +80,7 @@ void use_thread_pool(cluster::Plan& plan) {
   if (cluster::server_flag_of(plan, "--handlers").empty()) {
     plan.server_flags.insert(plan.server_flags.begin(), {"--handlers", "pool"});
   }
-  if (cluster::server_flag_of(plan, "--threads").empty() &&
-      std::thread::hardware_concurrency() < 2) {
+  if (cluster::server_flag_of(plan, "--threads").empty() && host::usable_processors() < 2) {
     plan.server_flags.insert(plan.server_flags.begin(), {"--threads", "2"});
   }
 }

@@ -11,18 +11,17 @@ constexpr int reserve_min = 4;
 constexpr int reserve_max = 32;
 constexpr int used_from_the_start = 32;  // approximately
 
-/// All descriptor numbers are lower than this.
-int descriptors_end() {
-  rlimit limit{};
-  ::getrlimit(RLIMIT_NOFILE, &limit);
-  return static_cast<int>(std::min<rlim_t>(limit.rlim_cur, INT32_MAX));
-}
-
 int reserve(int end) {
   return std::clamp((end - used_from_the_start) / 2, reserve_min, reserve_max);
 }
 
 }  // namespace
+
+int descriptors_end() {
+  rlimit limit{};
+  ::getrlimit(RLIMIT_NOFILE, &limit);
+  return static_cast<int>(std::min<rlim_t>(limit.rlim_cur, INT32_MAX));
+}
 
 bool is_for_clients(int descriptor) {
   const int end = descriptors_end();

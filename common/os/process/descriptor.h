@@ -31,6 +31,9 @@ class Descriptor {
   int number_ = -1;
 };
 
+/// All descriptor numbers are lower than this.
+int descriptors_end();
+
 /// Whether a client's connection may keep this descriptor. The system hands out the lowest free
 /// number, so a high number means that few are left. The server reserves half of the descriptors
 /// beyond the first 32, but at least 4 and at most 32. Half of the reserve is for its files.

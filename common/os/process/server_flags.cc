@@ -2,16 +2,24 @@
 
 #include <algorithm>
 #include <memory>
-#include <thread>
 
 #include "common/core/check.h"
 #include "common/os/disk/directory_owner.h"
+#include "common/os/process/descriptor.h"
+#include "common/os/process/processors.h"
 #include "common/os/sockets/announced_address.h"
 
 namespace kv::host {
 namespace {
 
 constexpr std::uint32_t threads_max = 1024;
+
+/// The threads may take a quarter of the descriptors. An event loop has 6, and an RPC thread 3.
+std::uint32_t default_threads(Phase phase) {
+  const int descriptors_each = phase == Phase::sockets ? 6 : 6 + 3;
+  const auto affordable = static_cast<std::uint32_t>(descriptors_end() / 4 / descriptors_each);
+  return std::clamp(std::min(usable_processors(), affordable), 1U, threads_max);
+}
 
 void add_log_flags(Flags& flags, Phase phase, ServerFlags& target) {
   const std::string folder{folder_of(phase)};
@@ -198,7 +206,7 @@ std::string_view folder_of(Phase phase) {
 
 void add_server_flags(Flags& flags, Phase phase, ServerFlags& target,
                       const std::vector<std::string>& roles) {
-  target.threads = std::clamp(std::thread::hardware_concurrency(), 1U, threads_max);
+  target.threads = default_threads(phase);
   flags.add("--tcp", target.tcp, "the line protocol over TCP; off closes it, 0 takes a free port");
   const auto given = std::make_shared<GivenAccessFlags>();
   flags.add_value(
@@ -248,9 +256,11 @@ void add_server_flags(Flags& flags, Phase phase, ServerFlags& target,
       "as in Redis: what its subscribers learn about keys; KEA is all");
   flags.add("--http", target.http, "/metrics, /status, /healthz and /livez");
   if (phase <= Phase::rpc) {
+    const std::string what = phase == Phase::sockets
+                                 ? "event loops"
+                                 : "threads for RPC, for the other ports, and in the pool";
     flags.add("--threads", target.threads, {.least = 1, .most = threads_max},
-              phase == Phase::sockets ? "event loops"
-                                      : "threads for RPC, for the other ports, and in the pool");
+              what + "; by default one for each usable core");
   }
   flags.topic("Debugging");
   add_log_flags(flags, phase, target);

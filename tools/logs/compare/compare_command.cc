@@ -11,6 +11,7 @@
 
 #include "common/core/transformed.h"
 #include "common/os/flags.h"
+#include "common/os/process/processors.h"
 #include "tools/logs/compare/compare_table.h"
 #include "tools/logs/compare/report.h"
 #include "tools/logs/compare/run_finder.h"
@@ -51,7 +52,7 @@ void read_all(std::vector<logs::Group>& runs) {
       read_one(runs[mine]);
     }
   };
-  const std::size_t cores = std::max(1U, std::thread::hardware_concurrency());
+  const std::size_t cores = host::usable_processors();
   std::vector<std::jthread> others;
   for (std::size_t i = 1; i < std::min({runs.size(), cores, readers_max}); ++i) {
     others.emplace_back(work);
