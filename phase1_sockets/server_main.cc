@@ -44,7 +44,7 @@ void declare(host::Flags& flags, Settings& settings) {
   flags.add("--connections-max", settings.connections_max, {.least = 1},
             "TCP connections at once; more are refused");
   flags.add("--output-max", settings.output_bytes_max,
-            "output that may wait for one client before its requests are left unread");
+            "output that may wait for one client before its requests wait too");
   flags.add("--udp-answer-max", settings.udp_answer_bytes_max,
             {.least = 0, .most = datagram_bytes_max},
             "bytes of a UDP answer, more become an ERROR; 0: 65507 on loopback, else 1400");
@@ -103,8 +103,8 @@ int run(Settings& settings) {
     };
   }
   const std::uint64_t seed = host::seed_or_drawn(settings.server.seed);
-  const std::size_t threads = settings.server.threads;
-  const Backend backend{threads == 1 ? 1 : 16 * threads, seed, settings.server.memory_max.value,
+  const std::size_t shards = settings.server.threads == 1 ? 1 : ShardedStore::shards_default;
+  const Backend backend{shards, seed, settings.server.memory_max.value,
                         settings.when_full == "evict" ? WhenFull::evict : WhenFull::refuse,
                         settings.server.history_max.value};
   if (log.wants(Level::debug)) {

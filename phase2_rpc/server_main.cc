@@ -21,9 +21,9 @@ int main(int argc, char** argv) {
     return *exit_code;
   }
   const auto open = [&server = settings.server](host::Log& log, std::uint64_t seed) {
-    const auto backend =
-        std::make_shared<sockets::Backend>(16 * server.threads, seed, server.memory_max.value,
-                                           sockets::WhenFull::refuse, server.history_max.value);
+    const auto backend = std::make_shared<sockets::Backend>(
+        ShardedStore::shards_default, seed, server.memory_max.value, sockets::WhenFull::refuse,
+        server.history_max.value);
     if (log.wants(Level::debug)) {
       backend->once->observe_repetitions([&log](const Origin& origin) {
         host::LogWriter{log}.write(Level::debug, wire::repetition_fields(origin));

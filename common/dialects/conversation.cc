@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <array>
+#include <functional>
 #include <span>
 #include <utility>
 
@@ -9,6 +10,7 @@
 #include "common/core/varint.h"
 #include "common/dialects/parsers/resp.h"
 #include "common/store/commands/request.h"
+#include "common/store/shards.h"
 
 namespace kv::commands {
 namespace {
@@ -111,6 +113,8 @@ Conversation::State Conversation::serve(Bytes& out, Owner& owner) {
     }
     if (Store* const store = service.near_store(); store != nullptr && ending_.empty()) {
       serve_near(*store, out, owner);
+    } else if (Shards* const shards = service.near_shards(); shards != nullptr && ending_.empty()) {
+      serve_near(*shards, out, owner);
     } else if (service.is_local() && ending_.empty()) {
       serve_plain(service, out, owner);
     }
@@ -145,10 +149,12 @@ std::optional<Conversation::State> Conversation::serve_listener(Bytes& out, Owne
 /// Queues requests for the store, or begins a job. Returns the state if no further request can
 /// begin now.
 std::optional<Conversation::State> Conversation::take_requests(Bytes& out, Owner& owner) {
-  // A store that other threads use too would hold many locks for a long program.
   Service& service = owner.runner().service();
-  const bool is_near = service.near_store() != nullptr;
-  const std::size_t most = service.is_local() && !is_near ? 1 : requests_together_max;
+  const bool has_shards = service.near_shards() != nullptr;
+  const bool is_near = has_shards || service.near_store() != nullptr;
+  const std::size_t most = has_shards                       ? Shards::at_once_max
+                           : service.is_local() && !is_near ? 1
+                                                            : requests_together_max;
   while (queued_.size() < most && requests_.size() + early_answers_.size() < program_bytes_enough) {
     if (wire::ShortRequest next; is_near && !queued_.empty() && read_short(unread_, next)) {
       break;  // serve_near() is faster
@@ -219,10 +225,12 @@ void Conversation::consume() {
 
 // --- short requests ------------------------------------------------------------------------------
 
-/// Executes gets and sets directly in a store of this thread. Reads several at once, so that the
+/// Executes gets and sets directly in a local store. Reads several at once, so that the
 /// CPU fetches their entries together. After a request that it can't execute, it reads one at a
 /// time again.
-void Conversation::serve_near(Store& store, Bytes& out, Owner& owner) {
+template <typename StoreOrShards>
+void Conversation::serve_near(StoreOrShards& store, Bytes& out, Owner& owner) {
+  static_assert(short_most <= Shards::at_once_max);
   // Static, because initializing them for each call would take longer than a request.
   static thread_local std::array<wire::ShortRequest, short_most> requests;
   static thread_local std::array<HashedKey, short_most> keys;
@@ -267,7 +275,15 @@ bool Conversation::serve_short(const wire::ShortRequest& request, const HashedKe
   return true;
 }
 
-/// The same for a local store that other threads use too. A request that it refuses takes the usual
+bool Conversation::serve_short(const wire::ShortRequest& request, const HashedKey& key,
+                               Shards& shards, Bytes& out, Owner& owner) {
+  bool is_served = false;
+  const auto work = [&](Store& store) { is_served = serve_short(request, key, store, out, owner); };
+  shards.with_store_of(key.key, std::cref(work));
+  return is_served;
+}
+
+/// The same for a local store with a memory limit. A request that it refuses takes the usual
 /// way after that.
 void Conversation::serve_plain(Service& service, Bytes& out, Owner& owner) {
   static thread_local Command command;
@@ -295,14 +311,22 @@ void Conversation::serve_plain(Service& service, Bytes& out, Owner& owner) {
 // --- programs ------------------------------------------------------------------------------------
 
 void Conversation::send(Bytes& out, Owner& owner) {
+  Service& service = owner.runner().service();
+  Shards* const shards = service.near_shards();
+  if (shards != nullptr && !attempts_.has_failed()) {
+    if (const std::size_t done = shards->try_requests(requests_, out); done > 0) {
+      return drop(done);
+    }
+  }
+  // A program of several requests would hold the locks of many shards.
+  const std::size_t most = shards != nullptr ? 1 : std::min(queued_.size(), sent_max_);
   sent_ = 1;
-  while (sent_ < std::min(queued_.size(), sent_max_) && !queued_[sent_].is_job &&
+  while (sent_ < most && !queued_[sent_].is_job &&
          (may_mix_ || queued_[sent_].writes == queued_.front().writes)) {
     ++sent_;
   }
   static thread_local Command command;
   write_program(sent_, command);
-  Service& service = owner.runner().service();
   // After a failure it lets the loop serve others, since it may wait for the turn of one of them.
   if (ReplyView reply; !attempts_.has_failed() && service.try_now(command, reply)) {
     hear(reply, out, owner.runner());

@@ -185,8 +185,11 @@ class Conversation {
   void take(ByteView bytes);
   void keep_rest();
 
-  void serve_near(Store& store, Bytes& out, Owner& owner);
+  template <typename StoreOrShards>
+  void serve_near(StoreOrShards& store, Bytes& out, Owner& owner);
   bool serve_short(const wire::ShortRequest& request, const HashedKey& key, Store& store,
+                   Bytes& out, Owner& owner);
+  bool serve_short(const wire::ShortRequest& request, const HashedKey& key, Shards& shards,
                    Bytes& out, Owner& owner);
   void serve_plain(Service& service, Bytes& out, Owner& owner);
 

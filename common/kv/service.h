@@ -12,6 +12,7 @@ namespace kv {
 
 class ChangeFeed;
 class Items;
+class Shards;
 class Store;
 class SubscriberCounts;
 struct Basis;
@@ -35,7 +36,7 @@ class Service {
 
   /// Like submit(), but the service may wait until begin() before it starts. The same thread calls
   /// begin() when it has passed on everything that it received. So commands that arrive together
-  /// start together.
+  /// start together. A local service also frees the memory of this thread's last reply in begin().
   virtual void gather(const Command& command, Done done) { submit(command, std::move(done)); }
   virtual void begin() {}
 
@@ -64,6 +65,8 @@ class Service {
   /// The store behind this service, if only the calling thread uses it and plain gets and puts may
   /// go there directly instead of through submit(). Null if there is no such store.
   virtual Store* near_store() { return nullptr; }
+  /// The same for a store that other threads use too.
+  virtual Shards* near_shards() { return nullptr; }
 
   // Scripts reach their items in one of two ways. If a service offers neither, they fetch the
   // items.

@@ -2,18 +2,29 @@
 
 #include <algorithm>
 #include <bitset>
-#include <map>
 #include <span>
+
+#include <boost/container/static_vector.hpp>
 
 #include "common/core/check.h"
 #include "common/core/hash.h"
 #include "common/core/varint.h"
+#include "common/kv/items/page_bytes.h"
 #include "common/kv/program.h"
 #include "common/store/commands/call.h"
 #include "common/store/commands/execute.h"
+#include "common/store/commands/request.h"
 
 namespace kv {
 namespace {
+
+/// After so many bytes, the front door looks whether its client reads them.
+constexpr std::size_t answer_bytes_enough = 64 * 1024;
+/// A smaller store is in the processor's caches anyway.
+constexpr std::size_t prefetched_bytes_least = 512 * 1024;
+
+template <typename T>
+using Few = boost::container::static_vector<T, Shards::at_once_max>;
 
 bool asks_for_totals(const Command& command) {
   const auto is_totals = [](const Question& each) { return each.kind == Question::Kind::totals; };
@@ -21,30 +32,37 @@ bool asks_for_totals(const Command& command) {
          std::ranges::any_of(program_of(command.value).value_or(Program{}).questions, is_totals);
 }
 
-/// The one key of owners_of(), if the command is a single one of Redis's about one key. It is valid
-/// until this thread's next call.
-std::optional<ByteView> only_owner_of(const Command& command) {
-  static thread_local Bytes buffer;
-  ByteView rest = first_attempt_requests(command);
-  Request request;
-  if (!read_request(read_string(rest).value_or(""), request) || !rest.empty() || request.is_multi ||
-      request.dialect == Dialect::memcache) {
+/// The key, if these are the words of one of Redis's commands about one key.
+[[gnu::flatten]] std::optional<ByteView> only_key_of(ByteView rest) {
+  const std::uint64_t words = read_varint(rest).value_or(0);
+  ByteView name;
+  ByteView key;
+  if (words < 2 || !take_string(rest, name) || !take_string(rest, key)) {
     return std::nullopt;
   }
-  rest = request.commands;
-  const std::uint64_t words = read_varint(rest).value_or(0);
-  const commands::CommandInfo* const info =
-      commands::builtin_commands().find(read_string(rest).value_or(""));
-  const std::optional<ByteView> key = read_string(rest);
-  for (std::uint64_t word = 2; word < words && read_string(rest); ++word) {
+  ByteView skipped;
+  for (std::uint64_t word = 2; word < words && take_string(rest, skipped); ++word) {
   }
-  if (info == nullptr || !key || words < 2 || !rest.empty() || key->size() > key_bytes_max) {
+  const commands::CommandInfo* const info = commands::builtin_commands().find(name);
+  if (info == nullptr || !rest.empty() || key.size() > key_bytes_max) {
     return std::nullopt;
   }
   const auto [first, last, step] = commands::key_places(info->keys);
-  return first == 1 && (last == 1 || words == 2)
-             ? std::optional{item_key(request.database, *key, buffer)}
-             : std::nullopt;
+  return first == 1 && (last == 1 || words == 2) ? std::optional{key} : std::nullopt;
+}
+
+/// False unless the command is a program of one request.
+bool read_single_request(const Command& command, Request& request) {
+  ByteView rest = first_attempt_requests(command);
+  return read_request(read_string(rest).value_or(""), request) && rest.empty();
+}
+
+std::uint64_t count_keys(ByteView keys) {
+  std::uint64_t count = 0;
+  while (read_string(keys)) {
+    ++count;
+  }
+  return count;
 }
 
 }  // namespace
@@ -94,6 +112,8 @@ class ShardedStore::Locked final : public Items {
   Locked(ShardedStore& home, const std::bitset<shards_max>& wanted) QUINTET_LOCKS_UNCHECKED
       : home_(home),
         has_(wanted) {
+    locks_.reserve(home.shards_.size());
+    stores_.reserve(home.shards_.size());
     for (std::size_t number = 0; number < home.shards_.size(); ++number) {
       if (wanted.test(number)) {  // always in the same order, so no deadlock
         waited_[number] = home.lock_or_wait(home.shards_[number]->mutex);
@@ -104,9 +124,11 @@ class ShardedStore::Locked final : public Items {
   }
 
   Basis basis(const Stamp& stamp) const {
-    Basis all{.used_bytes = home_.used_bytes_, .memory_max = home_.memory_max_};
+    Basis all{.now_ms = stores_.front()->basis(stamp).now_ms,
+              .used_bytes = home_.used_bytes_,
+              .memory_max = home_.memory_max_};
     for (const Store* store : stores_) {
-      const Basis one = store->basis(stamp);
+      const Basis one = store->basis_at(all.now_ms, stamp);
       all.now_ms = std::max(all.now_ms, one.now_ms);
       all.revision = std::max(all.revision, one.revision);
       all.has_turns = all.has_turns || one.has_turns;
@@ -118,24 +140,13 @@ class ShardedStore::Locked final : public Items {
 
   Found find(ByteView key) override { return store_of(key).find(key); }
 
-  /// Shard by shard: a place is a shard's number, then that in its store.
   void list(const Scan& scan, commands::Budget& budget, Listing& listing) override {
-    const bool is_paged =
-        scan.keys_most != 0 && scan.keys_most != Scan::every_key && scan.which != Scan::Which::due;
-    Scan part = scan;
-    for (std::uint64_t number = is_paged ? scan.from >> scan_place_bits : 0;
-         number < stores_.size(); ++number, part.from = 0) {
-      const bool has_page = !listing.keys.empty() || (scan.keys_most == Scan::matching_keys &&
-                                                      number != scan.from >> scan_place_bits);
-      if (is_paged && has_page) {
-        listing.next = number << scan_place_bits;
-        return;
-      }
-      stores_[number]->list(part, budget, listing);
-      if (listing.next != 0) {
-        listing.next |= number << scan_place_bits;
-        return;
-      }
+    if (scan.keys_most != 0 && scan.keys_most != Scan::every_key &&
+        scan.which != Scan::Which::due) {
+      return list_page(scan, budget, listing);
+    }
+    for (Store* store : stores_) {
+      store->list(scan, budget, listing);
     }
   }
 
@@ -167,29 +178,58 @@ class ShardedStore::Locked final : public Items {
       home_.recorder_->add(changes, *this);
     }
     const std::uint64_t before = used_bytes();
-    std::map<Store*, std::vector<Changes::Write>> writes;
-    for (Changes::Write& write : changes.writes) {
-      writes[&store_of(write.key)].push_back(std::move(write));
-    }
-    changes.writes.clear();
+    std::vector<Changes::Write> writes = std::exchange(changes.writes, {});
+    std::vector<const Store*> homes(writes.size());
+    std::ranges::transform(writes, homes.begin(),
+                           [this](const auto& write) { return &store_of(write.key); });
     for (Store* store : stores_) {
-      if (const auto own = writes.find(store); own == writes.end()) {
-        store->commit(changes);
-      } else {
-        changes.writes.swap(own->second);
-        store->commit(changes);
-        changes.writes.swap(own->second);
+      for (std::size_t i = 0; i < writes.size(); ++i) {
+        if (homes[i] == store) {
+          changes.writes.push_back(std::move(writes[i]));
+        }
       }
+      store->commit(changes);
+      changes.writes.clear();
     }
-    for (auto& [store, own] : writes) {
-      changes.writes = std::move(own);
-      store->sweep_after(changes);
-      order.align();
+    for (Store* store : stores_) {
+      if (store->has_expired(changes.now_ms)) {  // a sweep needs only the number of the writes
+        changes.writes.resize(static_cast<std::size_t>(std::ranges::count(homes, store)));
+        store->sweep_after(changes);
+        order.align();
+      }
     }
     home_.used_bytes_ += used_bytes() - before;
   }
 
  private:
+  /// Goes from shard to shard until the page is full. A place is a shard's number, then the place
+  /// in its store.
+  void list_page(Scan scan, commands::Budget& budget, Listing& listing) {
+    // Such a scan has no count for the next shard. So all keys of a further shard must fit.
+    const bool is_matching = scan.keys_most == Scan::matching_keys;
+    const std::uint64_t first = scan.from >> scan_place_bits;
+    std::uint64_t keys_left = std::min<std::uint64_t>(scan.keys_most, scan_keys_max);
+    for (std::uint64_t number = first; number < stores_.size(); ++number, scan.from = 0) {
+      Store& store = *stores_[number];
+      const std::size_t bytes = listing.keys.size();
+      if (store.entries() == 0) {
+        continue;
+      }
+      if (number != first &&
+          (keys_left < (is_matching ? store.entries() : 1) || bytes >= scan_page_bytes_max)) {
+        listing.next = number << scan_place_bits;
+        return;
+      }
+      scan.keys_most = is_matching ? scan.keys_most : keys_left;
+      store.list(scan, budget, listing);
+      if (listing.next != 0) {
+        listing.next |= number << scan_place_bits;
+        return;
+      }
+      keys_left -= std::min(keys_left, count_keys(ByteView{listing.keys}.substr(bytes)));
+    }
+  }
+
   std::uint64_t used_bytes() const {
     std::uint64_t bytes = 0;
     for (const Store* store : stores_) {
@@ -234,12 +274,15 @@ inline void ShardedStore::follow_demand() {
 
 void ShardedStore::apply(const Command& command, Reply& reply) {
   follow_demand();
+  const auto work = [&](Store& store) { store.apply(command, reply); };
   if ((command.verb < Verb::batch || command.verb == Verb::ping) && !is_marked(command.key))
       [[likely]] {
-    return apply_in(number_of(command.key), command, reply);
+    return apply_in(number_of(command.key), work);
   }
-  if (const std::optional<ByteView> owner = only_owner_of(command)) {
-    return apply_in(number_of(*owner), command, reply);
+  if (Request request; read_single_request(command, request)) {
+    if (const std::optional<Target> target = target_of(request)) {
+      return apply_in(target->shard, work);
+    }
   }
   if (const char* why = refusal_of(command); why != nullptr) {
     reply = {.status = Status::bad_request, .why = why};
@@ -253,7 +296,7 @@ void ShardedStore::apply(const Command& command, Reply& reply) {
   if (keys.empty() || keys.front().empty() || asks_for_totals(command)) {
     wanted.set();
   } else if (wanted.count() == 1) {
-    return apply_in(number_of(keys.front()), command, reply);
+    return apply_in(number_of(keys.front()), work);
   }
   Locked locked{*this, wanted};
   for (std::size_t number = 0; lock_observer_ && number < shards_.size(); ++number) {
@@ -267,6 +310,89 @@ void ShardedStore::apply(const Command& command, Reply& reply) {
     locked.commit(std::move(plan.changes), order);
   }
   reply = std::move(plan.reply);
+}
+
+void ShardedStore::with_store_of(ByteView key, const std::function<void(Store&)>& work) {
+  follow_demand();
+  apply_in(number_of(key), work);
+}
+
+std::size_t ShardedStore::try_requests(ByteView requests, Bytes& answers) {
+  follow_demand();
+  Few<Request> parsed;
+  Few<Target> targets;
+  for (ByteView bytes; parsed.size() < at_once_max && take_string(requests, bytes);) {
+    const bool is_valid =
+        bytes.size() < program_bytes_max && read_request(bytes, parsed.emplace_back());
+    const std::optional<Target> target = is_valid ? target_of(parsed.back()) : std::nullopt;
+    if (!target) {
+      break;
+    }
+    targets.push_back(*target);
+  }
+  prefetch({targets.data(), targets.size()});
+  const std::size_t bytes_enough = answers.size() + answer_bytes_enough;
+  std::size_t done = 0;
+  for (bool goes_on = true; goes_on && done < targets.size() && answers.size() < bytes_enough;) {
+    apply_in(targets[done].shard,
+             [&](Store& store) { goes_on = store.try_request(parsed[done], answers); });
+    done += goes_on ? 1 : 0;
+  }
+  return done;
+}
+
+/// Nothing unless the request is a single command about one key.
+std::optional<ShardedStore::Target> ShardedStore::target_of(const Request& request) const {
+  if (request.dialect == Dialect::memcache) {
+    std::vector<ByteView> words;
+    std::vector<std::string> keys;
+    commands::add_keys(request, words, keys);
+    const bool has_one = keys.size() == 1 && !keys[0].empty();
+    return has_one ? std::optional{Target{.shard = number_of(keys[0])}} : std::nullopt;
+  }
+  const auto name = request.is_multi ? std::nullopt : only_key_of(request.commands);
+  if (!name) {
+    return std::nullopt;
+  }
+  Bytes buffer;
+  const ByteView key = item_key(request.database, *name, buffer);
+  return Target{number_of(key), {buffer.empty() ? key : ByteView{}, hash_of(key, hash_seed_)}};
+}
+
+void ShardedStore::expect(std::span<HashedKey> keys) {
+  check(keys.size() <= at_once_max);
+  Few<Target> targets;
+  for (HashedKey& key : keys) {
+    key.hash = hash_of(key.key, hash_seed_);
+    targets.push_back({number_of(key.key), key});
+  }
+  prefetch({targets.data(), targets.size()});
+}
+
+/// Lets the cache misses of several keys overlap, and leaves out shards that are busy. Clang can't
+/// follow a set of locks.
+void ShardedStore::prefetch(std::span<const Target> targets) QUINTET_LOCKS_UNCHECKED {
+  if (targets.size() < 2) {
+    return;
+  }
+  std::bitset<shards_max> held;
+  Few<std::unique_lock<std::mutex>> locks;
+  Few<const EntryTable*> tables;
+  Few<HashedKey> keys;
+  for (const Target& target : targets) {
+    Shard& shard = *shards_[target.shard];
+    if (target.key.key.empty() ||
+        !(held[target.shard] || locks.emplace_back(shard.mutex, std::try_to_lock))) {
+      continue;
+    }
+    held[target.shard] = true;
+    if (shard.store.table().subtable_bytes() * shards_.size() < prefetched_bytes_least) {
+      return;
+    }
+    tables.push_back(&shard.store.table());
+    keys.push_back(target.key);
+  }
+  EntryTable::expect_in({tables.data(), tables.size()}, {keys.data(), keys.size()});
 }
 
 void ShardedStore::run_alone(const std::function<void(Items&, const Basis&, Changes&)>& work) {
@@ -296,7 +422,8 @@ void ShardedStore::report_lock(std::size_t number, bool has_waited) const {
                   .has_waited = has_waited});
 }
 
-void ShardedStore::apply_in(std::size_t number, const Command& command, Reply& reply) {
+template <typename Work>
+void ShardedStore::apply_in(std::size_t number, const Work& work) {
   Shard& shard = *shards_[number];
   const bool has_waited = lock_or_wait(shard.mutex);
   const MutexLock lock{shard.mutex, std::adopt_lock};
@@ -306,11 +433,11 @@ void ShardedStore::apply_in(std::size_t number, const Command& command, Reply& r
   Store* const store = &shard.store;
   const InOrder order{*this, {&store, 1}};
   if (memory_max_ == 0) [[likely]] {
-    return shard.store.apply(command, reply);
+    return work(shard.store);
   }
   const std::uint64_t before = shard.store.used_bytes();
   shard.store.set_memory_max(memory_max_, used_bytes_ - before);
-  shard.store.apply(command, reply);
+  work(shard.store);
   used_bytes_ += shard.store.used_bytes() - before;
 }
 
@@ -385,7 +512,9 @@ std::size_t ShardedStore::own_bytes() const {
 /// It uses other bits of the hash than the store does. Otherwise the keys of a shard would fill
 /// only a part of its table.
 std::size_t ShardedStore::number_of(ByteView key) const {
-  return hash_of(key, ~hash_seed_) % shards_.size();
+  const std::uint64_t hash = hash_of(key, ~hash_seed_);
+  const std::size_t count = shards_.size();
+  return (count & (count - 1)) == 0 ? hash & (count - 1) : hash % count;  // a division is slow
 }
 
 }  // namespace kv

@@ -10,22 +10,27 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <utility>
 #include <vector>
 
 #include "common/core/mutex.h"
 #include "common/kv/command.h"
 #include "common/store/changes/change_feed.h"
+#include "common/store/shards.h"
 #include "common/store/store.h"
 
 namespace kv {
 
-class ShardedStore {
+class ShardedStore : public Shards {
  public:
   static constexpr std::size_t shards_max = 256;
+  /// For any number of threads. A script or a scan takes every lock, so each further shard would
+  /// slow it down. And ThreadSanitizer ends a thread that holds more than 64 locks.
+  static constexpr std::size_t shards_default = 32;
 
-  /// 1 to shards_max shards. With about 16 shards a thread, two threads rarely need the same lock.
-  explicit ShardedStore(std::size_t shards = 64,
+  /// 1 to shards_max shards.
+  explicit ShardedStore(std::size_t shards = shards_default,
                         std::uint64_t hash_seed = Store::default_hash_seed);
 
   // As in Store. Call them before the first command.
@@ -45,6 +50,9 @@ class ShardedStore {
 
   /// As Store::apply. A command locks all shards that it needs, so it is atomic too.
   void apply(const Command& command, Reply& reply);
+  void expect(std::span<HashedKey> keys) override;
+  void with_store_of(ByteView key, const std::function<void(Store&)>& work) override;
+  std::size_t try_requests(ByteView requests, Bytes& answers) override;
   /// See Service::run_alone(). It locks all shards, so that `work` sees one moment.
   void run_alone(const std::function<void(Items&, const Basis&, Changes&)>& work);
 
@@ -71,13 +79,21 @@ class ShardedStore {
     explicit Shard(std::uint64_t hash_seed) : store{hash_seed} {}
   };
 
+  struct Target {
+    std::size_t shard = 0;
+    HashedKey key;  // only for prefetch(); it may be empty
+  };
+
   class Locked;
   class InOrder;
 
   std::size_t number_of(ByteView key) const;
+  std::optional<Target> target_of(const Request& request) const;
+  void prefetch(std::span<const Target> targets);
   bool lock_or_wait(Mutex& mutex) const QUINTET_ACQUIRES(mutex);
   void report_lock(std::size_t number, bool has_waited) const;
-  void apply_in(std::size_t number, const Command& command, Reply& reply);
+  template <typename Work>
+  void apply_in(std::size_t number, const Work& work);
   std::size_t own_bytes() const;
   void follow_demand();
   void switch_publishing(ChangeFeed& feed);

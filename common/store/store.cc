@@ -93,7 +93,10 @@ Store::~Store() {
 // --- commits -------------------------------------------------------------------------------------
 
 Basis Store::basis(const Stamp& stamp) const {
-  const std::uint64_t now_ms = clock_ ? clock_() : stamp.now_ms;
+  return basis_at(clock_ ? clock_() : stamp.now_ms, stamp);
+}
+
+Basis Store::basis_at(std::uint64_t now_ms, const Stamp& stamp) const {
   return {.now_ms = now_ms == Stamp::time_unknown ? now_ms : std::max(now_ms, time_ms_),
           .revision = revision_,
           .used_bytes = totals_.used_bytes + used_elsewhere_,

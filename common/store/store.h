@@ -81,6 +81,10 @@ class Store : public Items {
   /// with their revisions. Stores with equal seeds return equal hashes for equal changes. At the
   /// first feature level it returns 0.
   std::uint64_t apply_with_digest(const Command& command, Reply& reply);
+  /// As apply() for a program of this one request, but it only appends the answer, and counts no
+  /// work. If it returns false, nothing has happened: the store has no clock, or a memory limit, or
+  /// a program's turn.
+  bool try_request(const Request& request, Bytes& answers);
   /// As apply(), for a command that changes nothing. It may ask for a view.
   void read(const Command& command, Reply& reply);
   /// See Service::run_alone().
@@ -89,6 +93,8 @@ class Store : public Items {
   // The steps of apply(), for callers that execute() a command themselves.
 
   Basis basis(const Stamp& stamp = {}) const;
+  /// The same without a look at the clock.
+  Basis basis_at(std::uint64_t now_ms, const Stamp& stamp) const;
   Found find(ByteView key) override;
   void list(const Scan& scan, commands::Budget& budget, Listing& listing) override {
     list_at(budget.feature_level(), scan, budget, listing);
@@ -146,6 +152,8 @@ class Store : public Items {
 
   /// Hashes keys that will be used soon, and loads their entries into the CPU caches in parallel.
   void expect(std::span<HashedKey> keys) const { table_.expect(keys); }
+  /// For EntryTable::expect_in().
+  const EntryTable& table() const { return table_; }
 
   // The single operations, on keys and values in their stored form. They check sizes: key 1 to
   // key_bytes_max, value up to value_bytes_max without its head (item.h). Arguments must not point
@@ -244,6 +252,7 @@ class Store : public Items {
   bool apply_plain(const Command& command, ReplyView& reply);
   ReplyView apply_planned(const Command& command);
   void expect_requests(ByteView requests) const;
+  void prepare_executor();
   Basis basis_of_write(const Stamp& stamp);
   void commit_request(const RequestChanges& request);
   void commit_edit(const RequestChanges& request);

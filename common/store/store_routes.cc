@@ -4,8 +4,8 @@
 // The routes by which a written string reaches the table. The first one that fits applies. All end
 // in write(). Routes 5 and 6 are the general ones; 1, 3 and 4 only save time.
 //
-// 1. put(): a plain PUT or SET, if the front door has the store at hand (Service::near_store). It
-//    saves building a Command. Programs that use a Store as a library call it too.
+// 1. put(): a plain PUT or SET, if the front door has the store at hand (Service::near_store, or
+//    a locked shard). It saves building a Command. Programs that use a Store call it too.
 // 2. apply_unstamped(): a command without a stamp, in a store without a clock. The journals of
 //    0.2.0 have such commands, and must give the same results.
 // 3. apply_plain(): Verb::put without an expiry, flags or a wish for its revision, in a store with
@@ -122,9 +122,6 @@ ReplyView Store::apply_planned(const Command& command) {
     reply_ = backup_.serve(*this, command);
     return reply_;
   }
-  if (!executor_) {
-    executor_ = std::make_unique<Executor>(*this, Executor::Edits::deferred);
-  }
   const Basis now = writes ? basis_of_write(stamp_for_execution(command)) : basis(command.stamp);
   // Without the time, a later request can abort the whole command. At the first level, what a
   // request costs depends on the changes that its workspace holds.
@@ -132,7 +129,7 @@ ReplyView Store::apply_planned(const Command& command) {
       writes && now.now_ms > Stamp::time_unknown && now.feature_level > first_feature_level;
   expect_requests(first_attempt_requests(command));
   early_writes_ = 0;
-  executor_->want_notices(recorder_ || !clock_);
+  prepare_executor();
   const Executor::Shortcuts shortcuts{
       .commit = [this](const RequestChanges& request) { commit_request(request); },
       .write_in_place =
@@ -151,6 +148,32 @@ ReplyView Store::apply_planned(const Command& command) {
   sweep(swept_for_a_write * early_writes_);
   std::swap(reply_, plan.reply);  // an assignment could keep the memory of a long one
   return reply_;
+}
+
+/// Takes route 4, 5 or 6, as the request would in a program.
+bool Store::try_request(const Request& request, Bytes& answers) {
+  const Basis now = basis();
+  if (now.now_ms <= Stamp::time_unknown || now.memory_max != 0 || now.has_turns || !clock_) {
+    return false;
+  }
+  early_writes_ = 0;
+  if (apply_in_place(request, now.now_ms, answers) == 0) {
+    prepare_executor();
+    const Changes rest = executor_->execute_request(
+        request, now, [this](const RequestChanges& changes) { commit_request(changes); }, answers);
+    if (!rest.empty()) {
+      carry_out(rest);
+    }
+  }
+  sweep(swept_for_a_write * early_writes_);
+  return true;
+}
+
+void Store::prepare_executor() {
+  if (!executor_) {
+    executor_ = std::make_unique<Executor>(*this, Executor::Edits::deferred);
+  }
+  executor_->want_notices(recorder_ || !clock_);
 }
 
 /// A full store first frees memory, if it can.

@@ -1,6 +1,7 @@
 #include "phase2_rpc/server/kv_skeleton.h"
 
 #include <algorithm>
+#include <utility>
 #include <vector>
 
 #include "common/os/process/this_thread.h"
@@ -18,7 +19,7 @@ constexpr std::string_view batch_rule = "batch: to 1024 parts and 4194304 bytes"
 static_assert(batch_parts_max == 1024 && batch_bytes_max == 4194304);
 
 /// A call leaves at most this much memory in its strings for the next call.
-constexpr std::size_t kept_bytes_max = value_bytes_max + 4096;
+constexpr std::size_t kept_bytes_max = 16 * 1024;
 
 /// Decodes a command, but no list with more parts than a batch may have: an element takes one byte
 /// of the frame and about seventy bytes of memory.
@@ -57,7 +58,8 @@ class CommandReuse {
   CommandReuse& operator=(const CommandReuse&) = delete;
   ~CommandReuse() {
     if (is_long_) {
-      command_ = Command{};
+      Command empty;
+      std::swap(command_, empty);  // an assignment would keep the memory of its strings
     }
   }
 
@@ -90,7 +92,7 @@ void answer(To&& to, const ReplyView& reply) {
   wire::encode_to(reply, result.body);
   to(result);
   if (result.body.capacity() > kept_bytes_max) {
-    Bytes{}.swap(result.body);
+    free_bytes(result.body);
   }
 }
 
@@ -135,6 +137,9 @@ void serve_one(Dispatcher& dispatcher, const Method<Ask, Reply>& method, Verb ve
     }
     if (ReplyView reply; service.try_now(command, reply)) {
       answer(at_once, reply);
+      if (reply.value.size() > kept_bytes_max) {
+        service.begin();  // it frees the reply
+      }
       return;
     }
     // The callback holds a single pointer, because a std::function would allocate for a Respond.

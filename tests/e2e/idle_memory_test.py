@@ -63,6 +63,19 @@ def test_a_cache_stays_near_its_limit_whichever_thread_fills_it(box):
     assert memory_kib(server.pid) - empty_kib < 36_000
 
 
+@pytest.mark.ci
+@pytest.mark.parametrize("port", WRITE_AND_READ)
+def test_idle_threads_keep_nothing_of_long_requests_and_long_answers(box, port):
+    server = start_server(box, 2, udp="off", resp=0, memcache=0, threads=16)
+    needs_jemalloc(server)
+    before = memory_kib(server.pid)
+    for link in [box.keep(server.connect(port)) for _ in range(32)]:
+        link.sendall(WRITE_AND_READ[port])
+        with link, link.makefile("rb") as answers:
+            assert answers.read(len(VALUE)).endswith(b"xxx")
+    eventually(lambda: memory_kib(server.pid) - before, lambda kib: kib < 9_000)
+
+
 @pytest.mark.deep
 @pytest.mark.parametrize("port, has_tls", [("rpc", False), *((port, True) for port in WRITE_AND_READ)])
 def test_an_idle_connection_keeps_little_of_a_long_request_and_a_long_answer(box, port, has_tls):

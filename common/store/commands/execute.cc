@@ -379,13 +379,36 @@ Plan Executor::execute(const Command& command, const Basis& basis, const Shortcu
   if (workspace_.misses()) {
     plan = {.reply = {.status = Status::aborted, .why = why_time_is_needed}, .changes = {}};
   }
-  // A large field gives a hash many new pages, and most of them are empty.
-  std::erase_if(plan.changes.writes, [this](const Changes::Write& write) {
+  drop_absent_pages(plan.changes);
+  trim();
+  return plan;
+}
+
+Changes Executor::execute_request(const Request& request, const Basis& basis,
+                                  const CommitRequest& commit, Bytes& answers) {
+  Budget budget{basis.feature_level};
+  workspace_.restart(basis, wants_notices_);
+  workspace_.begin(budget, request.database, request.seed);
+  answer_.clear();
+  commands::run_request(request, workspace_, words_, answer_);
+  if (workspace_.end()) {
+    answers += answer_;
+    workspace_.hand_over(commit);
+  } else {
+    commands::append_failure(request, refusal_for(budget.refusal()), answers);
+  }
+  Changes rest = workspace_.take_changes();
+  drop_absent_pages(rest);
+  trim();
+  return rest;
+}
+
+/// A large field gives a hash many new pages, and most of them are empty.
+void Executor::drop_absent_pages(Changes& changes) {
+  std::erase_if(changes.writes, [this](const Changes::Write& write) {
     return !write.stored && parts_of(write.key).space == KeySpace::page &&
            !items_.find(write.key).stored;
   });
-  trim();
-  return plan;
 }
 
 void Executor::trim() {

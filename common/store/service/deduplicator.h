@@ -71,6 +71,7 @@ class Deduplicator final : public Service {
   ChangeFeed* feed() override { return inner_.feed(); }
   bool is_local() const override { return inner_.is_local(); }
   Store* near_store() override { return inner_.near_store(); }
+  Shards* near_shards() override { return inner_.near_shards(); }
   Alone run_alone(const Work& work) override { return inner_.run_alone(work); }
   Order order() const override { return inner_.order(); }
   FeatureLevel store_level() const override { return inner_.store_level(); }

@@ -65,7 +65,10 @@ class ShardedStoreService final : public Service {
     store.set_memory_max(memory_max);
   }
 
-  void submit(const Command& command, Done done) override { done(apply(command)); }
+  void submit(const Command& command, Done done) override {
+    done(apply(command));
+    free_long_reply();
+  }
   bool try_now(const Command& command, ReplyView& reply) override {
     reply = apply(command);
     return true;
@@ -75,12 +78,27 @@ class ShardedStoreService final : public Service {
     store_.run_alone(work);
     return Alone::done;
   }
+  void begin() override { free_long_reply(); }
   ChangeFeed* feed() override;
+  /// As StoreService::near_store().
+  Shards* near_shards() override { return memory_max_ == 0 ? &store_ : nullptr; }
   bool healthy() const override { return memory_max_ == 0 || store_.used_bytes() < memory_max_; }
 
  private:
-  const Reply& apply(const Command& command) {
+  /// What an idle thread keeps of its last reply.
+  static constexpr std::size_t kept_bytes_max = 16 * 1024;
+
+  static Reply& reply_of_thread() {
     static thread_local Reply reply;  // its strings keep their capacity
+    return reply;
+  }
+  static void free_long_reply() {
+    if (Bytes& value = reply_of_thread().value; value.capacity() > kept_bytes_max) {
+      free_bytes(value);
+    }
+  }
+  const Reply& apply(const Command& command) {
+    Reply& reply = reply_of_thread();
     store_.apply(command, reply);
     return reply;
   }

@@ -31,16 +31,25 @@ void EntryTable::expect(std::span<HashedKey> keys) const {
   for (HashedKey& key : keys) {
     key.hash = hash_of(key.key, hash_seed_);
   }
-  if (keys.size() < 2 || subtable_bytes_ < cached_bytes) {
-    return;
+  if (keys.size() >= 2 && subtable_bytes_ >= cached_bytes) {
+    prefetch(keys, [this](std::size_t) { return this; });
   }
+}
+
+void EntryTable::expect_in(std::span<const EntryTable* const> tables,
+                           std::span<const HashedKey> keys) {
+  prefetch(keys, [tables](std::size_t index) { return tables[index]; });
+}
+
+template <typename TableOf>
+void EntryTable::prefetch(std::span<const HashedKey> keys, TableOf table_of) {
   constexpr std::size_t at_once = 32;
   std::array<const Subtable*, at_once> subtables;
-  while (!keys.empty()) {
-    const std::span<HashedKey> some = keys.first(std::min(keys.size(), at_once));
-    keys = keys.subspan(some.size());
+  for (std::size_t first = 0; first < keys.size(); first += at_once) {
+    const auto some = keys.subspan(first, std::min(keys.size() - first, at_once));
+    asm volatile("");  // GCC may drop the call of a function that only prefetches
     for (std::size_t i = 0; i < some.size(); ++i) {
-      subtables[i] = &subtable_of(address_of(some[i]));
+      subtables[i] = &table_of(first + i)->subtable_of(address_of(some[i]));
       __builtin_prefetch(subtables[i]);
     }
     for (std::size_t i = 0; i < some.size(); ++i) {

@@ -59,6 +59,8 @@ class EntryTable {
   HashedKey hashed(ByteView key) const;
   /// Hashes keys that will be used soon, and loads their entries into the CPU caches in parallel.
   void expect(std::span<HashedKey> keys) const;
+  /// The same for keys that have their hashes, each in its own table.
+  static void expect_in(std::span<const EntryTable* const> tables, std::span<const HashedKey> keys);
   static std::uint64_t address_of(unsigned space, std::uint64_t hash) {
     return std::uint64_t{space} << (64 - space_bits) | hash >> space_bits;
   }
@@ -158,6 +160,9 @@ class EntryTable {
     std::deque<Saved> saved;
     Bytes head;  // until it is written
   };
+
+  template <typename TableOf>
+  static void prefetch(std::span<const HashedKey> keys, TableOf table_of);
 
   std::size_t index_of(std::uint64_t address) const { return address >> 1 >> (63 - depth_); }
   Subtable& subtable_of(std::uint64_t address) const { return *directory_[index_of(address)]; }

@@ -151,6 +151,51 @@ BOOST_AUTO_TEST_CASE(a_sharded_store_answers_as_one_store_does) {
   }
 }
 
+BOOST_AUTO_TEST_CASE(a_request_outside_a_program_leaves_the_same_answer_store_and_history) {
+  RandomWrites writes{8, true};
+  std::uint64_t now_ms = first_ms;
+  Store in_program;
+  Store alone;
+  in_program.set_clock([&now_ms] { return now_ms; });
+  alone.set_clock([&now_ms] { return now_ms; });
+  for (; now_ms < first_ms + 3000; ++now_ms) {
+    const Command command = writes.next(1);
+    ByteView requests = first_attempt_requests(command);
+    if (Request request; read_request(read_string(requests).value_or(""), request)) {
+      Bytes answer;
+      BOOST_REQUIRE(alone.try_request(request, answer));
+      BOOST_REQUIRE(answer == program_reply_of(in_program.apply(command).value).value().answers);
+      BOOST_REQUIRE(history_of(alone) == history_of(in_program));
+      BOOST_REQUIRE(alone.used_bytes() == in_program.used_bytes());
+    }
+  }
+  BOOST_TEST((content_of(alone).entries == content_of(in_program).entries));
+  BOOST_TEST(content_of(alone).state == content_of(in_program).state);
+}
+
+BOOST_AUTO_TEST_CASE(shards_answer_the_first_requests_of_a_pipeline_as_one_store_does) {
+  RandomWrites writes{9, false};
+  Store one;
+  ShardedStore sharded;
+  one.set_clock([] { return first_ms; });
+  sharded.set_clock([] { return first_ms; });
+  std::size_t executed = 0;
+  for (int i = 0; i < 1000; ++i) {
+    const Command pipeline = writes.next(20);
+    ByteView rest = first_attempt_requests(pipeline);
+    Bytes answers;
+    Bytes expected;
+    for (std::size_t left = sharded.try_requests(rest, answers); left > 0; --left, ++executed) {
+      Request request;
+      BOOST_REQUIRE(read_request(read_string(rest).value(), request));
+      BOOST_REQUIRE(one.try_request(request, expected));
+    }
+    BOOST_REQUIRE(answers == expected);
+  }
+  BOOST_TEST(executed > 1000U);
+  BOOST_TEST(sharded.size() == one.size());
+}
+
 /// Release 0.3.0 gives this hash.
 BOOST_AUTO_TEST_CASE(the_first_feature_level_keeps_its_answers_entries_and_history) {
   RandomWrites writes{7, true};

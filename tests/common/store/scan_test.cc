@@ -8,6 +8,7 @@
 
 #include "common/core/random.h"
 #include "common/kv/items/item.h"
+#include "common/kv/program.h"
 #include "common/store/sharded_store.h"
 #include "common/store/store.h"
 
@@ -72,6 +73,25 @@ BOOST_AUTO_TEST_CASE(a_walk_gives_each_key_once) {
 BOOST_AUTO_TEST_CASE(a_walk_over_several_stores_gives_each_key_once) {
   ShardedStore store{16};
   gives_each_key_once(store);
+}
+
+BOOST_AUTO_TEST_CASE(a_page_takes_keys_from_as_many_shards_as_it_needs) {
+  ShardedStore store;
+  store.set_clock([] { return std::uint64_t{1'000'000}; });
+  Reply reply;
+  for (std::uint64_t i = 0; i < 500; ++i) {
+    store.apply({.verb = Verb::put, .key = key(i), .value = "v"}, reply);
+  }
+  std::map<std::string, int> seen;
+  Scan scan{.keys_most = 100};
+  for (std::size_t page = 1; page <= 5; ++page) {
+    scan.from = walk_on(store, scan, seen);
+    BOOST_TEST(seen.size() == 100 * page);
+  }
+  BOOST_TEST(scan.from == 0U);
+  store.apply(prefix_page_command("key1", 0), reply);
+  BOOST_TEST(key_page_of(reply, "key1").keys.size() == 111U);
+  BOOST_TEST(key_page_of(reply, "key1").next == 0U);
 }
 
 BOOST_AUTO_TEST_CASE(an_empty_store_has_one_empty_page) {

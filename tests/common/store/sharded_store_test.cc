@@ -184,6 +184,23 @@ BOOST_AUTO_TEST_CASE(each_thread_finds_its_own_items_while_others_fill_and_empty
   BOOST_TEST(store.size() == 0U);
 }
 
+BOOST_AUTO_TEST_CASE(threads_may_prefetch_keys_while_others_make_the_shards_grow) {
+  ShardedStore store{4};
+  const std::string value(200, 'v');
+  on_threads([&](int number) {
+    for (int i = number; i < 8'000; i += threads_at_once) {
+      const std::string names[] = {"a" + std::to_string(i), "b" + std::to_string(i)};
+      HashedKey keys[] = {{.key = names[0]}, {.key = names[1]}};
+      store.expect(keys);
+      for (const HashedKey& key : keys) {
+        store.with_store_of(key.key, [&](Store& shard) { shard.put(key, value); });
+      }
+    }
+  });
+  BOOST_TEST(store.size() == 16'000U);
+  BOOST_TEST(value_of(store, "b7999") == value);
+}
+
 BOOST_AUTO_TEST_SUITE_END()
 
 }  // namespace kv
