@@ -43,7 +43,7 @@ def test_a_long_request_is_executed_or_refused_on_a_connection_that_stays(replic
     (5, "DEL", "{:04x}", 600_000, 0),
 ])
 def test_a_request_of_many_keys_takes_at_most_15_times_its_size(box, phase, command, key, count, answer):
-    server = start_server(box, phase, udp="off", resp=0, threads=2)
+    server = start_server(box, phase, udp="off", resp=0, threads=2 if phase == 1 else None)
     server.comes_to_answer(f"PUT {'0000007' if answer else 'other'} v", "OK$")
     words = [command, *map(key.format, range(count))]
     before = memory_kib(server.pid, "VmRSS")
