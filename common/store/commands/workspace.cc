@@ -44,14 +44,25 @@ std::int64_t weight_of(ByteView key, const std::optional<ByteView>& stored) {
 /// Appends what stands before the item's value after the splice. That depends on its first bytes.
 void append_head(Bytes& out, Item item, const Splice& splice) {
   Bytes front;
-  if (splice.offset == 0 || item.value.starts_with(head_mark.front())) {
+  if (splice.bytes.starts_with(head_mark.front()) || item.value.starts_with(head_mark.front())) {
     splice.append_to(front, item.value, std::min(splice.new_size(item.value), head_mark.size()));
   }
   item.value = {};
   append_stored(out, item, has_head(front) ? Head::always : Head::if_needed);
 }
 
+[[gnu::noinline]] void append_deferred(PendingWrite::Content& content, ByteView old,
+                                       const Splice& splice) {
+  splice.append_to(content.bytes, old, std::exchange(content.deferred_bytes, 0));
+}
+
 }  // namespace
+
+[[gnu::always_inline]] inline void Workspace::complete(Content& content) const {
+  if (content.deferred_bytes != 0) [[unlikely]] {
+    append_deferred(content, deferred_.old, deferred_.splice);
+  }
+}
 
 // --- requests ------------------------------------------------------------------------------------
 
@@ -181,6 +192,9 @@ Changes Workspace::take_changes() {
                   .writes = {},
                   .events = events_.empty() ? Bytes{} : std::exchange(events_, {}),
                   .settles_time = settles_time_};
+  if (entries_.size() == 0) {  // after most requests: see hand_over()
+    return changes;
+  }
   if (undo_.capacity() > PendingWrites::few_entries) [[unlikely]] {
     undo_.shrink_to_fit();  // before the writes take their memory
   }
@@ -299,14 +313,14 @@ void Workspace::set_staged(ByteView key) {
   const std::size_t held = held_bytes(key, content);
   budget_->hold(held);
   budget_->spend_from_level_2(work_of_a_commit + held / committed_bytes_in_work);
-  undo_.push_back({&entries_.add(key), nullptr});
+  undo_.emplace_back().entry = &entries_.add(key);
   if (commit_size_ != nullptr) [[unlikely]] {
     commit_size_->add_write(key);
     check_commit_size();
   }
 }
 
-void Workspace::check_commit_size() {
+[[gnu::noinline]] void Workspace::check_commit_size() {
   if (commit_size_->is_too_long()) {
     budget_->refuse(why_too_much_is_written);
   }
@@ -437,13 +451,6 @@ bool Workspace::defers_edit_of(const Item& item) const {
   return item.value.size() >= edited_bytes_least && item.value.size() <= value_bytes_max &&
          item.kind == ItemKind::string && item.pages == 0 && edits_ == Edits::deferred &&
          entries_.size() == 0;
-}
-
-void Workspace::complete(Content& content) const {
-  if (content.deferred_bytes != 0) [[unlikely]] {
-    deferred_.splice.append_to(content.bytes, deferred_.old,
-                               std::exchange(content.deferred_bytes, 0));
-  }
 }
 
 void Workspace::erase(ByteView key) {
