@@ -57,11 +57,6 @@ std::vector<Job*> with_followers(const std::vector<Job*>& firsts) {
   return jobs;
 }
 
-/// Whether that is known before it runs.
-bool needs_store(const Job& job) {
-  return job.is_eval || job.is_long_command;
-}
-
 bool are_scripts(const std::vector<Job*>& firsts) {
   return std::ranges::all_of(with_followers(firsts), &Job::is_eval);
 }
@@ -111,7 +106,7 @@ bool Runner::run(Job& job) {
     store->run_alone(work_of(job));
     return true;
   }
-  if (needs_store(job) && run_alone(job)) {
+  if ((job.is_eval || job.is_long_command) && run_alone(job)) {
     return true;
   }
   job.began = loop_.now();
@@ -362,9 +357,9 @@ std::optional<Changes> Runner::run_jobs(Group& group) {
 
 /// Runs the jobs. Returns whether the store must execute group.command before they have ended.
 bool Runner::plan(Group& group) {
-  // Only a fetch needs a first run, to know what to ask for.
+  // A script always needs the store. Only a fetch needs to know for what.
   const bool lacks_view = !std::exchange(group.has_news, false) && service_.gives_views() &&
-                          needs_store(*group.jobs.front());
+                          group.jobs.front()->is_eval;
   std::optional<Changes> changes = lacks_view ? std::nullopt : run_jobs(group);
   group.commits = changes.has_value();
   if (!changes) {

@@ -46,6 +46,7 @@ class CommitSize {
     const std::size_t shorter = form_.may_hold_commands ? std::min(writes, command_bytes_) : writes;
     return writes > 0 && guard_bytes_ + shorter > program_bytes_max;
   }
+  bool is_of_one_command() const { return form_.is_of_one_command; }
   /// Whether the values of the current command decide if the commit fits.
   bool depends_on_values() const {
     return form_.is_of_one_command && is_too_long(program_bytes_max + 1);

@@ -323,6 +323,8 @@ void Workspace::set_staged(ByteView key) {
 [[gnu::noinline]] void Workspace::check_commit_size() {
   if (commit_size_->is_too_long()) {
     budget_->refuse(why_too_much_is_written);
+  } else if (commit_size_->is_of_one_command() && items_.misses()) {
+    budget_->refuse("this run does not count");  // a long command would go on for seconds
   }
 }
 

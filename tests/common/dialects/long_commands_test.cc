@@ -112,6 +112,12 @@ BOOST_AUTO_TEST_CASE(a_long_command_that_changes_little_is_executed) {
   BOOST_TEST(replica.ask(repeated({"MSETNX", "s", "v"}, {"$", "v"}, many)) == ":0\r\n");
 }
 
+BOOST_AUTO_TEST_CASE(a_long_command_that_reads_nothing_takes_one_round_trip) {
+  Replica replica;
+  BOOST_TEST(replica.ask(repeated({"MSET"}, {"$", "v"}, many, 3)) == "+OK\r\n");
+  BOOST_TEST(replica.store.answered == 1U);
+}
+
 BOOST_AUTO_TEST_CASE(a_long_command_whose_words_fit_is_executed) {
   Replica replica;
   const Words words = repeated({"ZADD", "z"}, {"1", "$"}, 4140);
