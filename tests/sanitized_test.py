@@ -40,7 +40,7 @@ def run_disturbed(box, phase, watched, env):
                                 timeout_s=VISIT_S)
                 assert ended.status in (0, 1), ended
 
-    threads = ["--", "--threads", 8] if phase <= 2 else []
+    threads = ["--threads", 8] if phase <= 2 else []
     cluster = Cluster(box, phase, *threads, server=program(f"phase{phase}_server", watched), replicas=3,
                       ready_within=f"{SLOW_S}s", timeout_s=SLOW_S, env=env)
     first = cluster[1]
