@@ -4,7 +4,10 @@
 
 #include <cstddef>
 #include <exception>
+#include <new>
 #include <utility>
+
+#include "common/store/table/value_memory.h"
 
 /// The environment variable MALLOC_CONF overrides each of these.
 const char* malloc_conf =
@@ -43,3 +46,14 @@ namespace {
 }
 
 }  // namespace
+
+void* kv::allocate_value(std::size_t bytes) {
+  void* const memory = mallocx(bytes, 0);
+  return memory != nullptr ? memory : throw std::bad_alloc{};
+}
+
+/// The pages of a growing collection move from size to size. The thread's cache would fill their
+/// old places again, and keep half-empty slabs alive: a large hash would take a third more.
+void kv::free_value(void* memory) {
+  dallocx(memory, MALLOCX_TCACHE_NONE);
+}

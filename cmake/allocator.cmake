@@ -21,6 +21,7 @@ endif()
 add_library(quintet_allocator OBJECT EXCLUDE_FROM_ALL ${CMAKE_CURRENT_LIST_DIR}/allocator.cc)
 set_target_properties(quintet_allocator PROPERTIES UNITY_BUILD OFF)
 target_link_libraries(quintet_allocator PUBLIC quintet::jemalloc)
+target_include_directories(quintet_allocator PRIVATE ${PROJECT_SOURCE_DIR})
 
 foreach(server phase1_server phase2_server phase3_server phase4_server phase5_server etcd_gateway)
   target_link_libraries(${server} PRIVATE quintet_allocator)

@@ -70,6 +70,7 @@ constexpr FolderRule folder_rules[] = {
     {"tools/judge", "core wire os checker sim tools/cluster tools/logs tools/maelstrom"},
     {"tools/bench", "core kv wire os sim tools/watch tools/load", "store replica/threads"},
     {"tests/checks", "os sim"},
+    {"cmake", "store"},  // the servers' allocator
 };
 
 /// The rule of the innermost folder around `path` that has one; null if none has.

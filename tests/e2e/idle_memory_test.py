@@ -4,7 +4,7 @@ import pytest
 from harness import resp, rpc
 from harness.certificates import make_certificate
 from harness.cluster import Cluster
-from harness.needs import needs_jemalloc
+from harness.needs import needs, needs_jemalloc
 from harness.process import memory_kib
 from harness.server import start_server
 from harness.waiting import eventually
@@ -50,6 +50,16 @@ def test_the_memory_of_erased_items_goes_back_to_the_system(box, phase):
     del keys[::100]  # these keep the heap from shrinking at its end
     client.ask("DEL", *keys)
     eventually(lambda: full_kib - memory_kib(server.pid), lambda kib: kib > 120_000)
+
+
+@pytest.mark.ci
+def test_a_growing_hash_leaves_few_gaps_in_the_heap(box):
+    needs("redis-benchmark")
+    server = start_server(box, 1, udp="off", resp=0, http=0, threads=1)
+    empty_kib = memory_kib(server.pid)
+    box.run("redis-benchmark", "-p", server.ports["resp"], "-t", "hset", "-P", 64, "-r", 10**9, "-n", 500_000, "-q")
+    store_kib = server.metrics()["store_bytes"] / 1024
+    eventually(lambda: (memory_kib(server.pid) - empty_kib) / store_kib, lambda ratio: ratio < 1.4)
 
 
 def test_a_cache_stays_near_its_limit_whichever_thread_fills_it(box):

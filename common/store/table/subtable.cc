@@ -10,6 +10,7 @@
 #include "common/core/sixteen.h"
 #include "common/kv/command.h"
 #include "common/kv/items/stored_key.h"
+#include "common/store/table/value_memory.h"
 
 namespace kv {
 namespace {
@@ -100,6 +101,14 @@ void copy_bytes(char* to, ByteView from) {
 
 }  // namespace
 
+[[gnu::weak]] void* allocate_value(std::size_t bytes) {
+  return ::operator new(bytes);
+}
+
+[[gnu::weak]] void free_value(void* memory) {
+  ::operator delete(memory);
+}
+
 struct Subtable::Outside {
   std::uint32_t sharers;
   std::uint32_t bytes;
@@ -123,7 +132,7 @@ struct Subtable::Outside {
     constexpr std::uint32_t capacity_max = (1U << 24) - 1;
     static_assert(2 * entry_bytes_max < capacity_max);
     const auto all = static_cast<std::uint32_t>(gap_for(size) + size + spare_bytes);
-    void* memory = ::operator new(sizeof(Outside) + all);
+    void* memory = allocate_value(sizeof(Outside) + all);
     return new (memory)
         Outside{1, static_cast<std::uint32_t>(size), all & capacity_max, gap_for(size)};
   }
@@ -530,7 +539,7 @@ void Subtable::drop_entry(const Entry& entry) {
 void Subtable::unshare(Outside* outside) {
   if (--outside->sharers == 0) {
     count_memory(-static_cast<std::ptrdiff_t>(outside->memory_bytes()));
-    ::operator delete(outside);
+    free_value(outside);
   }
 }
 

@@ -10,7 +10,7 @@ from .processes import Command, Failure, Process
 
 VALGRIND = Peer("valgrind", ("valgrind", "vgdb"))
 COMMAND_TIMEOUT_S = 120
-ALLOCATORS = {"malloc", "calloc", "realloc", "memalign", "aligned_alloc", "posix_memalign",
+ALLOCATORS = {"malloc", "calloc", "realloc", "memalign", "aligned_alloc", "posix_memalign", "mallocx",
               "operator new(unsigned long)", "operator new[](unsigned long)"}  # those of jemalloc call no malloc
 NAME = re.compile(r"\((\d+)\)(?: (.*))?")  # only a name's first use in a file has its text
 

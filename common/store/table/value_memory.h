@@ -1,0 +1,13 @@
+// The memory of values that are too long for a subtable's chunks. It comes from operator new,
+// unless the program defines both functions itself, as the servers do (cmake/allocator.cc).
+#pragma once
+
+#include <cstddef>
+
+namespace kv {
+
+/// Throws std::bad_alloc if there is no memory.
+void* allocate_value(std::size_t bytes);
+void free_value(void* memory);
+
+}  // namespace kv
