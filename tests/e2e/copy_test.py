@@ -143,10 +143,10 @@ def test_a_target_without_a_leader_is_asked_again_until_the_timeout(box, source,
 
 
 def test_a_full_target_fails_the_copy_and_so_does_one_that_evicts(box, source):
-    for key in range(40):
+    for key in range(80):
         source.client.set(key, b"v" * (MIB // 8))
     copy(source, start_quintet(box, memory_max="1MiB"), status=1, says="is full")
-    copy(source, start_quintet(box, memory_max="2MiB", when_full="evict"), status=1, says="has evicted")
+    copy(source, start_quintet(box, memory_max="6MiB", when_full="evict"), status=1, says="has evicted")
 
 
 def test_a_server_that_is_absent_or_hangs_or_speaks_another_protocol_is_named(box, source, target):
