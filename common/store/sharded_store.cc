@@ -430,9 +430,12 @@ void ShardedStore::apply_in(std::size_t number, const Work& work) {
   if (lock_observer_) [[unlikely]] {
     report_lock(number, has_waited);
   }
+  if (feed_ == nullptr && memory_max_ == 0) [[likely]] {
+    return work(shard.store);
+  }
   Store* const store = &shard.store;
   const InOrder order{*this, {&store, 1}};
-  if (memory_max_ == 0) [[likely]] {
+  if (memory_max_ == 0) {
     return work(shard.store);
   }
   const std::uint64_t before = shard.store.used_bytes();
