@@ -16,7 +16,7 @@ main, require = seeds.main, seeds.require
 
 
 def start_quintet(run, protocol):
-    """A server of any phase, perhaps with TLS; a replica is its cluster's only one. Returns a function that connects."""
+    """A server of any phase, maybe with TLS; a replica is its cluster's only one. Returns a function that connects."""
     phase = run.random.choice([1, 1, 2, 3, 4, 5])
     flags = ["--tcp", "off", "--udp", "off", "--http", "off", f"--{protocol}", 0, "--log", "server.log"]
     flags += ["--rpc", 0] * (phase > 1)
