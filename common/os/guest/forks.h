@@ -1,0 +1,23 @@
+// fork() copies a server's objects and descriptors into the child, but not its threads.
+#pragma once
+
+#include <unistd.h>
+
+namespace kv::host {
+
+/// The process that made an object. Any other has only a copy, which it must neither use nor
+/// destroy: that would wait for threads that don't exist, and change what the parent still uses.
+class HomeProcess {
+ public:
+  bool is_this() const { return ::getpid() == id_; }
+
+ private:
+  pid_t id_ = ::getpid();
+};
+
+/// As O_CLOEXEC does for exec(): when fork() returns, the child does not have this lock or
+/// listening socket. Otherwise a worker would keep the folder or port in use after its parent has
+/// closed it, or died. This ends when the descriptor is closed. Thread-safe.
+void close_on_fork(int descriptor);
+
+}  // namespace kv::host
