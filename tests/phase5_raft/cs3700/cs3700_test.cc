@@ -34,7 +34,7 @@ double median(const Results& results, Value Cs3700Result::*field) {
   return sorted(results, field)[results.size() / 2];
 }
 
-/// A row of the results that phase5_raft/README.md sums up: the median, and the worst in brackets.
+/// A row of the results: the median, and the worst in brackets.
 std::string row(const Cs3700Config& config, const Results& results) {
   const auto both = [&results](auto field, const char* form) {
     char text[64];
@@ -74,7 +74,7 @@ Results run_all(const Cs3700Config& config) {
 constexpr std::uint64_t duplicates_max = 2;
 
 /// In the advanced runs, puts and elections leave no room for heartbeats, so the best limit can't
-/// be reached (phase5_raft/README.md has the figures).
+/// be reached.
 bool best_is_in_reach(const Cs3700Config& config) {
   return !config.name.starts_with("advanced");
 }
