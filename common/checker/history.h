@@ -1,5 +1,5 @@
 // The history of a run: the operations, their times and their results. One line of JSON for each
-// operation, as `quintet check` reads it. logs/README.md is normative.
+// operation, as `quintet check` reads it. docs/CHECKER.md is normative.
 //
 //   {"client":7,"op":"put","key":"a","value":"1","call":12,"return":34,"result":"ok"}
 #pragma once

@@ -1,5 +1,5 @@
 // Reads the histories of Jepsen, Maelstrom and Porcupine. There an operation is two events: a
-// process invokes it, and the next event of that process completes it. logs/README.md is normative.
+// process invokes it, and the next event of that process completes it. See docs/CHECKER.md.
 #pragma once
 
 #include <cstddef>
