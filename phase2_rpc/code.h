@@ -33,6 +33,11 @@ constexpr Code last_of(Code) {
   return Code::unauthenticated;
 }
 
+/// A handler may cast any number to a Code. One that has no name counts as `unknown`.
+constexpr Code known_code(Code code) {
+  return code <= last_of(code) ? code : Code::unknown;
+}
+
 constexpr std::string_view name_of(Code code) {
   constexpr std::string_view names[] = {
       "ok",
@@ -53,7 +58,7 @@ constexpr std::string_view name_of(Code code) {
       "data_loss",
       "unauthenticated",
   };
-  return names[static_cast<std::size_t>(code)];
+  return names[static_cast<std::size_t>(known_code(code))];
 }
 
 /// `no` means that the handler certainly did not run, so a retry is safe for any method.

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "common/core/bounded_time.h"
 #include "common/core/random.h"
 #include "common/core/time.h"
 #include "phase2_rpc/code.h"
@@ -51,6 +52,7 @@ class BackOff {
   explicit BackOff(const Options& options) : options_(options), next_(options.first) {}
 
   Duration next(Random& random) {
+    next_ = bounded(next_);
     const Duration wait = random.between(next_ / 2, next_);
     next_ = std::min(next_ * 2, options_.longest);
     return wait;

@@ -134,7 +134,7 @@ std::uint32_t timeout_us(Instant now, Instant deadline) {
   if (deadline == never) {
     return timeout_unlimited_us;
   }
-  const auto left = (deadline - now).count();
+  const auto left = (std::max(deadline, now) - now).count();
   return static_cast<std::uint32_t>(
       std::clamp<std::int64_t>(left, 1, std::int64_t{timeout_unlimited_us} - 1));
 }

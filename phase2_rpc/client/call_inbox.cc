@@ -18,9 +18,7 @@ CallNumber CallInbox::submit(std::unique_ptr<PendingCall> call) {
   MutexLock lock{mutex_};
   if (calls_.size() >= calls_max_ || waiting_.would_overflow(*call, bytes_)) {
     lock.unlock();  // the callback may submit another call
-    if (!call->one_way) {
-      call->done(too_many_waiting());
-    }
+    deliver_result(call->done, too_many_waiting());
     return 0;
   }
   if (call->number == 0) {

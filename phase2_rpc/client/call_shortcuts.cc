@@ -1,5 +1,6 @@
 // Three cheaper ways to make a call: on the caller's own thread, from a callback, and one-way.
 #include <optional>
+#include <stdexcept>
 #include <tuple>
 #include <utility>
 
@@ -11,21 +12,32 @@ namespace kv::rpc {
 // --- on the caller's thread, without a thread switch ---------------------------------------------
 
 CallResult RpcClient::call_on_this_thread(Request&& request, Duration timeout) {
+  // The callback of another call may destroy this client meanwhile.
+  const std::shared_ptr<RpcLoop> loop = loop_;
+  const std::shared_ptr<ClientStub> stub = stub_;
   Instant now = host::run_now();
-  if (stub_->connector().was_unwatched(now)) {
-    loop_->io().poll();  // the connection may have ended, or a ping may need an answer
+  if (stub->connector().was_unwatched(now)) {
+    loop->io().poll();  // the connection may have ended, or a ping may need an answer
     now = host::run_now();
   }
+  if (timeout <= Duration::zero()) {
+    return timeout_not_positive();
+  }
   std::optional<CallResult> ended;
-  stub_->inbox().suppress_wakeup();
-  call_at(now, std::move(request), timeout,
-          [&](CallResult&& result) { ended = std::move(result); });
-  stub_->drain_inbox();
-  drive([&] { return ended.has_value(); });
+  stub->inbox().suppress_wakeup();
+  stub->submit(now, std::move(request), timeout,
+               [&](CallResult&& result) { ended = std::move(result); });
+  stub->drain_inbox();
+  while (!ended) {  // not run_until(): another call's exception must not end this wait
+    loop->runner().run_one();
+  }
   return std::move(*ended);
 }
 
 void RpcClient::drive(const std::function<bool()>& until) {
+  if (stub_->is_loop_thread()) {
+    throw std::logic_error{"a callback must not call drive()"};
+  }
   loop_->run_until(until);
 }
 
@@ -37,7 +49,7 @@ Request* RpcClient::request_in_callback() {
 
 CallNumber RpcClient::call_in_callback(Duration timeout, Done done) {
   if (timeout <= Duration::zero()) {
-    done(timeout_not_positive());
+    deliver_result(done, timeout_not_positive());
     return 0;
   }
   const Instant now = host::run_now();

@@ -23,17 +23,17 @@ ClientConnection::ClientConnection(std::shared_ptr<ClientStub> stub, asio::io_co
 void ClientConnection::open(tcp::socket socket, asio::ssl::context* tls,
                             std::string_view server_name, ClientCore::Options options,
                             bool pipeline) {
-  // close() cancels the dial, unless the user's Notice has thrown first.
-  if (state_ != State::dialing) {
-    return;
-  }
+  check(state_ == State::dialing);     // close() cancels the dial
   check(!pipeline || tls == nullptr);  // with TLS, calls always wait for the hello
   state_ = State::handshaking;
   socket_ = std::move(socket);
   stream_.emplace(socket_.native_handle(), tls, host::TlsSide::client,
                   SocketStream::sealed_bytes_default, server_name);
   options.on_greeted = [this] {
-    // The core gets input only while the connection is open, and reports only the first hello.
+    if (state_ == State::closed) {  // by the callback of an earlier frame
+      return;
+    }
+    // The core reports only the first hello.
     check(state_ == State::awaiting_hello || state_ == State::pipelining);
     state_ = State::ready;
     stub_->connector().on_hello(*core_);

@@ -5,12 +5,13 @@
 
 #include "common/core/check.h"
 #include "common/wire/fields.h"
+#include "phase2_rpc/callbacks.h"
 
 namespace kv::rpc {
 
 ClientCore::ClientCore(const Options& options, Instant now)
     : options_(options), keep_alive_(options.keep_alive, now) {
-  check(options_.calls_in_flight_max > 0 && options_.calls_in_flight_max <= CallTable::slots_max);
+  options_.calls_in_flight_max = std::min(options_.calls_in_flight_max, CallTable::slots_max);
   const Hello hello{.calls_in_flight_max = options_.calls_in_flight_max,
                     .bytes_in_flight_max = options_.bytes_in_flight_max,
                     .nonce = {},
@@ -182,20 +183,28 @@ void ClientCore::on_hello(const Frame& frame) {
     }
   }
   if (!hello->nonce.empty() && (options_.prove || options_.prove_password)) {
-    Hello proof{.calls_in_flight_max = options_.calls_in_flight_max,
-                .bytes_in_flight_max = options_.bytes_in_flight_max,
-                .nonce = {},
-                .proof = options_.prove ? options_.prove(hello->nonce) : Bytes{},
-                .features = {}};
-    if (options_.prove_password) {
-      proof.features.push_back(
-          {.id = feature_password, .value = options_.prove_password(hello->nonce)});
+    try {
+      append_proofs(hello->nonce);
+    } catch (...) {
+      why_ = describe_exception("the proof of the secret or password");
+      return;
     }
-    append_frame(output_, {.type = FrameType::hello}, {}, wire::encode(proof));
   }
   if (first && options_.on_greeted) {
     options_.on_greeted();
   }
+}
+
+void ClientCore::append_proofs(ByteView nonce) {
+  Hello proof{.calls_in_flight_max = options_.calls_in_flight_max,
+              .bytes_in_flight_max = options_.bytes_in_flight_max,
+              .nonce = {},
+              .proof = options_.prove ? options_.prove(nonce) : Bytes{},
+              .features = {}};
+  if (options_.prove_password) {
+    proof.features.push_back({.id = feature_password, .value = options_.prove_password(nonce)});
+  }
+  append_frame(output_, {.type = FrameType::hello}, {}, wire::encode(proof));
 }
 
 void ClientCore::on_answer(const Frame& frame) {

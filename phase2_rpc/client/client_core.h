@@ -36,7 +36,7 @@ class ClientCore {
  public:
   static constexpr std::size_t one_way_bytes_a_ping = 256 * 1024;
   struct Options {
-    std::size_t calls_in_flight_max = 16'384;
+    std::size_t calls_in_flight_max = 16'384;  // more than CallTable::slots_max has no effect
     std::size_t bytes_in_flight_max = 64 * 1024 * 1024;
     KeepAlive::Options keep_alive;
     /// Computes the proof that we know the cluster's secret, from the server's nonce.
@@ -112,6 +112,7 @@ class ClientCore {
   void on_frame(const Frame& frame);
   void on_hello(const Frame& frame);
   void on_answer(const Frame& frame);
+  void append_proofs(ByteView nonce);
   void append_control(FrameType type, CallId id);
   void append_request(Instant now, const OutgoingCall& call, std::uint8_t flags, CallId id,
                       std::size_t more_bytes = 0);

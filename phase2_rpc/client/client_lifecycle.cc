@@ -42,12 +42,12 @@ bool RpcClient::connected() const {
 }
 
 const Bytes& RpcClient::server_memory() const {
-  check(loop_->drive() == Drive::caller);  // no other thread changes the string
+  loop_->require_caller_drive("server_memory()");  // no other thread changes the string
   return stub_->connector().status().server_memory;
 }
 
 const std::string& RpcClient::last_failure() const {
-  check(loop_->drive() == Drive::caller);  // no other thread changes the string
+  loop_->require_caller_drive("last_failure()");  // no other thread changes the string
   return stub_->connector().status().last_failure;
 }
 
@@ -118,7 +118,10 @@ void ClientStub::cancel(std::vector<CallNumber>& numbers, CallInbox::Calls& arri
 // --- closing -------------------------------------------------------------------------------------
 
 RpcClient::~RpcClient() {
-  if (loop_->drive() == Drive::caller) {
+  if (loop_->is_left_in_parent()) {
+    return;
+  }
+  if (loop_->drive() == Drive::caller || stub_->is_loop_thread()) {
     stub_->close();
     return;
   }

@@ -3,8 +3,10 @@
 #include <algorithm>
 #include <utility>
 
+#include "common/core/bounded_time.h"
 #include "common/os/clock.h"
 #include "common/wire/logfmt.h"
+#include "phase2_rpc/callbacks.h"
 #include "phase2_rpc/transport/cluster_secret.h"
 
 namespace kv::rpc {
@@ -29,8 +31,11 @@ Connector::Connector(Owner& stub, const RpcClient::Options& options, RpcLoop& lo
       tls_(options.tls_context),
       dialer_(loop_),
       back_off_(options.back_off) {
-  check(!options.servers.empty());
-  if (!tls_ && options.tls.wanted()) {
+  if (options.servers.empty()) {
+    status_.why_unusable = "the RPC client's option servers is empty";
+  } else if (options.core.calls_in_flight_max == 0) {
+    status_.why_unusable = "the RPC client's option calls_in_flight_max must be at least 1";
+  } else if (!tls_ && options.tls.wanted()) {
     if (auto opened = host::open_tls(options.tls, host::TlsSide::client)) {
       tls_ = std::move(*opened);
     } else {
@@ -51,11 +56,12 @@ Connector::Connector(Owner& stub, const RpcClient::Options& options, RpcLoop& lo
 
 void Connector::connect() {
   const Instant now = host::run_now();
-  if (closing_ || current_ || now < next_dial_at_) {
+  if (closing_ || current_ || now < next_dial_at_ || !status_.why_unusable.empty()) {
     return;
   }
   const std::size_t rounds = failed_dials_ / options_.servers.size();
-  hello_deadline_ = now + options_.connect_patience * (1 << std::min(rounds, doublings_max));
+  hello_deadline_ =
+      now + bounded(options_.connect_patience) * (1 << std::min(rounds, doublings_max));
   current_ = std::make_shared<ClientConnection>(stub_.shared_from_this(), loop_, runner_);
   // The connection keeps the stub alive, and the stub owns this connector.
   const auto on_dialed = [this, connection = current_](Result<Dialer::Connected> dialed) {
@@ -108,14 +114,7 @@ void Connector::on_server_stopping(const ClientConnection& connection) {
 
 void Connector::on_close(const ClientConnection& connection, bool was_ready,
                          const std::string& why) {
-  if (!closing_ && !was_ready) {
-    notice_(Level::warn, wire::LogFields{}
-                             .add("event", "rpc_unreachable")
-                             .add("server", host::to_text(options_.servers[server_]))
-                             .add("why", why)
-                             .text());
-    ++failed_dials_;
-  }
+  const host::Endpoint& server = options_.servers[server_];
   status_.last_failure = why;
   status_.answers_unasked += connection.answers_unasked();
   if (&connection == current_.get()) {
@@ -123,6 +122,16 @@ void Connector::on_close(const ClientConnection& connection, bool was_ready,
     move_to_next_server();
   } else {
     std::erase_if(draining_, [&](const auto& other) { return other.get() == &connection; });
+  }
+  if (!closing_ && !was_ready) {
+    ++failed_dials_;
+    // This comes last, because the Notice may destroy the client.
+    send_notice(notice_, Level::warn,
+                wire::LogFields{}
+                    .add("event", "rpc_unreachable")
+                    .add("server", host::to_text(server))
+                    .add("why", why)
+                    .text());
   }
 }
 

@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "common/core/check.h"
+#include "phase2_rpc/callbacks.h"
 #include "phase2_rpc/client/rpc_client.h"
 
 namespace kv::rpc {
@@ -20,6 +21,13 @@ inline CallResult timeout_not_positive() {
 
 inline CallResult too_many_waiting() {
   return failure(Code::resource_exhausted, Executed::no, "too many calls or bytes wait to be sent");
+}
+
+/// Gives the user's callback its result, unless the callback is empty.
+inline void deliver_result(const Done& done, CallResult&& result) {
+  if (done) {
+    run_callback("the callback of a call", [&] { done(std::move(result)); });
+  }
 }
 
 struct PendingCall {
@@ -56,7 +64,7 @@ struct PendingCall {
 
   /// Ends the call without an answer. `last_attempt` is `no` unless the call was in flight.
   void fail(Code code, std::string_view why, Executed last_attempt = Executed::no) const {
-    done(failure(code, in_doubt ? Executed::maybe : last_attempt, why));
+    deliver_result(done, failure(code, in_doubt ? Executed::maybe : last_attempt, why));
   }
   void end_as_closing(Executed last_attempt = Executed::no) const {
     fail(Code::cancelled, why_client_closes, last_attempt);

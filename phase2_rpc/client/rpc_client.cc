@@ -40,31 +40,36 @@ CallResult RpcClient::call_and_wait(Request request, Duration timeout) {
 
 std::future<CallResult> RpcClient::call_soon(Request request, Duration timeout,
                                              CallNumber& number) {
-  check(loop_->drive() == Drive::own_thread);  // another thread must fulfil the promise
   auto promise = std::make_shared<std::promise<CallResult>>();
   auto future = promise->get_future();
+  if (loop_->drive() == Drive::caller) {  // no other thread would fulfil the promise
+    number = 0;
+    promise->set_value(
+        failure(Code::failed_precondition, Executed::no, "call_soon() needs Drive::own_thread"));
+    return future;
+  }
   number = call(std::move(request), timeout,
                 [promise](CallResult&& result) { promise->set_value(std::move(result)); });
   return future;
 }
 
-CallNumber RpcClient::call(Request request, Duration timeout, Done done) {
-  return call_at(host::run_now(), std::move(request), timeout, std::move(done));
-}
-
 /// One deadline covers the whole call, with all its retries.
-CallNumber RpcClient::call_at(Instant now, Request request, Duration timeout, Done done) {
+CallNumber RpcClient::call(Request request, Duration timeout, Done done) {
   if (timeout <= Duration::zero()) {
-    done(timeout_not_positive());
+    deliver_result(done, timeout_not_positive());
     return 0;
   }
   if (Request* const blank = request_in_callback()) {
     *blank = std::move(request);
     return call_in_callback(timeout, std::move(done));
   }
-  auto pending = std::make_unique<PendingCall>(*stub_, std::move(request));
-  pending->begin(now, timeout, std::move(done), stub_->options().back_off);
-  return stub_->inbox().submit(std::move(pending));  // the loop's thread passes it to start()
+  return stub_->submit(host::run_now(), std::move(request), timeout, std::move(done));
+}
+
+CallNumber ClientStub::submit(Instant now, Request&& request, Duration timeout, Done&& done) {
+  auto pending = std::make_unique<PendingCall>(*this, std::move(request));
+  pending->begin(now, timeout, std::move(done), options_.back_off);
+  return inbox_.submit(std::move(pending));  // the loop's thread passes it to start()
 }
 
 // --- send ----------------------------------------------------------------------------------------
@@ -74,12 +79,14 @@ void ClientStub::start(Instant now, std::unique_ptr<PendingCall> call) {
   count_new_call();
   if (connector_.takes_calls()) {
     send(now, std::move(call));
+  } else if (const std::string& why = connector_.status().why_unusable; !why.empty()) {
+    call->fail(Code::failed_precondition, why);
   } else if (waiting_.has_space_for(*call)) {
     // The paper binds to a server before the first call. This stub binds when a call needs it.
     waiting_.add(std::move(call));
     connector_.connect();
   } else {
-    call->done(too_many_waiting());
+    deliver_result(call->done, too_many_waiting());
   }
 }
 
@@ -123,7 +130,7 @@ void ClientStub::on_attempt_ended(std::unique_ptr<PendingCall> call, CallResult&
   if (call->in_doubt) {
     result.executed = Executed::maybe;
   }
-  call->done(std::move(result));
+  deliver_result(call->done, std::move(result));
   inbox_.recycle(std::move(call));
 }
 
@@ -163,7 +170,9 @@ void ClientStub::send_waiting(Instant now) {
     return call.deadline <= now || (connector_.takes(call) && call.retry_at <= now);
   };
   for (auto& call : waiting_.take_if(is_due)) {
-    if (call->deadline <= now) {
+    if (connector_.is_closing()) {  // an earlier call's callback has destroyed the client
+      call->end_as_closing();
+    } else if (call->deadline <= now) {
       call->fail(Code::deadline_exceeded, connector_.why_no_answer());
     } else if (call->needs_same_server() &&
                call->server_memory != connector_.current().core().server_memory()) {

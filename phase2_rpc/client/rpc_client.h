@@ -8,6 +8,10 @@
 // a future, and rpc_awaitable.h has co_await. The client's loop runs on its own thread. With
 // Drive::caller it runs on the thread that waits in call_and_wait(), which saves a thread switch
 // for each call. Clients that share a loop share its thread.
+//
+// A callback, which is a `done` or the Notice, may be empty. If it throws, the client stays usable:
+// drive() passes the exception on, and elsewhere standard error gets its text. A function that is
+// marked Drive::caller throws std::logic_error with the other drive.
 #pragma once
 
 #include <cstdint>
@@ -105,16 +109,18 @@ class RpcClient {
   RpcClient(const Options& options, Notice notice);
   RpcClient(const RpcClient&) = delete;
   RpcClient& operator=(const RpcClient&) = delete;
-  /// Ends all open calls as cancelled, and also those that their callbacks start. Don't call it
-  /// from a callback.
+  /// Ends all open calls as cancelled, and also those that their callbacks start. A callback
+  /// may destroy its client. Then other calls may end just after that callback, and their callbacks
+  /// must not use the client. With Drive::own_thread, a forked child may only destroy the client.
   ~RpcClient();
 
   /// Returns why the client can't be used, mostly because of its TLS files, or the empty string. An
-  /// unreachable server is no reason: calls wait for it until their deadline.
+  /// unreachable server is no reason: calls wait for it until their deadline. An unusable client
+  /// sends nothing, and its calls fail as not executed.
   const std::string& why_unusable() const;
 
   /// Calls `done` once, on the client's thread. After `timeout`, which includes queueing and
-  /// reconnecting, the result is deadline_exceeded. `done` must not throw: that ends the process.
+  /// reconnecting, the result is deadline_exceeded.
   ///
   /// In two cases `done` runs at once, as not executed: with deadline_exceeded if
   /// `timeout` is not positive, and with resource_exhausted if too many calls or bytes wait for
@@ -128,7 +134,7 @@ class RpcClient {
   /// too much is in flight. Returns false if too many calls wait for the loop.
   bool notify(Request request);
 
-  /// Returns a future for the result. This needs Drive::own_thread.
+  /// Returns a future for the result. With Drive::caller the result is failed_precondition.
   std::future<CallResult> call_soon(Request request, Duration timeout = timeout_default) {
     CallNumber number = 0;
     return call_soon(std::move(request), timeout, number);
@@ -153,7 +159,9 @@ class RpcClient {
   CallNumber call(const Method<Ask, Answer>& method, const Ask& ask, const Metadata& metadata,
                   Duration timeout, DoneFunction done) {
     Done unmarshal = [done = std::move(done)](const CallResult& result) {
-      done(read<Answer>(result));
+      if (!is_empty(done)) {
+        done(read<Answer>(result));
+      }
     };
     if (Request* const blank = request_in_callback()) {
       marshal(*blank, method, ask, metadata);
@@ -187,8 +195,8 @@ class RpcClient {
     return answered;
   }
 
-  /// Drive::caller: runs the loop until `until()` is true, which is checked after each event. Don't
-  /// call it in a callback.
+  /// Drive::caller: runs the loop until `until()` is true, which is checked after each event. In a
+  /// callback it throws std::logic_error.
   void drive(const std::function<bool()>& until);
 
   /// Whether a server has said hello, and the connection still stands.
@@ -213,7 +221,19 @@ class RpcClient {
     blank.body.reserve(body_bytes_usual);
     wire::encode_to(ask, blank.body);
   }
-  CallNumber call_at(Instant now, Request request, Duration timeout, Done done);
+
+  template <typename Signature>
+  static bool is_empty(const std::function<Signature>& done) {
+    return !done;
+  }
+  template <typename Function>
+  static bool is_empty(Function* done) {
+    return done == nullptr;
+  }
+  template <typename Function>
+  static bool is_empty(const Function&) {
+    return false;
+  }
 
   // Shortcuts; see client/call_shortcuts.cc.
   CallResult call_on_this_thread(Request&& request, Duration timeout);

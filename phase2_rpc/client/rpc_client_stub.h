@@ -33,6 +33,8 @@ class ClientStub : public std::enable_shared_from_this<ClientStub> {
 
   // The life of a call (rpc_client.cc):
 
+  /// Any thread may call this. `timeout` must be positive.
+  CallNumber submit(Instant now, Request&& request, Duration timeout, Done&& done);
   void start(Instant now, std::unique_ptr<PendingCall> call);
   void send_waiting(Instant now);
   /// Call this after every event that may have added a deadline.

@@ -1,37 +1,42 @@
 #include "phase2_rpc/client/rpc_loop.h"
 
-#include <thread>
+#include <stdexcept>
+#include <string>
 
 #include <boost/asio/executor_work_guard.hpp>
 #include <boost/asio/io_context.hpp>
 
-#include "common/core/check.h"
+#include "common/core/bounded_time.h"
+#include "phase2_rpc/callbacks.h"
 #include "phase2_rpc/transport/loop_runner.h"
+#include "phase2_rpc/transport/owned_thread.h"
 
 namespace kv::rpc {
 
 struct RpcLoop::Impl {
   Impl(Drive its_drive, Duration its_spin)
-      : drive(its_drive), io(1), runner(io, its_spin), work(boost::asio::make_work_guard(io)) {
-    if (drive == Drive::own_thread) {
-      thread = std::thread{[this] { runner.run(); }};
-    }
-  }
+      : drive(its_drive), io(1), runner(io, its_spin), work(boost::asio::make_work_guard(io)) {}
 
   const Drive drive;
   boost::asio::io_context io;
   LoopRunner runner;
   // Keeps the loop running while there is nothing to do.
   boost::asio::executor_work_guard<boost::asio::io_context::executor_type> work;
-  std::thread thread;
+  OwnedThread thread;
+  bool abandoned = false;  // the RpcLoop is destroyed
 };
 
-RpcLoop::RpcLoop(Drive drive, Duration spin) : impl_(std::make_unique<Impl>(drive, spin)) {}
+RpcLoop::RpcLoop(Drive drive, Duration spin) : impl_(std::make_shared<Impl>(drive, spin)) {
+  if (drive == Drive::own_thread) {
+    impl_->thread.start([impl = impl_] { impl->runner.run(); });
+  }
+}
 
 RpcLoop::~RpcLoop() {
-  impl_->io.stop();
-  if (impl_->thread.joinable()) {
-    impl_->thread.join();
+  if (!is_left_in_parent()) {
+    impl_->abandoned = true;
+    impl_->io.stop();
+    impl_->thread.finish();
   }
 }
 
@@ -39,17 +44,34 @@ RpcLoop::Drive RpcLoop::drive() const {
   return impl_->drive;
 }
 
-void RpcLoop::run_until(const std::function<bool()>& until) {
-  check(impl_->drive == Drive::caller);
-  while (!until()) {
-    impl_->runner.run_one();
+void RpcLoop::require_caller_drive(const char* function) const {
+  if (impl_->drive != Drive::caller) {
+    throw std::logic_error{std::string{function} + " needs Drive::caller"};
   }
 }
 
+bool RpcLoop::is_left_in_parent() const {
+  return impl_->thread.is_left_in_parent();
+}
+
+void RpcLoop::run_until(const std::function<bool()>& until) {
+  require_caller_drive("running an RPC loop");
+  const std::shared_ptr<Impl> impl = impl_;  // a callback may destroy this object
+  ExceptionRelay relay;
+  while (!impl->abandoned && !until()) {
+    impl->runner.run_one();
+    relay.rethrow_if_any();
+  }
+  relay.rethrow_if_any();  // until() may have run callbacks too
+}
+
 void RpcLoop::run_some(Duration longest) {
-  check(impl_->drive == Drive::caller);
-  impl_->io.run_one_for(longest);
-  impl_->io.poll();
+  require_caller_drive("running an RPC loop");
+  const std::shared_ptr<Impl> impl = impl_;  // a callback may destroy this object
+  ExceptionRelay relay;
+  impl->io.run_one_for(bounded(longest));
+  impl->io.poll();
+  relay.rethrow_if_any();
 }
 
 boost::asio::io_context& RpcLoop::io() {

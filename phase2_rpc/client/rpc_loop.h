@@ -28,9 +28,16 @@ class RpcLoop {
   explicit RpcLoop(Drive drive, Duration spin = SpinPolicy::spin_default);
   RpcLoop(const RpcLoop&) = delete;
   RpcLoop& operator=(const RpcLoop&) = delete;
+  /// In one of the loop's callbacks it returns at once, and the loop ends after that callback.
   ~RpcLoop();
 
   Drive drive() const;
+  /// Throws std::logic_error, which names `function`, unless the drive is Drive::caller.
+  void require_caller_drive(const char* function) const;
+  /// Whether this is a forked child, which lacks the loop's own thread.
+  bool is_left_in_parent() const;
+
+  // If a callback throws, these two finish their event and then throw its exception.
 
   /// Drive::caller: runs until `until()` is true, which is checked after each event.
   void run_until(const std::function<bool()>& until);
@@ -45,7 +52,7 @@ class RpcLoop {
 
  private:
   struct Impl;
-  const std::unique_ptr<Impl> impl_;
+  const std::shared_ptr<Impl> impl_;  // the thread that runs the loop owns it too
 };
 
 // Names of release 0.3.0.

@@ -57,6 +57,7 @@ class AnswerGate : public std::enable_shared_from_this<AnswerGate> {
       return !detached_ && (blocked_ || queued_bytes_.load() > bytes_max_);
     }
     bool park(const std::function<void()>& again) override;
+    bool leads_through(const AnswerGate& gate) const { return gate_.get() == &gate; }
 
     // For the loop's thread only:
 

@@ -2,12 +2,12 @@
 
 #include <algorithm>
 #include <bit>
-#include <exception>
 
-#include "common/core/check.h"
 #include "common/core/hash.h"
-#include "common/core/result.h"
+#include "common/core/lasting.h"
 #include "common/kv/failure_reason.h"
+#include "phase2_rpc/callbacks.h"
+#include "phase2_rpc/server/dispatcher_core.h"
 
 namespace kv::rpc {
 
@@ -18,22 +18,26 @@ constexpr std::string_view no_answer = "its handler ended without an answer";
 
 /// Most calls have no metadata; they share an empty one.
 const Metadata& metadata_or_none(const std::optional<Metadata>& metadata) {
-  static const Metadata none;
-  return metadata ? *metadata : none;
+  static const Lasting<Metadata> none;
+  return metadata ? *metadata : *none;
 }
 
-/// Runs a handler. An exception ends its call, not the server. Its text becomes the Error, and
-/// so reaches the access log.
-template <typename Run>
-Result<> try_handler(Run&& run) {
-  try {
-    run();
-    return {};
-  } catch (const std::exception& thrown) {
-    return Error{std::string{"its handler failed: "} + thrown.what()};
-  } catch (...) {
-    return Error{"its handler failed"};
-  }
+thread_local const ReturnPath* served_path = nullptr;
+
+/// While it exists, this thread works on a call of that connection.
+class ServingScope {
+ public:
+  explicit ServingScope(const ReturnPath* path) : outer_(std::exchange(served_path, path)) {}
+  ServingScope(const ServingScope&) = delete;
+  ServingScope& operator=(const ServingScope&) = delete;
+  ~ServingScope() { served_path = outer_; }
+
+ private:
+  const ReturnPath* outer_;
+};
+
+CallResult dispatcher_is_gone() {
+  return failure(Code::unavailable, Executed::no, "the server is going away");
 }
 
 CallResult failed(std::string_view why) {
@@ -49,9 +53,8 @@ bool is_bounded(const Metadata& metadata) {
 }  // namespace
 
 struct Dispatcher::Running {
-  Running(Dispatcher& its_dispatcher, const Entry& its_entry,
-          std::optional<Metadata>&& its_metadata, const CallContext& seen,
-          std::shared_ptr<ReturnPath> its_path)
+  Running(Core& its_dispatcher, const Entry& its_entry, std::optional<Metadata>&& its_metadata,
+          const CallContext& seen, std::shared_ptr<ReturnPath> its_path)
       : dispatcher(its_dispatcher),
         entry(its_entry),
         metadata(std::move(its_metadata)),
@@ -64,13 +67,13 @@ struct Dispatcher::Running {
                 .request = {},
                 .trusted = seen.trusted},
         path(std::move(its_path)) {
-    dispatcher.in_flight_.fetch_add(1, std::memory_order_relaxed);
+    dispatcher.retain();
   }
   Running(const Running&) = delete;
   Running& operator=(const Running&) = delete;
-  ~Running() { dispatcher.in_flight_.fetch_sub(1, std::memory_order_relaxed); }
+  ~Running() { dispatcher.release(); }
 
-  Dispatcher& dispatcher;
+  Core& dispatcher;
   const Entry& entry;
   const std::optional<Metadata> metadata;
   CallContext context;
@@ -82,14 +85,15 @@ struct Dispatcher::Running {
 };
 
 void Dispatcher::Respond::operator()(const CallResult& result) const {
-  check(call_ != nullptr);
-  if (!call_->ended.exchange(true, std::memory_order_acq_rel)) {
+  if (call_ == nullptr) {
+    report_failure("an answer is dropped: its call was answered, or moved to another Respond");
+  } else if (!call_->ended.exchange(true, std::memory_order_acq_rel)) {
     call_->dispatcher.end(*call_, result);
   }
 }
 
 bool Dispatcher::Respond::is_full() const {
-  return call_->path != nullptr && call_->path->is_full();
+  return call_ != nullptr && call_->path != nullptr && call_->path->is_full();
 }
 
 void* Dispatcher::Respond::release() && {
@@ -97,7 +101,6 @@ void* Dispatcher::Respond::release() && {
 }
 
 Dispatcher::Respond Dispatcher::Respond::adopt(void* released) {
-  check(released != nullptr);
   return Respond{static_cast<Running*>(released)};
 }
 
@@ -140,8 +143,10 @@ Dispatcher::Respond Dispatcher::Asked::later() {
 }
 
 void Dispatcher::Asked::fail(std::string_view why) {
-  if (inline_call_ != nullptr) {  // otherwise its Respond has answered, or will at its end
+  if (inline_call_ != nullptr) {
     answer(failed(why));
+  } else {  // the call has its answer, or gets it from its Respond
+    report_failure("after a call was answered or passed on, " + std::string{why});
   }
 }
 
@@ -154,7 +159,7 @@ Dispatcher::Asked::~Asked() {
 void MethodCounts::count(Code code, Duration took) {
   const auto us = static_cast<std::uint64_t>(std::max<Duration::rep>(took.count(), 0));
   const std::size_t bucket = std::min<std::size_t>(std::bit_width(us), buckets - 1);
-  by_code[static_cast<std::size_t>(code)].fetch_add(1, std::memory_order_relaxed);
+  by_code[static_cast<std::size_t>(known_code(code))].fetch_add(1, std::memory_order_relaxed);
   latency[bucket].fetch_add(1, std::memory_order_relaxed);
   if (us > 0) {
     latency_us_sum.fetch_add(us, std::memory_order_relaxed);
@@ -169,79 +174,42 @@ std::uint64_t MethodCounts::calls() const {
   return sum;
 }
 
-Dispatcher::Dispatcher(Now now, ToPool to_pool)
-    : now_(std::move(now)), to_pool_(std::move(to_pool)) {}
-
-void Dispatcher::add(std::uint16_t id, std::string_view name, Safety safety, Placement placement,
-                     AnyHandler handler) {
-  check(id < methods_max && !name.empty() && entry_of(id) == nullptr);
-  if (entries_.size() <= id) {
-    entries_.resize(id + std::size_t{1});
-  }
-  entries_[id] = {.name = std::string{name},
-                  .safety = safety,
-                  .placement = placement,
-                  .handler = std::move(handler),
-                  .counts = std::make_unique<MethodCounts>()};
-}
-
-void Dispatcher::watch_arriving(std::uint16_t id, OnArriving on_arriving) {
-  check(entry_of(id) != nullptr);
-  entries_[id].on_arriving = std::move(on_arriving);
-}
-
-bool Dispatcher::tell_arriving(const Caller& caller, std::uint16_t method, ByteView body) const {
-  const Entry* const entry = entry_of(method);
-  if (entry == nullptr || !entry->on_arriving) {
-    return false;
-  }
-  entry->on_arriving(caller, body);
-  return true;
-}
-
-void Dispatcher::intercept(Before before, After after) {
-  interceptors_.emplace_back(std::move(before), std::move(after));
-}
-
-const Dispatcher::Entry* Dispatcher::entry_of(std::uint16_t id) const {
-  return id < entries_.size() && !entries_[id].name.empty() ? &entries_[id] : nullptr;
-}
-
-bool Dispatcher::comes_first(std::uint16_t method) const {
-  const Entry* const entry = entry_of(method);
-  return entry != nullptr && entry->placement.comes_first;
-}
-
-std::optional<CallResult> Dispatcher::refusal_of(const Entry& entry,
-                                                 const CallContext& context) const {
+std::optional<CallResult> Dispatcher::Core::refusal_of(const Entry& entry,
+                                                       const CallContext& context) const {
   if (entry.placement.callers == Callers::trusted && !context.trusted) {
     return failure(Code::unauthenticated, Executed::no,
                    wording_of<FailureReason::secret_is_needed>);
   }
-  for (const auto& [before, after] : interceptors_) {
-    if (before) {
-      if (auto refused = before(context)) {
+  try {
+    for (const Interceptor* each = first_interceptor_; each != nullptr; each = each->next) {
+      if (auto refused = each->before ? each->before(context) : std::nullopt) {
         refused->executed = Executed::no;
         return refused;
       }
     }
+  } catch (...) {
+    return failure(Code::internal, Executed::no, describe_exception("an interceptor"));
   }
   return std::nullopt;
 }
 
-void Dispatcher::finish(const Entry& entry, const CallContext& context,
-                        const CallResult& result) const {
-  const Duration took = now_() - context.arrived;
+void Dispatcher::Core::finish(const Entry& entry, const CallContext& context,
+                              const CallResult& result) const {
+  if (closed_) {
+    return;
+  }
+  Duration took{};
+  run_callback("the dispatcher's clock", [&] { took = now_() - context.arrived; });
   entry.counts->count(result.code, took);
   count_refusal(result);
-  for (const auto& [before, after] : interceptors_) {
-    if (after) {
-      after(context, result, took);
+  for (const Interceptor* each = first_interceptor_; each != nullptr; each = each->next) {
+    if (each->after) {
+      run_callback("an interceptor", [&] { each->after(context, result, took); });
     }
   }
 }
 
-void Dispatcher::count_refusal(const CallResult& result) const {
+void Dispatcher::Core::count_refusal(const CallResult& result) const {
   if (result.code == Code::ok || result.executed != Executed::no) {
     return;
   }
@@ -252,23 +220,27 @@ void Dispatcher::count_refusal(const CallResult& result) const {
 }
 
 /// Whether the dispatcher's own table prevents a second execution.
-bool Dispatcher::is_once(const Entry& entry, const CallContext& context) {
+bool Dispatcher::Core::is_once(const Entry& entry, const CallContext& context) {
   return entry.safety == Safety::once && entry.placement.once_by == OnceBy::dispatcher &&
          !context.metadata.origin.client.empty();
 }
 
 /// Whether refusal_of() needs to be called at all.
-bool Dispatcher::may_refuse(const Entry& entry) const {
-  return entry.placement.callers == Callers::trusted || !interceptors_.empty();
+bool Dispatcher::Core::may_refuse(const Entry& entry) const {
+  return entry.placement.callers == Callers::trusted || first_interceptor_ != nullptr;
 }
 
 /// Refuses a call that did not reach a method.
-void Dispatcher::refuse(const CallResult& refusal, const RespondTo& respond_to) const {
+void Dispatcher::Core::refuse(const CallResult& refusal, const RespondTo& respond_to) const {
   count_refusal(refusal);
   respond_to.at_once(refusal);
 }
 
 void Dispatcher::dispatch(const IncomingCall& call, const RespondTo& respond_to) {
+  core_->dispatch(call, respond_to);
+}
+
+void Dispatcher::Core::dispatch(const IncomingCall& call, const RespondTo& respond_to) {
   const Entry* const found = entry_of(call.method);
   if (found == nullptr) {
     refuse(failure(Code::unimplemented, Executed::no, "this server has no such method"),
@@ -324,21 +296,23 @@ void Dispatcher::dispatch(const IncomingCall& call, const RespondTo& respond_to)
 }
 
 /// Runs the handler on the thread that read the call, without a copy of the request.
-void Dispatcher::run_inline(const Asked::InlineCall& call) {
+void Dispatcher::Core::run_inline(const Asked::InlineCall& call) {
   const ByteView request = call.context.request;
   if (const auto* direct = std::get_if<DirectHandler>(&call.entry.handler)) {
     Asked asked{call};
-    const Result<> ran = try_handler([&] { (*direct)(call.context, request, asked); });
-    if (!ran) {
-      asked.fail(ran.error().message);
+    try {
+      (*direct)(call.context, request, asked);
+    } catch (...) {
+      asked.fail(describe_exception("its handler"));
     }
     return;
   }
   if (const auto* handler = std::get_if<Handler>(&call.entry.handler)) {
     CallResult result;
-    const Result<> ran = try_handler([&] { result = (*handler)(call.context, request); });
-    if (!ran) {
-      result = failed(ran.error().message);
+    try {
+      result = (*handler)(call.context, request);
+    } catch (...) {
+      result = failed(describe_exception("its handler"));
     }
     finish(call.entry, call.context, result);
     call.respond_to.at_once(result);
@@ -348,14 +322,14 @@ void Dispatcher::run_inline(const Asked::InlineCall& call) {
   respond.call_->owners.store(2, std::memory_order_relaxed);  // no other thread knows it yet
   const auto& handler = std::get<LateHandler>(call.entry.handler);
   Respond for_handler{respond.call_};
-  const Result<> ran =
-      try_handler([&] { handler(respond.call_->context, request, std::move(for_handler)); });
-  if (!ran) {
-    respond(failed(ran.error().message));
+  try {
+    handler(respond.call_->context, request, std::move(for_handler));
+  } catch (...) {
+    fail(respond, describe_exception("its handler"));
   }
 }
 
-void Dispatcher::start(const Respond& respond, bool once) {
+void Dispatcher::Core::start(const Respond& respond, bool once) {
   Running& call = *respond.call_;
   if (once) {
     const std::uint64_t hash =
@@ -378,13 +352,21 @@ void Dispatcher::start(const Respond& respond, bool once) {
   }
 }
 
-void Dispatcher::submit_to_pool(const Respond& respond) {
-  if (!to_pool_([this, respond] { run_in_pool(respond); })) {
-    respond(failure(Code::resource_exhausted, Executed::no, "the server's queue is full"));
+void Dispatcher::Core::submit_to_pool(const Respond& respond) {
+  try {
+    if (closed_) {
+      respond(dispatcher_is_gone());
+    } else if (!to_pool_) {
+      respond(failure(Code::internal, Executed::no, "the server has no pool for this method"));
+    } else if (!to_pool_([this, respond] { run_in_pool(respond); })) {
+      respond(failure(Code::resource_exhausted, Executed::no, "the server's queue is full"));
+    }
+  } catch (...) {
+    fail(respond, describe_exception("the server's pool"));
   }
 }
 
-void Dispatcher::run_in_pool(const Respond& respond) {
+void Dispatcher::Core::run_in_pool(const Respond& respond) {
   const Running& call = *respond.call_;
   // Retries may be waiting for the answer of an operation with Safety::once, so such a call
   // runs even if its caller has cancelled it.
@@ -399,7 +381,7 @@ void Dispatcher::run_in_pool(const Respond& respond) {
 /// Parks the call until its connection has buffer space. Returns false if the call should run now.
 /// A parked operation with Safety::once lets a retry run in its place. Otherwise the retry would
 /// wait too, although it may have come over another connection.
-bool Dispatcher::park_while_full(const Respond& respond) {
+bool Dispatcher::Core::park_while_full(const Respond& respond) {
   Running& call = *respond.call_;
   const Origin& origin = call.context.metadata.origin;
   const bool once = std::exchange(call.keeps_answer, false);
@@ -419,14 +401,15 @@ bool Dispatcher::park_while_full(const Respond& respond) {
   return once && !call.keeps_answer;
 }
 
-void Dispatcher::execute(const Respond& respond) {
+void Dispatcher::Core::execute(const Respond& respond) {
   const Running& call = *respond.call_;
-  if (now_() >= call.context.deadline) {
-    respond(failure(Code::deadline_exceeded, Executed::no, deadline_passed));
-    return;
-  }
-  const auto run = [&] {
-    if (const auto* handler = std::get_if<Handler>(&call.entry.handler)) {
+  const ServingScope serving{call.path.get()};
+  try {
+    if (closed_) {
+      respond(dispatcher_is_gone());
+    } else if (now_() >= call.context.deadline) {
+      respond(failure(Code::deadline_exceeded, Executed::no, deadline_passed));
+    } else if (const auto* handler = std::get_if<Handler>(&call.entry.handler)) {
       respond((*handler)(call.context, call.body));
     } else if (const auto* direct = std::get_if<DirectHandler>(&call.entry.handler)) {
       Asked asked{respond};
@@ -434,13 +417,22 @@ void Dispatcher::execute(const Respond& respond) {
     } else {
       std::get<LateHandler>(call.entry.handler)(call.context, call.body, respond);
     }
-  };
-  if (const Result<> ran = try_handler(run); !ran) {
-    respond(failed(ran.error().message));
+  } catch (...) {
+    fail(respond, describe_exception("its handler"));
   }
 }
 
-void Dispatcher::end(Running& call, const CallResult& result) {
+/// An exception ends its call, not the server. Its text reaches the caller and the access log.
+void Dispatcher::Core::fail(const Respond& respond, std::string_view why) {
+  if (respond.call_->ended) {
+    report_failure("after a call was answered, " + std::string{why});
+  } else {
+    respond(failed(why));
+  }
+}
+
+void Dispatcher::Core::end(Running& call, const CallResult& result) {
+  const ServingScope serving{call.path.get()};
   if (call.keeps_answer) {
     answers_.finished(call.context.metadata.origin, result);
   }
@@ -448,18 +440,8 @@ void Dispatcher::end(Running& call, const CallResult& result) {
   call.path->answer(call.context.id, result);
 }
 
-std::vector<Dispatcher::Listed> Dispatcher::methods() const {
-  std::vector<Listed> listed;
-  for (std::size_t id = 0; id < entries_.size(); ++id) {
-    const Entry& entry = entries_[id];
-    if (!entry.name.empty()) {
-      listed.push_back({.id = static_cast<std::uint16_t>(id),
-                        .name = entry.name,
-                        .safety = entry.safety,
-                        .counts = entry.counts.get()});
-    }
-  }
-  return listed;
+const ReturnPath* Dispatcher::path_served_by_this_thread() {
+  return served_path;
 }
 
 }  // namespace kv::rpc

@@ -2,8 +2,8 @@
 // and invalid calls, and gives a retry the first answer. Then it runs the handler on the right
 // thread, counts the call, and returns the result.
 //
-// Add methods and interceptors before the first call. After that only the counts change, and any
-// thread may call dispatch() at any time.
+// Any thread may call any function at any time, so methods and interceptors may be added while
+// calls run.
 #pragma once
 
 #include <array>
@@ -103,12 +103,14 @@ struct MethodCounts {
 
 class Dispatcher {
  private:
+  class Core;      // see dispatcher_core.h
   struct Running;  // a call that outlives its dispatch()
   struct Entry;    // a method
 
  public:
   /// Takes a call's result, on any thread. The first result counts. Copies belong to the same call;
-  /// if the last copy is destroyed without a result, the call ends as internal.
+  /// if the last copy is destroyed without a result, the call ends as internal. It may outlive the
+  /// server and the dispatcher: then the result is dropped.
   class Respond {
    public:
     void operator()(const CallResult& result) const;
@@ -165,7 +167,7 @@ class Dispatcher {
     friend class Dispatcher;
     /// A call inside dispatch() …
     struct InlineCall {
-      Dispatcher& dispatcher;
+      Core& dispatcher;
       const Entry& entry;
       std::optional<Metadata>& metadata;
       const CallContext& context;
@@ -181,7 +183,9 @@ class Dispatcher {
   };
 
   // If a handler throws, only its own call fails: it ends as internal, maybe executed, with the
-  // exception's text as the reason.
+  // exception's text as the reason. The same holds for a Before, but its call is not executed. If
+  // the call has its result already, as in an After, the result stands and standard error gets the
+  // text.
 
   /// A handler that returns its result …
   using Handler = std::function<CallResult(const CallContext&, ByteView request)>;
@@ -198,7 +202,10 @@ class Dispatcher {
   using ToPool = std::function<bool(std::function<void()>)>;
   using Now = std::function<Instant()>;
 
+  /// An empty `now` means the machine's clock. With an empty `to_pool`, calls for the pool fail.
   Dispatcher(Now now, ToPool to_pool);
+  /// No handler or interceptor starts after this. It does not wait for those that run in the pool.
+  ~Dispatcher();
   static CallResult malformed() {
     return failure(Code::invalid_argument, Executed::no, "the request is malformed");
   }
@@ -246,7 +253,8 @@ class Dispatcher {
         }});
   }
 
-  /// Adds a handler that takes and returns bytes. The ID must be unused and below methods_max.
+  /// Adds a handler that takes and returns bytes. Throws std::invalid_argument, as serve() and
+  /// serve_late() do, unless the method has a name and an unused ID below methods_max.
   void add(std::uint16_t id, std::string_view name, Safety safety, Placement placement,
            AnyHandler handler);
   static constexpr std::uint16_t methods_max = 1'024;
@@ -254,11 +262,12 @@ class Dispatcher {
   /// Gets the beginning of a one-way call that is still arriving, on the reading thread, from time
   /// to time.
   using OnArriving = std::function<void(const Caller& caller, ByteView body)>;
-  /// The method must have been added.
+  /// Throws std::invalid_argument unless the method was added.
   void watch_arriving(std::uint16_t id, OnArriving on_arriving);
   /// Returns false if that method has no OnArriving.
   bool tell_arriving(const Caller& caller, std::uint16_t method, ByteView body) const;
 
+  /// Either may be empty. A call that runs already meets only `after`.
   void intercept(Before before, After after);
 
   void dispatch(const IncomingCall& call, const RespondTo& respond_to);
@@ -273,44 +282,19 @@ class Dispatcher {
   std::vector<Listed> methods() const;
 
   /// Calls that were accepted and not answered yet.
-  std::int64_t in_flight() const { return in_flight_.load(std::memory_order_relaxed); }
+  std::int64_t in_flight() const;
   /// Calls that were certainly not executed, and those of them that were too late.
-  std::uint64_t refused() const { return refused_.load(std::memory_order_relaxed); }
-  std::uint64_t expired() const { return expired_.load(std::memory_order_relaxed); }
+  std::uint64_t refused() const;
+  std::uint64_t expired() const;
 
  private:
-  struct Entry {
-    std::string name;
-    Safety safety = Safety::never;
-    Placement placement;
-    AnyHandler handler;
-    std::unique_ptr<MethodCounts> counts;
-    OnArriving on_arriving = nullptr;
-  };
+  friend class RpcServer;
 
-  static bool is_once(const Entry& entry, const CallContext& context);
-  bool may_refuse(const Entry& entry) const;
-  void refuse(const CallResult& refusal, const RespondTo& respond_to) const;
-  const Entry* entry_of(std::uint16_t id) const;
-  std::optional<CallResult> refusal_of(const Entry& entry, const CallContext& context) const;
-  void finish(const Entry& entry, const CallContext& context, const CallResult& result) const;
-  void count_refusal(const CallResult& result) const;
-  void run_inline(const Asked::InlineCall& call);
-  void start(const Respond& respond, bool once);
-  void submit_to_pool(const Respond& respond);
-  void run_in_pool(const Respond& respond);
-  bool park_while_full(const Respond& respond);
-  void execute(const Respond& respond);
-  void end(Running& call, const CallResult& result);
+  /// The connection that waits for the callback which this thread runs, or null. A call that is
+  /// answered inside dispatch() does not set it.
+  static const ReturnPath* path_served_by_this_thread();
 
-  Now now_;
-  ToPool to_pool_;
-  std::vector<Entry> entries_;  // by ID; an entry without a name is no method
-  std::vector<std::pair<Before, After>> interceptors_;
-  std::atomic<std::int64_t> in_flight_{0};
-  mutable std::atomic<std::uint64_t> refused_{0};
-  mutable std::atomic<std::uint64_t> expired_{0};
-  AnswerTable answers_;
+  const std::shared_ptr<Core> core_;
 };
 
 }  // namespace kv::rpc

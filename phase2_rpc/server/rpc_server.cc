@@ -2,32 +2,29 @@
 
 #include <sys/socket.h>
 
-#include <atomic>
+#include <algorithm>
 #include <cerrno>
-#include <condition_variable>
 #include <exception>
-#include <list>
-#include <map>
+#include <limits>
 #include <system_error>
-#include <thread>
 #include <utility>
 #include <vector>
 
 #include <boost/asio/ip/tcp.hpp>
 #include <boost/asio/post.hpp>
-#include <boost/asio/steady_timer.hpp>
 
 #include "common/core/check.h"
 #include "common/core/mutex.h"
 #include "common/core/result.h"
 #include "common/kv/failure_reason.h"
+#include "common/os/guest/forks.h"
 #include "common/os/net/listen.h"
 #include "common/os/process/descriptor.h"
 #include "common/os/process/thread_name.h"
 #include "common/wire/logfmt.h"
+#include "phase2_rpc/server/rpc_server_impl.h"
 #include "phase2_rpc/server/server_connection.h"
 #include "phase2_rpc/transport/cluster_secret.h"
-#include "phase2_rpc/transport/loop_runner.h"
 
 namespace kv::rpc {
 namespace {
@@ -35,156 +32,79 @@ namespace {
 constexpr auto tick_interval = std::chrono::milliseconds{100};
 constexpr auto accept_retry_interval = std::chrono::milliseconds{100};
 constexpr int accepted_at_once_max = 64;
+constexpr const char* why_started = "this RPC server was started before, and a server runs once";
 
 host::Endpoint as_endpoint(const tcp::endpoint& endpoint) {
   return {.host = endpoint.address().to_string(), .port = endpoint.port()};
 }
 
+/// SIZE_MAX may stand for "no limit", so sums of limits must not overflow.
+RpcServer::Options with_bounded_limits(RpcServer::Options options) {
+  for (std::size_t* limit :
+       {&options.connections_max, &options.peer_connections_max, &options.output_bytes_max}) {
+    *limit = std::min(*limit, std::numeric_limits<std::size_t>::max() / 2);
+  }
+  return options;
+}
+
 }  // namespace
 
-struct RpcServer::Impl {
-  /// The socket at one address of the port.
-  struct Listener {
-    Listener(asio::io_context& loop, int family)
-        : protocol(family == AF_INET6 ? tcp::v6() : tcp::v4()), acceptor(loop), retry_timer(loop) {}
-
-    const tcp protocol;
-    tcp::acceptor acceptor;
-    asio::steady_timer retry_timer;
-  };
-
-  /// One thread with its loop and connections. Only the thread uses them, except for `loop`.
-  struct LoopContext {
-    explicit LoopContext(Impl& server)
-        : loop(1),
-          runner(loop, server.options.spin),
-          clients(loop),
-          timer(loop),
-          shared{.loop = loop,
-                 .turns = runner,
-                 .clients = clients,
-                 .gate = std::make_shared<AnswerGate>(loop),
-                 .dispatcher = server.dispatcher,
-                 .tls = server.tls.get(),
-                 .output_bytes_max = server.options.output_bytes_max,
-                 .write_patience = server.options.write_patience,
-                 .hello_patience = server.options.hello_patience,
-                 .refused = server.refused,
-                 .calls_refused = server.calls_refused,
-                 .bytes_in = server.bytes_in,
-                 .bytes_out = server.bytes_out} {}
-
-    /// `act` may close connections, which changes `open`.
-    void each(const auto& act) {
-      std::vector<std::shared_ptr<ServerConnection>> all;
-      all.reserve(open.size());
-      for (const auto& [key, connection] : open) {
-        all.push_back(connection);
-      }
-      for (const auto& connection : all) {
-        act(*connection);
-      }
-    }
-
-    asio::io_context loop;
-    LoopRunner runner;
-    ClientScheduler clients;
-    asio::steady_timer timer;
-    ConnectionContext shared;
-    std::map<ServerConnection*, std::shared_ptr<ServerConnection>> open;
-    std::thread thread;
-    bool closed = false;
-  };
-
-  Impl(const Options& its_options, Dispatcher& its_dispatcher, Notice its_notice)
-      : options(its_options), dispatcher(its_dispatcher), notice(std::move(its_notice)) {
-    check(options.threads > 0);
-  }
-
-  Result<> open_tls();
-  Result<> listen();
-  void open_loops(std::vector<host::Descriptor> sockets);
-  void start_threads();
-  void accept(Listener& listener);
-  void accept_waiting(Listener& listener);
-  void accept_later(Listener& listener, const std::string& why);
-  void note_accept_failure(const std::string& why) const;
-  void take(host::Descriptor descriptor, const tcp& protocol);
-  void adopt(LoopContext& context, host::Descriptor descriptor, const tcp& protocol,
-             bool for_peers);
-  void count_closed();
-  void forget(LoopContext& context, ServerConnection& connection, const std::string& why);
-  void tick(LoopContext& context);
-  void stop_accepting();
-  void close_all(LoopContext& context);
-  void join();
-  ServerCore::Options core_options() const;
-  std::string secret() const {
-    return options.credentials ? options.credentials->peer_secret() : options.secret;
-  }
-
-  const Options options;
-  const Bytes memory_of_this_boot = draw_nonce();
-  Dispatcher& dispatcher;
-  const Notice notice;
-  std::shared_ptr<asio::ssl::context> tls;
-  std::vector<std::unique_ptr<LoopContext>> contexts;
-  std::list<Listener> listeners;  // on the first context's loop
-  host::Endpoint address = host::endpoint_off;
-  std::size_t next_context = 0;
-  bool running = false;
-  bool stopping = false;
-
-  std::atomic<std::uint64_t> connections{0};
-  std::atomic<std::uint64_t> connections_ever{0};
-  std::atomic<std::uint64_t> accepted{0};
-  std::atomic<std::uint64_t> refused{0};
-  std::atomic<std::uint64_t> dropped{0};
-  std::atomic<std::uint64_t> calls_refused{0};
-  std::atomic<std::uint64_t> bytes_in{0};
-  std::atomic<std::uint64_t> bytes_out{0};
-
-  Mutex mutex;  // only for waiting until the last connection is closed
-  std::condition_variable none_left;
-  bool accepts QUINTET_GUARDED_BY(mutex) = true;
-};
-
 RpcServer::RpcServer(const Options& options, Dispatcher& dispatcher, Notice notice)
-    : impl_(std::make_unique<Impl>(options, dispatcher, std::move(notice))) {}
-
-RpcServer::~RpcServer() {
-  stop(Duration::zero());
-}
+    : impl_(std::make_shared<Impl>(with_bounded_limits(options), dispatcher, std::move(notice))) {}
 
 // --- starting ------------------------------------------------------------------------------------
 
 std::string RpcServer::bind() {
-  if (const Result<> tls = impl_->open_tls(); !tls) {
-    return tls.error().message;
+  Impl& impl = *impl_;
+  if (impl.started) {  // before the lock: a stop may hold it while it waits for this thread
+    return why_started;
   }
-  const Result<> listening = impl_->listen();
-  return listening ? std::string{} : listening.error().message;
+  const MutexLock lock{impl.mutex};
+  const Result<> bound = impl.bind();
+  return bound ? std::string{} : bound.error().message;
 }
 
 std::string RpcServer::start() {
-  std::string why = impl_->listeners.empty() ? bind() : std::string{};
-  if (!why.empty()) {
-    return why;
+  Impl& impl = *impl_;
+  if (impl.started) {
+    return why_started;
+  }
+  const MutexLock lock{impl.mutex};
+  if (const Result<> bound = impl.bind(); !bound) {
+    return bound.error().message;
   }
   try {
-    impl_->start_threads();
+    impl.start_threads();
   } catch (const std::exception& error) {
-    impl_->join();
-    impl_->listeners.clear();
+    impl.close_loops();
+    impl.join();
+    impl.listeners.clear();
     return std::string{"cannot start a thread for RPC: "} + error.what();
   }
-  impl_->running = true;
-  asio::post(impl_->contexts.front()->loop, [&impl = *impl_] {
+  impl.started = true;
+  asio::post(impl.contexts.front()->loop, [&impl] {
     for (Impl::Listener& listener : impl.listeners) {
       impl.accept(listener);
     }
   });
   return {};
+}
+
+Result<> RpcServer::Impl::bind() {
+  if (started) {
+    return Error{why_started};
+  }
+  if (!listeners.empty()) {
+    return {};
+  }
+  if (options.threads == 0) {
+    return Error{"the RPC server's option threads must be at least 1"};
+  }
+  if (options.core.calls_in_flight_max == 0) {
+    return Error{"the RPC server's option calls_in_flight_max must be at least 1"};
+  }
+  const Result<> opened = open_tls();
+  return opened ? listen() : opened;
 }
 
 Result<> RpcServer::Impl::open_tls() {
@@ -246,19 +166,21 @@ void RpcServer::Impl::open_loops(std::vector<host::Descriptor> sockets) {
 }
 
 void RpcServer::Impl::start_threads() {
-  std::size_t started = 0;
+  for (Listener& listener : listeners) {  // only now: a daemon may fork between bind() and start()
+    host::close_on_fork(listener.acceptor.native_handle());
+  }
+  std::size_t count = 0;
   for (auto& context : contexts) {
     tick(*context);
-    context->thread = std::thread{[&context = *context, number = ++started] {
+    context->thread.start([self = shared_from_this(), &context = *context, number = ++count] {
       host::name_this_thread(("rpc-" + std::to_string(number)).c_str());
       context.shared.gate->bind_to_this_thread();
       context.runner.run();
-    }};
+    });
   }
 }
 
 host::Endpoint RpcServer::address() const {
-  check(!impl_->address.off);
   return impl_->address;
 }
 
@@ -356,6 +278,10 @@ ServerCore::Options RpcServer::Impl::core_options() const {
 
 void RpcServer::Impl::adopt(LoopContext& context, host::Descriptor descriptor, const tcp& protocol,
                             bool for_peers) {
+  if (context.closed) {
+    count_closed();
+    return;
+  }
   boost::system::error_code error;
   tcp::socket socket{context.loop};
   socket.assign(protocol, descriptor.number(), error);
@@ -397,9 +323,9 @@ void RpcServer::Impl::forget(LoopContext& context, ServerConnection& connection,
 }
 
 void RpcServer::Impl::count_closed() {
-  if (--connections == 0) {
-    const MutexLock lock{mutex};
-    none_left.notify_all();
+  --connections;
+  if (!accepts && connections == 0) {  // in this order: until then, the count may rise again
+    close_loops();
   }
 }
 
@@ -412,79 +338,6 @@ void RpcServer::Impl::tick(LoopContext& context) {
     context.each([now = host::run_now()](ServerConnection& connection) { connection.tick(now); });
     tick(context);
   });
-}
-
-// --- stopping ------------------------------------------------------------------------------------
-
-/// Runs on the loop that accepts, so every other loop gets its last connection before the go-away.
-void RpcServer::Impl::stop_accepting() {
-  for (Listener& listener : listeners) {
-    accept_waiting(listener);           // their calls are refused; a reset would leave them unknown
-    boost::system::error_code ignored;  // it is closed in any case
-    listener.acceptor.close(ignored);
-    listener.retry_timer.cancel();
-  }
-  for (auto& context : contexts) {
-    asio::post(context->loop, [&context = *context] {
-      context.each([](ServerConnection& connection) { connection.go_away(); });
-    });
-  }
-  const MutexLock lock{mutex};
-  accepts = false;
-  none_left.notify_all();
-}
-
-void RpcServer::Impl::close_all(LoopContext& context) {
-  context.closed = true;
-  context.each([](ServerConnection& connection) { connection.close({}); });
-  context.timer.cancel();
-}
-
-/// Closes all connections, and ends the threads that run.
-void RpcServer::Impl::join() {
-  for (auto& context : contexts) {
-    asio::post(context->loop, [this, &context = *context] { close_all(context); });
-  }
-  for (auto& context : contexts) {
-    if (context->thread.joinable()) {
-      context->thread.join();
-    }
-    context->shared.gate->shut();
-  }
-}
-
-void RpcServer::dismiss_clients() {
-  for (auto& context : impl_->contexts) {
-    asio::post(context->loop, [&context = *context] {
-      context.shared.clients_dismissed = true;
-      context.each([](ServerConnection& connection) {
-        if (connection.is_of_a_client()) {
-          connection.go_away();
-        }
-      });
-    });
-  }
-}
-
-void RpcServer::begin_stop() {
-  if (impl_->running && !std::exchange(impl_->stopping, true)) {
-    asio::post(impl_->contexts.front()->loop, [&impl = *impl_] { impl.stop_accepting(); });
-  }
-}
-
-void RpcServer::stop(Duration timeout) {
-  begin_stop();
-  Impl& impl = *impl_;
-  if (!std::exchange(impl.running, false)) {
-    return;
-  }
-  {
-    const auto deadline = std::chrono::steady_clock::now() + timeout;
-    MutexLock lock{impl.mutex};
-    impl.none_left.wait(lock, [&]() QUINTET_REQUIRES(impl.mutex) { return !impl.accepts; });
-    impl.none_left.wait_until(lock, deadline, [&] { return impl.connections.load() == 0; });
-  }
-  impl.join();
 }
 
 ServerCounts RpcServer::counts() const {

@@ -32,6 +32,8 @@ struct ServerCounts {
   std::uint64_t bytes_out = 0;
 };
 
+/// A server runs once. After start(), any thread may call it, also its handlers, interceptors and
+/// Notice.
 class RpcServer {
  public:
   struct Options {
@@ -55,22 +57,26 @@ class RpcServer {
     /// that callers must prove.
     std::shared_ptr<host::Credentials> credentials = {};
   };
-  /// Receives log messages on the server's threads. Fields are in logfmt.
+  /// Receives log messages on the server's threads. Fields are in logfmt. It may be empty. If it
+  /// throws, standard error gets the exception's text.
   using Notice = std::function<void(Level level, std::string_view fields)>;
 
   /// `dispatcher`, and everything that its handlers use, must outlive the server.
   RpcServer(const Options& options, Dispatcher& dispatcher, Notice notice);
   RpcServer(const RpcServer&) = delete;
   RpcServer& operator=(const RpcServer&) = delete;
-  ~RpcServer();  // as stop(0)
+  /// As stop(0). On one of the server's threads it waits for the others; that thread ends after its
+  /// callback. In a forked child, it leaves the parent's running server alone.
+  ~RpcServer();
 
   /// Listens at every address of the name, but does not serve yet: new connections wait. Returns
-  /// the empty string, or the reason in one line, such as too few descriptors. Call it once.
+  /// the empty string, or the reason in one line, such as too few descriptors or an invalid option.
+  /// It fails if the server runs or has run. Otherwise a second call keeps the port.
   std::string bind();
-  /// Binds the port if that is not done, and starts to serve. Returns what bind() does. After a
-  /// failure no thread runs, and the port is free.
+  /// Binds the port if that is not done, and starts to serve. Returns what bind() does. If the
+  /// server could not start, no thread runs, the port is free, and start() may be called again.
   std::string start();
-  host::Endpoint address() const;  // the first one, with its real port
+  host::Endpoint address() const;  // the first one, with its real port; `off` before bind()
 
   /// The first step of a replica's stop: refuses new calls of clients, and returns at once. Other
   /// replicas are still served, because they help to answer the calls that run.
@@ -79,14 +85,18 @@ class RpcServer {
   void begin_stop();
   /// Accepts no more connections and calls. Running calls may finish, and clients may take their
   /// answers, within `timeout`. Returns when all connections are closed. Later answers are dropped
-  /// safely.
+  /// safely. Duration::max() sets no limit; of several stops, the earliest deadline counts. Before
+  /// start() it does nothing.
+  ///
+  /// In a callback of this server it would wait for itself. There it returns at once, and the stop
+  /// continues in the background.
   void stop(Duration timeout);
 
   ServerCounts counts() const;
 
  private:
   struct Impl;
-  std::unique_ptr<Impl> impl_;
+  std::shared_ptr<Impl> impl_;  // the threads own it too
 };
 
 }  // namespace kv::rpc

@@ -6,8 +6,19 @@
 #include "common/core/check.h"
 #include "common/wire/fields.h"
 #include "common/wire/link_signal.h"
+#include "phase2_rpc/callbacks.h"
 
 namespace kv::rpc {
+namespace {
+
+/// A check that is missing, or throws, accepts no proof.
+bool accepts_proof(const std::function<bool(ByteView)>& verify, ByteView proof) {
+  bool accepted = false;
+  run_callback("the check of a proof", [&] { accepted = verify && verify(proof); });
+  return accepted;
+}
+
+}  // namespace
 
 ServerCore::ServerCore(const Options& options, Calls& calls, Instant now)
     : options_(options), calls_(calls), keep_alive_(options.keep_alive, now) {
@@ -111,7 +122,7 @@ void ServerCore::on_hello(const Frame& frame) {
     return;
   }
   // A connection gets only one attempt, so that the secret can't be guessed.
-  if (proof_seen_ || options_.nonce.empty() || !options_.verify || !options_.verify(hello->proof)) {
+  if (proof_seen_ || options_.nonce.empty() || !accepts_proof(options_.verify, hello->proof)) {
     why_ = secret_unknown;
     return;
   }
@@ -125,7 +136,7 @@ void ServerCore::on_hello(const Frame& frame) {
 void ServerCore::check_password(const Hello& hello) {
   const auto proof = std::ranges::find(hello.features, feature_password, &Hello::Feature::id);
   if (proof != hello.features.end() && auth_failure_ == password_missing) {
-    auth_failure_ = options_.verify_password(proof->value) ? "" : password_is_wrong;
+    auth_failure_ = accepts_proof(options_.verify_password, proof->value) ? "" : password_is_wrong;
   }
 }
 
@@ -201,7 +212,7 @@ void ServerCore::append_answer(CallId id, Code code, Executed executed, ByteView
   append_frame(output_,
                {.type = FrameType::answer,
                 .flags = executed == Executed::no ? frame_not_executed : std::uint8_t{0},
-                .code = code,
+                .code = known_code(code),
                 .id = id},
                {}, body);
 }

@@ -8,6 +8,7 @@
 
 #include <boost/asio/steady_timer.hpp>
 
+#include "common/core/bounded_time.h"
 #include "common/core/check.h"
 #include "common/os/sockets/self_connection.h"
 #include "phase2_rpc/transport/open_socket.h"
@@ -82,7 +83,7 @@ void Dialer::on_found(const Plan& plan, const std::vector<tcp::endpoint>& addres
     dial_->untried.push_back(addresses[(plan.first_address + i) % addresses.size()]);
   }
   if (plan.timeout) {
-    dial_->timer.expires_after(*plan.timeout);
+    dial_->timer.expires_after(bounded(*plan.timeout));
     dial_->timer.async_wait(unless_ended([this](error_code) { finish(Error{why_no_connection}); }));
   }
   connect_next();

@@ -4,6 +4,7 @@
 
 #include <optional>
 
+#include "common/core/bounded_time.h"
 #include "common/core/time.h"
 
 namespace kv::rpc {
@@ -16,7 +17,8 @@ class KeepAlive {
   };
   enum class Verdict : std::uint8_t { alive, ping_now, dead };
 
-  KeepAlive(const Options& options, Instant now) : options_(options), heard_at_(now) {}
+  KeepAlive(const Options& options, Instant now)
+      : options_{bounded(options.silence_max), bounded(options.ping_patience)}, heard_at_(now) {}
 
   void heard(Instant now) {
     heard_at_ = now;

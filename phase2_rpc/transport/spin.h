@@ -9,6 +9,7 @@
 
 #include <algorithm>
 
+#include "common/core/bounded_time.h"
 #include "common/core/time.h"
 
 namespace kv::rpc {
@@ -22,7 +23,7 @@ class SpinPolicy {
   static constexpr Duration pause_max = std::chrono::milliseconds{100};
 
   /// A spin lasts at most `longest`. With zero, the thread never spins.
-  explicit SpinPolicy(Duration longest) : longest_(longest) {}
+  explicit SpinPolicy(Duration longest) : longest_(bounded(longest)) {}
 
   Duration longest() const { return longest_; }
 
