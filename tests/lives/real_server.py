@@ -120,7 +120,9 @@ class Server:
     def awaits(self, ending):
         """Whether it has taken this signal over. Before that, the signal kills any program."""
         masks = re.findall(r"Sig(?:Blk|Cgt):\s*(\w+)", (self._proc / "status").read_text())
-        return any(int(mask, 16) >> (ending - 1) & 1 for mask in masks) or bool(self._has_printed(0))
+        # A thread that starts another one blocks all signals for a moment. jemalloc does that before main().
+        lasting = [bits for bits in (int(mask, 16) for mask in masks) if not bits >> (signal.SIGSEGV - 1) & 1]
+        return any(bits >> (ending - 1) & 1 for bits in lasting) or bool(self._has_printed(0))
 
     def _has_printed(self, timeout_s):
         return select.select([self.process.stdout], [], [], timeout_s)[0]
