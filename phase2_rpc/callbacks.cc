@@ -1,7 +1,8 @@
 #include "phase2_rpc/callbacks.h"
 
-#include <cstdio>
 #include <utility>
+
+#include "common/os/process/standard_output.h"
 
 namespace kv::rpc {
 namespace {
@@ -21,7 +22,7 @@ std::string describe_exception(std::string_view who) {
 }
 
 void report_failure(std::string_view why) {
-  std::fprintf(stderr, "quintet rpc: %.*s\n", static_cast<int>(why.size()), why.data());
+  host::print_warning({"quintet rpc: ", why});
 }
 
 ExceptionRelay::ExceptionRelay() : outer_(std::exchange(current_relay, this)) {}
