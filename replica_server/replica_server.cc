@@ -472,7 +472,8 @@ host::ReplicaHost::Options ReplicaServer::Parts::host_options(Random& chance) {
       .outage_known_after = watch->judges_after(),
       .history_bytes = server.history_max.value,
       .gives_views = true,
-      .snapshot_rule = snapshot_rule_of(flags)};
+      .snapshot_rule = snapshot_rule_of(flags),
+      .anchors_directory = false};  // a server stays in its folder, and a Node has done it
 }
 
 RpcServer::Options ReplicaServer::Parts::rpc_options() const {

@@ -3,9 +3,11 @@
 #include <functional>
 #include <utility>
 
+#include "common/core/bounded_time.h"
 #include "common/kv/command_bytes.h"
 #include "common/kv/command_group.h"
 #include "common/os/disk/file_system_errors.h"
+#include "common/os/guest/anchored_path.h"
 #include "common/os/process/start_failure.h"
 #include "common/os/process/thread_name.h"
 #include "common/replica/threads/replica_host_driver.h"
@@ -16,13 +18,52 @@ namespace {
 
 constexpr std::size_t snapshot_chunks_waiting_max = 4;
 
+Result<> check_options(const ReplicaHost::Options& options) {
+  if (options.self == NodeId{}) {
+    return Error{"self: the numbers of nodes begin at 1"};
+  }
+  if (options.snapshot_rule && !options.snapshot_rule->is_valid()) {
+    return Error{"snapshot_rule: it needs 64 KiB to 1 TiB of journal, some work, and 1 ms to idle"};
+  }
+  for (const ReplicaGauge& gauge : options.gauges) {
+    if (!gauge.read) {
+      return Error{"gauges: `read` of " + gauge.name + " is empty"};
+    }
+  }
+  for (const RoleFailure& failure : options.failures) {
+    if (failure.up <= Duration::zero() && failure.down <= Duration::zero()) {
+      return Error{"failures: " + failure.role + " needs some time up or down"};
+    }
+  }
+  return {};
+}
+
+void bound_durations(ReplicaHost::Options& options) {
+  for (Duration* const each :
+       {&options.patience, &options.drain_patience, &options.snapshot_retry,
+        &options.snapshot_ask_again, &options.snapshot_late, &options.full_retry,
+        &options.outage_ask_again, &options.outage_known_after}) {
+    *each = bounded(*each);
+  }
+  if (options.snapshot_rule) {
+    options.snapshot_rule->idle_after = bounded(options.snapshot_rule->idle_after);
+  }
+}
+
 }  // namespace
 
 Result<std::unique_ptr<ReplicaHost>> ReplicaHost::start(std::unique_ptr<Replica> replica,
                                                         Disk& disk, PeerTransport& transport,
                                                         Log& log, Options options) {
-  if (const auto& rule = options.snapshot_rule; rule && !rule->is_valid()) {
-    return Error{"snapshot_rule: it needs 64 KiB to 1 TiB of journal, some work, and 1 ms to idle"};
+  if (!replica) {
+    return Error{"the replica is null"};
+  }
+  if (Result<> valid = check_options(options); !valid) {
+    return valid.error();
+  }
+  bound_durations(options);
+  if (options.anchors_directory && dynamic_cast<SystemDisk*>(&disk) != nullptr) {
+    options.directory = anchored(options.directory);
   }
   std::unique_ptr<Driver> driver;
   const auto started = try_start([&]() -> Result<> {
@@ -184,8 +225,16 @@ void ReplicaHost::Driver::start() {
   }
 }
 
+ReplicaHost::Driver::~Driver() {
+  check(!is_in_callback());  // a callback must not destroy its host
+  stop();
+}
+
 void ReplicaHost::Driver::stop() {
   inbox_.stop();
+  if (is_in_callback()) {
+    return;  // the threads can't end before the callback has
+  }
   const bool was_running = thread_.joinable();
   if (was_running) {
     thread_.join();
@@ -217,7 +266,8 @@ void ReplicaHost::Driver::stop() {
 
 void ReplicaHost::Driver::add(const Command& command, Done done, ReplicaInbox::Wake wake) {
   if (is_group(command.verb)) [[unlikely]] {
-    return done({.status = Status::bad_request, .why = "only a replica's host groups commands"});
+    return refuse(done,
+                  {.status = Status::bad_request, .why = "only a replica's host groups commands"});
   }
   Requester requester{.id = {}, .done = std::move(done)};
   if (!makes_groups_.load(std::memory_order_relaxed) || !inbox_.join(command, requester, wake)) {
@@ -227,11 +277,18 @@ void ReplicaHost::Driver::add(const Command& command, Done done, ReplicaInbox::W
 
 void ReplicaHost::Driver::add(WaitingRequest request, ReplicaInbox::Wake wake) {
   if (bytes_of(request.command) > command_bytes_max) {
-    return request.done({.status = Status::bad_request, .why = "the command is too long"});
+    return refuse(request.done, {.status = Status::bad_request, .why = "the command is too long"});
   }
   if (const char* const why = inbox_.add(request, wake)) {
     counts_.refused.fetch_add(1, std::memory_order_relaxed);
-    request.done({.status = Status::unavailable, .why = why});
+    refuse(request.done, {.status = Status::unavailable, .why = why});
+  }
+}
+
+/// During the program's own call, which gets what `done` throws.
+void ReplicaHost::Driver::refuse(const Done& done, const Reply& reply) {
+  if (done) {
+    done(reply);
   }
 }
 
@@ -240,14 +297,17 @@ void ReplicaHost::Driver::probe(Done done) {
   submit({.verb = Verb::get, .key = std::string{health_probe_key}},
          [this, done = std::move(done)](const Reply& reply) {
            --probes_open_;
-           done(reply);
+           if (done) {
+             done(reply);
+           }
          });
 }
 
 void ReplicaHost::Driver::change_members(const MemberChange& change, Done done) {
   if (core_->members() == nullptr) {
-    return done({.status = Status::bad_request,
-                 .why = "the members of this cluster cannot change: they are those of --peers"});
+    return refuse(done,
+                  {.status = Status::bad_request,
+                   .why = "the members of this cluster cannot change: they are those of --peers"});
   }
   WaitingRequest request{
       {}, std::move(done), run_now(), std::make_unique<const MemberChange>(change)};

@@ -49,6 +49,10 @@ struct ReplicaGauge {
 };
 
 /// Call start() and stop() from one thread. All other calls: from any thread.
+///
+/// A `done` may be empty. If it throws during a turn, the text goes to standard error. If a
+/// function of the Options throws, the host fails: see `fatal`. These callbacks must not destroy
+/// the host, and the Replica must not throw. Durations count from 0 to 100 years.
 class ReplicaHost : public Service {
  public:
   struct Options {
@@ -81,8 +85,8 @@ class ReplicaHost : public Service {
     std::vector<RoleFailure> failures;
     std::vector<std::string> roles;
     std::uint64_t failure_seed = 1;
-    /// The host calls this when the disk fails. If it returns, the host stops at once and answers
-    /// all requests.
+    /// The host calls this when the disk fails. If it returns or is empty, the host stops at once
+    /// and answers all requests.
     std::function<void(const std::string&)> fatal = die_of_disk;
     /// The host calls this during a turn: while requests wait and `serving` is false, and when a
     /// request fails. If it is empty, there is never an outage.
@@ -104,6 +108,9 @@ class ReplicaHost : public Service {
     /// If set, snapshots and disk space follow the size of the state, and `snapshot_every_bytes`
     /// does not count. See Replica::footprint().
     std::optional<SnapshotRule> snapshot_rule{};
+    /// A relative `directory` on a SystemDisk keeps its meaning after chdir(). If this is false,
+    /// the host uses it as it is given, also in messages.
+    bool anchors_directory = true;
   };
 
   /// Loads the newest good snapshot and the journal after it, then starts. It fails if
@@ -157,7 +164,8 @@ class ReplicaHost : public Service {
   virtual std::vector<RoleState> roles() const = 0;
 
   /// Accepts nothing more, answers what was accepted, and waits until all records are durable.
-  /// After Options::drain_patience, the remaining requests time out.
+  /// After Options::drain_patience, the remaining requests time out. In a callback it does not
+  /// wait.
   virtual void stop() = 0;
 
   /// Returns the counts since the start. The log has them too, once a second (`event=totals`).

@@ -4,9 +4,12 @@
 
 #include <algorithm>
 #include <iterator>
+#include <new>
 #include <utility>
 
 #include "common/kv/command_group.h"
+#include "common/os/guest/thrown.h"
+#include "common/os/process/standard_output.h"
 #include "common/wire/hop_fields.h"
 #include "common/wire/logfmt.h"
 
@@ -27,7 +30,52 @@ constexpr Duration totals_interval = std::chrono::seconds{1};
 /// leader can't tell that query from a health probe's. The logs don't show the bit.
 constexpr std::uint64_t clients_read = std::uint64_t{1} << 63;
 
+thread_local const ReplicaHost* host_in_callback = nullptr;
+
+/// Runs code of the program. If that throws, `on_throw` gets the reason.
+void run_callback(const ReplicaHost& host, const auto& callback, const auto& on_throw) {
+  const ReplicaHost* const outer = std::exchange(host_in_callback, &host);
+  try {
+    callback();
+  } catch (const std::bad_alloc&) {
+    host_in_callback = outer;
+    throw;  // a server without memory ends
+  } catch (...) {
+    on_throw(why_callback_failed());
+  }
+  host_in_callback = outer;
+}
+
+void warn_program(const std::string& why) {
+  print_warning({"quintet: ", why});
+}
+
 }  // namespace
+
+// --- the program's code --------------------------------------------------------------------------
+
+void ReplicaHost::Driver::call(const Done& done, const Reply& reply) const {
+  if (done) {
+    run_callback(
+        *this, [&] { done(reply); }, warn_program);
+  }
+}
+
+/// The host can't go on without the hook's result.
+template <typename Hook>
+void ReplicaHost::Driver::call_hook(const Hook& hook) {
+  run_callback(*this, hook, [this](const std::string& why) {
+    if (!has_failed_) {
+      fail(why);
+    }
+  });
+}
+
+bool ReplicaHost::Driver::is_in_callback() const {
+  return host_in_callback == this;
+}
+
+// --- turns ---------------------------------------------------------------------------------------
 
 /// The host's own thread runs this loop.
 void ReplicaHost::Driver::run() {
@@ -314,7 +362,7 @@ void ReplicaHost::Driver::answer(RequestId id, const Reply& reply, const Done& d
     count_syncs();
     traffic_.end_read(id);
   }
-  done(reply);
+  call(done, reply);
 }
 
 void ReplicaHost::Driver::meet(const MemberList& members) {
@@ -322,17 +370,30 @@ void ReplicaHost::Driver::meet(const MemberList& members) {
   publish_members(members);
   transport_.meet(members);
   if (options_.on_members) {
-    options_.on_members(members);
+    call_hook([&] { options_.on_members(members); });
   }
 }
 
 Outage ReplicaHost::Driver::outage() {
-  return options_.outage ? options_.outage(known_members()) : Outage{};
+  Outage outage;
+  if (options_.outage) {
+    call_hook([&] { outage = options_.outage(known_members()); });
+  }
+  return outage;
+}
+
+Stamp ReplicaHost::Driver::stamp() {
+  std::optional<Stamp> stamp;
+  if (options_.stamp) {
+    call_hook([&] { stamp = options_.stamp(); });
+  }
+  return stamp ? *stamp : Stamp{.now_ms = wall_ms()};
 }
 
 /// Any thread may call this.
 void ReplicaHost::Driver::fail(const std::string& why) {
-  options_.fatal(why);
+  run_callback(
+      *this, [&] { options_.fatal ? options_.fatal(why) : warn_program(why); }, warn_program);
   has_failed_ = true;
   inbox_.stop();
 }
@@ -368,8 +429,10 @@ void ReplicaHost::Driver::publish_state(Instant now) {
     const MutexLock lock{ailments_mutex_};
     ailments_ = known_ailments_ = ailments;
   }
-  const bool serving =
-      known_ailments_.why_distrusted.empty() && (!options_.serving || options_.serving(*replica_));
+  bool serving = known_ailments_.why_distrusted.empty();
+  if (serving && options_.serving) {
+    call_hook([&] { serving = options_.serving(*replica_); });
+  }
   if (serving != serving_.load(std::memory_order_relaxed)) {
     serving_.store(serving, std::memory_order_relaxed);
   }
@@ -385,7 +448,8 @@ void ReplicaHost::Driver::publish_state(Instant now) {
   const bool due = now >= gauges_due_;
   for (std::size_t i = 0; i < options_.gauges.size(); ++i) {
     if (due || options_.gauges[i].always_fresh) {
-      gauges_[i].store(options_.gauges[i].read(*replica_), std::memory_order_relaxed);
+      call_hook(
+          [&] { gauges_[i].store(options_.gauges[i].read(*replica_), std::memory_order_relaxed); });
     }
   }
   if (due) {

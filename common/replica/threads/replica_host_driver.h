@@ -30,7 +30,7 @@ namespace kv::host {
 class ReplicaHost::Driver final : public ReplicaHost, private HostDriver {
  public:
   Driver(std::unique_ptr<Replica> replica, PeerTransport& transport, Log& log, Options options);
-  ~Driver() override { stop(); }
+  ~Driver() override;
 
   Result<> prepare_failures();
   Result<> recover(Disk& disk);
@@ -82,7 +82,7 @@ class ReplicaHost::Driver final : public ReplicaHost, private HostDriver {
 
   // HostDriver
   Instant now() const override { return run_now(); }
-  Stamp stamp() override { return options_.stamp ? options_.stamp() : Stamp{.now_ms = wall_ms()}; }
+  Stamp stamp() override;
   void note(Level level, std::string_view fields) override { writer_.write(level, fields); }
   void send(std::vector<Send>& sends) override;
   void answer(RequestId id, const Reply& reply, const Done& done) override;
@@ -104,6 +104,13 @@ class ReplicaHost::Driver final : public ReplicaHost, private HostDriver {
   void add(const Command& command, Done done, ReplicaInbox::Wake wake);
   void add(WaitingRequest request, ReplicaInbox::Wake wake);
   void add(const RoleRequest& request);
+
+  // The program's code
+  static void refuse(const Done& done, const Reply& reply);
+  void call(const Done& done, const Reply& reply) const;
+  template <typename Hook>
+  void call_hook(const Hook& hook);
+  bool is_in_callback() const;
 
   void run();
   void monitor_turns();

@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "common/core/bounded_time.h"
 #include "common/core/joined.h"
 #include "common/replica/threads/replica_host_driver.h"
 
@@ -77,7 +78,7 @@ void ReplicaHost::Driver::add(const RoleRequest& request) {
     }
   }
   if (why != nullptr) {
-    return request.done({.status = Status::unavailable, .why = why});
+    return refuse(request.done, {.status = Status::unavailable, .why = why});
   }
   inbox_.request_turn();
 }
@@ -92,11 +93,11 @@ std::vector<ReplicaHost::Driver::RoleRequest> ReplicaHost::Driver::take_role_req
 void ReplicaHost::Driver::serve_role_requests() {
   for (const RoleRequest& request : take_role_requests()) {
     if (inbox_.stopping()) {
-      request.done({.status = Status::unavailable, .why = why_roles_stay});
+      call(request.done, {.status = Status::unavailable, .why = why_roles_stay});
     } else if (const Result<> served = serve(request); !served) {
-      request.done({.status = Status::bad_request, .why = served.error().message});
+      call(request.done, {.status = Status::bad_request, .why = served.error().message});
     } else {
-      request.done({.status = Status::ok});
+      call(request.done, {.status = Status::ok});
     }
   }
 }
@@ -135,7 +136,7 @@ Result<> ReplicaHost::Driver::begin_single_failure(const std::string& role, Dura
     return Error{"its last failure is not over"};
   }
   apply_failure({.at = run_now(), .role = role, .dies = true});
-  single_failure_end_ = {.at = run_now() + down, .role = role, .dies = false};
+  single_failure_end_ = {.at = run_now() + bounded(down), .role = role, .dies = false};
   return {};
 }
 

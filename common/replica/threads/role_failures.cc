@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cmath>
 
+#include "common/core/bounded_time.h"
 #include "common/wire/checksum.h"
 
 namespace kv::host {
@@ -11,7 +12,8 @@ namespace {
 Duration exponential(Random& random, Duration mean) {
   /// At most 37, since the random number has 53 bits.
   const double share = -std::log(1.0 - random.unit());
-  return Duration{static_cast<Duration::rep>(share * static_cast<double>(mean.count()))};
+  const double drawn = share * static_cast<double>(bounded(mean).count());
+  return bounded(Duration{static_cast<Duration::rep>(drawn)});
 }
 
 }  // namespace

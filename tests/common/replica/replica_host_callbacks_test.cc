@@ -1,0 +1,108 @@
+// A ReplicaHost in a program that passes odd callbacks, durations and paths.
+#include <filesystem>
+#include <future>
+#include <memory>
+#include <stdexcept>
+#include <string>
+
+#include <boost/test/unit_test.hpp>
+
+#include "tests/common/replica/running_host.h"
+#include "tests/eventually.h"
+#include "tests/must.h"
+
+namespace kv {
+namespace {
+
+struct HostOfProgram {
+  MemoryDisk disk;
+  Running running{disk};
+  ReplicaHost::Options options = running.options();
+
+  bool start() { return running.start(std::make_unique<sim::JournalingReplica>(), options); }
+};
+
+}  // namespace
+
+BOOST_FIXTURE_TEST_SUITE(replica_host_callbacks, HostOfProgram)
+
+BOOST_AUTO_TEST_CASE(a_done_may_be_empty_or_throw) {
+  BOOST_REQUIRE(start());
+  running.host->submit(put("a", "1"), {});
+  running.host->submit(put("b", "2"), [](const Reply&) { throw std::logic_error{"on purpose"}; });
+  running.host->probe({});
+  running.host->change_members({}, {});
+  running.host->kill_role("acceptor", {});
+  BOOST_TEST(running.ask(get("a")).value == "1");
+  BOOST_TEST(running.ask(get("b")).value == "2");
+  running.host->stop();
+  BOOST_CHECK_NO_THROW(running.host->submit(get("a"), {}));
+}
+
+BOOST_AUTO_TEST_CASE(a_done_may_stop_the_host) {
+  BOOST_REQUIRE(start());
+  std::atomic<bool> has_returned = false;
+  running.host->submit(put("a", "1"), [&](const Reply&) {
+    running.host->stop();
+    has_returned = true;
+  });
+  BOOST_REQUIRE(eventually([&] { return has_returned.load(); }));
+  BOOST_TEST((running.ask(get("a")).status == Status::unavailable));
+}
+
+BOOST_AUTO_TEST_CASE(a_hook_that_throws_fails_the_host) {
+  options.serving = [](const Replica&) -> bool { throw std::logic_error{"on purpose"}; };
+  BOOST_REQUIRE(start());
+  running.host->stop();
+  BOOST_TEST(running.fatal == "a callback has thrown: on purpose");
+  running.host.reset();
+
+  Running again{disk};
+  options.fatal = {};
+  BOOST_REQUIRE(again.start(std::make_unique<sim::JournalingReplica>(), options));
+  BOOST_TEST(eventually([&] { return again.ask(get("a")).status == Status::unavailable; }));
+}
+
+BOOST_AUTO_TEST_CASE(the_longest_timeouts_let_nothing_time_out) {
+  options.patience = options.drain_patience = options.full_retry = Duration::max();
+  BOOST_REQUIRE(start());
+  std::future<Reply> reply = running.submit(put("a", "1"));
+  running.host->stop();
+  BOOST_TEST((reply.get().status == Status::ok));
+}
+
+BOOST_AUTO_TEST_CASE(start_names_what_is_missing) {
+  BOOST_TEST(!running.start(nullptr, options));
+  BOOST_TEST(running.why == "the replica is null");
+  options.failures = {{.role = "all"}};
+  BOOST_TEST(!start());
+  BOOST_TEST(running.why.starts_with("failures: "));
+  options.gauges = {{.name = "lag", .help = "", .read = {}}};
+  BOOST_TEST(!start());
+  BOOST_TEST(running.why.starts_with("gauges: "));
+  options.self = {};
+  BOOST_TEST(!start());
+  BOOST_TEST(running.why.starts_with("self: "));
+}
+
+BOOST_AUTO_TEST_CASE(a_relative_directory_stays_where_it_was_at_the_start) {
+  std::string folder = (std::filesystem::temp_directory_path() / "quintet-host-XXXXXX").string();
+  BOOST_REQUIRE(mkdtemp(folder.data()) != nullptr);
+  const std::filesystem::path home = std::filesystem::current_path();
+  host::SystemDisk real;
+  options.sync = host::Journal::Sync::never;
+  std::filesystem::current_path(folder);
+  auto started = ReplicaHost::start(std::make_unique<sim::JournalingReplica>(), real,
+                                    *running.transport, *running.log, options);
+  std::filesystem::current_path(home);
+  running.host = must(std::move(started));
+  for (int i = 0; i < 10; ++i) {
+    BOOST_TEST((running.ask(put("a", std::string(50'000, 'x'))).status == Status::ok));
+  }
+  running.host.reset();
+  std::filesystem::remove_all(folder);
+}
+
+BOOST_AUTO_TEST_SUITE_END()
+
+}  // namespace kv
