@@ -5,6 +5,7 @@
 
 #include "common/core/check.h"
 #include "common/core/transformed.h"
+#include "common/os/guest/forks.h"
 #include "common/os/net/listen.h"
 #include "common/os/process/thread_name.h"
 #include "common/os/process/version.h"
@@ -199,6 +200,7 @@ Result<> FrontDoor::listen(const host::Endpoint& where, Protocol protocol,
     if (Result<> may = access_.may_listen(protocol, host::address_of(socket.number())); !may) {
       return may;
     }
+    host::close_on_fork(socket.number());
     listeners_.push_back(std::make_unique<TcpServer>(workers_.front()->context, std::move(socket),
                                                      shares, occupancy_, protocol, tls));
   }
@@ -236,6 +238,7 @@ Result<> FrontDoor::open_memcache_udp() {
   }
   Worker& first = *workers_.front();
   for (Descriptor& socket : *sockets) {
+    host::close_on_fork(socket.number());
     first.memcache_udp.push_back(
         std::make_unique<MemcacheUdp>(first.context, std::move(socket), server_));
   }
@@ -256,6 +259,7 @@ Result<> FrontDoor::open_udp() {
   std::vector<Descriptor>& sockets = *bound;
   udp_ = host::address_of(sockets.front().number());
   for (std::size_t i = 0; i < sockets.size(); ++i) {
+    host::close_on_fork(sockets[i].number());
     UdpLimits limits{.legacy = options_.udp_legacy,
                      .answer_bytes_max = options_.udp_answer_bytes_max};
     if (limits.answer_bytes_max == 0) {

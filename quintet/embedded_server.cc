@@ -1,10 +1,11 @@
 #include "quintet/embedded_server.h"
 
-#include <exception>
 #include <future>
 #include <utility>
 
 #include "common/core/transformed.h"
+#include "common/os/guest/thrown.h"
+#include "common/os/process/server_process.h"
 #include "common/os/process/standard_output.h"
 #include "common/os/process/start_failure.h"
 #include "quintet/server_settings.h"
@@ -14,6 +15,8 @@ namespace {
 
 constexpr std::size_t node_threads_max = 14;  // with the three roles of Paxos
 
+constexpr const char* why_forked = "the node belongs to the parent process: open one after fork()";
+
 thread_local int nested_refusals = 0;
 
 /// Fails if `callback` throws.
@@ -21,10 +24,8 @@ kv::Result<> try_callback(const std::function<void()>& callback) {
   try {
     callback();
     return {};
-  } catch (const std::exception& error) {
-    return kv::Error{std::string{"a callback has thrown: "} + error.what()};
   } catch (...) {
-    return kv::Error{"a callback has thrown something that is no std::exception"};
+    return kv::Error{kv::host::why_callback_failed()};
   }
 }
 
@@ -37,6 +38,7 @@ kv::Result<std::shared_ptr<EmbeddedServer>> EmbeddedServer::open(const Options& 
   if (const kv::Result<> memory = kv::host::ensure_memory(node_threads_max); !memory) {
     return memory.error();
   }
+  kv::host::reserve_standard_descriptors();  // or what the program prints could land in the journal
   std::shared_ptr<EmbeddedServer> embedded;
   const kv::Result<> opened = kv::host::try_start([&] {
     embedded.reset(new EmbeddedServer{options});
@@ -76,6 +78,10 @@ kv::Result<> EmbeddedServer::start_server() {
 void EmbeddedServer::close() {
   const auto self = shared_from_this();
   is_closed_ = true;
+  if (is_forked()) {
+    forked_self_ = self;
+    return;
+  }
   stop_server();
   callbacks_.finish();
 }
@@ -115,7 +121,7 @@ void EmbeddedServer::start(const Request& request, Done done) {
   if (!done) {
     return submit(request, [](const kv::Reply&) {});
   }
-  const bool is_closed = is_closed_;
+  const bool is_closed = is_closed_ || is_forked();
   if ((is_closed || callbacks_.is_full()) && nested_refusals < nested_refusals_max) {
     ++nested_refusals;
     call([&] { done(refusal()); });
@@ -129,6 +135,9 @@ void EmbeddedServer::start(const Request& request, Done done) {
 }
 
 kv::WatchReply EmbeddedServer::watch(const kv::WatchRequest& request) {
+  if (is_forked()) {
+    return {.status = kv::Status::bad_request, .why = why_forked};
+  }
   const auto reply = std::make_shared<std::promise<kv::WatchReply>>();
   kv::MutexLock lock{server_mutex_};
   if (!server_) {
@@ -142,6 +151,9 @@ kv::WatchReply EmbeddedServer::watch(const kv::WatchRequest& request) {
 }
 
 void EmbeddedServer::submit(const Request& request, Done done) {
+  if (is_forked()) {
+    return done(refusal());
+  }
   kv::MutexLock lock{server_mutex_};
   const auto* const malformed = std::get_if<kv::Reply>(&request);
   if (malformed != nullptr || !server_) {
@@ -155,6 +167,9 @@ void EmbeddedServer::submit(const Request& request, Done done) {
 }
 
 kv::Reply EmbeddedServer::refusal() const {
+  if (is_forked()) {
+    return {.status = kv::Status::bad_request, .why = why_forked};
+  }
   if (is_closed_) {  // not `unavailable`, which invites a retry
     return {.status = kv::Status::bad_request, .why = "the node is closed"};
   }
@@ -170,6 +185,9 @@ kv::Reply EmbeddedServer::with_failure(kv::Reply reply) const {
 }
 
 kv::Result<> EmbeddedServer::reload() {
+  if (is_forked()) {
+    return kv::Error{why_forked};
+  }
   const kv::MutexLock keeps_server{reloading_};
   kv::MutexLock lock{server_mutex_};
   kv::rpc::ReplicaServer* const server = server_.get();
@@ -182,16 +200,25 @@ kv::Result<> EmbeddedServer::reload() {
 }
 
 bool EmbeddedServer::healthy() const {
+  if (is_forked()) {
+    return false;
+  }
   const kv::MutexLock lock{server_mutex_};
   return server_ && server_->healthy();
 }
 
 kv::MemberList EmbeddedServer::members() const {
+  if (is_forked()) {
+    return {};
+  }
   const kv::MutexLock lock{server_mutex_};
   return server_ ? server_->host().members() : kv::MemberList{};
 }
 
 std::optional<std::string> EmbeddedServer::failure() const {
+  if (is_forked()) {
+    return why_forked;
+  }
   const kv::MutexLock lock{failure_mutex_};
   return failure_;
 }

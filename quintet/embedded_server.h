@@ -18,6 +18,7 @@
 #include "common/core/mutex.h"
 #include "common/core/result.h"
 #include "common/kv/command.h"
+#include "common/os/guest/forks.h"
 #include "common/replica/members/members.h"
 #include "common/store/changes/watch.h"
 #include "quintet/callback_thread.h"
@@ -57,6 +58,8 @@ class EmbeddedServer : public std::enable_shared_from_this<EmbeddedServer> {
  private:
   explicit EmbeddedServer(const Options& options) : options_(options) {}
 
+  /// In a forked child, a thread that no longer exists may hold any mutex. So ask this first.
+  bool is_forked() const { return !home_.is_this(); }
   kv::Result<> start_server();
   void stop_server();
   void submit(const Request& request, Done done);
@@ -71,6 +74,8 @@ class EmbeddedServer : public std::enable_shared_from_this<EmbeddedServer> {
   void call(const std::function<void()>& callback) const;
 
   const Options options_;
+  const kv::host::HomeProcess home_;
+  std::shared_ptr<EmbeddedServer> forked_self_;  // so that a child never destroys its copy
   std::atomic<bool> is_closed_{false};
   bool has_started_ = false;  // only for the callback thread
   std::once_flag stopped_;

@@ -65,7 +65,8 @@ struct Member {
 class EmbeddedServer;
 
 /// Thread-safe. Keys have 1 to 4,096 bytes, values up to 1 MiB. Its threads block the program's
-/// signals, and it installs no handler.
+/// signals. It may be a global. In a forked child its operations end as `bad_request`, and closing
+/// it there leaves the parent's node alone.
 class Node {
  public:
   /// Fails if the node can't start: its port or folder is in use, the folder belongs to another

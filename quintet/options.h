@@ -1,4 +1,5 @@
 // How to open a quintet::Node. Each option is a flag of phaseN_server, and errors name that flag.
+// Relative paths keep the meaning that they have at open().
 #pragma once
 
 #include <chrono>
@@ -36,7 +37,7 @@ struct Options {
   std::map<std::uint32_t, std::string> peers{};
   std::string data{};  // the folder for journal and snapshots; created if missing
   /// More flags, as in `phaseN_server --help`: the log (the default is none), a memory limit …
-  /// They override the other options.
+  /// They override the other options. Only a server can --record.
   std::vector<std::string> flags{};
 
   /// With an empty folder the node founds no cluster. It waits until a member adds it.

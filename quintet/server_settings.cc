@@ -1,10 +1,12 @@
 #include "quintet/server_settings.h"
 
+#include <algorithm>
 #include <chrono>
 #include <string>
 #include <utility>
 #include <vector>
 
+#include "common/os/guest/anchored_path.h"
 #include "phase3_2pc/server/program.h"
 #include "phase4_paxos/server/program.h"
 #include "phase5_raft/server/program.h"
@@ -82,7 +84,8 @@ void add_timeouts(Arguments& arguments, const Options& options) {
   if (options.protocol == Protocol::paxos) {  // in the proportions of the defaults
     arguments.add("--beat", election / 5);
     arguments.add("--election-min", election);
-    arguments.add("--election-max", election / 5 * 9);
+    arguments.add("--election-max",
+                  std::clamp(election / 5, {}, std::chrono::milliseconds::max() / 9) * 9);
   } else {
     arguments.add("--election-timeout", election);
   }
@@ -101,11 +104,26 @@ std::vector<std::string> arguments_of(const Options& options) {
   return arguments.words;
 }
 
+/// The node uses these paths again, long after its start. The log anchors its own.
+void anchor_paths(kv::rpc::ReplicaFlags& flags) {
+  kv::host::TlsFiles& tls = flags.server.security.tls;
+  for (std::string* const path : {&flags.server.data, &flags.server.password_file,
+                                  &flags.secret_file, &tls.certificate, &tls.key, &tls.authority}) {
+    *path = kv::host::anchored(*path);
+  }
+}
+
 }  // namespace
 
 kv::Result<ServerSettings> settings_of(const Options& options, Purpose purpose) {
   if (options.timeouts.election && options.protocol == Protocol::two_phase_commit) {
     return kv::Error{"timeouts.election: two-phase commit has no elections"};
+  }
+  const std::vector<std::string> arguments = arguments_of(options);
+  for (const std::string& word : arguments) {
+    if (const std::size_t zero = word.find('\0'); zero != word.npos) {  // a path would end there
+      return kv::Error{"an option has a zero byte after \"" + word.substr(0, zero) + '"'};
+    }
   }
   ServerSettings settings{.program = program_of(options.protocol),
                           .flags = {.founds = purpose == Purpose::found}};
@@ -113,7 +131,7 @@ kv::Result<ServerSettings> settings_of(const Options& options, Purpose purpose) 
   kv::rpc::declare(flags, settings.program, settings.flags);
   std::string output;  // for --help and --version, which start nothing
   std::string why;
-  if (flags.parse(arguments_of(options), output, why)) {
+  if (flags.parse(arguments, output, why)) {
     why += output;
     return kv::Error{why.substr(0, why.find('\n'))};
   }
@@ -124,6 +142,7 @@ kv::Result<ServerSettings> settings_of(const Options& options, Purpose purpose) 
   if (options.peers.empty() && purpose == Purpose::serve) {
     settings.flags.server.rpc = kv::host::endpoint_off;
   }
+  anchor_paths(settings.flags);
   return settings;
 }
 

@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <locale>
 #include <sstream>
 #include <utility>
 
@@ -30,6 +31,7 @@ SecondClusterGuard::SecondClusterGuard(NodeId self, host::Disk& disk, std::strin
     return;  // each member answers again
   }
   std::istringstream words{line};
+  words.imbue(std::locale::classic());  // in others, a blank can separate thousands
   NodeId node;
   for (Answered each; words >> node.value >> each.disk >> each.address;) {
     answered_[node] = each;

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "common/core/lasting.h"
 #include "common/store/commands/commit_size.h"
 #include "common/store/commands/replay.h"
 
@@ -9,11 +10,11 @@ namespace kv::commands {
 namespace {
 
 const CommandTable& table() {
-  static const CommandTable table{{builtin_commands().all(), client_commands(), config_commands(),
-                                   decimal_commands(), event_commands(), info_commands(),
-                                   object_commands(), server_commands(), sentinel_commands(),
-                                   table_commands(), script_commands()}};
-  return table;
+  static const Lasting<CommandTable> table{std::vector<std::vector<CommandInfo>>{
+      builtin_commands().all(), client_commands(), config_commands(), decimal_commands(),
+      event_commands(), info_commands(), object_commands(), server_commands(), sentinel_commands(),
+      table_commands(), script_commands()}};
+  return *table;
 }
 
 /// Only COMMAND runs both alone and with a subcommand.

@@ -7,6 +7,7 @@
 #include <cstdio>
 #include <cstdlib>
 
+#include "common/core/plain_locale.h"
 #include "common/dialects/command_table.h"
 #include "common/store/commands/collections/hash.h"
 #include "common/store/commands/replay.h"
@@ -23,6 +24,7 @@ std::optional<long double> decimal_of(ByteView text) {
       text.find('\0') != ByteView::npos) {
     return std::nullopt;
   }
+  const PlainLocale locale;
   const std::string copy{text};
   char* end = nullptr;
   errno = 0;
@@ -34,6 +36,7 @@ std::optional<long double> decimal_of(ByteView text) {
 
 /// Without an exponent, and without zeros at the end.
 Bytes text_of(long double number) {
+  const PlainLocale locale;
   std::array<char, decimal_bytes_max> text{};
   const int length = std::snprintf(text.data(), text.size(), "%.17Lf", number);
   ByteView digits{text.data(), static_cast<std::size_t>(length)};

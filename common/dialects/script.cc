@@ -5,7 +5,6 @@
 
 #include <array>
 #include <deque>
-#include <memory>
 #include <utility>
 
 #include "common/core/check.h"
@@ -15,11 +14,10 @@
 namespace kv::commands {
 
 std::string sha1_of(ByteView text) {
-  // SHA1() would look the method up again at each call.
-  static const std::unique_ptr<EVP_MD, void (*)(EVP_MD*)> method{
-      EVP_MD_fetch(nullptr, "SHA1", nullptr), EVP_MD_free};
+  // SHA1() would look the method up again at each call. It stays, also while the program exits.
+  static const EVP_MD* const method = EVP_MD_fetch(nullptr, "SHA1", nullptr);
   std::array<unsigned char, SHA_DIGEST_LENGTH> digest{};
-  check(EVP_Digest(text.data(), text.size(), digest.data(), nullptr, method.get(), nullptr) == 1);
+  check(EVP_Digest(text.data(), text.size(), digest.data(), nullptr, method, nullptr) == 1);
   std::string name;
   name.reserve(2 * digest.size());
   for (const unsigned char byte : digest) {

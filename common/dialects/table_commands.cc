@@ -3,6 +3,7 @@
 #include <cctype>
 
 #include "common/core/number_text.h"
+#include "common/core/plain_locale.h"
 #include "common/dialects/command_table.h"
 #include "common/store/commands/glob.h"
 
@@ -153,6 +154,7 @@ void command_getkeys(Call& call) {
 }  // namespace
 
 void help(Call& call) {
+  const PlainLocale locale;
   const std::vector<const CommandInfo*> subcommands = subcommands_of(in_small_letters(call[0]));
   call.out.array(subcommands.size());
   for (const CommandInfo* const subcommand : subcommands) {

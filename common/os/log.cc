@@ -16,6 +16,7 @@
 #include "common/core/check.h"
 #include "common/core/mutex.h"
 #include "common/os/clock.h"
+#include "common/os/guest/anchored_path.h"
 #include "common/os/log_file.h"
 #include "common/os/log_sample.h"
 #include "common/os/process/signal_watch.h"
@@ -125,7 +126,7 @@ struct Log::Sink : spdlog::sinks::base_sink<spdlog::details::null_mutex> {
   void flush_() override {}
 
   void reopen() {
-    if (const auto opened = file.open(options.path, options.for_owner_alone); !opened) {
+    if (const auto opened = file.open(path_to_reopen, options.for_owner_alone); !opened) {
       print_warning({"log: ", opened.error().message, "; continuing in the old file"});
     }
   }
@@ -206,6 +207,7 @@ struct Log::Sink : spdlog::sinks::base_sink<spdlog::details::null_mutex> {
   }
 
   const Options options;
+  const std::string path_to_reopen = options.path == "-" ? "-" : anchored(options.path);
   const std::string after_time;
   LogFile file;
   std::atomic<bool> reopen_wanted{false};

@@ -13,6 +13,7 @@
 
 #include "common/core/check.h"
 #include "common/os/clock.h"
+#include "common/os/guest/forks.h"
 #include "common/os/net/event_loop.h"
 #include "common/os/net/listen.h"
 #include "common/os/net/tcp_peer.h"
@@ -178,6 +179,7 @@ HttpServer::Door::Door(event_base* loop, std::vector<Descriptor> sockets,
     static_cast<Door*>(self)->accept_one(listener);
   };
   for (const Descriptor& listener : listeners) {
+    host::close_on_fork(listener.number());
     accept_events.push_back(
         new_event(base, listener.number(), EV_READ | EV_PERSIST, on_accept, this));
   }

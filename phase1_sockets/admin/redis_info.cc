@@ -7,6 +7,7 @@
 #include <chrono>
 #include <climits>
 #include <fstream>
+#include <locale>
 #include <utility>
 
 #include "common/dialects/command_table.h"
@@ -43,6 +44,7 @@ std::string system_field() {
 /// The result is empty without /proc.
 std::string resident_fields() {
   std::ifstream sizes{"/proc/self/statm"};
+  sizes.imbue(std::locale::classic());  // in others, a blank can separate thousands
   std::uint64_t all_pages = 0;
   std::uint64_t resident_pages = 0;
   if (!(sizes >> all_pages >> resident_pages)) {

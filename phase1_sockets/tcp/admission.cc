@@ -51,7 +51,8 @@ Admission::Verdict Admission::admit(const Descriptor& socket, const host::Socket
 void Admission::refuse_next(const Descriptor& listening, int error) {
   log_exhaustion(error);
   spare_.close();
-  if (const Descriptor socket{::accept4(listening.number(), nullptr, nullptr, SOCK_NONBLOCK)};
+  if (const Descriptor socket{
+          ::accept4(listening.number(), nullptr, nullptr, SOCK_NONBLOCK | SOCK_CLOEXEC)};
       socket.open()) {
     refuse(socket);
   }

@@ -144,6 +144,8 @@ void PeerLink::fail(const std::string& why) {
       std::ignore = stream_->end_output();  // sends close_notify, or the alert of a refusal
     }
     stream_.reset();
+    socket_.shutdown(boost::asio::socket_base::shutdown_send,
+                     ignored);  // a forked child may have it
     socket_.close(ignored);
     core_.reset();
     waits_until_writable_ = greeted_ = is_return_path_ = false;

@@ -1,7 +1,10 @@
-// A node in a program that has too few descriptors.
+// A node in a program that has too few descriptors, passes extreme arguments, or forks.
 #include <fcntl.h>
 #include <sys/resource.h>
+#include <sys/wait.h>
 
+#include <chrono>
+#include <csignal>
 #include <filesystem>
 #include <memory>
 #include <string>
@@ -10,6 +13,7 @@
 
 #include "common/os/process/descriptor.h"
 #include "quintet/node.h"
+#include "tests/quintet/nodes.h"
 
 namespace quintet {
 namespace {
@@ -57,6 +61,46 @@ BOOST_AUTO_TEST_CASE(with_too_few_descriptors_open_returns_the_reason_and_spoils
   }
   BOOST_TEST(served);
   std::filesystem::remove_all(folder);
+}
+
+BOOST_AUTO_TEST_CASE(an_extreme_duration_or_path_works_or_is_refused) {
+  using std::chrono::milliseconds;
+  Nodes nodes{Protocol::paxos, 1};
+  Options options = nodes.options(1);
+  for (const milliseconds time : {milliseconds::min(), milliseconds::max()}) {
+    for (const Timeouts& wrong : {Timeouts{.answer = time}, {.drain = time}, {.election = time}}) {
+      options.timeouts = wrong;
+      BOOST_TEST(Node::open(options).error().message.find(" --") != std::string::npos);
+    }
+  }
+  options = nodes.options(1);
+  options.data += '\0';
+  BOOST_TEST(Node::open(options).error().message.starts_with("an option has a zero byte"));
+
+  Node& node = nodes.open(nodes.options(1));
+  nodes.wait_until_served(1);
+  Watch watch = node.watch({.key = "k"});
+  BOOST_TEST((watch.next(milliseconds::min()).status == Status::ok));
+  node.put("k", "v", {});
+  BOOST_TEST(kv::eventually([&] { return !watch.next(milliseconds::max()).changes.empty(); }));
+}
+
+BOOST_AUTO_TEST_CASE(a_node_returns_to_its_peers_while_a_forked_worker_lives) {
+  Nodes nodes{Protocol::two_phase_commit, 2};
+  nodes.open_all();
+  nodes.wait_until_served(2);
+  const pid_t worker = ::fork();
+  if (worker == 0) {
+    ::pause();
+    ::_exit(0);
+  }
+  BOOST_REQUIRE(worker > 0);
+  nodes[2].close();
+  const auto again = Node::open(nodes.options(2));
+  BOOST_TEST(
+      (again && kv::eventually([&] { return (*again)->put("k", "v").status == Status::ok; })));
+  ::kill(worker, SIGKILL);
+  ::waitpid(worker, nullptr, 0);
 }
 
 BOOST_AUTO_TEST_SUITE_END()

@@ -6,6 +6,7 @@
 #include <numeric>
 
 #include "common/core/check.h"
+#include "common/core/plain_locale.h"
 #include "common/dialects/lua/lua_values.h"
 #include "common/dialects/script.h"
 
@@ -219,6 +220,7 @@ void LuaMachine::run(DoorCall& call, const Script& script) {
 
 /// Calls `function` under the limits. Returns whether it has set `has_compiled`.
 bool LuaMachine::enter(DoorCall& call, const Script& script, lua_CFunction function) {
+  const PlainLocale locale;  // for Lua's numbers, patterns and comparisons
   if (!lua_) {
     open();
   }

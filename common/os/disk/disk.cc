@@ -17,6 +17,7 @@
 
 #include "common/core/check.h"
 #include "common/os/disk/file_system_errors.h"
+#include "common/os/guest/forks.h"
 #include "common/os/process/descriptor.h"
 #include "common/os/process/standard_output.h"
 
@@ -171,11 +172,18 @@ class SystemFile final : public File {
 
 class SystemLock final : public DirectoryLock {
  public:
-  explicit SystemLock(int number) : descriptor_(number) {}
+  explicit SystemLock(int number) : descriptor_(number) { close_on_fork(number); }
+  /// Closing is not enough: a child of vfork() or system() shares the lock until its exec().
+  ~SystemLock() override {
+    if (home_.is_this()) {
+      ::flock(descriptor_.number(), LOCK_UN);
+    }
+  }
   bool take() { return ::flock(descriptor_.number(), LOCK_EX | LOCK_NB) == 0; }
 
  private:
   Descriptor descriptor_;
+  HomeProcess home_;
 };
 
 }  // namespace

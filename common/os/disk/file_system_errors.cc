@@ -5,6 +5,7 @@
 
 #include <cerrno>
 
+#include "common/core/lasting.h"
 #include "common/os/process/descriptor.h"
 
 namespace kv::host {
@@ -40,13 +41,13 @@ class UnsupportedOperation final : public std::error_category {
 }  // namespace
 
 std::error_code directory_sync_error(int number) {
-  static const UnsupportedOperation sync{"sync a directory"};
-  return sync.error_for(number);
+  static const Lasting<UnsupportedOperation> sync{"sync a directory"};
+  return sync->error_for(number);
 }
 
 std::error_code lock_error(int number) {
-  static const UnsupportedOperation lock{"lock a file"};
-  return lock.error_for(number);
+  static const Lasting<UnsupportedOperation> lock{"lock a file"};
+  return lock->error_for(number);
 }
 
 Result<> ensure_locks_work(const std::string& path) {

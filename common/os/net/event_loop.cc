@@ -6,9 +6,7 @@
 
 #include <algorithm>
 #include <cerrno>
-#include <cstdio>
 #include <cstring>
-#include <mutex>
 
 #include "common/core/check.h"
 #include "common/os/clock.h"
@@ -57,14 +55,6 @@ bool has_descriptors(std::size_t count) {
   return true;
 }
 
-/// libevent warns of calls that fail, and their callers here report those. An error ends the
-/// process.
-void print_only_errors(int severity, const char* message) {
-  if (severity == EVENT_LOG_ERR) {
-    std::fprintf(stderr, "libevent: %s\n", message);
-  }
-}
-
 }  // namespace
 
 Result<std::unique_ptr<EventLoop>> EventLoop::open() {
@@ -72,8 +62,6 @@ Result<std::unique_ptr<EventLoop>> EventLoop::open() {
     return Error{std::string{"no descriptors for an event loop: "} + std::strerror(errno) +
                  "; raise the limit (ulimit -n)"};
   }
-  static std::once_flag once;
-  std::call_once(once, event_set_log_callback, print_only_errors);
   const std::unique_ptr<event_config, Release<event_config_free>> config{event_config_new()};
   event_config_set_flag(config.get(), EVENT_BASE_FLAG_NOLOCK);
   event_config_set_flag(config.get(), EVENT_BASE_FLAG_NO_CACHE_TIME);

@@ -6,6 +6,7 @@
 #include <array>
 #include <fstream>
 #include <iterator>
+#include <locale>
 #include <sstream>
 #include <string>
 #include <thread>
@@ -48,6 +49,7 @@ std::uint32_t quota_in(const std::filesystem::path& folder) {
   std::int64_t quota_us = 0;
   std::int64_t period_us = 0;
   if (std::ifstream both{folder / "cpu.max"}; both) {
+    both.imbue(std::locale::classic());  // in others, a blank can separate thousands
     both >> quota_us >> period_us;
   } else {
     std::ifstream{folder / "cpu.cfs_quota_us"} >> quota_us;

@@ -1,5 +1,6 @@
 #include "common/os/process/server_process.h"
 
+#include <event2/event.h>
 #include <fcntl.h>
 #include <malloc.h>
 #include <sys/resource.h>
@@ -9,6 +10,7 @@
 #include <random>
 
 #include "common/os/process/descriptor.h"
+#include "common/os/process/standard_output.h"
 #include "common/os/process/start_failure.h"
 
 namespace kv::host {
@@ -32,6 +34,13 @@ void fit_arenas_to_limit() {
   if (::getrlimit(RLIMIT_AS, &limit) == 0 && limit.rlim_cur != RLIM_INFINITY) {
     const rlim_t arenas = limit.rlim_cur / address_bytes_for_each_arena;
     ::mallopt(M_ARENA_MAX, static_cast<int>(std::clamp<rlim_t>(arenas, 1, arenas_max)));
+  }
+}
+
+/// libevent warns of calls that fail, and our callers report those. An error ends the process.
+void print_only_errors(int severity, const char* message) {
+  if (severity == EVENT_LOG_ERR) {
+    print_error({"libevent: ", message});
   }
 }
 
@@ -82,6 +91,7 @@ void prepare_server_process(const std::string& program) {
   open_standard_descriptors();
   raise_descriptor_limit();
   fit_arenas_to_limit();
+  event_set_log_callback(print_only_errors);
   std::signal(SIGPIPE, SIG_IGN);
   std::signal(SIGXFSZ, SIG_IGN);  // beyond `ulimit -f`, write() reports an error
   std::signal(SIGTTOU, SIG_IGN);  // after `stty tostop`, printing would stop a background process

@@ -24,7 +24,8 @@ struct Endpoint {
   bool operator==(const Endpoint&) const = default;
 };
 
-inline const Endpoint endpoint_off{.host = {}, .port = 0, .off = true};
+/// It is made before a program's own globals, which may open a node.
+[[gnu::init_priority(103)]] inline const Endpoint endpoint_off{.host = {}, .port = 0, .off = true};
 
 /// Parses `text`. Returns the empty string, or the error; then `endpoint` is unchanged. The default
 /// host is 127.0.0.1: to be reachable from other machines, name an address.

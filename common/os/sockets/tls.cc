@@ -29,6 +29,12 @@ namespace {
 /// The list of all authorities of a system has about 200 KiB.
 constexpr std::size_t pem_bytes_max = std::size_t{4} * 1024 * 1024;
 
+/// OpenSSL would free its tables in exit(), while a node's threads still use them. Only the first
+/// call of the process can prevent that, so this runs before the program's own code.
+[[gnu::constructor(103)]] void keep_openssl_during_exit() {
+  OPENSSL_init_crypto(OPENSSL_INIT_NO_ATEXIT, nullptr);  // after a failure, each later call fails
+}
+
 /// What a session's ticket rests on.
 struct TicketTerms {
   Bytes authority;  // the file's text

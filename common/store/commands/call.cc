@@ -4,6 +4,7 @@
 #include <limits>
 
 #include "common/core/check.h"
+#include "common/core/lasting.h"
 #include "common/core/number_text.h"
 
 namespace kv::commands {
@@ -169,10 +170,10 @@ const CommandInfo* CommandTable::find(ByteView name) const {
 }
 
 const CommandTable& builtin_commands() {
-  static const CommandTable table{{string_commands(), number_commands(), hash_commands(),
-                                   set_commands(), sorted_set_commands(), range_commands(),
-                                   key_commands()}};
-  return table;
+  static const Lasting<CommandTable> table{std::vector<std::vector<CommandInfo>>{
+      string_commands(), number_commands(), hash_commands(), set_commands(), sorted_set_commands(),
+      range_commands(), key_commands()}};
+  return *table;
 }
 
 std::string wrong_count_error(std::string_view command) {

@@ -8,6 +8,7 @@
 #include <cstdint>
 #include <vector>
 
+#include "common/core/lasting.h"
 #include "common/kv/items/stored_key.h"
 #include "common/store/table/sorted_ends.h"
 
@@ -34,8 +35,8 @@ class ExpiryIndex {
   bool empty() const { return used_ == 0; }
   std::size_t size() const { return size_; }
   const Ends& of(unsigned space) const {
-    static const Ends none;
-    return spaces_.empty() ? none : spaces_[space];
+    static const Lasting<Ends> none;
+    return spaces_.empty() ? *none : spaces_[space];
   }
 
   /// The earliest end. Without any, its time is UINT64_MAX.

@@ -5,13 +5,13 @@
 #include <bit>
 #include <cerrno>
 #include <charconv>
-#include <clocale>
 #include <cmath>
 #include <cstdlib>
 #include <string>
 
 #include "common/core/buffered_append.h"
 #include "common/core/hash.h"
+#include "common/core/plain_locale.h"
 #include "common/core/varint.h"
 
 namespace kv::commands {
@@ -97,12 +97,11 @@ std::uint64_t take_name_hash(ByteView& entry) {
 
 // --- scores as text ------------------------------------------------------------------------------
 
-/// A program that embeds a replica may have set a locale with a decimal comma.
 std::optional<double> read_score_bound(ByteView text) {
-  static const auto plain_locale = newlocale(LC_ALL_MASK, "C", nullptr);
+  const PlainLocale locale;
   const std::string copy{text};
   char* end = nullptr;
-  const double score = strtod_l(copy.c_str(), &end, plain_locale);
+  const double score = std::strtod(copy.c_str(), &end);
   return *end == '\0' && !std::isnan(score) ? std::optional{score} : std::nullopt;
 }
 
