@@ -78,7 +78,7 @@ Result<> start(FrontDoor& door) {
   if (Result<> memory = host::ensure_memory(); !memory) {
     return memory;
   }
-  return host::print_now(door.ready_line() + "\n");
+  return host::announce_ready(door.ready_line());
 }
 
 int run(Settings& settings) {

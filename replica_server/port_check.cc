@@ -7,6 +7,7 @@
 
 #include "common/kv/failure_reason.h"
 #include "common/os/net/listen.h"
+#include "phase1_sockets/admin/access_policy.h"
 #include "replica_server/flag_mistakes.h"
 
 namespace kv::rpc {
@@ -28,6 +29,7 @@ Result<> check_ports(const host::ServerFlags& server, RpcServer& rpc) {
     }
     note_failure("--rpc", Error{std::move(why)});
   }
+  std::vector<host::Descriptor> held;  // so that two flags with the same port fail here
   for (const auto& [name, place] : {std::pair{"tcp", server.tcp},
                                     {"http", server.http},
                                     {"resp", server.resp},
@@ -35,7 +37,9 @@ Result<> check_ports(const host::ServerFlags& server, RpcServer& rpc) {
     if (place.off) {
       continue;
     }
-    if (const auto socket = sockets::listen_tcp(place, name); !socket) {
+    if (auto socket = sockets::listen_tcp(place, name)) {
+      held.push_back(std::move(*socket));
+    } else {
       note_failure(std::string{"--"} + name, socket.error());
     }
   }
@@ -51,6 +55,36 @@ Result<> check_ports(const host::ServerFlags& server, RpcServer& rpc) {
     first->message += ". " + advice_for_ports(server, taken);
   }
   return *first;
+}
+
+Result<> check_exposure(const host::ServerFlags& server,
+                        const std::shared_ptr<host::Credentials>& credentials, host::Log& log) {
+  sockets::AccessPolicy::Options options;
+  options.security = server.security;
+  options.tls_ports = server.tls_ports;
+  options.credentials = credentials;
+  commands::Server without_clients;
+  sockets::AccessPolicy policy{std::move(options), log};
+  if (Result<> opened = policy.open(without_clients); !opened) {
+    return opened;
+  }
+  using enum sockets::Protocol;
+  for (const auto& [protocol, place] :
+       {std::pair{line, server.tcp}, {resp, server.resp}, {memcache, server.memcache}}) {
+    if (place.off) {
+      continue;
+    }
+    const auto bound = sockets::listen_tcp_all(place, flag_of(protocol));
+    if (!bound) {
+      return bound.error();
+    }
+    for (const host::Descriptor& socket : *bound) {
+      if (Result<> may = policy.may_listen(protocol, host::address_of(socket.number())); !may) {
+        return may;
+      }
+    }
+  }
+  return {};
 }
 
 }  // namespace kv::rpc

@@ -2,7 +2,10 @@
 // create a data directory or announce its disk.
 #pragma once
 
+#include <memory>
+
 #include "common/core/result.h"
+#include "common/os/log.h"
 #include "common/os/process/server_flags.h"
 #include "phase2_rpc/server/rpc_server.h"
 
@@ -11,5 +14,9 @@ namespace kv::rpc {
 /// Binds `rpc`, which keeps its port. The ports of the front door are released again, because it
 /// opens after the replica. The Error has the first failure, and advice for all ports in use.
 Result<> check_ports(const host::ServerFlags& server, RpcServer& rpc);
+
+/// Fails, as the front door would, if other machines can reach a port that lacks protection.
+Result<> check_exposure(const host::ServerFlags& server,
+                        const std::shared_ptr<host::Credentials>& credentials, host::Log& log);
 
 }  // namespace kv::rpc

@@ -1,13 +1,17 @@
 // The main function of the servers of phases 3 to 5.
 #include <fmt/format.h>
 
+#include <chrono>
+#include <memory>
 #include <string>
+#include <utility>
 
 #include "common/os/process/reload_requests.h"
 #include "common/os/process/server_process.h"
 #include "common/os/process/signal_watch.h"
 #include "common/os/process/standard_output.h"
 #include "common/os/process/start_failure.h"
+#include "replica_server/health/ticker.h"
 #include "replica_server/operator/founding.h"
 #include "replica_server/replica_recorder.h"
 #include "replica_server/replica_server.h"
@@ -15,6 +19,28 @@
 
 namespace kv::rpc {
 namespace {
+
+/// `systemctl start` waits so long for a replica to load its data. Data that contradicts the flags
+/// is nearly always refused sooner.
+constexpr Duration load_wait_max = std::chrono::seconds{1};
+
+/// If the data takes long to load, it tells systemd meanwhile that the start has succeeded.
+Result<std::unique_ptr<ReplicaServer>> start_replica(ReplicaProgram program,
+                                                     const ReplicaFlags& flags) {
+  Ticker timer;
+  if (host::systemd_waits()) {
+    // start() calls this once: after it has checked files and ports, and before it loads the data.
+    program.make = [&timer, make = program.make](const ReplicaSettings& settings) {
+      timer.start("load timer", load_wait_max, [has_notified = false]() mutable {
+        if (!std::exchange(has_notified, true)) {
+          host::notify_systemd("loading its snapshot and journal");
+        }
+      });
+      return make(settings);
+    };
+  }
+  return ReplicaServer::start(program, flags);
+}
 
 /// --found.
 Result<> found(host::ServerFlags server) {
@@ -73,16 +99,16 @@ int run_replica_server(const ReplicaProgram& program, int argc, char** argv) {
   // The front door drains first, then the host.
   host::SignalWatch signals{program.name, 2 * settings.drain_patience};
   const host::ReloadRequests reloads;
-  const auto started = ReplicaServer::start(
-      settings.record.empty()
-          ? program
-          : recording_program(program, settings.record, {argv + 1, argv + argc}),
-      settings);
+  const auto started =
+      start_replica(settings.record.empty()
+                        ? program
+                        : recording_program(program, settings.record, {argv + 1, argv + argc}),
+                    settings);
   if (!started) {
     return exit_with(program, started.error());
   }
   ReplicaServer& server = **started;
-  if (const Result<> printed = host::print_now(server.ready_line() + "\n"); !printed) {
+  if (const Result<> printed = host::announce_ready(server.ready_line()); !printed) {
     return exit_with(program, printed.error());
   }
   signals.wait([&server, &reloads] {

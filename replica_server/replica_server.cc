@@ -207,6 +207,9 @@ Result<> ReplicaServer::Parts::open_rest() {
   if (Result<> ports = check_ports(flags.server, *rpc); !ports) {
     return ports;
   }
+  if (Result<> guarded = check_exposure(flags.server, credentials, *log); !guarded) {
+    return guarded;
+  }
   // A later step checks this again. If too few descriptors are left even now, the start fails
   // before it touches the data directory.
   if (Result<> descriptors = host::ensure_descriptors(descriptors_for_files); !descriptors) {

@@ -107,7 +107,8 @@ void AccessPolicy::report_certificate_trouble() {
 
 Result<> AccessPolicy::reload() {
   const host::CredentialFiles& files = credentials_->files();
-  if (!files.tls.wanted() && files.password.empty() && files.secret.empty()) {
+  if (!files.tls.wanted() && files.password.empty() && files.secret.empty() &&
+      !files.upstream.reload) {
     return {};
   }
   Result<> reloaded = credentials_->reload();

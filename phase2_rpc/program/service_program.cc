@@ -94,11 +94,18 @@ sockets::FrontDoorOptions door_options(const std::string& name, const ServiceSet
   return door;
 }
 
+Result<std::shared_ptr<host::Credentials>> read_credentials(const ServiceSettings& settings,
+                                                            const Served& served) {
+  host::CredentialFiles files = host::credential_files_of(settings.server);
+  files.upstream = served.upstream_tls;
+  return host::Credentials::read(std::move(files));
+}
+
 Result<> print_ready_line(const std::string& line) {
   if (Result<> memory = host::ensure_memory(); !memory) {
     return memory;
   }
-  return host::print_now(line + "\n");
+  return host::announce_ready(line);
 }
 
 }  // namespace
@@ -139,14 +146,14 @@ int run_service(const ServiceProgram& program, const ServiceSettings& settings) 
     return fail(opened_log.error());
   }
   host::Log& log = **opened_log;
-  const auto credentials = host::Credentials::read(host::credential_files_of(settings.server));
-  if (!credentials) {
-    return fail(credentials.error());
-  }
   const std::uint64_t seed = host::seed_or_drawn(settings.server.seed);
   const Result<Served> served = program.open(log, seed);
   if (!served) {
     return fail(served.error());
+  }
+  const auto credentials = read_credentials(settings, *served);
+  if (!credentials) {
+    return fail(credentials.error());
   }
   RpcSide rpc{settings, *served->service, log, *credentials};
   rpc.access.write(Level::info, wire::LogFields{}

@@ -14,6 +14,7 @@
 #include "common/os/log.h"
 #include "common/os/metric.h"
 #include "common/os/process/server_flags.h"
+#include "common/os/sockets/credentials.h"
 #include "phase2_rpc/transport/spin.h"
 
 namespace kv::rpc {
@@ -40,6 +41,7 @@ struct Served {
   /// Gets a function that closes the connections of Redis's and memcached's clients, and drops
   /// their waiting requests. One other thread may call it, until an empty one replaces it.
   std::function<void(std::function<void()>)> set_dismissal = [](const std::function<void()>&) {};
+  host::UpstreamTls upstream_tls{};
 };
 
 struct ServiceProgram {

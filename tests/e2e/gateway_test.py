@@ -6,9 +6,11 @@ import concurrent.futures
 import json
 import os
 import re
+import shutil
 
 import pytest
 
+from harness.certificates import make_certificate
 from harness.etcd import Etcd, start_gateway
 from harness.health import becomes_healthy, becomes_unhealthy
 from harness.load import Load, check
@@ -149,6 +151,87 @@ def test_it_shows_its_certificate_to_etcd(box):
     gateway = start_gateway(box, etcd.addresses, **trusts, etcd_cert="gateway.pem", etcd_key="gateway.key")
     gateway.comes_to_answer("PUT k v", "OK$")
     assert start_gateway(box, etcd.addresses, **trusts, serves=False).ask("GET k").startswith("UNAVAILABLE")
+
+
+@pytest.fixture
+def authority(box):
+    return make_certificate(box, "ca", days=900)
+
+
+@pytest.fixture
+def tls_etcd(box, authority):
+    own = make_certificate(box, "etcd", signed_by=authority)
+    return Etcd(box, scheme="https", cert_file=own.cert, key_file=own.key, trusted_ca_file=own.ca,
+                client_cert_auth=True)
+
+
+def start_tls_gateway(box, etcd, **flags):
+    usual = {"etcd_ca": "trusted.pem", "etcd_cert": "gateway.pem", "etcd_key": "gateway.key"}
+    return start_gateway(box, etcd.addresses, **{**usual, **flags})
+
+
+def reload(box, gateway, status=0):
+    return box.quintet("gateway", "--reload", gateway.pid, status=status)
+
+
+def test_a_reload_renews_the_authority_and_the_certificate_for_etcd(box, authority, tls_etcd):
+    shutil.copy(make_certificate(box, "gateway").cert, box / "trusted.pem")
+    gateway = start_tls_gateway(box, tls_etcd, serves=False)
+    becomes_unhealthy(gateway, "no member of etcd can serve")
+    shutil.copy(authority.cert, box / "trusted.pem")
+    for days in 100, 200:
+        old_end = gateway.metrics()["certificate_end_seconds"]
+        make_certificate(box, "gateway", signed_by=authority, days=days)
+        reload(box, gateway)
+        gateway.comes_to_answer("PUT k v", "OK$")
+        assert 0 < old_end < gateway.metrics()["certificate_end_seconds"] - 90 * 86400
+
+
+def test_no_request_fails_during_renewals_and_a_pipe_is_read_only_once(box, authority, tls_etcd):
+    make_certificate(box, "gateway", signed_by=authority)
+    os.mkfifo(box / "trusted.pem")
+    box.start("cp", authority.cert, "trusted.pem")
+    gateway = start_tls_gateway(box, tls_etcd)
+
+    def renew():
+        for _ in range(5):
+            make_certificate(box, "gateway", signed_by=authority)
+            reload(box, gateway)
+
+    with concurrent.futures.ThreadPoolExecutor(1) as pool:
+        renewals, count = pool.submit(renew), 0
+        while not renewals.done():
+            count += 1
+            assert gateway.redis.incr("n") == count
+        renewals.result()
+
+
+@pytest.mark.parametrize("copies, reason", [
+    ({"stranger.key": "gateway.key"}, "gateway.key is not the key of gateway.pem"),
+    ({"stranger.key": "gateway.pem"}, "gateway.pem has no certificate"),
+    ({"empty": "trusted.pem"}, "trusted.pem is not in PEM's format"),
+    ({"stranger.pem": "trusted.pem"}, "a new connection to etcd"),
+    ({"stranger.pem": "gateway.pem", "stranger.key": "gateway.key"}, "a new connection to etcd"),
+    ({"empty": "password"}, "password is empty")])
+def test_a_reload_takes_all_files_or_none(box, authority, tls_etcd, copies, reason):
+    shutil.copy(make_certificate(box, "gateway", signed_by=authority).ca, box / "trusted.pem")
+    gateway = start_tls_gateway(box, tls_etcd, udp="off", password_file=box.write("password", "old"))
+    old_end = gateway.metrics()["certificate_end_seconds"]
+    make_certificate(box, "gateway", signed_by=authority, days=100)
+    make_certificate(box, "stranger")
+    box.write("password", "new")
+    box.write("empty", "")
+    for source, target in copies.items():
+        shutil.copy(box / source, box / target)
+    assert reason in reload(box, gateway, status=1).complaint()
+    assert gateway.tell("AUTH old", "PUT k v") == ["OK", "OK"]
+    assert gateway.metrics()["reload_failed"] == 1 and gateway.metrics()["certificate_end_seconds"] == old_end
+
+
+def test_its_log_is_where_its_help_says(box, etcd):
+    default = re.search(r"--log FILE=(\S+)", box.quintet("gateway", "--help").out)[1]
+    start_gateway(box, etcd.addresses, node=7)
+    assert (box / default.replace("N", "7")).exists()
 
 
 @pytest.mark.timeout(LOAD_S_MAX + 4 * TIMEOUT_S)

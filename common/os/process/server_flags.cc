@@ -24,7 +24,7 @@ std::uint32_t default_threads(Phase phase) {
 void add_log_flags(Flags& flags, Phase phase, ServerFlags& target) {
   const std::string folder{folder_of(phase)};
   flags.add_value(
-      "--log", "FILE", "logs/" + folder + "/server-N.log",
+      "--log", "FILE", target.log.empty() ? "logs/" + folder + "/server-N.log" : target.log,
       [&target](std::string_view text) {
         target.log = text;
         return std::string{text.empty() ? "is empty" : ""};

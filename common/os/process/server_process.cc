@@ -4,10 +4,16 @@
 #include <fcntl.h>
 #include <malloc.h>
 #include <sys/resource.h>
+#include <sys/socket.h>
+#include <sys/un.h>
 
 #include <algorithm>
 #include <cerrno>
+#include <cstddef>
+#include <cstdlib>
+#include <cstring>
 #include <random>
+#include <string_view>
 
 #include "common/os/process/descriptor.h"
 #include "common/os/process/standard_output.h"
@@ -42,6 +48,29 @@ void print_only_errors(int severity, const char* message) {
   if (severity == EVENT_LOG_ERR) {
     print_error({"libevent: ", message});
   }
+}
+
+std::string_view notify_socket() {
+  const char* const name = std::getenv("NOTIFY_SOCKET");
+  return name == nullptr ? "" : name;
+}
+
+/// As in sd_notify(3), `name` is a path, or an abstract name after `@`. Returns 0 or the error
+/// number.
+int send_notification(std::string_view name, const std::string& text) {
+  sockaddr_un address{.sun_family = AF_UNIX, .sun_path = {}};
+  if (name.copy(address.sun_path, sizeof address.sun_path) < name.size()) {
+    return ENAMETOOLONG;
+  }
+  if (name.starts_with('@')) {
+    address.sun_path[0] = '\0';
+  }
+  const auto length = static_cast<socklen_t>(offsetof(sockaddr_un, sun_path) + name.size());
+  const Descriptor link{::socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0)};
+  const bool is_sent =
+      link.open() && ::sendto(link.number(), text.data(), text.size(), MSG_NOSIGNAL,
+                              reinterpret_cast<const sockaddr*>(&address), length) >= 0;
+  return is_sent ? 0 : errno;
 }
 
 }  // namespace
@@ -111,6 +140,28 @@ std::uint64_t seed_or_drawn(const std::optional<std::uint64_t>& given) {
   }
   std::random_device chance;
   return std::uint64_t{chance()} << 32 | chance();
+}
+
+bool systemd_waits() {
+  return !notify_socket().empty();
+}
+
+void notify_systemd(const std::string& status) {
+  if (!systemd_waits()) {
+    return;
+  }
+  if (const int error = send_notification(notify_socket(), "READY=1\nSTATUS=" + status)) {
+    print_warning({program_invocation_short_name, ": cannot report the start to NOTIFY_SOCKET ",
+                   notify_socket(), ": ", std::strerror(error)});
+  }
+}
+
+Result<> announce_ready(const std::string& line) {
+  Result<> printed = print_now(line + "\n");
+  if (printed) {
+    notify_systemd(line);
+  }
+  return printed;
 }
 
 }  // namespace kv::host

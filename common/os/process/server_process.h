@@ -1,4 +1,5 @@
-// What every server process needs before it serves: signals, enough descriptors, a seed.
+// What every server process needs before it serves: signals, enough descriptors, a seed. Then it
+// announces its start.
 #pragma once
 
 #include <csignal>
@@ -6,6 +7,8 @@
 #include <functional>
 #include <optional>
 #include <string>
+
+#include "common/core/result.h"
 
 namespace kv::host {
 
@@ -59,5 +62,15 @@ void raise_descriptor_limit();
 
 /// `given`, or a random seed if there is none.
 std::uint64_t seed_or_drawn(const std::optional<std::uint64_t>& given);
+
+/// Whether a unit of `Type=notify` has started this process.
+bool systemd_waits();
+
+/// Tells systemd, if it waits, that the start has succeeded. `systemctl status` shows `status`,
+/// which is one line. A failure only prints a warning.
+void notify_systemd(const std::string& status);
+
+/// Prints a server's `ready` line, and then notifies systemd. It fails as print_now() does.
+Result<> announce_ready(const std::string& line);
 
 }  // namespace kv::host

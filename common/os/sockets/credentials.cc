@@ -86,6 +86,10 @@ Result<> Credentials::reload() {
   if (Result<> tried = try_peers(before, *loaded); !tried) {
     return tried;
   }
+  // This takes effect at once, so it is the last step that may fail.
+  if (Result<> taken = files_.upstream.reload ? files_.upstream.reload() : Result<>{}; !taken) {
+    return taken;
+  }
   loaded->values.dropped_names = names_lacking_in(loaded->values.check, before.check);
   lock.lock();
   if (loaded->server_tls) {
@@ -226,8 +230,9 @@ Result<> Credentials::load_tls(Loaded& loaded) const {
 }
 
 std::optional<CertificateEnd> Credentials::certificate_end() const {
+  const auto upstream = files_.upstream.end ? files_.upstream.end() : std::nullopt;
   const MutexLock lock{mutex_};
-  return values_.end;
+  return upstream && (!values_.end || upstream->at < values_.end->at) ? upstream : values_.end;
 }
 
 std::string Credentials::why_unusable() const {

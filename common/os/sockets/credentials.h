@@ -17,6 +17,14 @@
 
 namespace kv::host {
 
+/// TLS files that a server keeps for another service, as a gateway does for etcd. Both functions
+/// are set, or none.
+struct UpstreamTls {
+  /// Takes the new files, or fails and keeps the old ones.
+  std::function<Result<>()> reload{};
+  std::function<std::optional<CertificateEnd>()> end{};  // from any thread
+};
+
 /// An empty path means none.
 struct CredentialFiles {
   TlsFiles tls{};
@@ -33,6 +41,7 @@ struct CredentialFiles {
   /// them. Empty: it has some, at unknown addresses.
   std::function<bool()> has_other_members{};
   std::function<std::vector<Endpoint>()> connected_peers{};
+  UpstreamTls upstream{};
 };
 
 /// Thread-safe. A reload changes values, but never whether there is one. Passwords and secrets may
@@ -61,7 +70,7 @@ class Credentials {
   /// Null without TLS. New connections of these contexts use the latest files.
   const TlsContext& server_tls() const { return server_tls_; }
   const TlsContext& client_tls() const { return client_tls_; }  // only for a replica
-  /// Nothing without TLS.
+  /// The first end, also of the upstream files. Nothing without TLS.
   std::optional<CertificateEnd> certificate_end() const;
 
   std::string password() const;

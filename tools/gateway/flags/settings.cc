@@ -5,6 +5,20 @@ namespace {
 
 constexpr std::size_t prefix_bytes_max = 256;
 
+void set_default_log(host::Flags& flags, GatewaySettings& settings) {
+  std::string& log = settings.service.server.log;
+  if (!log.empty()) {
+    return;
+  }
+  log = "logs/etcd/server-N.log";  // for --help
+  flags.finally([&flags, &settings, &log] {
+    if (!flags.was_given("--log")) {
+      log = "logs/etcd/server-" + std::to_string(settings.node) + ".log";
+    }
+    return std::string{};
+  });
+}
+
 void declare(host::Flags& flags, GatewaySettings& settings) {
   flags.topic("Connection to etcd");
   flags.add_value(
@@ -19,12 +33,8 @@ void declare(host::Flags& flags, GatewaySettings& settings) {
             "of all keys in etcd; the same at all gateways of a store");
   flags.add("--timeout", settings.timeout, "how long etcd may take for a request");
   flags.add("--node", settings.node, {.least = 1},
-            "this gateway's number; its log is logs/etcd/server-NUMBER.log");
-  flags.finally([&settings] {  // before the usual default
-    std::string& log = settings.service.server.log;
-    log = log.empty() ? "logs/etcd/server-" + std::to_string(settings.node) + ".log" : log;
-    return std::string{};
-  });
+            "this gateway's number, which is the N of --log");
+  set_default_log(flags, settings);
   flags.show_first({"--etcd", "--node"});
   rpc::add_service_flags(flags, settings.service);
   flags.refuse("--memory-max", "the limit of a gateway is etcd's --quota-backend-bytes");
@@ -35,7 +45,7 @@ void declare(host::Flags& flags, GatewaySettings& settings) {
 /// Returns the error, or the empty string.
 std::string check_combination(const GatewaySettings& settings) {
   const host::TlsFiles& tls = settings.tls;
-  if (settings.members.empty()) {
+  if (settings.members.empty() && settings.service.server.reload_pid == 0) {
     return "--etcd is missing: name etcd's members, as 127.0.0.1:2379";
   }
   if (tls.certificate.empty() != tls.key.empty() || (!tls.key.empty() && tls.authority.empty())) {

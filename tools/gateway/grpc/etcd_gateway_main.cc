@@ -12,20 +12,18 @@
 
 #include "common/core/mutex.h"
 #include "common/kv/command_bytes.h"
-#include "common/os/disk/whole_file.h"
 #include "common/os/process/before_main.h"
 #include "common/os/process/server_process.h"
 #include "common/os/process/standard_output.h"
 #include "common/wire/logfmt.h"
 #include "tools/gateway/flags/settings.h"
 #include "tools/gateway/gateway.h"
+#include "tools/gateway/grpc/channels.h"
 #include "tools/gateway/grpc/members.h"
 #include "tools/gateway/write_probe.h"
 
 namespace kv::etcd {
 namespace {
-
-constexpr std::size_t pem_bytes_max = 1024 * 1024;
 
 class EtcdService final : public Service {
  public:
@@ -35,10 +33,10 @@ class EtcdService final : public Service {
   /// The front door cuts its clients off within this time. Until then, requests are refused.
   static constexpr Duration dismissal_time = std::chrono::seconds{1};
 
-  EtcdService(const GatewaySettings& settings,
-              const std::shared_ptr<grpc::ChannelCredentials>& credentials, host::Log& log)
-      : log_(log),
-        members_(queue_, settings.members, credentials, [this] { publish_status(); }),
+  EtcdService(const GatewaySettings& settings, TlsTexts tls, host::Log& log)
+      : channels_(settings.members, settings.tls, std::move(tls)),
+        log_(log),
+        members_(queue_, settings.members, channels_.list(), [this] { publish_status(); }),
         gateway_(members_, settings.prefix, settings.timeout),
         probe_(members_, settings.prefix, settings.timeout),
         health_(probe_.health()),
@@ -99,6 +97,19 @@ class EtcdService final : public Service {
   void add_metrics(std::vector<host::Metric>& metrics) const {
     const MutexLock lock{mutex_};
     metrics.insert(metrics.end(), metrics_.begin(), metrics_.end());
+  }
+
+  /// Call it from one thread, before stop().
+  Result<> reload_tls() {
+    Result<> reloaded = channels_.reload();
+    if (reloaded) {
+      queue_.post([this, channels = channels_.list()] { members_.use_channels(channels); });
+    }
+    return reloaded;
+  }
+
+  std::optional<host::CertificateEnd> certificate_end() const {
+    return channels_.certificate_end();
   }
 
  private:
@@ -197,6 +208,8 @@ class EtcdService final : public Service {
     log_.flush();
   }
 
+  Channels channels_;
+
   // Only for its own thread.
   host::LogWriter log_;
   CallQueue queue_;
@@ -221,38 +234,24 @@ class EtcdService final : public Service {
   std::thread thread_;
 };
 
-Result<std::shared_ptr<grpc::ChannelCredentials>> credentials_of(const host::TlsFiles& files) {
-  if (files.authority.empty()) {
-    return grpc::InsecureChannelCredentials();
-  }
-  grpc::SslCredentialsOptions options;
-  for (const auto& [path, pem] : {std::pair{files.authority, &options.pem_root_certs},
-                                  std::pair{files.certificate, &options.pem_cert_chain},
-                                  std::pair{files.key, &options.pem_private_key}}) {
-    Result<Bytes> text = path.empty() ? Bytes{} : host::read_whole_file(path, pem_bytes_max);
-    if (!text) {
-      return Error{path + " " + text.error().message};
-    }
-    if (!path.empty() && text->find("-----BEGIN ") == Bytes::npos) {
-      return Error{path + " is not in PEM's format"};
-    }
-    *pem = std::move(*text);
-  }
-  return grpc::SslCredentials(options);
-}
-
 Result<rpc::Served> open(const GatewaySettings& settings, host::Log& log) {
-  const auto credentials = credentials_of(settings.tls);
-  if (!credentials) {
-    return credentials.error();
+  Result<TlsTexts> texts = read_tls_texts(settings.tls);
+  if (!texts) {
+    return texts.error();
   }
-  const auto service = std::make_shared<EtcdService>(settings, *credentials, log);
+  const auto service = std::make_shared<EtcdService>(settings, std::move(*texts), log);
+  host::UpstreamTls tls;
+  if (settings.tls.wanted()) {
+    tls = {.reload = std::bind_front(&EtcdService::reload_tls, service.get()),
+           .end = std::bind_front(&EtcdService::certificate_end, service.get())};
+  }
   return rpc::Served{.service = service,
                      .add_metrics = std::bind_front(&EtcdService::add_metrics, service.get()),
                      .health = std::bind_front(&EtcdService::health, service.get()),
                      .has_feed = false,
                      .stop = std::bind_front(&EtcdService::stop, service.get()),
-                     .set_dismissal = std::bind_front(&EtcdService::set_dismissal, service.get())};
+                     .set_dismissal = std::bind_front(&EtcdService::set_dismissal, service.get()),
+                     .upstream_tls = std::move(tls)};
 }
 
 }  // namespace

@@ -4,6 +4,8 @@
 #include <tuple>
 #include <utility>
 
+#include "common/core/check.h"
+#include "common/core/transformed.h"
 #include "common/core/utf8.h"
 #include "tools/gateway/gateway.h"
 #include "tools/gateway/quota.h"
@@ -45,17 +47,35 @@ grpc::ChannelArguments channel_arguments() {
 
 }  // namespace
 
+ChannelList open_channels(const std::vector<host::Endpoint>& addresses,
+                          const std::shared_ptr<grpc::ChannelCredentials>& credentials) {
+  return transformed(addresses, [&credentials](const host::Endpoint& address) {
+    return grpc::CreateCustomChannel("dns:///" + host::to_text(address), credentials,
+                                     channel_arguments());
+  });
+}
+
 Members::Members(CallQueue& queue, const std::vector<host::Endpoint>& addresses,
                  const std::shared_ptr<grpc::ChannelCredentials>& credentials,
                  std::function<void()> on_status)
+    : Members(queue, addresses, open_channels(addresses, credentials), std::move(on_status)) {}
+
+Members::Members(CallQueue& queue, const std::vector<host::Endpoint>& addresses,
+                 const ChannelList& channels, std::function<void()> on_status)
     : queue_(queue), on_status_(std::move(on_status)) {
-  for (const host::Endpoint& endpoint : addresses) {
-    const std::string address = host::to_text(endpoint);
-    auto channel = grpc::CreateCustomChannel("dns:///" + address, credentials, channel_arguments());
-    auto stub = std::make_unique<grpc::GenericStub>(channel);
-    members_.push_back({address, std::move(channel), std::move(stub)});
+  for (const host::Endpoint& address : addresses) {
+    members_.push_back({host::to_text(address), nullptr, nullptr});
   }
+  use_channels(channels);
   judge_health();
+}
+
+void Members::use_channels(const ChannelList& channels) {
+  check(channels.size() == members_.size());
+  for (std::size_t i = 0; i < channels.size(); ++i) {
+    members_[i].channel = channels[i];
+    members_[i].stub = std::make_unique<grpc::GenericStub>(channels[i]);
+  }
 }
 
 void Members::after(Duration delay, std::function<void()> task) {

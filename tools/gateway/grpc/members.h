@@ -15,6 +15,12 @@
 
 namespace kv::etcd {
 
+/// One for each address, in their order.
+using ChannelList = std::vector<std::shared_ptr<grpc::Channel>>;
+
+ChannelList open_channels(const std::vector<host::Endpoint>& addresses,
+                          const std::shared_ptr<grpc::ChannelCredentials>& credentials);
+
 /// Use it from its queue's thread.
 class Members final : public Etcd {
  public:
@@ -28,11 +34,16 @@ class Members final : public Etcd {
 
   /// Calls `on_status` whenever it has heard a member's status, or has failed to.
   Members(CallQueue& queue, const std::vector<host::Endpoint>& addresses,
+          const ChannelList& channels, std::function<void()> on_status);
+  /// The form of earlier releases, which opens its own channels.
+  Members(CallQueue& queue, const std::vector<host::Endpoint>& addresses,
           const std::shared_ptr<grpc::ChannelCredentials>& credentials,
           std::function<void()> on_status);
 
   void start();
   void stop() { is_stopped_ = true; }
+  /// New calls take these channels. Open calls end on their old ones.
+  void use_channels(const ChannelList& channels);
 
   /// Of the first address; empty while that does not answer.
   const MemberStatus& first_status() const { return members_.front().status; }
