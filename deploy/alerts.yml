@@ -9,6 +9,12 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} does not answer: start it, or replace it."
+      - alert: QuintetNoTargets
+        expr: absent(up{job="quintet"})
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "The job quintet has no target: check the servers, and how Prometheus discovers them."
       - alert: QuintetUnhealthy
         expr: quintet_healthy == 0
         for: 1m
@@ -56,11 +62,19 @@ groups:
         annotations:
           summary: "The disk of {{ $labels.instance }} is slow."
       - alert: QuintetDiskAlmostFull
-        expr: quintet_disk_free_bytes < quintet_disk_bytes + 512 * 1024 * 1024 and quintet_disk_bytes > 0
+        # A replica fills much of its volume by design, and knows what it lacks. With a fixed --snapshot-every, or
+        # before 0.6.0, it does not: the free space must then hold a snapshot, and at least two segments.
+        expr: >
+          quintet_disk_missing_bytes > 0
+          or (
+            (quintet_disk_free_bytes < quintet_store_bytes or quintet_disk_free_bytes < 64 * 1024 * 1024)
+            and quintet_disk_bytes > 0
+            unless quintet_disk_needed_bytes > 0
+          )
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} may soon lack space for a snapshot."
+          summary: "{{ $labels.instance }} may soon lack space for a snapshot: enlarge its volume, or delete keys."
       - alert: QuintetStoreFull
         expr: quintet_store_full == 1
         for: 1m

@@ -28,9 +28,8 @@ tests:
       - {series: 'quintet_sync_seconds_bucket{job="quintet",instance="good",le="0.5"}', values: '0+100x20'}
       - {series: 'quintet_sync_seconds_bucket{job="quintet",instance="bad",le="+Inf"}', values: '0+100x20'}
       - {series: 'quintet_sync_seconds_bucket{job="quintet",instance="good",le="+Inf"}', values: '0+100x20'}
-      - {series: 'quintet_disk_bytes{job="quintet",instance="bad"}', values: '1000000000x20'}
+      - {series: 'quintet_disk_missing_bytes{job="quintet",instance="bad"}', values: '20000000x20'}
       - {series: 'quintet_disk_bytes{job="quintet",instance="good"}', values: '0x20'}
-      - {series: 'quintet_disk_free_bytes{job="quintet",instance="bad"}', values: '1200000000x20'}
       - {series: 'quintet_disk_free_bytes{job="quintet",instance="good"}', values: '0x20'}
       - {series: 'quintet_store_full{job="quintet",instance="bad"}', values: '1x20'}
       - {series: 'quintet_store_full{job="quintet",instance="good"}', values: '0x20'}
@@ -45,8 +44,6 @@ tests:
       - {series: 'quintet_log_lines_dropped_total{job="quintet",instance="bad"}', values: '0+1x20'}
       - {series: 'quintet_log_lines_dropped_total{job="quintet",instance="good"}', values: '7x20'}
       - {series: 'quintet_certificate_end_seconds{job="quintet",instance="renewed"}', values: '2000000x20'}
-      - {series: 'quintet_disk_bytes{job="quintet",instance="roomy"}', values: '1000000000x20'}
-      - {series: 'quintet_disk_free_bytes{job="quintet",instance="roomy"}', values: '1600000000x20'}
     promql_expr_test:
       - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
         eval_time: 20m
@@ -80,3 +77,49 @@ tests:
           - exp_labels: {job: quintet, severity: critical}
             exp_annotations: {summary: No replica takes writes.}
       - {alertname: QuintetNoWrites, eval_time: 18m, exp_alerts: *no_writes}
+
+  - name: a disk is almost full by the replica's own measure, or else if no snapshot fits
+    interval: 1m
+    input_series:
+      - {series: 'quintet_store_bytes{job="quintet",instance="planned"}', values: '100000000x20'}
+      - {series: 'quintet_disk_bytes{job="quintet",instance="planned"}', values: '470000000x20'}
+      - {series: 'quintet_disk_free_bytes{job="quintet",instance="planned"}', values: '22000000x20'}
+      - {series: 'quintet_disk_needed_bytes{job="quintet",instance="planned"}', values: '492000000x20'}
+      - {series: 'quintet_disk_missing_bytes{job="quintet",instance="planned"}', values: '0x20'}
+      - {series: 'quintet_store_bytes{job="quintet",instance="quota"}', values: '100000000x20'}
+      - {series: 'quintet_disk_bytes{job="quintet",instance="quota"}', values: '200000000x20'}
+      - {series: 'quintet_disk_free_bytes{job="quintet",instance="quota"}', values: '9000000000x20'}
+      - {series: 'quintet_disk_needed_bytes{job="quintet",instance="quota"}', values: '492000000x20'}
+      - {series: 'quintet_disk_missing_bytes{job="quintet",instance="quota"}', values: '192000000x20'}
+      - {series: 'quintet_store_bytes{job="quintet",instance="fixed"}', values: '100000000x20'}
+      - {series: 'quintet_disk_bytes{job="quintet",instance="fixed"}', values: '800000000x20'}
+      - {series: 'quintet_disk_free_bytes{job="quintet",instance="fixed"}', values: '170000000x20'}
+      - {series: 'quintet_disk_needed_bytes{job="quintet",instance="fixed"}', values: '0x20'}
+      - {series: 'quintet_store_bytes{job="quintet",instance="fixed_short"}', values: '100000000x20'}
+      - {series: 'quintet_disk_bytes{job="quintet",instance="fixed_short"}', values: '800000000x20'}
+      - {series: 'quintet_disk_free_bytes{job="quintet",instance="fixed_short"}', values: '90000000x20'}
+      - {series: 'quintet_disk_needed_bytes{job="quintet",instance="fixed_short"}', values: '0x20'}
+      - {series: 'quintet_store_bytes{job="quintet",instance="old"}', values: '100000000x20'}
+      - {series: 'quintet_disk_bytes{job="quintet",instance="old"}', values: '386000000x20'}
+      - {series: 'quintet_disk_free_bytes{job="quintet",instance="old"}', values: '106000000x20'}
+      - {series: 'quintet_store_bytes{job="quintet",instance="old_short"}', values: '1000000x20'}
+      - {series: 'quintet_disk_bytes{job="quintet",instance="old_short"}', values: '300000000x20'}
+      - {series: 'quintet_disk_free_bytes{job="quintet",instance="old_short"}', values: '40000000x20'}
+    promql_expr_test:
+      - expr: count by (instance) (ALERTS{alertname="QuintetDiskAlmostFull",alertstate="firing"})
+        eval_time: 20m
+        exp_samples:
+          - {labels: '{instance="quota"}', value: 1}
+          - {labels: '{instance="fixed_short"}', value: 1}
+          - {labels: '{instance="old_short"}', value: 1}
+
+  - name: a job whose targets have all vanished is critical
+    interval: 1m
+    input_series:
+      - {series: 'up{job="quintet",instance="a"}', values: '1x4 stale'}
+      - {series: 'up{job="other",instance="b"}', values: '1x20'}
+    promql_expr_test:
+      - expr: count by (alertname, severity) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples:
+          - {labels: '{alertname="QuintetNoTargets",severity="critical"}', value: 1}
