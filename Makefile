@@ -156,7 +156,7 @@ fresh: ## a new user types the README's two commands on a minimal Debian; DEBIAN
 	@tools/setup.sh fresh
 	@tests/machines/fresh.sh $(or $(DEBIAN),13)
 
-container_test: ## the Dockerfile, deploy/'s scripts and the compose files, in podman; needs root
+container_test: ## the Dockerfile, deploy/'s scripts and the compose files in podman, and the package under systemd; needs root
 	@tools/setup.sh fresh container_test
 	@tests/machines/containers.sh
 

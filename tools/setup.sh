@@ -41,9 +41,11 @@ packages_of() {
     fresh) echo "debootstrap debian-archive-keyring git" ;;
     container_test)
       echo "podman buildah runc netavark aardvark-dns iptables iproute2 catatonit docker-compose python3-pytest"
+      echo "systemd-container procps"
       ;;
+    booted) echo "systemd dbus logrotate curl" ;;  # for the system that container_test boots
     *)
-      echo "setup: '$1' is not a set: take build, test, ci, test_deep, package, gateway, bench, bench_rpc, lesson, pytest, chaos, soak, lint, fuzz, playground, playground_test, fresh or container_test" >&2
+      echo "setup: '$1' is not a set: take build, test, ci, test_deep, package, gateway, bench, bench_rpc, lesson, pytest, chaos, soak, lint, fuzz, playground, playground_test, fresh, container_test or booted" >&2
       exit 2
       ;;
   esac

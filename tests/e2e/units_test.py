@@ -1,6 +1,7 @@
-"""The units and the logrotate file of deploy/. No systemd runs here: the tests run their commands in a scratch root."""
-import getpass
-import grp
+"""The units and the logrotate file of deploy/. No systemd runs here: the tests run their commands in a scratch root.
+
+tests/machines/systemd_test.py has a real one.
+"""
 import os
 import re
 
@@ -67,7 +68,6 @@ def rotate_logs(box, unit, command=("logrotate", "--force")):
         *) exit 1;;
         esac""")
     text = (DEPLOY / "logrotate.conf").read_text().replace("/var/log", str(box / "var/log"))
-    text = text.replace("su quintet quintet", f"su {getpass.getuser()} {grp.getgrgid(os.getgid()).gr_name}")
     config = box.write("logrotate.conf", text.replace("systemctl", f"sh {systemctl}"), mode=0o644)
     box.run(*command, "--state", box / "state", config)
 

@@ -1,5 +1,5 @@
 # shellcheck shell=bash
-# Makes minimal Debian systems, for fresh.sh and containers.sh.
+# Makes minimal Debian systems, for the scripts of this folder.
 
 fail() {
   echo "${0##*/}: $*" >&2

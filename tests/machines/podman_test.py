@@ -1,4 +1,4 @@
-"""The Dockerfile, deploy/'s scripts and the compose files in a real engine. containers.sh prepares it.
+"""The Dockerfile, deploy/'s scripts and the compose files in a real engine. podman.sh prepares it.
 
 The network is the test's own, so the default ports are free. The scripts run as under sudo.
 """
