@@ -29,8 +29,8 @@ void add_log_flags(Flags& flags, Phase phase, ServerFlags& target) {
         target.log = text;
         return std::string{text.empty() ? "is empty" : ""};
       },
-      "where requests and answers are logged, except those of --resp and --memcache; - is standard "
-      "error");
+      "where requests and answers are logged, but of --resp and --memcache only the changed keys; "
+      "- is standard error");
   flags.add("--log-level", target.log_level, "the least level that is logged");
   flags.add_switch("--log-steps", target.log_steps,
                    "the level debug without idle traffic; under load it logs only a sample");
