@@ -56,8 +56,9 @@ def test_a_global_node_serves_while_the_program_exits(box):
     user.finish()
 
 
-def test_a_node_opens_before_main(box):
-    start(box, "put", env={"NODE_OPENS_EARLY": "1"}).finish()
+def test_a_node_opens_before_main_and_has_no_port_then_either(box):
+    start(box, "put", env={"NODE_OPENS_EARLY": "1"}, log="node.log").finish()
+    assert not re.search(r"event=ready.*:\d", (box / "node.log").read_text())
 
 
 def test_relative_paths_keep_their_meaning(box):
