@@ -59,6 +59,12 @@ CallNumber RpcClient::call(Request request, Duration timeout, Done done) {
     deliver_result(done, timeout_not_positive());
     return 0;
   }
+  if (loop_->drive() == Drive::own_thread && loop_->is_left_in_parent()) {
+    deliver_result(done,
+                   failure(Code::failed_precondition, Executed::no,
+                           "the client belongs to the parent process: make one after fork()"));
+    return 0;
+  }
   if (Request* const blank = request_in_callback()) {
     *blank = std::move(request);
     return call_in_callback(timeout, std::move(done));

@@ -111,7 +111,7 @@ class RpcClient {
   RpcClient& operator=(const RpcClient&) = delete;
   /// Ends all open calls as cancelled, and also those that their callbacks start. A callback
   /// may destroy its client. Then other calls may end just after that callback, and their callbacks
-  /// must not use the client. With Drive::own_thread, a forked child may only destroy the client.
+  /// must not use the client. With Drive::own_thread, a forked child's calls are refused.
   ~RpcClient();
 
   /// Returns why the client can't be used, mostly because of its TLS files, or the empty string. An

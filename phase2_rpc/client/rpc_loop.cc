@@ -23,7 +23,9 @@ struct RpcLoop::Impl {
   // Keeps the loop running while there is nothing to do.
   boost::asio::executor_work_guard<boost::asio::io_context::executor_type> work;
   OwnedThread thread;
-  bool abandoned = false;  // the RpcLoop is destroyed
+  host::HomeProcess home;             // with Drive::caller, the last one that has run the loop
+  std::shared_ptr<Impl> forked_self;  // so that a child never closes its parent's connections
+  bool abandoned = false;             // the RpcLoop is destroyed
 };
 
 RpcLoop::RpcLoop(Drive drive, Duration spin) : impl_(std::make_shared<Impl>(drive, spin)) {
@@ -33,7 +35,9 @@ RpcLoop::RpcLoop(Drive drive, Duration spin) : impl_(std::make_shared<Impl>(driv
 }
 
 RpcLoop::~RpcLoop() {
-  if (!is_left_in_parent()) {
+  if (is_left_in_parent()) {
+    impl_->forked_self = impl_;
+  } else {
     impl_->abandoned = true;
     impl_->io.stop();
     impl_->thread.finish();
@@ -51,12 +55,13 @@ void RpcLoop::require_caller_drive(const char* function) const {
 }
 
 bool RpcLoop::is_left_in_parent() const {
-  return impl_->thread.is_left_in_parent();
+  return !impl_->home.is_this();
 }
 
 void RpcLoop::run_until(const std::function<bool()>& until) {
   require_caller_drive("running an RPC loop");
   const std::shared_ptr<Impl> impl = impl_;  // a callback may destroy this object
+  impl->home = {};
   ExceptionRelay relay;
   while (!impl->abandoned && !until()) {
     impl->runner.run_one();
@@ -68,6 +73,7 @@ void RpcLoop::run_until(const std::function<bool()>& until) {
 void RpcLoop::run_some(Duration longest) {
   require_caller_drive("running an RPC loop");
   const std::shared_ptr<Impl> impl = impl_;  // a callback may destroy this object
+  impl->home = {};
   ExceptionRelay relay;
   impl->io.run_one_for(bounded(longest));
   impl->io.poll();
@@ -79,6 +85,9 @@ boost::asio::io_context& RpcLoop::io() {
 }
 
 LoopRunner& RpcLoop::runner() {
+  if (impl_->drive == Drive::caller) {
+    impl_->home = {};
+  }
   return impl_->runner;
 }
 

@@ -34,7 +34,7 @@ class RpcLoop {
   Drive drive() const;
   /// Throws std::logic_error, which names `function`, unless the drive is Drive::caller.
   void require_caller_drive(const char* function) const;
-  /// Whether this is a forked child, which lacks the loop's own thread.
+  /// Whether this is a forked child that has never run the loop itself.
   bool is_left_in_parent() const;
 
   // If a callback throws, these two finish their event and then throw its exception.

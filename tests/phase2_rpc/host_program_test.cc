@@ -391,17 +391,31 @@ BOOST_AUTO_TEST_CASE(a_forked_child_may_destroy_its_copies) {
   auto world = std::make_unique<World>();
   auto client = std::make_unique<RpcClient>(world->to_server(), nullptr);
   BOOST_TEST(serves(*client));
+  RpcClient::Options options = world->to_server();
+  options.drive = Drive::caller;
+  auto driven = std::make_unique<RpcClient>(options, nullptr);
+  BOOST_TEST(serves(*driven));
   const pid_t child = ::fork();
   if (child == 0) {
+    const bool is_refused = result_of(*client, echo).code == Code::failed_precondition;
     client.reset();
+    driven.reset();
     world.reset();
-    ::_exit(0);
+    ::_exit(is_refused ? 0 : 1);
   }
   int status = -1;
   BOOST_TEST(::waitpid(child, &status, 0) == child);
   BOOST_TEST(status == 0);
   BOOST_TEST(serves(*client));
   BOOST_TEST(client->counts().connected == 1U);
+  BOOST_TEST(serves(*driven));
+  BOOST_TEST(driven->counts().connected == 1U);
+}
+
+BOOST_AUTO_TEST_CASE(an_empty_handler_is_refused) {
+  Dispatcher dispatcher{nullptr, nullptr};
+  BOOST_CHECK_THROW(dispatcher.add(extra.id, extra.name, extra.safety, {}, Dispatcher::Handler{}),
+                    std::invalid_argument);
 }
 
 BOOST_AUTO_TEST_SUITE_END()

@@ -4,6 +4,7 @@
 #include <poll.h>
 #include <pthread.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 #include <cerrno>
 #include <new>
@@ -46,6 +47,8 @@ class ForkHandlers {
     return *handlers;
   }
 
+  std::uint64_t generation() const { return generation_; }
+
   void mark(const MarkedDescriptor& descriptor) {
     const MutexLock lock{mutex_};
     forget_closed();
@@ -78,6 +81,7 @@ class ForkHandlers {
   }
 
   void in_child() QUINTET_LOCKS_UNCHECKED {
+    ++generation_;
     forget_closed();
     for (const MarkedDescriptor& each : marked_) {
       // The number stays taken if possible, because the copy of its owner may still close it.
@@ -90,6 +94,7 @@ class ForkHandlers {
     mutex_.unlock();
   }
 
+  std::uint64_t generation_ = 0;  // changes only while the child has one thread
   Mutex mutex_;
   std::vector<MarkedDescriptor> marked_ QUINTET_GUARDED_BY(mutex_);
   Descriptor reader_ QUINTET_GUARDED_BY(mutex_);
@@ -97,6 +102,10 @@ class ForkHandlers {
 };
 
 }  // namespace
+
+std::uint64_t HomeProcess::generation() {
+  return ForkHandlers::get().generation();
+}
 
 void close_on_fork(int descriptor) {
   if (struct stat status{}; ::fstat(descriptor, &status) == 0) {

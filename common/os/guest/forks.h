@@ -1,7 +1,7 @@
 // fork() copies a server's objects and descriptors into the child, but not its threads.
 #pragma once
 
-#include <unistd.h>
+#include <cstdint>
 
 namespace kv::host {
 
@@ -9,10 +9,13 @@ namespace kv::host {
 /// destroy: that would wait for threads that don't exist, and change what the parent still uses.
 class HomeProcess {
  public:
-  bool is_this() const { return ::getpid() == id_; }
+  bool is_this() const { return generation() == generation_; }
 
  private:
-  pid_t id_ = ::getpid();
+  /// One more in a child than in its parent. Unlike getpid(), it costs no system call.
+  static std::uint64_t generation();
+
+  std::uint64_t generation_ = generation();
 };
 
 /// As O_CLOEXEC does for exec(): when fork() returns, the child does not have this lock or
