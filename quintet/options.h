@@ -23,6 +23,7 @@ struct Tls {
   bool client_certificates_optional = false;  // needs Options::password_file and secret_file
 };
 
+/// Each is at most a year.
 struct Timeouts {
   std::chrono::milliseconds answer{5000};  // then an operation ends as `unknown` or `unavailable`
   std::chrono::milliseconds drain{5000};   // for the operations that are open at close()
@@ -35,7 +36,7 @@ struct Options {
   std::uint32_t number = 1;  // of this node
   /// [HOST:]PORT of every node, with this one; the same at all nodes. Empty: a single node.
   std::map<std::uint32_t, std::string> peers{};
-  std::string data{};  // the folder for journal and snapshots; created if missing
+  std::string data{};  // required: the folder for journal and snapshots; created if missing
   /// More flags, as in `phaseN_server --help`: the log (the default is none), a memory limit …
   /// They override the other options. Only a server can --record.
   std::vector<std::string> flags{};

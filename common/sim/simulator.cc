@@ -5,7 +5,7 @@
 
 #include "common/checker/linearizability.h"
 #include "common/checker/proof.h"
-#include "common/core/check.h"
+#include "common/core/check_argument.h"
 #include "common/kv/items/budget.h"
 #include "common/replica/members/introduction.h"
 #include "common/replica/members/members.h"
@@ -46,11 +46,39 @@ std::string first_line_of(const Protocol& protocol, const Scenario& scenario) {
   return std::move(fields).text();
 }
 
+/// Several such times can be added without an overflow.
+bool is_in_reach(Duration time) {
+  return time >= Duration::zero() && time <= Duration::max() / 4;
+}
+
+void check_time(Duration at, Instant now) {
+  check_argument(is_in_reach(at) && Instant{} + at >= now, "`at` has passed, or is out of reach");
+}
+
+void check_times(const Fault& fault, Instant now) {
+  check_time(fault.at, now);
+  check_argument(!fault.lasts || is_in_reach(*fault.lasts),
+                 "`lasts` is out of reach: leave it empty for a fault without end");
+}
+
+/// A program can build a scenario that parse_scenario() would refuse.
+Scenario playable(Scenario scenario) {
+  check_argument(scenario.nodes > 0, "a scenario needs a node");
+  check_argument(scenario.ends || !has_triggers(scenario), "a scenario with triggers needs `ends`");
+  for (const Fault& fault : scenario.faults) {
+    check_times(fault, {});
+  }
+  for (const Asked& asked : scenario.asked) {
+    check_time(asked.at, {});
+  }
+  return scenario;
+}
+
 }  // namespace
 
 Simulator::Simulator(Protocol& protocol, Scenario scenario, std::uint64_t seed, NoteSink* notes,
                      Progress* progress)
-    : scenario_(std::move(scenario)),
+    : scenario_(playable(std::move(scenario))),
       triggers_(notes),
       world_(scenario_, seed, has_triggers(scenario_) ? &triggers_ : notes),
       protocol_(protocol),
@@ -60,7 +88,6 @@ Simulator::Simulator(Protocol& protocol, Scenario scenario, std::uint64_t seed, 
       replicas_(scenario_.nodes),
       active_(scenario_.faults.size()) {
   if (has_triggers(scenario_)) {
-    check(scenario_.ends.has_value());
     protocol.note_at_least(Triggers::level_least);
   }
   if (scenario_.disk.snapshot_least > 0) {
@@ -167,7 +194,9 @@ void Simulator::plan_triggered() {
 }
 
 std::uint32_t Simulator::add(const Fault& fault) {
-  check(scenario_.faults.size() < faults_max && fault.when.empty() && fault.until.empty());
+  check_argument(scenario_.faults.size() < faults_max, "the scenario has too many faults");
+  check_argument(fault.when.empty() && fault.until.empty(), "an addition can't have a trigger");
+  check_times(fault, now());
   const auto index = static_cast<std::uint32_t>(scenario_.faults.size());
   scenario_.faults.push_back(fault);
   active_.emplace_back();
@@ -177,13 +206,17 @@ std::uint32_t Simulator::add(const Fault& fault) {
 
 void Simulator::end(std::uint32_t fault, Duration at) {
   Fault& ending = scenario_.faults.at(fault);
-  check(!ending.lasts && ending.when.empty() && ending.until.empty() && at > ending.at);
+  check_argument(!ending.lasts && ending.when.empty() && ending.until.empty() && at > ending.at,
+                 "the fault has an end or a trigger, or begins later");
+  check_time(at, now());
   ending.lasts = at - ending.at;
   plan_end(fault);
 }
 
 void Simulator::add(const Asked& asked) {
-  check(scenario_.asked.size() < asked_max && asked.when.empty());
+  check_argument(scenario_.asked.size() < asked_max, "the scenario asks too much");
+  check_argument(asked.when.empty(), "an addition can't have a trigger");
+  check_time(asked.at, now());
   const auto index = static_cast<std::uint32_t>(scenario_.asked.size());
   scenario_.asked.push_back(asked);
   plan_ask(index);

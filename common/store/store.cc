@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "common/core/check.h"
+#include "common/core/check_argument.h"
 #include "common/core/hash.h"
 #include "common/core/hash_step.h"
 #include "common/kv/command_bytes.h"
@@ -177,7 +178,8 @@ void Store::commit(const Changes& changes, const Observer& observer) {
 }
 
 void Store::put(const HashedKey& key, ByteView value) {
-  check(fits(key.key, value));
+  check_argument(fits(key.key, value),
+                 "Store::put: a key has 1 to 4,096 bytes, and a value up to 1 MiB");
   write_alone(key, value, next_revision());
 }
 

@@ -155,9 +155,9 @@ class Store : public Items {
   /// For EntryTable::expect_in().
   const EntryTable& table() const { return table_; }
 
-  // The single operations, on keys and values in their stored form. They check sizes: key 1 to
-  // key_bytes_max, value up to value_bytes_max without its head (item.h). Arguments must not point
-  // into this store.
+  // The single operations, on keys and values in their stored form. A key has 1 to key_bytes_max
+  // bytes, and a value up to value_bytes_max without its head (item.h). Otherwise put() throws
+  // std::invalid_argument. Arguments must not point into this store.
 
   /// Valid until the next change of the store.
   std::optional<ByteView> get(ByteView key) const { return get(table_.hashed(key)); }

@@ -51,8 +51,9 @@ struct ReplicaGauge {
 /// Call start() and stop() from one thread. All other calls: from any thread.
 ///
 /// A `done` may be empty. If it throws during a turn, the text goes to standard error. If a
-/// function of the Options throws, the host fails: see `fatal`. These callbacks must not destroy
-/// the host, and the Replica must not throw. Durations count from 0 to 100 years.
+/// function of the Options throws, the host calls `fatal`. The Replica must not throw. Durations
+/// count from 0 to 100 years. Neither a callback nor a forked child may destroy the host, so with a
+/// global host they leave by _exit().
 class ReplicaHost : public Service {
  public:
   struct Options {
@@ -85,8 +86,8 @@ class ReplicaHost : public Service {
     std::vector<RoleFailure> failures;
     std::vector<std::string> roles;
     std::uint64_t failure_seed = 1;
-    /// The host calls this when the disk fails. If it returns or is empty, the host stops at once
-    /// and answers all requests.
+    /// The host calls this when the disk fails. The default ends the process. If it returns or is
+    /// empty, the host stops at once and answers all requests.
     std::function<void(const std::string&)> fatal = die_of_disk;
     /// The host calls this during a turn: while requests wait and `serving` is false, and when a
     /// request fails. If it is empty, there is never an outage.

@@ -68,7 +68,7 @@ class ReplicaHost::Driver final : public ReplicaHost, private HostDriver {
   const SyncTimes& sync_times() const override { return journal_->sync_times(); }
   DiskState disk_state() const override;
   Ailments ailments() const override;
-  double gauge(std::size_t number) const override { return gauges_[number].load(); }
+  double gauge(std::size_t number) const override { return gauges_.at(number).load(); }
 
  private:
   static constexpr std::size_t role_requests_max = 64;

@@ -3,6 +3,7 @@
 #include <map>
 #include <memory>
 #include <set>
+#include <stdexcept>
 
 #include <boost/test/unit_test.hpp>
 
@@ -303,6 +304,21 @@ BOOST_AUTO_TEST_CASE(virtual_time_is_written_as_real_time_is) {
   line.clear();
   sim::append_virtual_time(line, Instant{std::chrono::hours{24 * 59 + 23}});
   BOOST_TEST(line == "2000-02-29T23:00:00.000000Z");
+}
+
+BOOST_AUTO_TEST_CASE(what_cannot_be_played_is_refused_and_the_run_goes_on) {
+  BOOST_CHECK_THROW(run({.nodes = 0}, 1), std::invalid_argument);
+  BOOST_CHECK_THROW(run({.faults = {{.at = milliseconds{-1}, .who = "1"}}}, 1),
+                    std::invalid_argument);
+  BOOST_CHECK_THROW(run({.faults = {{.lasts = Duration::max(), .who = "1"}}}, 1),
+                    std::invalid_argument);
+
+  sim::JournalingProtocol protocol;
+  sim::Simulator simulator{protocol, {}, 1};
+  simulator.run_until(Instant{milliseconds{100}});
+  BOOST_CHECK_THROW(simulator.add(sim::Fault{.who = "1"}), std::invalid_argument);
+  BOOST_CHECK_THROW(simulator.add(sim::Asked{.who = "1", .key = "k"}), std::invalid_argument);
+  BOOST_TEST(simulator.run().fingerprint == run({}, 1).fingerprint);
 }
 
 BOOST_AUTO_TEST_SUITE_END()

@@ -517,6 +517,13 @@ BOOST_AUTO_TEST_CASE(a_long_value_keeps_its_memory_only_while_its_size_is_near) 
   }
 }
 
+BOOST_AUTO_TEST_CASE(put_refuses_a_wrong_size_by_an_exception) {
+  Store store;
+  BOOST_CHECK_THROW(store.put("", "v"), std::invalid_argument);
+  BOOST_CHECK_THROW(store.put("k", Bytes(value_bytes_max + 1, 'v')), std::invalid_argument);
+  BOOST_TEST(store.size() == 0U);
+}
+
 BOOST_AUTO_TEST_SUITE_END()
 
 }  // namespace kv
