@@ -18,12 +18,12 @@ build = flock $(BUILD)/build.lock cmake --build $(root)/$(BUILD) --parallel $(jo
 .PHONY: all programs tests quick_tests ci_tests watched_programs help setup clean test test_deep unit_test e2e_test demo run bench compare fuzz fuzz_short fuzzers lint \
         format peers phase1_sockets phase2_rpc phase3_2pc phase4_paxos phase5_raft soak bench_journal \
         bench_sim bench_pages sim_soak mutants chaos upgrade lives no_election install package playground playground_test gateway \
-        judge judge_trials lesson log_examples fresh container_test FORCE
+        judge judge_trials lesson log_examples fresh container_test packaged FORCE
 
 all: $(BUILD)/build.ninja compile_commands.json ## builds everything into build/
 	@$(build) all
 
-programs tests quick_tests ci_tests watched_programs peers: $(BUILD)/build.ninja
+programs tests quick_tests ci_tests watched_programs peers packaged: $(BUILD)/build.ninja
 	@$(build) $@
 
 $(BUILD)/bin/%: $(BUILD)/build.ninja FORCE
@@ -241,7 +241,7 @@ install: all ## PREFIX=/usr/local DESTDIR=: programs, libraries, headers, man pa
 
 package: ## a Debian package of the same: build/quintet_VERSION_ARCHITECTURE.deb
 	@tools/setup.sh $(unless_configured) package
-	@$(MAKE) all
+	@$(MAKE) packaged
 	@cd $(BUILD) && cpack
 
 clean: ## removes what was built

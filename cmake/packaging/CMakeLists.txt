@@ -92,6 +92,8 @@ install(CODE [[
   endif()]])
 
 # `make package`: a Debian package of all that, with a user for the units.
+add_custom_target(packaged)
+add_dependencies(packaged ${programs} ${libraries} man)
 set(CPACK_GENERATOR DEB)
 set(CPACK_PACKAGE_CONTACT "Quintet <quintet@localhost>")
 set(CPACK_PACKAGE_DIRECTORY ${PROJECT_BINARY_DIR})
