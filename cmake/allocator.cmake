@@ -18,9 +18,10 @@ if(NOT jemalloc_version VERSION_GREATER_EQUAL 5.3)
   return()
 endif()
 
-add_library(quintet_allocator OBJECT EXCLUDE_FROM_ALL ${CMAKE_CURRENT_LIST_DIR}/allocator.cc)
+add_library(quintet_allocator OBJECT EXCLUDE_FROM_ALL ${CMAKE_CURRENT_LIST_DIR}/allocator.cc
+  ${CMAKE_CURRENT_LIST_DIR}/allocator_clock.cc)
 set_target_properties(quintet_allocator PROPERTIES UNITY_BUILD OFF)
-target_link_libraries(quintet_allocator PUBLIC quintet::jemalloc)
+target_link_libraries(quintet_allocator PUBLIC quintet::jemalloc ${CMAKE_DL_LIBS})
 target_include_directories(quintet_allocator PRIVATE ${PROJECT_SOURCE_DIR})
 
 foreach(server phase1_server phase2_server phase3_server phase4_server phase5_server etcd_gateway)

@@ -16,7 +16,7 @@ packages_of() {
       echo "clang-format openssl shellcheck xfsprogs ccache git python3 python3-pytest"
       echo "redis-tools python3-redis libmemcached-tools python3-pymemcache nodejs npm xz-utils iproute2"
       ;;
-    ci) echo "netcat-openbsd pkg-config procps patch redis-server memcached locales" ;;
+    ci) echo "netcat-openbsd pkg-config procps patch redis-server memcached locales libfaketime" ;;
     test_deep)
       packages_of ci
       echo "dpkg-dev file haproxy prometheus"
