@@ -5,12 +5,12 @@
 #include <atomic>
 #include <condition_variable>
 #include <deque>
-#include <stdexcept>
 #include <string>
 #include <system_error>
 #include <utility>
 #include <vector>
 
+#include "common/core/check_argument.h"
 #include "common/core/mutex.h"
 #include "common/os/process/thread_name.h"
 #include "phase2_rpc/callbacks.h"
@@ -55,9 +55,8 @@ class WorkPool::Workers : public std::enable_shared_from_this<Workers> {
 
 WorkPool::WorkPool(std::size_t threads, std::size_t queue_max)
     : workers_(std::make_shared<Workers>(queue_max)) {
-  if (threads == 0 || queue_max == 0) {
-    throw std::invalid_argument{"a WorkPool's threads and queue_max must be at least 1"};
-  }
+  check_argument(threads > 0 && queue_max > 0,
+                 "a WorkPool's threads and queue_max must be at least 1");
   try {
     workers_->start(threads);
   } catch (...) {
@@ -71,9 +70,7 @@ WorkPool::~WorkPool() {
 }
 
 bool WorkPool::offer(Work work) {
-  if (!work) {
-    throw std::invalid_argument{"a WorkPool's task must not be empty"};
-  }
+  check_argument(work != nullptr, "a WorkPool's task must not be empty");
   return workers_->offer(std::move(work));
 }
 
