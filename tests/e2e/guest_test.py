@@ -106,6 +106,11 @@ def test_a_node_does_not_take_the_numbers_of_closed_outputs(box):
     start(box, "close_outputs open print_in_vain put").finish()
 
 
+def test_a_warning_that_nobody_reads_does_not_end_the_program(box):
+    assert "refused" in start(box, "open throw_in_refusal").finish().err
+    start(box, "open break_standard_error throw_in_refusal").finish()
+
+
 def test_a_node_changes_no_handler_of_a_signal_and_no_limit(box):
     def state_after(steps):
         user = start(box, steps)

@@ -6,6 +6,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include <csignal>
 #include <cstdio>
 #include <cstdlib>
 #include <filesystem>
@@ -15,6 +16,7 @@
 #include <memory>
 #include <span>
 #include <sstream>
+#include <stdexcept>
 #include <string>
 #include <string_view>
 
@@ -120,6 +122,19 @@ void print_in_vain() {
   }
 }
 
+void break_standard_error() {
+  int ends[2];
+  require(::pipe(ends) == 0 && ::dup2(ends[1], STDERR_FILENO) >= 0, "no pipe");
+  ::close(ends[0]);
+  std::signal(SIGPIPE, SIG_DFL);
+}
+
+/// A closed node calls back on this thread, which does not block signals.
+void throw_in_refusal() {
+  node->close();
+  node->get("key", [](const quintet::Reply&) { throw std::runtime_error{"refused"}; });
+}
+
 }  // namespace
 
 int main(int argc, char** argv) {
@@ -139,7 +154,9 @@ int main(int argc, char** argv) {
       {"hear_libevent", hear_libevent},
       {"annoy_libevent", annoy_libevent},
       {"close_outputs", close_outputs},
-      {"print_in_vain", print_in_vain}};
+      {"print_in_vain", print_in_vain},
+      {"break_standard_error", break_standard_error},
+      {"throw_in_refusal", throw_in_refusal}};
   for (const char* const name : std::span{argv + 1, argv + argc}) {
     require(steps.contains(name), std::string{"no step "} + name);
     steps.at(name)();

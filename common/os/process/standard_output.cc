@@ -7,6 +7,7 @@
 #include <algorithm>
 #include <cerrno>
 #include <climits>
+#include <csignal>
 #include <cstdio>
 #include <cstring>
 #include <span>
@@ -41,6 +42,25 @@ bool write_when_room(int descriptor, std::string_view text, Instant deadline) {
     text.remove_prefix(static_cast<std::size_t>(std::max<ssize_t>(written, 0)));
   }
   return true;
+}
+
+/// A standard error without a reader raises SIGPIPE, which would end a program that uses the
+/// library. So this blocks that signal, and takes back the one that it has caused.
+void write_error(std::string_view text, Instant deadline) {
+  sigset_t sigpipe;
+  sigemptyset(&sigpipe);
+  sigaddset(&sigpipe, SIGPIPE);
+  sigset_t blocked_before;
+  pthread_sigmask(SIG_BLOCK, &sigpipe, &blocked_before);
+  sigset_t pending_before;
+  sigpending(&pending_before);
+
+  const bool is_broken = !write_when_room(STDERR_FILENO, text, deadline) && errno == EPIPE;
+  if (is_broken && sigismember(&pending_before, SIGPIPE) == 0) {
+    const timespec no_wait{};
+    sigtimedwait(&sigpipe, nullptr, &no_wait);
+  }
+  pthread_sigmask(SIG_SETMASK, &blocked_before, nullptr);
 }
 
 /// Joins the parts, and cuts them to fit.
@@ -81,7 +101,7 @@ Result<> print_now(std::string_view text) {
 
 void print_error(std::initializer_list<std::string_view> parts, Duration timeout) {
   char room[PIPE_BUF];
-  write_when_room(STDERR_FILENO, error_line(parts, room), run_now() + timeout);
+  write_error(error_line(parts, room), run_now() + timeout);
 }
 
 void print_warning(std::initializer_list<std::string_view> parts) {
@@ -104,7 +124,7 @@ void release_warnings() {
   held_warnings.holding = false;
   const std::string lines{held_warnings.lines, std::exchange(held_warnings.used, 0)};
   lock.unlock();
-  write_when_room(STDERR_FILENO, lines, run_now());
+  write_error(lines, run_now());
 }
 
 int exit_when_printed(const std::string& program, int exit_code, int exit_lost) {

@@ -24,7 +24,7 @@ inline bool print_now(std::string_view text, std::string& why) {
 
 /// Prints the parts as one line on standard error, in one piece of at most PIPE_BUF bytes. Control
 /// characters are replaced. Drops the line if there is no buffer space within `timeout`, because a
-/// reader that has stopped must not stop a server. Needs no memory.
+/// reader that has stopped must not stop a server. Needs no memory, and raises no SIGPIPE.
 void print_error(std::initializer_list<std::string_view> parts,
                  Duration timeout = std::chrono::seconds{1});
 
