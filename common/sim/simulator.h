@@ -46,8 +46,8 @@ struct Progress {
 class Simulator {
  public:
   /// Everything except the scenario must outlive the simulator. `notes` and `progress` may be null.
-  /// Throws std::invalid_argument if the scenario has no node, or a time that is negative or
-  /// endless.
+  /// Throws std::invalid_argument if the scenario has no node, names a node that it lacks, or has a
+  /// time that is negative or endless.
   Simulator(Protocol& protocol, Scenario scenario, std::uint64_t seed, NoteSink* notes = nullptr,
             Progress* progress = nullptr);
   ~Simulator();
@@ -60,8 +60,8 @@ class Simulator {
   bool run_until(Instant end);
 
   // Extend the scenario while it runs. The run is the same as if the scenario had contained the
-  // addition from the beginning. They throw std::invalid_argument if its time has passed, or if it
-  // has a trigger.
+  // addition from the beginning. They throw std::invalid_argument if its time has passed, if its
+  // node does not exist, or if it has a trigger.
 
   /// Returns the fault's number, from 0 on.
   std::uint32_t add(const Fault& fault);

@@ -192,6 +192,7 @@ class Store : public Items {
 
   /// Freezes a snapshot of all items. Each of snapshots_open_max places can have one, so that none
   /// waits for another. The last place is BackupSource's. An older snapshot in `place` is dropped.
+  /// These four functions throw std::invalid_argument for any other place.
   ///
   /// Freezing costs nothing. The first change to an entry that is in no chunk yet copies that entry
   /// (a long value is shared, not copied). New keys cost nothing. The next chunks take the copies

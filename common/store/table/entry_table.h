@@ -141,7 +141,7 @@ class EntryTable {
   void begin_snapshot(std::size_t place, Bytes head);
   bool next_snapshot_piece(Bytes& out, std::size_t bytes_max, std::size_t place);
   void end_snapshot(std::size_t place);
-  bool snapshot_open(std::size_t place) const { return images_[place].open; }
+  bool snapshot_open(std::size_t place) const;
 
  private:
   static constexpr unsigned space_bits = 5;  // of an address

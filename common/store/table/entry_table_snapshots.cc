@@ -7,6 +7,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "common/core/check_argument.h"
 #include "common/core/varint.h"
 #include "common/store/table/entry_table.h"
 
@@ -42,23 +43,33 @@ struct PieceWriter {
   }
 };
 
+std::size_t valid_place(std::size_t place) {
+  check_argument(place < snapshots_open_max, "a snapshot's place must be below snapshots_open_max");
+  return place;
+}
+
 }  // namespace
 
+bool EntryTable::snapshot_open(std::size_t place) const {
+  return images_[valid_place(place)].open;
+}
+
 void EntryTable::begin_snapshot(std::size_t place, Bytes head) {
-  Image& image = images_[place];
+  Image& image = images_[valid_place(place)];
   image = {.open = true, .number = image.number + 1, .saved = {}, .head = std::move(head)};
   any_snapshot_open_ = true;
 }
 
 void EntryTable::end_snapshot(std::size_t place) {
-  images_[place].saved.clear();
-  images_[place].open = false;
+  Image& image = images_[valid_place(place)];
+  image.saved.clear();
+  image.open = false;
   any_snapshot_open_ = std::ranges::any_of(images_, &Image::open);
 }
 
 bool EntryTable::next_snapshot_piece(Bytes& out, std::size_t bytes_max, std::size_t place) {
+  Image& image = images_[valid_place(place)];
   out.clear();
-  Image& image = images_[place];
   if (!image.open) {
     return false;
   }

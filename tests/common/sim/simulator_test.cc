@@ -312,12 +312,18 @@ BOOST_AUTO_TEST_CASE(what_cannot_be_played_is_refused_and_the_run_goes_on) {
                     std::invalid_argument);
   BOOST_CHECK_THROW(run({.faults = {{.lasts = Duration::max(), .who = "1"}}}, 1),
                     std::invalid_argument);
+  BOOST_CHECK_THROW(run({.nodes = 2, .faults = {{.who = "3"}}}, 1), std::invalid_argument);
 
   sim::JournalingProtocol protocol;
   sim::Simulator simulator{protocol, {}, 1};
   simulator.run_until(Instant{milliseconds{100}});
   BOOST_CHECK_THROW(simulator.add(sim::Fault{.who = "1"}), std::invalid_argument);
   BOOST_CHECK_THROW(simulator.add(sim::Asked{.who = "1", .key = "k"}), std::invalid_argument);
+  const Duration later = milliseconds{200};
+  const sim::Fault cut_to_nobody{.kind = sim::FaultKind::cut, .at = later, .who = "1", .to = "9"};
+  BOOST_CHECK_THROW(simulator.add(cut_to_nobody), std::invalid_argument);
+  BOOST_CHECK_THROW(simulator.add(sim::Asked{.at = later, .who = "9", .key = "k"}),
+                    std::invalid_argument);
   BOOST_TEST(simulator.run().fingerprint == run({}, 1).fingerprint);
 }
 

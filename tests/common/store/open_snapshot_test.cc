@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <array>
 #include <map>
+#include <stdexcept>
 #include <string>
 #include <utility>
 
@@ -136,6 +137,15 @@ BOOST_AUTO_TEST_CASE(a_stalled_snapshot_costs_memory_only_for_changed_items_and_
     store.end_snapshot(place);
     BOOST_TEST(store.memory_bytes() == before);
   }
+}
+
+BOOST_AUTO_TEST_CASE(a_place_that_does_not_exist_is_refused) {
+  Store store;
+  Bytes piece;
+  BOOST_CHECK_THROW(store.begin_snapshot(snapshots_open_max), std::invalid_argument);
+  BOOST_CHECK_THROW(store.snapshot_open(snapshots_open_max), std::invalid_argument);
+  BOOST_CHECK_THROW(store.next_snapshot_piece(piece, 1, snapshots_open_max), std::invalid_argument);
+  BOOST_CHECK_THROW(store.end_snapshot(snapshots_open_max), std::invalid_argument);
 }
 
 BOOST_AUTO_TEST_CASE(a_snapshot_that_keeps_up_costs_little_even_if_all_items_change) {
