@@ -171,11 +171,17 @@ def test_the_analyzer_reads_every_changed_source(toy):
     assert analyzed(said) == sources
 
 
-def test_a_named_file_gets_the_analyzer(toy):
-    toy.add("any/two.cc", NULL_READ)
+def test_the_analyzer_does_not_repeat_the_other_checks(toy):
+    toy.add("any/two.cc", BAD_NAME + NULL_READ)
+    assert findings(toy.tidy("analyzer", status=1)) == {("any/two.cc:3", "clang-analyzer-core.NullDereference")}
+
+
+def test_a_named_file_gets_the_analyzer_and_the_other_checks(toy):
+    toy.add("any/two.cc", NULL_READ + BAD_NAME)
     said = toy.tidy("any/two.cc", "any/one.h", status=1)
     assert analyzed(said) == {"any/one.cc", "any/two.cc"}
-    assert findings(said) == {("any/two.cc:2", "clang-analyzer-core.NullDereference")}
+    assert findings(said) == {("any/two.cc:2", "clang-analyzer-core.NullDereference"),
+                              ("any/two.cc:3", "readability-identifier-naming")}
     assert "there is no C++ file any/none.cc" in toy.tidy("any/none.cc", status=1)
 
 

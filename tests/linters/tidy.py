@@ -23,6 +23,9 @@ from groups import Group, all_groups, find_inputs, generate_headers, root
 JOBS = int(os.environ.get("LINT_JOBS") or len(os.sched_getaffinity(0)))
 # An empty file for each check that was clean. All clones share them.
 CACHE = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache") / "quintet/lint"
+# These narrow the checks of .clang-tidy. The other checks would take about 10 s more for each single source.
+WITHOUT_ANALYZER = "-clang-analyzer-*"
+ONLY_ANALYZER = "-bugprone-*,-cert-*,-concurrency-*,-misc-*,-modernize-*,-performance-*,-readability-*"
 
 
 @cache
@@ -44,13 +47,13 @@ def configurations(path):
 class Check:
     """One run of clang-tidy."""
     group: Group
-    analyzer: bool = False
+    left_out: str = WITHOUT_ANALYZER
 
     def mark(self):
         """Its file in the cache. The name depends on all that clang-tidy reads, but not on the path of the clone."""
         flags = [flag.replace(root(), "") for flag in self.group.flags]
         files = sorted(self.group.inputs) + configurations(self.group.sources[0])
-        key = (tool_digest(), self.analyzer, self.group.sources, flags, [(path, digest(path)) for path in files])
+        key = (tool_digest(), self.left_out, self.group.sources, flags, [(path, digest(path)) for path in files])
         return CACHE / hashlib.sha256(repr(key).encode()).hexdigest()
 
     def is_cached(self):
@@ -75,8 +78,8 @@ def concatenate(sources, folder):
 
 
 def clang_tidy(file, check):
-    done = subprocess.run(["clang-tidy", "--quiet", *([] if check.analyzer else ["--checks=-clang-analyzer-*"]), file,
-                           "--", *check.group.flags], stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
+    done = subprocess.run(["clang-tidy", "--quiet", f"--checks={check.left_out}", file, "--", *check.group.flags],
+                          stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
     said = re.sub(r"^\d+ warnings? generated\.\n", "", done.stdout.decode(errors="replace"), flags=re.MULTILINE)
     return done.returncode == 0, said
 
@@ -108,7 +111,8 @@ def run_all(checks, scratch):
     """Runs the checks that the cache lacks, the longest first. Returns whether all are clean."""
     def run_one(check):
         clean, said = run(check, scratch)
-        verdict = f"{'clean' if clean else 'FINDINGS'}{' with the analyzer' if check.analyzer else ''}: {check.group}"
+        how = "" if check.left_out == WITHOUT_ANALYZER else " with the analyzer"
+        verdict = f"{'clean' if clean else 'FINDINGS'}{how}: {check.group}"
         print(said.replace(root() + "/", "") + verdict + "\n", end="", flush=True)
         # A file that was edited meanwhile may have been read in either state.
         inputs = check.group.inputs
@@ -161,7 +165,8 @@ def main(words, scratch):
         checks = [Check(group) for group in groups_for(files, groups)]
     else:
         candidates = {source for group in groups_for(files, groups) for source in group.sources}
-        checks = [Check(group, analyzer=True) for group in groups_for(files, alone(candidates, groups, scratch))]
+        left_out = ONLY_ANALYZER if words == ["analyzer"] else ""
+        checks = [Check(group, left_out) for group in groups_for(files, alone(candidates, groups, scratch))]
     return run_all(checks, scratch)
 
 
