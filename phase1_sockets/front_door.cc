@@ -410,13 +410,14 @@ void FrontDoor::stop() {
   if (threads_.empty()) {
     return;
   }
+  // The listeners close first: a loop that has ended would neither serve nor close a new socket.
   workers_.front()->context.loop->post([this] {
     listeners_.clear();
     sweeper_->stop();
+    for (const auto& worker : workers_) {
+      worker->context.loop->post([this, &worker] { worker->drain(options_.drain_patience); });
+    }
   });
-  for (const auto& worker : workers_) {
-    worker->context.loop->post([this, &worker] { worker->drain(options_.drain_patience); });
-  }
   for (std::thread& thread : threads_) {
     thread.join();
   }

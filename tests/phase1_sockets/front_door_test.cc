@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <atomic>
+#include <latch>
 #include <memory>
 #include <string>
 #include <thread>
@@ -136,6 +137,41 @@ BOOST_AUTO_TEST_CASE(a_stop_closes_quiet_connections_at_once) {
   world.door->stop();
   BOOST_TEST(quiet.receive_until_closed().empty());
   BOOST_TEST(half.receive_until_closed().empty());
+}
+
+/// A GET keeps its loop busy until the test lets it go on.
+struct BusyService final : Service {
+  void submit(const Command& command, Done done) override {
+    if (command.verb == Verb::get) {
+      has_begun.count_down();
+      may_end.wait();
+    }
+    done({.status = Status::unavailable});
+  }
+  bool healthy() const override { return true; }
+
+  std::latch has_begun{1};
+  std::latch may_end{1};
+};
+
+BOOST_AUTO_TEST_CASE(a_stop_closes_a_connection_that_is_accepted_meanwhile) {
+  BusyService service;
+  DoorWorld world{&service, FrontDoorOptions{.threads = 2}};
+  TcpTalk at_accepting_loop{world.door->tcp()};
+  TcpTalk at_other_loop{world.door->tcp()};
+  BOOST_TEST(!at_other_loop.ask("PUT a 1\n").empty());
+  at_accepting_loop.send("GET a\n");
+  service.has_begun.wait();
+  TcpTalk late[] = {TcpTalk{world.door->tcp()}, TcpTalk{world.door->tcp()}};  // one for each loop
+  at_other_loop.half_close();  // so the other loop can end at once
+
+  std::thread stopping{[&] { world.door->stop(); }};
+  ::poll(nullptr, 0, 50);  // the other loop must not end in this time, and no event shows that
+  service.may_end.count_down();
+  stopping.join();
+  for (TcpTalk& client : late) {
+    BOOST_TEST(client.receive_until_closed().empty());
+  }
 }
 
 BOOST_AUTO_TEST_CASE(a_stop_waits_no_longer_than_its_deadline) {
