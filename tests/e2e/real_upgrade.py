@@ -264,6 +264,9 @@ def test_a_volume_that_the_release_has_filled_is_freed_and_the_release_reads_the
     def overwrite(server, times):
         return all(server.ask(f"PUT large {LARGE_VALUE}") == "OK" for _ in range(times))
 
+    def files(kind):
+        return list(box.folder.glob(f"data/{kind}-*"))
+
     SmallDisk(box, "data", mib=200).skip_unless_mounted()
     old = start_server(box, phase, programs=OLD_BIN)
     old.comes_to_answer("PUT small 1", "OK$")
@@ -273,11 +276,13 @@ def test_a_volume_that_the_release_has_filled_is_freed_and_the_release_reads_the
     # First the journal has the record between two snapshots of an idle replica. Then it has reused segments.
     for writes in 0, 60:
         new = start_server(box, phase)
-        eventually(lambda: len(list(box.folder.glob("data/segment-*"))) < 4, what="the journal is not freed")
+        eventually(lambda: len(files("segment")) < 4, what="the journal is not freed")
+        if writes == 0:  # on the full volume, it has dropped the spare copy
+            eventually(lambda: len(files("snapshot")) == 2, what="the spare copy has not returned")
         new.comes_to_answer(f"PUT small {writes}", "OK$")
         assert overwrite(new, writes)
         assert new.stop() == 0
-        max(box.folder.glob("data/snapshot-*")).unlink()
+        max(files("snapshot")).unlink()
         old = start_server(box, phase, programs=OLD_BIN)
         old.comes_to_answer("GET small", f"VALUE {writes}$")
         assert old.ask("GET large") == f"VALUE {LARGE_VALUE}"
