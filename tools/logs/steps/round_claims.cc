@@ -29,7 +29,8 @@ void count_in(Claim& claim, const NodeSet& agreed, const Voters& voters) {
 /// A decision can follow the end of its operation, where the model has stopped.
 Voters ClaimFinder::voters_of(const Round& round, Micros at) const {
   Members members = steps_.log.cluster().members();
-  for (const Step& step : part_of(steps_.window, {scene_.at, at})) {
+  const StepWindow until_then = part_of(steps_.window, {scene_.at, at});
+  for (const Step& step : until_then) {
     members.see(step);
   }
   return members.voters(round.leader, at, round.place);
