@@ -410,12 +410,14 @@ void FrontDoor::stop() {
   if (threads_.empty()) {
     return;
   }
-  // The listeners close first: a loop that has ended would neither serve nor close a new socket.
+  // The first loop closes the listeners, and then tells each loop to drain. Otherwise it could pass
+  // a new socket to a loop that has ended, and that client would wait.
   workers_.front()->context.loop->post([this] {
     listeners_.clear();
     sweeper_->stop();
+    const Duration timeout = options_.drain_patience;
     for (const auto& worker : workers_) {
-      worker->context.loop->post([this, &worker] { worker->drain(options_.drain_patience); });
+      worker->context.loop->post([&worker, timeout] { worker->drain(timeout); });
     }
   });
   for (std::thread& thread : threads_) {
