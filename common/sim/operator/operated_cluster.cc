@@ -232,7 +232,7 @@ OperatedProtocol::Flags OperatedCluster::flags_of(NodeId self, std::uint64_t see
     return drill_->flags_of(self, seed);
   }
   if (drill_ != nullptr) {
-    connections_->set_descent(self, false, "");
+    drill_->connections().set_descent(self, false, "");
   }
   // A replica without peers can't be started with --join.
   const bool founds = starting.flags == Flags::founder || nodes_.size() == 1;
