@@ -236,7 +236,10 @@ void EntryTable::free_subtables() {
 }
 
 void EntryTable::place(std::size_t first, std::size_t count, Subtable* subtable) {
-  std::fill_n(directory_.begin() + static_cast<std::ptrdiff_t>(first), count, subtable);
+  check(count > 0);  // the directory owns the subtable from now on
+  for (std::size_t step = 0; step < count; ++step) {
+    directory_[first + step] = subtable;
+  }
 }
 
 }  // namespace kv
