@@ -182,7 +182,7 @@ void declare_rest(host::Flags& flags, Settings& settings) {
   flags.add("--timeout", settings.plan.patience,
             "how long to wait for answers after the end; UDP: for each");
   flags.add("--retransmit-after", settings.plan.retransmit_after,
-            "UDP: when to repeat a request without an answer");
+            "UDP: when to repeat a request without an answer; without IDs, the waits double");
   flags.topic("Load");
   flags.add_switch("--no-fill", settings.no_fill, "don't write every key once at the beginning");
   flags.add_switch("--fill-only", settings.fill_only, "only write every key once");

@@ -236,6 +236,17 @@ BOOST_AUTO_TEST_CASE(a_lost_datagram_is_asked_for_again_and_counted_apart) {
   }
 }
 
+BOOST_AUTO_TEST_CASE(a_server_that_is_slower_than_the_repetitions_is_heard_without_ids) {
+  const TestServer server{Dialect::line, Transport::udp, {.takes = std::chrono::milliseconds{15}}};
+  Plan plan = plan_for(server, 1, 1);
+  plan.mix.gets_percent = 0;
+  plan.requests_max = 1;
+  plan.retransmit_after = std::chrono::milliseconds{1};
+  const Outcome outcome = connected_load(plan)->run();
+  BOOST_TEST(outcome.ops == 1U);
+  BOOST_TEST(outcome.errors == 0U);
+}
+
 BOOST_AUTO_TEST_CASE(a_repeated_datagram_with_an_id_is_unsolicited_and_nothing_else) {
   const TestServer server{Dialect::line, Transport::udp, {.twice_every = 10}};
   Plan plan = plan_for(server, 2, 1);

@@ -182,7 +182,9 @@ void UdpLoad::retransmit(ClientIndex index, Moment now) {
     return;
   }
   outcome().retransmissions += client.open;
-  client.retransmit_at = now + plan().retransmit_after;
+  const Moment began = client.give_up_at - plan().patience;
+  const Moment doubled = std::min<Moment>(now + (now - began), client.give_up_at);
+  client.retransmit_at = marked_ ? now + plan().retransmit_after : doubled;
   send_open(client);
 }
 
