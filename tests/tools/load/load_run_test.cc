@@ -236,15 +236,15 @@ BOOST_AUTO_TEST_CASE(a_lost_datagram_is_asked_for_again_and_counted_apart) {
   }
 }
 
-BOOST_AUTO_TEST_CASE(a_server_that_is_slower_than_the_repetitions_is_heard_without_ids) {
-  const TestServer server{Dialect::line, Transport::udp, {.takes = std::chrono::milliseconds{15}}};
+BOOST_AUTO_TEST_CASE(without_ids_the_waits_double_so_that_a_slow_server_is_heard) {
+  const TestServer server{Dialect::line, Transport::udp, {.silent_every = 1}};
   Plan plan = plan_for(server, 1, 1);
-  plan.mix.gets_percent = 0;
   plan.requests_max = 1;
   plan.retransmit_after = std::chrono::milliseconds{1};
+  plan.patience = std::chrono::milliseconds{512};
   const Outcome outcome = connected_load(plan)->run();
-  BOOST_TEST(outcome.ops == 1U);
-  BOOST_TEST(outcome.errors == 0U);
+  BOOST_TEST(outcome.unanswered == 1U);
+  BOOST_TEST(outcome.retransmissions <= 9U);  // after 1, 2, 4 ... 256 ms at the earliest
 }
 
 BOOST_AUTO_TEST_CASE(a_repeated_datagram_with_an_id_is_unsolicited_and_nothing_else) {

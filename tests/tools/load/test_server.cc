@@ -134,7 +134,6 @@ void TestServer::on_datagram() {
   if (got < 0) {
     return;
   }
-  std::this_thread::sleep_for(manners_.takes);
   ByteView request = ByteView{buffer}.substr(0, static_cast<std::size_t>(got));
   const ByteView header =
       request.substr(0, dialect_ == Dialect::memcache ? memcache_header_bytes : 0);

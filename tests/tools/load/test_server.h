@@ -27,7 +27,6 @@ class TestServer {
     std::uint64_t twice_every = 0;       // answers twice
     bool in_single_bytes = false;        // TCP: one write for each byte of an answer
     std::string_view refusal = "ERROR";  // the line protocol's word for an error
-    Duration takes{};                    // UDP: it works this long on each request
   };
 
   TestServer(Dialect dialect, Transport transport, Manners manners);
