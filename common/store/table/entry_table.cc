@@ -236,7 +236,7 @@ void EntryTable::free_subtables() {
 }
 
 void EntryTable::place(std::size_t first, std::size_t count, Subtable* subtable) {
-  check(count > 0);  // the directory owns the subtable from now on
+  check(count > 0);  // otherwise the subtable would have no owner
   for (std::size_t step = 0; step < count; ++step) {
     directory_[first + step] = subtable;
   }

@@ -182,8 +182,9 @@ void UdpLoad::retransmit(ClientIndex index, Moment now) {
     return;
   }
   outcome().retransmissions += client.open;
-  const Moment began = client.give_up_at - plan().patience;
-  const Moment doubled = std::min<Moment>(now + (now - began), client.give_up_at);
+  // Without IDs, the client waits as long again as it has waited so far, but not past its timeout.
+  const Moment first_sent = client.give_up_at - plan().patience;
+  const Moment doubled = std::min<Moment>(now + (now - first_sent), client.give_up_at);
   client.retransmit_at = marked_ ? now + plan().retransmit_after : doubled;
   send_open(client);
 }

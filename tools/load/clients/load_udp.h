@@ -3,8 +3,8 @@
 //
 // Answers are matched by an ID or by memcached's request number; without those, by their content.
 // Then a late answer could be mistaken for the answer to another request. So a client without IDs
-// repeats a request from a new socket, and late answers reach nobody. Its waits double, or a
-// slow server would never be heard.
+// repeats a request from a new socket, and late answers reach nobody. Such a client waits twice as
+// long each time, so that a slow server can answer before the socket closes.
 #pragma once
 
 #include <sys/socket.h>
