@@ -234,6 +234,7 @@ Result<> ReplicaServer::Parts::open_rest() {
     return doors;
   }
   start_watch();
+  door->start();
   if (Result<> memory = host::ensure_memory(); !memory) {
     return memory;
   }
@@ -562,7 +563,6 @@ Result<> ReplicaServer::Parts::open_doors() {
   if (std::string why = flags.server.rpc.off ? "" : rpc->start(); !why.empty()) {
     return Error{std::move(why)};
   }
-  door->start();
   return {};
 }
 

@@ -1,6 +1,7 @@
 #include "replica_server/health/health_watch.h"
 
 #include <algorithm>
+#include <thread>
 
 #include "common/os/clock.h"
 #include "common/wire/logfmt.h"
@@ -29,10 +30,25 @@ RespReport resp_report_of(const sockets::FrontDoor& door) {
           .is_announced = !announced.off};
 }
 
+/// Waits until each peer has answered or failed once. Its answer says whether it takes writes.
+void await_first_contacts(const RpcPeerTransport& transport) {
+  const auto is_pending = [](const PeerContact& link) {
+    return link.connected_since == never && link.why.empty();
+  };
+  const Instant deadline = host::run_now() + HealthWatch::first_contact_timeout;
+  while (std::ranges::any_of(transport.contacts().links, is_pending) &&
+         host::run_now() < deadline) {
+    std::this_thread::sleep_for(std::chrono::milliseconds{1});
+  }
+}
+
 }  // namespace
 
 void HealthWatch::start(sockets::FrontDoor& door) {
   resp_ = resp_report_of(door);
+  if (resp_.port != 0) {
+    await_first_contacts(sources_.transport);
+  }
   guide_clients(door, signs());
   probe();
   ticker_.start("health", look_interval, [this, &door] {

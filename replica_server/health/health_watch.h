@@ -25,6 +25,7 @@ namespace kv::rpc {
 class HealthWatch {
  public:
   static constexpr Duration look_interval = std::chrono::milliseconds{100};
+  static constexpr Duration first_contact_timeout = std::chrono::milliseconds{500};
 
   /// All must exist until the last call.
   struct Sources {
@@ -39,7 +40,9 @@ class HealthWatch {
 
   explicit HealthWatch(Sources sources) : sources_(std::move(sources)) {}
 
-  /// `door` must exist until stop().
+  /// Call it before `door` starts, so that the first Sentinel client is told a master. If `door`
+  /// has a Redis port, it waits up to first_contact_timeout for the peers. `door` must exist until
+  /// stop().
   void start(sockets::FrontDoor& door);
   /// From now on the replica is unhealthy.
   void stop();

@@ -15,6 +15,7 @@ from harness.programs import ROOT
 from harness.replicas import Replicas
 from harness.resp import plain
 from harness.server import start_server
+from harness.stalls import undisturbed
 from harness.waiting import becomes, eventually
 
 pytestmark = pytest.mark.ci
@@ -218,6 +219,22 @@ def test_the_survivors_publish_a_switch_away_from_a_dead_replica(box, replicas):
     wanted = [["quintet", *address_of(replicas[3]), *address_of(replicas[node])] for node in (1, 2)]
     for listener in listeners[1:]:
         eventually(lambda: plain(listener.read())[2].split() in wanted)
+
+
+@pytest.mark.real_time
+@pytest.mark.parametrize("cuts", [[], [(3, 4)]], ids=["all answer", "one is silent"])
+def test_the_first_answer_after_a_start_names_a_master(box, replicas, cuts):
+    start_healthy(replicas)
+    members = [address_of(replica) for replica in replicas.values()]
+    replicas.rpc[4] = box.free_address()
+    joiner = replicas.start(4, join=True, resp=0)
+    becomes(lambda: master_by(joiner), members[0])  # now node 1 reports that it takes writes
+
+    slow_links = Links(replicas, bytes_a_second=10_000)
+    slow_links.cut(*cuts)
+    master = master_by(replicas.start(4, join=True, resp=0, routes=slow_links.routes(4)))
+    undisturbed(master, "it names no master")
+    assert master in members
 
 
 @pytest.mark.deep
