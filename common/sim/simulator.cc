@@ -55,21 +55,23 @@ void check_time(Duration at, Instant now) {
   check_argument(is_in_reach(at) && Instant{} + at >= now, "`at` has passed, or is out of reach");
 }
 
-/// `who` may also be a role, or empty.
-void check_node(std::string_view who, std::uint32_t nodes) {
-  NodeId node;
-  check_argument(!text::read_node(who, node) || node.value <= nodes,
-                 "`who` or `to` is a node that the scenario does not have");
+/// `who` may also be a role, or empty. If the event may never happen, resolve() checks it later.
+void check_node(std::string_view who, const auto& event, const Scenario& scenario) {
+  const bool will_happen = event.when.empty() && (!scenario.ends || event.at <= *scenario.ends);
+  if (NodeId node; will_happen && text::read_node(who, node)) {
+    check_argument(node.value <= scenario.nodes,
+                   "`who` or `to` is a node that the scenario does not have");
+  }
 }
 
-void check_playable(const Asked& asked, std::uint32_t nodes, Instant now) {
-  check_node(asked.who, nodes);
+void check_playable(const Asked& asked, const Scenario& scenario, Instant now) {
+  check_node(asked.who, asked, scenario);
   check_time(asked.at, now);
 }
 
-void check_playable(const Fault& fault, std::uint32_t nodes, Instant now) {
-  check_node(fault.who, nodes);
-  check_node(fault.to, nodes);
+void check_playable(const Fault& fault, const Scenario& scenario, Instant now) {
+  check_node(fault.who, fault, scenario);
+  check_node(fault.to, fault, scenario);
   check_time(fault.at, now);
   check_argument(!fault.lasts || is_in_reach(*fault.lasts),
                  "`lasts` is out of reach: leave it empty for a fault without end");
@@ -80,10 +82,10 @@ Scenario playable(Scenario scenario) {
   check_argument(scenario.nodes > 0, "a scenario needs a node");
   check_argument(scenario.ends || !has_triggers(scenario), "a scenario with triggers needs `ends`");
   for (const Fault& fault : scenario.faults) {
-    check_playable(fault, scenario.nodes, {});
+    check_playable(fault, scenario, {});
   }
   for (const Asked& asked : scenario.asked) {
-    check_playable(asked, scenario.nodes, {});
+    check_playable(asked, scenario, {});
   }
   return scenario;
 }
@@ -210,7 +212,7 @@ void Simulator::plan_triggered() {
 std::uint32_t Simulator::add(const Fault& fault) {
   check_argument(scenario_.faults.size() < faults_max, "the scenario has too many faults");
   check_argument(fault.when.empty() && fault.until.empty(), "an addition can't have a trigger");
-  check_playable(fault, scenario_.nodes, now());
+  check_playable(fault, scenario_, now());
   const auto index = static_cast<std::uint32_t>(scenario_.faults.size());
   scenario_.faults.push_back(fault);
   active_.emplace_back();
@@ -230,7 +232,7 @@ void Simulator::end(std::uint32_t fault, Duration at) {
 void Simulator::add(const Asked& asked) {
   check_argument(scenario_.asked.size() < asked_max, "the scenario asks too much");
   check_argument(asked.when.empty(), "an addition can't have a trigger");
-  check_playable(asked, scenario_.nodes, now());
+  check_playable(asked, scenario_, now());
   const auto index = static_cast<std::uint32_t>(scenario_.asked.size());
   scenario_.asked.push_back(asked);
   plan_ask(index);

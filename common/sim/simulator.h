@@ -47,7 +47,8 @@ class Simulator {
  public:
   /// Everything except the scenario must outlive the simulator. `notes` and `progress` may be null.
   /// Throws std::invalid_argument if the scenario has no node, names a node that it lacks, or has a
-  /// time that is negative or endless.
+  /// time that is negative or endless. If an event has a trigger or comes after `ends`, the run
+  /// checks its nodes only when it happens.
   Simulator(Protocol& protocol, Scenario scenario, std::uint64_t seed, NoteSink* notes = nullptr,
             Progress* progress = nullptr);
   ~Simulator();

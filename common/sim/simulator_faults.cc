@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "common/core/check.h"
+#include "common/core/check_argument.h"
 #include "common/sim/operator/operator_driver.h"
 #include "common/sim/scenario/fault_fields.h"
 #include "common/sim/scenario/scenario_values.h"
@@ -222,6 +223,8 @@ void Simulator::heal_link(const Healing& healing) {
 
 NodeId Simulator::resolve(const std::string& who) {
   if (NodeId id; text::read_node(who, id)) {
+    check_argument(id.value <= scenario_.nodes,
+                   "`who` or `to` is a node that the scenario does not have");
     return id;
   }
   if (who == "any") {

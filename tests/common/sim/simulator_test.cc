@@ -306,6 +306,18 @@ BOOST_AUTO_TEST_CASE(virtual_time_is_written_as_real_time_is) {
   BOOST_TEST(line == "2000-02-29T23:00:00.000000Z");
 }
 
+BOOST_AUTO_TEST_CASE(a_fault_may_name_a_missing_node_until_it_begins) {
+  Scenario scenario{.nodes = 1, .faults = {{.at = milliseconds{900}, .who = "3"}}};
+  scenario.ends = milliseconds{500};
+  BOOST_TEST(run(scenario, 1).counts.faults_skipped == 1U);
+
+  scenario.faults = {{.who = "3"}};
+  scenario.faults[0].when.lines = {{"event=fault_begins"}};
+  BOOST_TEST(run(scenario, 1).counts.faults_skipped == 1U);
+  scenario.faults.push_back({.at = milliseconds{1}, .who = "1"});
+  BOOST_CHECK_THROW(run(scenario, 1), std::invalid_argument);
+}
+
 BOOST_AUTO_TEST_CASE(what_cannot_be_played_is_refused_and_the_run_goes_on) {
   BOOST_CHECK_THROW(run({.nodes = 0}, 1), std::invalid_argument);
   BOOST_CHECK_THROW(run({.faults = {{.at = milliseconds{-1}, .who = "1"}}}, 1),
