@@ -17,6 +17,7 @@
 #include "common/core/mutex.h"
 #include "common/os/clock.h"
 #include "common/os/guest/anchored_path.h"
+#include "common/os/guest/forks.h"
 #include "common/os/log_file.h"
 #include "common/os/log_sample.h"
 #include "common/os/process/signal_watch.h"
@@ -240,6 +241,7 @@ struct Log::Queue {
 
   std::shared_ptr<spdlog::details::thread_pool> pool;  // its destructor empties the ring
   std::shared_ptr<spdlog::async_logger> logger;
+  HomeProcess home;
 };
 
 /// The lines of all writers, in one order. Thread-safe.
@@ -314,6 +316,10 @@ Log::~Log() {
 
 void Log::close() {
   if (!queue_) {
+    return;
+  }
+  if (!queue_->home.is_this()) {  // a forked child lacks the thread
+    sink_->abandoned = queue_.release();
     return;
   }
   sink_->closing_since = run_now();

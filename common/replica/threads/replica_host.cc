@@ -67,7 +67,8 @@ Result<std::unique_ptr<ReplicaHost>> ReplicaHost::start(std::unique_ptr<Replica>
   }
   std::unique_ptr<Driver> driver;
   const auto started = try_start([&]() -> Result<> {
-    driver = std::make_unique<Driver>(std::move(replica), transport, log, std::move(options));
+    // With `::`, the global operator delete frees the memory if the constructor throws.
+    driver.reset(::new Driver{std::move(replica), transport, log, std::move(options)});
     if (auto prepared = driver->prepare_failures(); !prepared) {
       return prepared;
     }
@@ -230,7 +231,16 @@ ReplicaHost::Driver::~Driver() {
   stop();
 }
 
+void ReplicaHost::Driver::operator delete(Driver* driver, std::destroying_delete_t) {
+  if (driver->home_.is_this()) {
+    ::delete driver;
+  }
+}
+
 void ReplicaHost::Driver::stop() {
+  if (!home_.is_this()) {
+    return;
+  }
   inbox_.stop();
   if (is_in_callback()) {
     return;  // the threads can't end before the callback has
@@ -265,6 +275,9 @@ void ReplicaHost::Driver::stop() {
 // --- the front door ------------------------------------------------------------------------------
 
 void ReplicaHost::Driver::add(const Command& command, Done done, ReplicaInbox::Wake wake) {
+  if (refuse_if_forked(done)) {
+    return;
+  }
   if (is_group(command.verb)) [[unlikely]] {
     return refuse(done,
                   {.status = Status::bad_request, .why = "only a replica's host groups commands"});
@@ -292,6 +305,15 @@ void ReplicaHost::Driver::refuse(const Done& done, const Reply& reply) {
   }
 }
 
+bool ReplicaHost::Driver::refuse_if_forked(const Done& done) const {
+  if (home_.is_this()) [[likely]] {
+    return false;
+  }
+  refuse(done, {.status = Status::bad_request,
+                .why = "the host belongs to the parent process: start one after fork()"});
+  return true;
+}
+
 void ReplicaHost::Driver::probe(Done done) {
   ++probes_open_;
   submit({.verb = Verb::get, .key = std::string{health_probe_key}},
@@ -304,6 +326,9 @@ void ReplicaHost::Driver::probe(Done done) {
 }
 
 void ReplicaHost::Driver::change_members(const MemberChange& change, Done done) {
+  if (refuse_if_forked(done)) {
+    return;
+  }
   if (core_->members() == nullptr) {
     return refuse(done,
                   {.status = Status::bad_request,
@@ -320,7 +345,7 @@ MemberList ReplicaHost::Driver::members() const {
 }
 
 bool ReplicaHost::Driver::healthy() const {
-  return serving_ && !inbox_.stopping() && Journal::has_space(journal_->space());
+  return home_.is_this() && serving_ && !inbox_.stopping() && Journal::has_space(journal_->space());
 }
 
 ReplicaHost::DiskState ReplicaHost::Driver::disk_state() const {

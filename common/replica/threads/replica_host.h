@@ -52,8 +52,9 @@ struct ReplicaGauge {
 ///
 /// A `done` may be empty. If it throws during a turn, the text goes to standard error. If a
 /// function of the Options throws, the host calls `fatal`. The Replica must not throw. Durations
-/// count from 0 to 100 years. Neither a callback nor a forked child may destroy the host, so with a
-/// global host they leave by _exit().
+/// count from 0 to 100 years. A callback must not destroy the host, so with a global host it leaves
+/// by _exit(). In a forked child, requests end as `bad_request`. The child may stop and destroy its
+/// copies of the host and the log, but must not read the host's state, except for healthy().
 class ReplicaHost : public Service {
  public:
   struct Options {

@@ -140,6 +140,9 @@ void ReplicaHost::Driver::on_progress() {
 
 /// The thread that gathered requests calls this.
 void ReplicaHost::Driver::begin() {
+  if (!home_.is_this()) [[unlikely]] {
+    return;  // a turn would use the parent's journal and connections
+  }
   if (!borrows_threads_.load(std::memory_order_relaxed)) [[unlikely]] {
     return inbox_.request_turn();
   }

@@ -6,6 +6,7 @@
 #include <condition_variable>
 #include <cstdint>
 #include <memory>
+#include <new>
 #include <optional>
 #include <span>
 #include <string>
@@ -15,6 +16,7 @@
 
 #include "common/core/mutex.h"
 #include "common/os/clock.h"
+#include "common/os/guest/forks.h"
 #include "common/replica/loop/busy_time.h"
 #include "common/replica/loop/host_core.h"
 #include "common/replica/loop/traffic.h"
@@ -31,6 +33,8 @@ class ReplicaHost::Driver final : public ReplicaHost, private HostDriver {
  public:
   Driver(std::unique_ptr<Replica> replica, PeerTransport& transport, Log& log, Options options);
   ~Driver() override;
+  /// Skips the destructor in a forked child, where the members would wait for missing threads.
+  static void operator delete(Driver* driver, std::destroying_delete_t);
 
   Result<> prepare_failures();
   Result<> recover(Disk& disk);
@@ -107,6 +111,7 @@ class ReplicaHost::Driver final : public ReplicaHost, private HostDriver {
 
   // The program's code
   static void refuse(const Done& done, const Reply& reply);
+  bool refuse_if_forked(const Done& done) const;
   void call(const Done& done, const Reply& reply) const;
   template <typename Hook>
   void call_hook(const Hook& hook);
@@ -143,6 +148,7 @@ class ReplicaHost::Driver final : public ReplicaHost, private HostDriver {
   /// Only the worker calls this. It needs no lock, because only the worker changes the list.
   const MemberList& known_members() const QUINTET_LOCKS_UNCHECKED { return member_list_; }
 
+  const HomeProcess home_{};
   std::unique_ptr<Replica> replica_;
   PeerTransport& transport_;
   const Options options_;

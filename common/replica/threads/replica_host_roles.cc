@@ -65,6 +65,9 @@ void ReplicaHost::Driver::count_failure(const std::string& role, bool begins) {
 /// Any thread may call this. The host's own thread serves the queue once more after the inbox has
 /// stopped, so every request gets an answer.
 void ReplicaHost::Driver::add(const RoleRequest& request) {
+  if (refuse_if_forked(request.done)) {
+    return;
+  }
   const char* why = nullptr;
   {
     const MutexLock lock{roles_mutex_};

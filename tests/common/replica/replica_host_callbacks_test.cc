@@ -1,4 +1,7 @@
-// A ReplicaHost in a program that passes odd callbacks, durations and paths.
+// A ReplicaHost in a program that passes odd callbacks, durations and paths, or forks.
+#include <sys/wait.h>
+#include <unistd.h>
+
 #include <filesystem>
 #include <future>
 #include <memory>
@@ -101,6 +104,34 @@ BOOST_AUTO_TEST_CASE(a_relative_directory_stays_where_it_was_at_the_start) {
   }
   running.host.reset();
   std::filesystem::remove_all(folder);
+}
+
+BOOST_AUTO_TEST_CASE(a_forked_child_is_refused_and_may_destroy_its_copies) {
+  BOOST_REQUIRE(start());
+  BOOST_TEST((running.ask(put("a", "1")).status == Status::ok));
+  const pid_t child = ::fork();
+  if (child == 0) {
+    int refusals = 0;
+    const auto count = [&refusals](const Reply& reply) {
+      refusals += reply.status == Status::bad_request && reply.why.ends_with("fork()") ? 1 : 0;
+    };
+    running.host->submit(put("a", "2"), count);
+    running.host->gather(put("a", "3"), count);
+    running.host->begin();
+    running.host->change_members({}, count);
+    running.host->kill_role("acceptor", count);
+    if (refusals != 4 || running.host->healthy()) {
+      ::_exit(1);
+    }
+    running.host->stop();
+    running.host.reset();
+    running.log.reset();
+    ::_exit(0);
+  }
+  int status = -1;
+  BOOST_TEST(::waitpid(child, &status, 0) == child);
+  BOOST_TEST(status == 0);
+  BOOST_TEST(running.ask(get("a")).value == "1");
 }
 
 BOOST_AUTO_TEST_SUITE_END()
