@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "common/core/check.h"
+#include "common/core/check_argument.h"
 #include "common/wire/logfmt.h"
 
 namespace kv::sim {
@@ -294,6 +295,8 @@ void Clients::choose_node(Client& client) {
   const auto& from = scenario_.expect.answers_from;
   if (calm_ && !from.empty()) {
     client.node = from[client.random.below(from.size())];
+    check_argument(client.node.value >= 1 && client.node.value <= scenario_.nodes,
+                   "`answers_from` has a node that the scenario does not have");
   } else if (calm_ && !first) {
     client.node = {client.node.value % scenario_.nodes + 1};
   } else if (!first || client.random.chance(0.1)) {

@@ -46,9 +46,9 @@ struct Progress {
 class Simulator {
  public:
   /// Everything except the scenario must outlive the simulator. `notes` and `progress` may be null.
-  /// Throws std::invalid_argument if the scenario has no node, names a node that it lacks, or has a
-  /// time that is negative or endless. If an event has a trigger or comes after `ends`, the run
-  /// checks its nodes only when it happens.
+  /// Throws std::invalid_argument if the scenario has no node, a negative or endless time, or a
+  /// missing node in a `who` or `to`. For an event with a trigger or after `ends`, and for
+  /// `answers_from`, run() and run_until() throw instead, if they reach the missing node.
   Simulator(Protocol& protocol, Scenario scenario, std::uint64_t seed, NoteSink* notes = nullptr,
             Progress* progress = nullptr);
   ~Simulator();
@@ -61,8 +61,8 @@ class Simulator {
   bool run_until(Instant end);
 
   // Extend the scenario while it runs. The run is the same as if the scenario had contained the
-  // addition from the beginning. They throw std::invalid_argument if its time has passed, if its
-  // node does not exist, or if it has a trigger.
+  // addition from the beginning. They throw std::invalid_argument if its time has passed, if it
+  // has a trigger, or if the constructor would refuse it.
 
   /// Returns the fault's number, from 0 on.
   std::uint32_t add(const Fault& fault);

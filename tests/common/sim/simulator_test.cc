@@ -325,6 +325,8 @@ BOOST_AUTO_TEST_CASE(what_cannot_be_played_is_refused_and_the_run_goes_on) {
   BOOST_CHECK_THROW(run({.faults = {{.lasts = Duration::max(), .who = "1"}}}, 1),
                     std::invalid_argument);
   BOOST_CHECK_THROW(run({.nodes = 2, .faults = {{.who = "3"}}}, 1), std::invalid_argument);
+  BOOST_CHECK_THROW(run({.nodes = 1, .expect = {.answers_from = {NodeId{3}}}}, 1),
+                    std::invalid_argument);
 
   sim::JournalingProtocol protocol;
   sim::Simulator simulator{protocol, {}, 1};
