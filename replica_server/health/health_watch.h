@@ -40,7 +40,7 @@ class HealthWatch {
 
   explicit HealthWatch(Sources sources) : sources_(std::move(sources)) {}
 
-  /// Call it before `door` starts, so that the first Sentinel client is told a master. If `door`
+  /// Call it before `door` starts, so that the first Sentinel client learns of the peers. If `door`
   /// has a Redis port, it waits up to first_contact_timeout for the peers. `door` must exist until
   /// stop().
   void start(sockets::FrontDoor& door);
