@@ -353,7 +353,7 @@ void Log::hand_over(char* batch, std::size_t bytes, std::uint64_t lines) {
   Sink& sink = *sink_;
   const bool bytes_fit = sink.bytes_pending.fetch_add(bytes) + bytes <= options_.pending_bytes_max;
   const bool one_more_fits = sink.batches_pending.fetch_add(1) < pending_batches_max;
-  if (!bytes_fit || !one_more_fits) {
+  if (!bytes_fit || !one_more_fits || !queue_->home.is_this()) {
     sink.bytes_pending -= bytes;
     --sink.batches_pending;
     sink.count_dropped(lines);

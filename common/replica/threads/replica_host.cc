@@ -309,8 +309,9 @@ bool ReplicaHost::Driver::refuse_if_forked(const Done& done) const {
   if (home_.is_this()) [[likely]] {
     return false;
   }
-  refuse(done, {.status = Status::bad_request,
-                .why = "the host belongs to the parent process: start one after fork()"});
+  refuse(done,
+         {.status = Status::bad_request,
+          .why = "the host belongs to the parent process: open a log and a host after fork()"});
   return true;
 }
 

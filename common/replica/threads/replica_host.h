@@ -52,9 +52,9 @@ struct ReplicaGauge {
 ///
 /// A `done` may be empty. If it throws during a turn, the text goes to standard error. If a
 /// function of the Options throws, the host calls `fatal`. The Replica must not throw. Durations
-/// count from 0 to 100 years. A callback must not destroy the host, so with a global host it leaves
-/// by _exit(). In a forked child, requests end as `bad_request`. The child may stop and destroy its
-/// copies of the host and the log, but must not read the host's state, except for healthy().
+/// count from 0 to 100 years. A callback must not destroy the host, as exit() does with a global.
+/// In a forked child, requests end as `bad_request`, healthy() is false, and the log drops all
+/// lines. The child may stop and destroy the host and the log. It must not call the other getters.
 class ReplicaHost : public Service {
  public:
   struct Options {

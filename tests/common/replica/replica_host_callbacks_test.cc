@@ -120,7 +120,8 @@ BOOST_AUTO_TEST_CASE(a_forked_child_is_refused_and_may_destroy_its_copies) {
     running.host->begin();
     running.host->change_members({}, count);
     running.host->kill_role("acceptor", count);
-    if (refusals != 4 || running.host->healthy()) {
+    host::LogWriter{*running.log}.write(Level::info, "event=forked");
+    if (refusals != 4 || running.host->healthy() || running.log->lines_dropped() != 1) {
       ::_exit(1);
     }
     running.host->stop();
