@@ -267,6 +267,16 @@ def test_a_volume_that_the_release_has_filled_is_freed_and_the_release_reads_the
     def files(kind):
         return list(box.folder.glob(f"data/{kind}-*"))
 
+    def journal_mib():
+        return sum(file.stat().st_size for file in files("segment")) / 2**20
+
+    def has_spare_copy_or_writes(server):
+        """A full volume has cost that copy. If the journal is short, only writes make the next snapshot due."""
+        if len(files("snapshot")) == 2:
+            return True
+        assert overwrite(server, 1)
+        return False
+
     SmallDisk(box, "data", mib=200).skip_unless_mounted()
     old = start_server(box, phase, programs=OLD_BIN)
     old.comes_to_answer("PUT small 1", "OK$")
@@ -276,11 +286,11 @@ def test_a_volume_that_the_release_has_filled_is_freed_and_the_release_reads_the
     # First the journal has the record between two snapshots of an idle replica. Then it has reused segments.
     for writes in 0, 60:
         new = start_server(box, phase)
-        eventually(lambda: len(files("segment")) < 4, what="the journal is not freed")
-        if writes == 0:  # on the full volume, it has dropped the spare copy
-            eventually(lambda: len(files("snapshot")) == 2, what="the spare copy has not returned")
+        eventually(lambda: journal_mib() < 32, despite=FileNotFoundError, what="the journal is not freed")
         new.comes_to_answer(f"PUT small {writes}", "OK$")
         assert overwrite(new, writes)
+        if writes == 0:
+            eventually(lambda: has_spare_copy_or_writes(new), what="the spare copy has not returned")
         assert new.stop() == 0
         max(files("snapshot")).unlink()
         old = start_server(box, phase, programs=OLD_BIN)
