@@ -7,7 +7,8 @@ from harness.needs import needs
 from harness.programs import ROOT, run
 from harness.waiting import eventually
 
-RELEASES = {"0.2.0": "f15df69", "0.3.0": "49409c47", "0.4.0": "f6b28493", "0.5.0": "7f02fc03"}  # the oldest first
+# The oldest first.
+RELEASES = {"0.2.0": "f15df69", "0.3.0": "49409c47", "0.4.0": "f6b28493", "0.5.0": "7f02fc03", "0.6.0": "1b9f239f"}
 BUILD_TIMEOUT_S = 1400
 RUN_TIMEOUT_S = 120
 PROJECT = "cmake_minimum_required(VERSION 3.25)\nproject(user CXX)\n"
