@@ -6,7 +6,7 @@
 #include <iterator>
 #include <utility>
 
-#include "tools/logs/intervals.h"
+#include "tools/logs/model/intervals.h"
 
 namespace kv::logs {
 namespace {

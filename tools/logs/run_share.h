@@ -8,10 +8,9 @@
 
 #include <boost/unordered/unordered_flat_map.hpp>
 
-#include "tools/logs/compare_stats.h"
 #include "tools/logs/files/log_files.h"
 #include "tools/logs/foreign_writes.h"
-#include "tools/logs/slow_operations.h"
+#include "tools/logs/model/step.h"
 
 namespace kv::logs {
 
@@ -32,7 +31,7 @@ struct RunShare {
   std::vector<std::pair<ForeignWrite, std::uint32_t>> written_by_others;
   /// See ServerLives.
   std::vector<Interval> switched_off;
-  std::vector<Mark> marks;
+  std::vector<Step> unwatched;
 };
 
 }  // namespace kv::logs

@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "tools/logs/compare_stats.h"
-#include "tools/logs/model/troubles.h"
+#include "tools/logs/model/timeline.h"
 
 namespace kv::logs {
 

@@ -1,9 +1,13 @@
 // An operation's time is divided among what it waited for: causes that lasted meanwhile, and steps.
 #include "tools/logs/trace/causes.h"
 
+#include <fmt/format.h>
+
 #include <cmath>
 
 #include <boost/test/unit_test.hpp>
+
+#include "tools/logs/model/run_log.h"
 
 namespace kv::logs {
 BOOST_AUTO_TEST_SUITE(tools_causes)
@@ -26,8 +30,22 @@ Notable operation(std::string what, double call, double end, Status status = Sta
           .latency_ns = static_cast<std::uint64_t>(std::llround((end - call) * 1e9))};
 }
 
-Mark mark(double seconds, Mark::Kind kind, std::uint32_t node, std::string what = "") {
-  return {.at = at(seconds), .kind = kind, .node = node, .what = std::move(what)};
+Step line(double seconds, const std::string& fields) {
+  return step_of(at(seconds), fields);
+}
+Step of_cluster(double seconds, std::string_view event, std::uint32_t node,
+                std::string_view what = "") {
+  return line(seconds,
+              fmt::format(R"(process=cluster event={} on={} what="{}")", event, node, what));
+}
+Step down(double seconds, std::uint32_t node) {
+  return of_cluster(seconds, "replica_ended", node);
+}
+Step up(double seconds, std::uint32_t node) {
+  return of_cluster(seconds, "replica_ready", node);
+}
+Step leads(double seconds, std::uint32_t node) {
+  return line(seconds, fmt::format("node={} event=leader", node));
 }
 
 Step step(double seconds, std::uint32_t node, std::string event, std::string rest = "",
@@ -40,11 +58,15 @@ Step step(double seconds, std::uint32_t node, std::string event, std::string res
           .from = from};
 }
 
-Causes causes(std::uint32_t phase, std::vector<Mark> marks, std::vector<KeyInDoubt> doubts = {},
-              std::vector<Wait> waits = {}) {
+Causes causes(std::uint32_t phase, const std::vector<Step>& steps,
+              std::vector<KeyInDoubt> doubts = {}, std::vector<Wait> waits = {}) {
+  RunLog run;
+  for (const Step& each : steps) {
+    run.see(each);
+  }
   return Causes{{.phase = phase,
                  .nodes = 5,
-                 .marks = std::move(marks),
+                 .timeline = run.timeline(),
                  .doubts = std::move(doubts),
                  .waits = std::move(waits),
                  .zero = zero}};
@@ -65,7 +87,7 @@ bool has(const std::string& text, std::string_view part) {
 }  // namespace
 
 BOOST_AUTO_TEST_CASE(in_two_phase_commit_a_write_waits_for_the_vote_of_the_node_that_is_down) {
-  const Causes run = causes(3, {mark(5.1, Mark::Kind::down, 4), mark(6, Mark::Kind::up, 4)});
+  const Causes run = causes(3, {down(5.1, 4), up(6, 4)});
   const std::vector<Part> parts = run.divide(operation("put k", 5, 6.2), {});
   BOOST_TEST_REQUIRE(parts.size() == 2U);
   BOOST_TEST(parts[0].what == "for node 4's vote: node 4 was down from 5.10 s to 6.00 s");
@@ -78,7 +100,7 @@ BOOST_AUTO_TEST_CASE(in_two_phase_commit_a_write_waits_for_the_vote_of_the_node_
 }
 
 BOOST_AUTO_TEST_CASE(what_happens_after_the_answer_explains_nothing) {
-  const std::vector<Mark> later{mark(5.316, Mark::Kind::down, 2), mark(5.5, Mark::Kind::leader, 1)};
+  const std::vector<Step> later{down(5.316, 2), leads(5.5, 1)};
   for (const std::uint32_t phase : {3U, 4U, 5U}) {
     const std::vector<Part> parts = causes(phase, later).divide(operation("put k", 4, 5), {});
     BOOST_TEST_REQUIRE(parts.size() == 1U);
@@ -87,9 +109,8 @@ BOOST_AUTO_TEST_CASE(what_happens_after_the_answer_explains_nothing) {
 }
 
 BOOST_AUTO_TEST_CASE(an_election_lasts_from_the_death_of_the_leader_until_another_one_leads) {
-  const Causes run = causes(5, {mark(1, Mark::Kind::leader, 2), mark(5.1, Mark::Kind::down, 2),
-                                mark(5.5, Mark::Kind::campaign, 4),
-                                mark(5.6, Mark::Kind::leader, 4), mark(9, Mark::Kind::up, 2)});
+  const Causes run = causes(
+      5, {leads(1, 2), down(5.1, 2), line(5.5, "node=4 event=candidate"), leads(5.6, 4), up(9, 2)});
   const std::string text = run.explain(operation("put k", 5, 5.7), {});
   BOOST_TEST(has(text,
                  "It waited 500 ms for an election: the leader, node 2, was down from 5.10 s to "
@@ -100,16 +121,15 @@ BOOST_AUTO_TEST_CASE(an_election_lasts_from_the_death_of_the_leader_until_anothe
 
 BOOST_AUTO_TEST_CASE(a_follower_that_is_down_delays_neither_paxos_nor_raft) {
   for (const std::uint32_t phase : {4U, 5U}) {
-    const Causes run =
-        causes(phase, {mark(1, Mark::Kind::leader, 2), mark(2, Mark::Kind::down, 5)});
+    const Causes run = causes(phase, {leads(1, 2), down(2, 5)});
     BOOST_TEST(!run.divide(operation("put k", 5, 6), {}).front().logged);
   }
 }
 
 BOOST_AUTO_TEST_CASE(a_node_in_the_smaller_part_of_a_split_network_keeps_its_clients_waiting) {
-  const Causes run = causes(5, {mark(1, Mark::Kind::leader, 4),
-                                mark(5, Mark::Kind::fault_begins, 0, "partition 1,2|3,4,5"),
-                                mark(6, Mark::Kind::fault_ends, 0, "partition 1,2|3,4,5")});
+  const Causes run =
+      causes(5, {leads(1, 4), of_cluster(5, "fault_begins", 0, "partition 1,2|3,4,5"),
+                 of_cluster(6, "fault_ends", 0, "partition 1,2|3,4,5")});
   const auto asked = [&](std::uint32_t node) {
     return run.divide(operation("put k", 5, 6), {step(5, node, "request", "transport=tcp")});
   };
@@ -159,12 +179,12 @@ BOOST_AUTO_TEST_CASE(when_all_nodes_stall_together_no_single_disk_is_blamed) {
 }
 
 BOOST_AUTO_TEST_CASE(when_all_nodes_are_paused_the_one_that_was_asked_is_not_blamed) {
-  std::vector<Mark> marks;
+  std::vector<Step> pauses;
   for (std::uint32_t node = 1; node <= 5; ++node) {
-    marks.push_back(mark(5, Mark::Kind::fault_begins, node, "pause " + std::to_string(node)));
+    pauses.push_back(of_cluster(5, "fault_begins", node, "pause " + std::to_string(node)));
   }
   const Part part =
-      causes(3, marks).divide(operation("put k", 5, 6), {step(5, 1, "request")}).front();
+      causes(3, pauses).divide(operation("put k", 5, 6), {step(5, 1, "request")}).front();
   BOOST_TEST(part.what == "while all nodes were paused together");
   BOOST_TEST(part.node == 0U);
 }
@@ -193,7 +213,7 @@ BOOST_AUTO_TEST_CASE(long_waits_that_servers_log_name_whom_it_waited_for) {
   const std::vector<Step> steps{step(5, 3, "request", "transport=tcp")};
   const auto cause = [&](std::uint32_t phase, std::string what, Wait wait) {
     wait.when = {at(5), at(5.3)};
-    return causes(phase, {mark(1, Mark::Kind::leader, 2)}, {}, {wait})
+    return causes(phase, {leads(1, 2)}, {}, {wait})
         .divide(operation(std::move(what), 5, 5.4), steps)
         .front()
         .what;

@@ -40,9 +40,9 @@ std::unique_ptr<sim::Protocol> protocol_of(std::uint32_t phase) {
 }
 
 /// Writes the log as a real cluster does, and collects what clients saw.
-class RunLog final : public sim::NoteSink {
+class RunWriter final : public sim::NoteSink {
  public:
-  RunLog(const std::string& folder, std::uint32_t phase, std::string fault)
+  RunWriter(const std::string& folder, std::uint32_t phase, std::string fault)
       : files_(folder, "phase=" + std::to_string(phase), nodes), fault_(std::move(fault)) {}
 
   void line(Instant at, NodeId node, Level level, std::string_view fields) override {
@@ -124,7 +124,7 @@ void play(std::uint32_t phase, const Delay& delay, std::uint64_t seed, const std
     scenario +=
         "at " + std::to_string(1000 + seed % 97) + "ms for 400ms " + std::string{fault} + "\n";
   }
-  RunLog log{folder, phase, delay.fault};
+  RunWriter log{folder, phase, delay.fault};
   log.guilty.insert(delay.with.begin(), delay.with.end());
   const auto protocol = protocol_of(phase);
   sim::Simulator simulator{*protocol, std::get<sim::Scenario>(sim::parse_scenario(scenario)), seed,

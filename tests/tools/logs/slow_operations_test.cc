@@ -1,63 +1,10 @@
-// The slowest operations, and when the cluster was in trouble.
+// The slowest operations.
 #include "tools/logs/slow_operations.h"
-
-#include <cmath>
 
 #include <boost/test/unit_test.hpp>
 
 namespace kv::logs {
 BOOST_AUTO_TEST_SUITE(tools_slow_operations)
-
-namespace {
-
-constexpr Micros zero = 1'000'000'000;
-
-Micros at(double seconds) {
-  return zero + static_cast<Micros>(seconds * 1e6);
-}
-
-Mark mark(double seconds, Mark::Kind kind, std::uint32_t node, std::string what = "") {
-  return {.at = at(seconds), .kind = kind, .node = node, .what = std::move(what)};
-}
-
-}  // namespace
-
-BOOST_AUTO_TEST_CASE(troubles_last_from_their_begin_to_their_end_or_to_the_end_of_all) {
-  const std::vector<Mark> marks{mark(1, Mark::Kind::fault_begins, 5, "crash 5"),
-                                mark(1.3, Mark::Kind::down, 5, "signal 9"),
-                                mark(2, Mark::Kind::fault_ends, 5, "crash 5"),
-                                mark(2.1, Mark::Kind::up, 5),
-                                mark(3, Mark::Kind::fault_begins, 0, "partition 1|2"),
-                                mark(4, Mark::Kind::fault_ends, 0, "partition 1|2"),
-                                mark(5, Mark::Kind::fault_begins, 0, "cut 1 2"),
-                                mark(6, Mark::Kind::healed, 0),
-                                mark(7, Mark::Kind::down, 1, "signal 9")};
-  const std::vector<Trouble> troubles = troubles_of(marks, at(8));
-  BOOST_TEST_REQUIRE(troubles.size() == 4U);
-  BOOST_TEST((troubles[0].when == Interval{at(1), at(2.1)}));
-  BOOST_TEST(troubles[0].what == "down");
-  BOOST_TEST((troubles[1].when == Interval{at(3), at(4)}));
-  BOOST_TEST((troubles[2].when == Interval{at(5), at(6)}));
-  BOOST_TEST((troubles[3].when == Interval{at(7), at(8)}));
-}
-
-BOOST_AUTO_TEST_CASE(a_paused_leader_is_back_when_its_node_is_resumed_by_its_number) {
-  const std::vector<Mark> marks{mark(1, Mark::Kind::fault_begins, 3, "pause leader"),
-                                mark(2, Mark::Kind::fault_ends, 3, "pause 3"),
-                                mark(3, Mark::Kind::fault_begins, 3, "pause 3"),
-                                mark(3.5, Mark::Kind::fault_begins, 3, "pause 3"),
-                                mark(4, Mark::Kind::fault_ends, 3, "pause 3"),
-                                mark(5, Mark::Kind::fault_ends, 3, "pause 3"),
-                                mark(6, Mark::Kind::fault_begins, 4, "pause 4"),
-                                mark(7, Mark::Kind::down, 4, "signal 9")};
-  const std::vector<Trouble> troubles = troubles_of(marks, at(8));
-  BOOST_TEST_REQUIRE(troubles.size() == 5U);
-  BOOST_TEST((troubles[0].when == Interval{at(1), at(2)}));
-  BOOST_TEST((troubles[1].when == Interval{at(3), at(4)}));
-  BOOST_TEST((troubles[2].when == Interval{at(3.5), at(5)}));
-  BOOST_TEST((troubles[3].when == Interval{at(6), at(7)}));
-  BOOST_TEST((troubles[4].when == Interval{at(7), at(8)}));
-}
 
 BOOST_AUTO_TEST_CASE(the_slowest_are_kept_and_the_first_that_failed) {
   SlowOperations slow;

@@ -17,56 +17,6 @@ constexpr std::uint32_t first_durable_phase = 3;
 /// A server accepts connections a moment before it logs that, and answers until it has stopped.
 constexpr Micros life_slack_us = 100'000;
 
-/// The fields of a log line up to its event.
-struct LineStart {
-  std::string_view client;
-  std::string_view event;  // empty: it is no log line
-  std::string_view rest;
-  std::uint32_t phase = 0;
-  std::uint32_t node = 1;  // the only process of phases 1 and 2 does not log it
-};
-
-LineStart start_of(std::string_view line) {
-  LineStart head{.rest = fields_of(line)};
-  Field field;
-  while (head.event.empty() && next_field(head.rest, field)) {
-    if (field.name == "event") {
-      head.event = field.value;
-    } else if (field.name == "client") {
-      head.client = field.value;
-    } else if (field.name == "phase") {
-      head.phase = static_cast<std::uint32_t>(number_of(field.value).value_or(0));
-    } else if (field.name == "node") {
-      head.node = static_cast<std::uint32_t>(number_of(field.value).value_or(0));
-    } else if (field.name == "process" && field.value == "cluster") {
-      head.node = 0;
-    }
-  }
-  return head;
-}
-
-/// Reads the heads of servers' lines. Most are the same as the one before, up to their event.
-class HeadReader {
- public:
-  LineStart read(std::string_view line) {
-    line.remove_prefix(std::min(line.find(' '), line.size()));
-    if (known_.empty() || !line.starts_with(known_)) {
-      head_ = start_of(line);
-      const bool has_event = !head_.event.empty() && head_.client.empty();
-      known_.assign(line.data(), has_event ? head_.event.data() : line.data());
-      return head_;
-    }
-    line.remove_prefix(known_.size());
-    head_.event = line.substr(0, line.find(' '));
-    head_.rest = line.substr(head_.event.size());
-    return head_;
-  }
-
- private:
-  std::string known_;  // from behind the time to "event="
-  LineStart head_;
-};
-
 /// A quick look, which may be wrong only in saying yes.
 bool names_a_client(std::string_view line) {
   constexpr std::string_view name = "client=";
@@ -144,10 +94,10 @@ void ClientJoin::read_clients(const std::string& path, std::uint32_t folder) {
     } else if (!file.has_servers || names_a_client(line)) {
       line = from_time(line);
       const auto at = time.read(line);
-      const LineStart head = at ? start_of(line) : LineStart{};
-      file.has_servers |= !head.event.empty() && head.client.empty();
-      if (at && !head.client.empty()) {
-        client_line(*at, head.client, event_named(head.event), head.rest);
+      const LineHead head = at ? head_of(fields_of(line)) : LineHead{};
+      file.has_servers |= !head.event.empty() && head.name.empty();
+      if (at && !head.name.empty()) {
+        client_line(*at, head.name, head.id, head.rest);
       }
     }
   };
@@ -222,27 +172,22 @@ void ClientJoin::read_servers(std::uint32_t folder) {
     if (file.folder != folder || !file.has_servers) {
       continue;
     }
-    TimeReader time;
-    HeadReader heads;
     LogWriterName writer{0, std::filesystem::path{file.path}.parent_path()};
-    const auto take = [&](std::string_view line) {
-      const auto at = time.read(line);
-      const LineStart head = at ? heads.read(line) : LineStart{};
-      if (!at || head.event.empty() || !head.client.empty()) {
+    const auto take = [&](Micros at, std::string_view line) {
+      const LineHead head = head_of(fields_of(line));
+      if (head.event.empty() || head.author == Author::client) {
         return;
       }
       const std::uint32_t servers = servers_of(folder, head.phase);
       writer.first = head.node;
-      const Event event = event_named(head.event);
-      servers_[servers].lives.line(*at, writer, event, head.rest);
-      if (event == Event::request && !operations_.empty()) {
-        request_line(*at, servers, head.node, head.rest);
+      servers_[servers].lives.line(at, writer, head.id, head.rest);
+      if (head.id == Event::request && !operations_.empty()) {
+        request_line(at, servers, head.node, head.rest);
       } else {
-        servers_[servers].foreign_writes.line(*at, head.node, event, head.rest);
+        servers_[servers].foreign_writes.line(at, head.node, head.id, head.rest);
       }
     };
-    FileTally unused;
-    static_cast<void>(read_log_lines(file.path, take, unused));
+    static_cast<void>(read_timed_lines({file.path}, take));
   }
   for (std::size_t i = first; i < servers_.size(); ++i) {
     const std::uint32_t phase = servers_[i].phase;  // 0: another system's

@@ -7,9 +7,10 @@
 #include <string_view>
 #include <utility>
 
+#include "common/core/transformed.h"
 #include "common/kv/names.h"
 #include "tools/logs/files/log_files.h"
-#include "tools/logs/intervals.h"
+#include "tools/logs/model/intervals.h"
 #include "tools/logs/trace/causes.h"
 
 namespace kv::logs {
@@ -37,11 +38,9 @@ std::vector<Notable> unusual_among(std::vector<Notable> all) {
 
 /// When something had a fault, or a server left out the steps that a close-up shows.
 std::vector<Interval> unusual_times(const Group& group) {
-  std::vector<Interval> times = group.skipped_lines().without_steps();
-  std::ranges::copy(group.skipped_lines().without_requests(), std::back_inserter(times));
-  for (const auto find : {troubles_of, dead_roles_of}) {
-    std::ranges::transform(find(group.marks(), INT64_MAX), std::back_inserter(times),
-                           &Trouble::when);
+  std::vector<Interval> times = transformed(group.log().timeline().troubles(), &Trouble::when);
+  for (const Level level : {Level::debug, Level::info}) {
+    std::ranges::copy(group.log().gaps(level), std::back_inserter(times));
   }
   return united(std::move(times));
 }
@@ -128,7 +127,7 @@ Result<std::vector<CloseUp>> look_closely(const Group& run, const std::vector<No
   }
   const Causes causes{{.phase = run.phase(),
                        .nodes = std::max<std::uint32_t>(1, run.nodes()),
-                       .marks = run.marks(),
+                       .timeline = run.log().timeline(),
                        .doubts = run.doubts(),
                        .waits = run.waits(),
                        .zero = zero.value_or(run.load_span().begin)}};
@@ -184,14 +183,12 @@ Result<std::vector<Step>> read_steps_around_proof(const Group& run) {
       run.judgement().verdict != Verdict::no || !std::filesystem::exists(path, unknown)) {
     return steps;
   }
-  TimeReader time;
-  FileTally unused;
-  const auto take = [&](std::string_view line) {
-    if (const auto at = time.read(line); at && steps.size() < Traces::way_steps_max) {
-      steps.push_back(step_of(*at, fields_of(line)));
+  const auto take = [&steps](Micros at, std::string_view line) {
+    if (steps.size() < Traces::way_steps_max) {
+      steps.push_back(step_of(at, fields_of(line)));
     }
   };
-  if (const Result<> read = read_lines(path, take, unused); !read) {
+  if (const Result<> read = read_timed_lines({path}, take); !read) {
     return read.error();
   }
   return steps;

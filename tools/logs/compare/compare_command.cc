@@ -100,8 +100,7 @@ Result<logs::UsualOperations> usual_operations_of(const logs::Group& group) {
     return read.error();
   }
   const logs::Group& run = is_demo ? script : group;
-  return logs::usual_operations_in(logs::logs_among(run.files().readable), group.phase(),
-                                   run.marks());
+  return logs::usual_operations_in(logs::logs_among(run.files().readable), run.log());
 }
 
 /// Files that can't be read become notes.

@@ -10,9 +10,7 @@
 #include <utility>
 
 #include "common/checker/plain_history.h"
-#include "common/core/utf8.h"
 #include "common/kv/names.h"
-#include "tools/logs/model/step.h"
 
 namespace kv::logs {
 namespace {
@@ -29,16 +27,9 @@ std::optional<Wait::Kind> wait_of(Event event) {
              : std::nullopt;
 }
 
-/// Whether this event starts an election of Raft or a ballot of Paxos.
-bool is_campaign(Event event, std::string_view fields) {
-  return event == Event::candidate ||
-         (event == Event::prepare && find_field(fields, "role").value_or("") == "proposer");
-}
-
 /// Whether copies of a server's log would add to the sum of these events.
 bool counts_once(Event event) {
-  return event == Event::request || event == Event::answer || event == Event::candidate ||
-         event == Event::prepare || event == Event::retry;
+  return event == Event::request || event == Event::answer || event == Event::retry;
 }
 
 Micros micros_of(sim::HistoryTime time) {
@@ -119,6 +110,7 @@ Judgement worse_of(Judgement one, Judgement other) {
 Result<> Group::read(const std::string& path) {
   clients_.begin_source();
   file_ = {.path = path, .lines_before = tally_.lines};
+  file_.is_default_log = is_default_client_log(path);
   file_.is_borrowed = share_ && share_->borrowed.contains(path);
   histories_.begin_file(path, tally_.lines);
   logged_.begin_file(path, tally_.lines);
@@ -163,8 +155,12 @@ void Group::finish(const sim::CheckLimits& limits) {
 
 void Group::end_reading() {
   file_.is_borrowed = false;
-  apply_share();
-  std::ranges::stable_sort(marks_, {}, &Mark::at);
+  if (share_) {
+    clients_.switch_off(share_->switched_off);
+    servers_.switch_off(share_->switched_off);
+    std::ranges::for_each(share_->unwatched, [this](const Step& step) { keep(step); });
+  }
+  log_.finish();
   end_doubts();
   // Requests without an answer in any file: the result is unknown.
   const std::string lone_end =
@@ -172,7 +168,7 @@ void Group::end_reading() {
         const sim::Operation& operation = open.operation;
         const Micros call = micros_of(operation.call);
         add_clients({.verb = operation.verb, .call = call, .end = std::nullopt}, open.source,
-                    operation, op);
+                    operation, op, open.known);
         hold_logged(open, op);
       });
   if (!lone_end.empty()) {
@@ -186,7 +182,7 @@ void Group::end_reading() {
   }
   // Requests without an answer in any server's log: the server died, unless it skipped lines.
   const std::vector<Interval> spans = servers_.spans();
-  const bool are_whole = !spans.empty() && skipped_.without_requests().empty();
+  const bool are_whole = !spans.empty() && log_.gaps(Level::info).empty();
   for (std::uint64_t i = servers_.asked(); i < server_requests_ && are_whole; ++i) {
     servers_.add({.call = spans.back().end});
   }
@@ -196,10 +192,11 @@ void Group::end_reading() {
 void Group::end_doubts() {
   for (const auto& [name, number] : std::exchange(open_doubts_, {})) {
     KeyInDoubt& open = doubts_[number];
-    const auto down = std::ranges::find_if(marks_, [&](const Mark& mark) {
-      return mark.kind == Mark::Kind::down && mark.node == open.node && mark.at >= open.when.begin;
-    });
-    open.when.end = down == marks_.end() ? open.when.end : down->at;
+    for (const Trouble& fault : log_.timeline().faults(open.when)) {
+      if (fault.fault.crashes(open.node) && fault.when.begin >= open.when.begin) {
+        open.when.end = std::min(open.when.end, fault.when.begin);
+      }
+    }
   }
 }
 
@@ -266,42 +263,43 @@ void Group::odd_line(std::string_view text) {
 // --- logs ----------------------------------------------------------------------------------------
 
 void Group::log_line(Micros at, std::string_view text) {
-  std::string_view fields = fields_of(text);
-  const std::string_view all = fields;
-  std::string_view client;
-  bool cluster = false;
-  std::uint32_t phase = 0;
-  std::uint32_t node = 1;  // the only process of phase 1 does not log it
-  Field field;
-  while (next_field(fields, field)) {
-    if (field.name == "event") {
-      const Event event = event_named(field.value);
-      if (!client.empty()) {
-        file_.has_event = !fields.empty();
-        return seen_.again(text) ? void(++repeated_) : client_line(at, client, event, fields);
-      }
-      file_.is_servers = true;
-      if (file_.is_borrowed || (share_ && share_->phase != 0 && phase != share_->phase)) {
-        return;
-      }
-      phase_ = phase_ == 0 ? phase : phase_;
-      nodes_ = std::max(nodes_, node);
-      if ((cluster || counts_once(event)) && seen_.again(text)) {
-        return void(++repeated_);
-      }
-      return cluster ? cluster_line(at, event, all) : server_line(at, node, event, all);
-    }
-    if (field.name == "client") {
-      client = field.value;
-    } else if (field.name == "node") {
-      node = static_cast<std::uint32_t>(number_of(field.value).value_or(0));
-    } else if (field.name == "process") {
-      cluster = field.value == "cluster";
-    } else if (field.name == "phase") {
-      phase = static_cast<std::uint32_t>(number_of(field.value).value_or(0));
+  const LineHead head = head_of(fields_of(text));
+  if (head.event.empty()) {
+    ++not_understood_;
+  } else if (head.name.empty()) {
+    file_.is_servers = true;
+    run_line(at, text, head);
+  } else {
+    file_.has_event = !head.rest.empty();
+    if (!seen_.again(text)) {
+      client_line(at, head.name, head.id, head.rest);
+    } else if (!file_.is_borrowed && !file_.is_default_log) {  // the source of client.log
+      ++repeated_;
     }
   }
-  ++not_understood_;
+}
+
+/// A line of a server, or of the cluster. A simulator's clients have no names, and don't count.
+void Group::run_line(Micros at, std::string_view text, const LineHead& head) {
+  if (file_.is_borrowed || head.author == Author::client ||
+      (share_ && share_->phase != 0 && head.phase != share_->phase)) {
+    return;
+  }
+  const bool changes_model = log_.skim(head);
+  if ((changes_model || counts_once(head.id)) && head.id != Event::started && seen_.again(text)) {
+    ++repeated_;
+    return;
+  }
+  if (changes_model) {
+    keep(step_of(at, fields_of(text)));
+  }
+  if (head.author == Author::server) {
+    server_line(at, head.node, head.id, head.rest);
+  } else if (head.id == Event::cannot_tell) {  // the judge knows more than its history shows
+    histories_.doubt({.why = text_in(head.rest, "why"), .hides = true});
+  } else if (head.id == Event::cluster_stopped && find_field(head.rest, "messages_sent")) {
+    totals_.line(at, 0, head.rest);  // the judge counts for its nodes
+  }
 }
 
 // --- a client's ----------------------------------------------------------------------------------
@@ -345,7 +343,7 @@ void Group::client_line(Micros at, std::string_view client, Event event, std::st
                .end = at,
                .latency_ns = client_log_.latency_ns(),
                .reached_a_server = event == Event::answer},
-              clients_.source(), operation, client_log_.ended_op());
+              clients_.source(), operation, client_log_.ended_op(), ended.known);
   hold_logged(ended, client_log_.ended_op());
 }
 
@@ -380,29 +378,23 @@ void Group::hold_logged(ClientOperation& logged, std::string_view op) {
 // --- a server's ----------------------------------------------------------------------------------
 
 void Group::server_line(Micros at, std::uint32_t node, Event event, std::string_view fields) {
-  if (event == Event::answer) {
-    return server_answer(at, fields);
+  const bool is_operation = event == Event::request || event == Event::answer;
+  if (is_operation && is_address_probe(find_field(fields, "op").value_or(""), fields)) {
+    return;
   }
-  skipped_.line(at, node, event, fields);
-  if (event == Event::request) {
-    server_requests_ += is_at_door(fields) ? 1 : 0;
-    keep_asked_node(node, fields);
+  if (event == Event::answer) {
+    server_answer(at, fields);
+  } else if (event == Event::request && is_at_door(fields)) {
+    ++server_requests_;
+    outcomes_.add_request(at, node, fields);
   } else if (event == Event::totals) {
     totals_.line(at, node, fields);
   } else if (event == Event::started) {
     totals_.started(at, node);
   } else if (event == Event::retry) {
     ++retries_;
-  } else if (event == Event::leader) {
-    mark({.at = at, .kind = Mark::Kind::leader, .node = node, .what = "leads"});
   } else if (is_campaign(event, fields)) {
     ++elections_;
-    mark({.at = at, .kind = Mark::Kind::campaign, .node = node, .what = "campaigns"});
-  } else if (event == Event::role_died || event == Event::role_born) {
-    mark({.at = at,
-          .kind = event == Event::role_died ? Mark::Kind::role_died : Mark::Kind::role_born,
-          .node = node,
-          .what = text_in(fields, "role")});
   } else if (const auto kind = wait_of(event)) {
     wait_line(at, node, *kind, fields);
   }
@@ -476,55 +468,12 @@ void Group::server_answer(Micros at, std::string_view fields) {
   const Finished finished{
       .verb = *verb, .status = *status, .call = call, .end = at, .latency_ns = us * 1000};
   servers_.add(finished);
-  keep_if_hindered(finished, op);
+  outcomes_.add_answer(op, finished);
 }
 
 std::uint64_t Group::hidden_aborts() const {
   const std::uint64_t answered = servers_.of(Status::aborted);
   return retries_ + answered - std::min(answered, operations().of(Status::aborted));
-}
-
-// --- the cluster's -------------------------------------------------------------------------------
-
-void Group::cluster_line(Micros at, Event event, std::string_view fields) {
-  const auto node = static_cast<std::uint32_t>(number_in(fields, "on"));
-  members_.see(step_of(at, fields));
-  if (event == Event::cluster_started) {
-    nodes_ = std::max(nodes_, static_cast<std::uint32_t>(number_in(fields, "replicas")));
-    is_foreign_ = find_field(fields, "engine").has_value();
-  } else if (event == Event::fault_begins || event == Event::fault_ends) {
-    mark({.at = at,
-          .kind = event == Event::fault_ends ? Mark::Kind::fault_ends : Mark::Kind::fault_begins,
-          .node = node,
-          .what = escaped(text_in(fields, "what")),
-          .fault = fault_in(fields)});
-  } else if (event == Event::replica_ended || event == Event::replica_ready) {
-    mark({.at = at,
-          .kind = event == Event::replica_ready ? Mark::Kind::up : Mark::Kind::down,
-          .node = node,
-          .what = text_in(fields, "how")});
-  } else if ((event == Event::cluster_ready || event == Event::member_change) && !is_foreign_ &&
-             !members_.now().empty()) {
-    mark({.at = at, .kind = Mark::Kind::members, .what = {}, .members = members_.now()});
-  } else if (event == Event::cannot_tell) {  // the judge knows more than its history shows
-    histories_.doubt({.why = text_in(fields, "why"), .hides = true});
-  } else if (event == Event::healed) {
-    mark({.at = at, .kind = Mark::Kind::healed, .node = 0, .what = "all links are whole"});
-  } else if (event == Event::cluster_stopped) {
-    if (find_field(fields, "messages_sent")) {  // the judge counts for its nodes
-      totals_.line(at, 0, fields);
-    }
-    mark({.at = at,
-          .kind = Mark::Kind::healed,
-          .node = 0,
-          .what = std::string{cluster_stopped_text}});
-  }
-}
-
-void Group::mark(Mark mark) {
-  if (marks_.size() < marks_max) {
-    marks_.push_back(std::move(mark));
-  }
 }
 
 // --- histories -----------------------------------------------------------------------------------
@@ -550,11 +499,16 @@ void Group::history_line(std::string_view text) {
   histories_.add(operation_, tally_.lines);
   operation_.key.resize(key_bytes);
   const std::chrono::nanoseconds wall{wall_ns_};
-  operation_.call += wall;
+  Finished finished{.verb = operation_.verb,
+                    .status = operation_.result,
+                    .call = micros_of(operation_.call + wall),
+                    .node = judged_node_in(text)};
   if (operation_.returned != sim::never_returned) {
-    operation_.returned += wall;
+    finished.end = micros_of(operation_.returned + wall);
+    finished.latency_ns =
+        static_cast<std::uint64_t>((operation_.returned - operation_.call).count());
   }
-  add_history(operation_, id_, judged_node_in(text));
+  add_clients(finished, clients_.source(), operation_, id_);
 }
 
 /// Parses into operation_ and id_. Lines in the load generator's format need no JSON parser.
@@ -574,22 +528,10 @@ Result<> Group::read_operation(std::string_view text) {
   return {};
 }
 
-void Group::add_history(const sim::Operation& operation, std::string_view id, std::uint32_t node) {
-  Finished finished{.verb = operation.verb,
-                    .status = operation.result,
-                    .call = micros_of(operation.call),
-                    .node = node};
-  if (operation.returned != sim::never_returned) {
-    finished.end = micros_of(operation.returned);
-    finished.latency_ns = static_cast<std::uint64_t>((operation.returned - operation.call).count());
-  }
-  add_clients(finished, clients_.source(), operation, id);
-}
-
 void Group::add_clients(const Finished& finished, std::size_t source,
-                        const sim::Operation& operation, std::string_view id) {
+                        const sim::Operation& operation, std::string_view id, bool has_value) {
   clients_.add(finished, source);
-  keep_if_hindered(finished, id);
+  outcomes_.add_clients(id, finished, operation, has_value);
   if (slow_.wants(finished, id)) {
     slow_.show(finished, std::string{name_of(operation.verb)} + " " + operation.key,
                std::string{id}, operation.client);

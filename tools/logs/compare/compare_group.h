@@ -1,5 +1,5 @@
-// Everything in the logs of one run: the clients' operations, the servers' counts, the faults, and
-// whether the clients' view was linearizable.
+// The figures of one finished run: its operations, the servers' counts, and whether the clients'
+// view was linearizable. What happened to the cluster is in its RunLog, as for the steps.
 //
 // There are three kinds of lines, recognized by their content: histories (JSON), clients' logs
 // (client=…) and servers' logs. Operations come from the clients. If there are no files of clients,
@@ -20,32 +20,23 @@
 #include "common/core/result.h"
 #include "tools/logs/client_log.h"
 #include "tools/logs/compare/judged_history.h"
+#include "tools/logs/compare/outcomes.h"
 #include "tools/logs/compare/server_totals.h"
 #include "tools/logs/compare_stats.h"
 #include "tools/logs/files/log_lines.h"
-#include "tools/logs/model/members.h"
+#include "tools/logs/files/seen_lines.h"
+#include "tools/logs/model/run_log.h"
 #include "tools/logs/run_share.h"
-#include "tools/logs/seen_lines.h"
-#include "tools/logs/skipped_lines.h"
 #include "tools/logs/slow_operations.h"
 
 namespace kv::logs {
-
-/// A write that failed or waited.
-struct HinderedWrite {
-  Interval when;
-  std::uint64_t op = 0;  // its hash
-};
 
 class Group {
  public:
   /// How many operations are kept: see JudgedHistory.
   static constexpr std::size_t judged_max = 1'000'000;
-  static constexpr std::size_t marks_max = 20'000;
   static constexpr std::size_t doubts_max = 20'000;
   static constexpr std::size_t waits_max = 100'000;
-  static constexpr std::size_t hindered_max = 20'000;
-  static constexpr std::size_t asked_nodes_max = 100'000;
 
   explicit Group(std::string name, std::string folder = {}, std::size_t held_max = judged_max)
       : name_(std::move(name)),
@@ -82,7 +73,9 @@ class Group {
   bool has_history() const { return has_history_; }
   /// The operations that the servers logged.
   const OperationStats& operations_at_servers() const { return servers_; }
-  const SkippedLines& skipped_lines() const { return skipped_; }
+  const Outcomes& outcomes() const { return outcomes_; }
+  /// Complete after end_reading().
+  const RunLog& log() const { return log_; }
   /// When operations() lacks some, because only the servers' logs have them. Sorted.
   std::vector<Interval> unseen_times() const;
   const ServerTotals& server_totals() const { return totals_; }
@@ -91,17 +84,12 @@ class Group {
   /// Aborts that no client's log or history shows, because the write was tried again.
   std::uint64_t hidden_aborts() const;
   std::uint64_t elections() const { return elections_; }
-  /// The replicas are another system's. Their logs don't tell their syncs and elections.
-  bool is_foreign() const { return is_foreign_; }
-  bool has_replicas() const { return nodes_ > 1; }
-  std::uint32_t nodes() const { return nodes_; }
-  std::uint32_t phase() const { return phase_; }  // 0: no server's line says it
-  const std::vector<Mark>& marks() const { return marks_; }
+  bool is_foreign() const { return log_.facts().is_foreign; }
+  bool has_replicas() const { return nodes() > 1; }
+  std::uint32_t nodes() const { return log_.facts().nodes; }
+  std::uint32_t phase() const { return log_.facts().phase; }
   const std::vector<KeyInDoubt>& doubts() const { return doubts_; }
   const std::vector<Wait>& waits() const { return waits_; }
-  const std::vector<HinderedWrite>& hindered_writes() const { return hindered_; }
-  /// The node that the client asked; 0: not known.
-  std::uint32_t node_asked_for(const HinderedWrite& write) const;
   const SlowOperations& slow() const { return slow_; }
   /// Before the first file: see SlowOperations.
   void look_for(const Interval& within, std::string op) { slow_.look_for(within, std::move(op)); }
@@ -127,6 +115,7 @@ class Group {
     bool is_history = false;  // it has an operation in JSON
     bool is_servers = false;
     bool is_borrowed = false;                 // see RunShare
+    bool is_default_log = false;              // of a client
     bool has_event = false;                   // the last line
     std::string first_odd;                    // the error of the first line that belongs to neither
     std::optional<sim::JepsenReader> jepsen;  // it has all further lines
@@ -141,10 +130,10 @@ class Group {
   void odd_line(std::string_view text);
   void client_line(Micros at, std::string_view client, Event event, std::string_view fields);
   void weigh_unfinished(const std::string& key, std::string_view fields);
+  void run_line(Micros at, std::string_view text, const LineHead& head);
+  void keep(Step step);
   void server_line(Micros at, std::uint32_t node, Event event, std::string_view fields);
   void server_answer(Micros at, std::string_view fields);
-  void cluster_line(Micros at, Event event, std::string_view fields);
-  void mark(Mark mark);
   void wait_line(Micros at, std::uint32_t node, Wait::Kind kind, std::string_view fields);
   void doubt_line(Micros at, std::uint32_t node, Event event, std::string_view fields);
   void end_doubts();
@@ -154,17 +143,13 @@ class Group {
   void add_jepsen(sim::Operation operation, std::uint64_t line);
   void history_line(std::string_view text);
   Result<> read_operation(std::string_view text);
-  void add_history(const sim::Operation& operation, std::string_view id, std::uint32_t node = 0);
   void add_clients(const Finished& finished, std::size_t source, const sim::Operation& operation,
-                   std::string_view id);
+                   std::string_view id, bool has_value = true);
   void hold_logged(ClientOperation& logged, std::string_view op);
   std::string place() const;
   std::uint32_t store_of(std::string_view op) const;
   std::uint32_t store_at(Micros at) const;
   static std::string key_in_store(std::string key, std::uint32_t store);
-  void apply_share();
-  void keep_asked_node(std::uint32_t node, std::string_view fields);
-  void keep_if_hindered(const Finished& operation, std::string_view op);
   void allow_for_foreign_writes();
 
   std::string name_;
@@ -177,20 +162,14 @@ class Group {
   OperationStats servers_;
   std::uint64_t server_requests_ = 0;
   ServerTotals totals_;
-  SkippedLines skipped_;
+  Outcomes outcomes_;
+  RunLog log_;
   std::uint64_t retries_ = 0;  // by coordinators of 2PC
   std::uint64_t elections_ = 0;
-  std::uint32_t nodes_ = 0;
-  Members members_;
-  std::uint32_t phase_ = 0;
-  bool is_foreign_ = false;
   bool has_history_ = false;
-  std::vector<Mark> marks_;
   std::vector<KeyInDoubt> doubts_;
   std::vector<Wait> waits_;
   std::map<std::string, std::size_t> open_doubts_;  // by node and transaction
-  std::vector<HinderedWrite> hindered_;
-  std::map<std::uint64_t, std::uint32_t> asked_nodes_;  // by the hash of the operation
   SlowOperations slow_;
   File file_;
   SeenLines seen_;

@@ -1,7 +1,7 @@
-// What a Group does with its share of the logs (see RunShare), with logs that are only a sample,
-// and with writes that a fault hindered.
+// What a Group does with its share of the logs (see RunShare), and with logs that are only a
+// sample.
 #include <algorithm>
-#include <iterator>
+#include <utility>
 
 #include "common/core/hash.h"
 #include "tools/logs/compare/compare_group.h"
@@ -52,49 +52,23 @@ std::string Group::key_in_store(std::string key, std::uint32_t store) {
   return store == 0 ? std::move(key) : key + " (store " + std::to_string(store + 1) + ")";
 }
 
-void Group::apply_share() {
-  if (!share_) {
-    return;
+/// A server that ends in order while all are stopped has not crashed.
+void Group::keep(Step step) {
+  const auto is_near = [&step](const Interval& off) {
+    return step.at + shutdown_max_us >= off.begin && step.at < off.end;
+  };
+  if (step.id != Event::replica_ended || text_in(step.rest, "how") != "exit status 0" || !share_ ||
+      std::ranges::none_of(share_->switched_off, is_near)) {
+    log_.keep(std::move(step));
   }
-  clients_.switch_off(share_->switched_off);
-  servers_.switch_off(share_->switched_off);
-  std::ranges::copy(share_->marks, std::back_inserter(marks_));
-  std::erase_if(marks_, [this](const Mark& mark) {
-    return mark.kind == Mark::Kind::down && mark.what == "exit status 0" &&
-           std::ranges::any_of(share_->switched_off, [&mark](const Interval& off) {
-             return mark.at + shutdown_max_us >= off.begin && mark.at < off.end;
-           });
-  });
-}
-
-void Group::keep_asked_node(std::uint32_t node, std::string_view fields) {
-  if (asked_nodes_.size() < asked_nodes_max && find_field(fields, "transport")) {
-    asked_nodes_.try_emplace(hash_of(find_field(fields, "op").value_or("")), node);
-  }
-}
-
-void Group::keep_if_hindered(const Finished& operation, std::string_view op) {
-  const Interval when{operation.call, operation.end.value_or(operation.call)};
-  const bool failed =
-      operation.status > Status::conflict && operation.status != Status::bad_request;
-  if (changes_something(operation.verb) && operation.reached_a_server &&
-      (failed || when.end - when.begin >= OperationStats::drawn_outage_least) &&
-      hindered_.size() < hindered_max) {
-    hindered_.push_back({.when = when, .op = hash_of(op)});
-  }
-}
-
-std::uint32_t Group::node_asked_for(const HinderedWrite& write) const {
-  const auto found = asked_nodes_.find(write.op);
-  return found == asked_nodes_.end() ? 0 : found->second;
 }
 
 std::vector<Interval> Group::unseen_times() const {
-  return seen_by_clients() ? std::vector<Interval>{} : skipped_.without_requests();
+  return seen_by_clients() ? std::vector<Interval>{} : log_.gaps(Level::info);
 }
 
 void Group::allow_for_foreign_writes() {
-  const std::vector<Interval> gaps = skipped_.without_requests();
+  const std::vector<Interval> gaps = log_.gaps(Level::info);
   for (const Interval& gap : gaps) {
     logged_.allow_for(
         {.source = ForeignWrite::Source::gap, .visible_from = gap.begin, .done_at = gap.end});

@@ -8,7 +8,8 @@
 #include <utility>
 
 #include "common/core/quorum.h"
-#include "tools/logs/intervals.h"
+#include "common/core/transformed.h"
+#include "tools/logs/model/intervals.h"
 
 namespace kv::logs {
 namespace {
@@ -35,28 +36,8 @@ constexpr std::uint32_t reach_nodes_max = 64;
 /// How much of the time with requests had at least one problem.
 double troubled_seconds(const Group& group) {
   const std::vector<Interval> spans = group.operations().served_spans();
-  if (spans.empty()) {
-    return 0;
-  }
-  std::vector<Trouble> troubles = troubles_of(group.marks(), spans.back().end);
-  std::ranges::sort(troubles, {}, [](const Trouble& trouble) { return trouble.when.begin; });
-  Micros sum = 0;
-  for (const Interval& span : spans) {
-    Micros until = span.begin;
-    for (const Trouble& trouble : troubles) {
-      const Micros begin = std::max(until, trouble.when.begin);
-      const Micros end = std::min(span.end, trouble.when.end);
-      sum += std::max<Micros>(0, end - begin);
-      until = std::max(until, end);
-    }
-  }
-  return static_cast<double>(sum) * 1e-6;
-}
-
-std::vector<Trouble> troubles_and_dead_roles(const Group& group) {
-  std::vector<Trouble> all = troubles_of(group.marks(), INT64_MAX);
-  std::ranges::move(dead_roles_of(group.marks(), INT64_MAX), std::back_inserter(all));
-  return all;
+  const std::vector<Interval> faults = transformed(group.log().timeline().faults(), &Trouble::when);
+  return static_cast<double>(total_length(spans) - total_length(without(spans, faults))) * 1e-6;
 }
 
 /// Whether this node reaches a majority that can vote, during these troubles.
@@ -95,17 +76,15 @@ void extend(std::vector<Interval>& times, const Interval& more) {
 }
 
 HopelessTimes hopeless_times_of(const Group& group) {
-  std::vector<Trouble> troubles = troubles_and_dead_roles(group);
-  std::ranges::sort(troubles, {}, [](const Trouble& trouble) { return trouble.when.begin; });
+  const Timeline& timeline = group.log().timeline();
+  const std::vector<Trouble> troubles = timeline.troubles();
   std::set<Micros> changes;
   for (const Trouble& trouble : troubles) {
     changes.insert({trouble.when.begin, trouble.when.end});
   }
-  const MemberTimes members{group.marks(), group.nodes()};
-  for (const auto& [since, list] : members.lists()) {
+  for (const auto& [since, list] : timeline.member_lists()) {
     changes.insert(since);
   }
-  changes.erase(INT64_MIN);
   HopelessTimes times;
   times.at_node.resize(std::min(group.nodes(), reach_nodes_max) + 1);
   std::vector<const Trouble*> open;
@@ -118,7 +97,7 @@ HopelessTimes hopeless_times_of(const Group& group) {
     std::erase_if(open, [from](const Trouble* each) { return each->when.end <= from; });
     bool anywhere = !group.has_replicas();
     for (std::uint32_t node = 1; group.has_replicas() && node < times.at_node.size(); ++node) {
-      const bool reaches = reaches_majority(members.at(from), node, open);
+      const bool reaches = reaches_majority(timeline.members_at(from, group.nodes()), node, open);
       const auto stops = [node](const Trouble* each) {
         return each->node == node && each->fault.stops_node();
       };
@@ -143,14 +122,17 @@ HopelessTimes hopeless_times_of(const Group& group) {
 /// Whether each write that this outage hindered was sent to a replica that could not have written.
 bool is_excused(const Group& group, const Interval& outage, const HopelessTimes& hopeless) {
   bool any = false;
-  for (const HinderedWrite& write : group.hindered_writes()) {
-    if (write.when.begin < outage.begin || write.when.begin >= outage.end) {
+  for (const Outcome& write : group.outcomes().all()) {
+    const bool is_hindered =
+        (write.status > Status::conflict && write.status != Status::bad_request) ||
+        write.when.end - write.when.begin >= OperationStats::drawn_outage_least;
+    if (!changes_something(write.verb) || !is_hindered || (!write.is_answered && write.node == 0) ||
+        write.when.begin < outage.begin || write.when.begin >= outage.end) {
       continue;
     }
-    const std::uint32_t node = group.node_asked_for(write);
     const auto meanwhile = [&write](const Interval& time) { return overlap(time, write.when); };
-    if (node >= hopeless.at_node.size() ||
-        std::ranges::none_of(hopeless.at_node[node], meanwhile)) {
+    if (write.node >= hopeless.at_node.size() ||
+        std::ranges::none_of(hopeless.at_node[write.node], meanwhile)) {
       return false;
     }
     any = true;
@@ -184,28 +166,20 @@ NodeSet dispensable_nodes(const Group& group, const std::vector<Interval>& fault
   return dispensable;
 }
 
-void weigh_trials(const Group& group, const NodeSet& dispensable, Row& row) {
-  NodeSet crashed;
-  bool names_leader = false;
-  for (const Mark& mark : group.marks()) {
-    names_leader |= mark.kind == Mark::Kind::leader;
-    if (mark.kind == Mark::Kind::down && group.operations().reads_back_across(mark.at)) {
-      crashed.insert(mark.node);
-    }
-  }
-  row.is_opaque = group.is_foreign() && !names_leader;
-  const std::size_t needed = row.is_opaque ? group.nodes() : 1;
-  row.wrote_without_replica = dispensable.size() >= needed;
-  row.read_after_crash = crashed.size() >= needed;
-}
-
 /// A slow link stops no write of any phase, and a lost majority stops those of all. So neither
 /// tests anything. A write at a node without a majority says nothing about the majority.
 void count_outages(const Group& group, Row& row) {
   const HopelessTimes hopeless = hopeless_times_of(group);
   std::vector<Interval> faults;
   std::vector<Interval> of_replicas;  // or of links, but not only of a role
-  for (const Trouble& trouble : troubles_of(group.marks(), INT64_MAX)) {
+  NodeSet crashed;                    // between a write and a read
+  const Timeline& timeline = group.log().timeline();
+  for (const Trouble& trouble : timeline.faults()) {
+    const bool is_crash = trouble.fault.kind == Fault::Kind::crash;
+    row.went_down |= is_crash;
+    if (is_crash && group.operations().reads_back_across(trouble.when.begin)) {
+      crashed.insert(trouble.node);
+    }
     if (!trouble.fault.only_delays()) {
       faults.push_back(trouble.when);
     }
@@ -227,12 +201,11 @@ void count_outages(const Group& group, Row& row) {
     row.outages_survived += survived ? 1 : 0;
     row.majority_stood_still |= failed && outages[i].end >= outages[i].begin + election_us_max;
   }
-  weigh_trials(group, dispensable_nodes(group, of_replicas, hopeless), row);
-  for (const Mark& mark : group.marks()) {
-    row.went_down |= mark.kind == Mark::Kind::down;
-    row.acceptors_failed +=
-        mark.kind == Mark::Kind::role_died && role_named(mark.what) == Role::acceptor ? 1 : 0;
-  }
+  row.is_opaque = group.is_foreign() && timeline.leaders().empty();
+  const std::size_t needed = row.is_opaque ? group.nodes() : 1;
+  row.wrote_without_replica = dispensable_nodes(group, of_replicas, hopeless).size() >= needed;
+  row.read_after_crash = crashed.size() >= needed;
+  row.acceptors_failed = timeline.dead_roles(Role::acceptor).size();
 }
 
 double quantile_in_us(const load::Histogram& latency, double share) {
@@ -272,11 +245,8 @@ bool faults_outweigh(const Group& group, double writes) {
   }
   const OperationStats& logged = group.operations_at_servers();
   const std::uint64_t harmless = logged.writes_answered() + logged.of(Status::bad_request);
-  const Interval load = group.load_span();
   return logged.writes_asked() > harmless + logged.writes_answered() / failed_one_in ||
-         std::ranges::any_of(troubles_and_dead_roles(group), [&load](const Trouble& trouble) {
-           return overlap(trouble.when, load);
-         });
+         !group.log().timeline().troubles(group.load_span()).empty();
 }
 
 void count_costs(const Group& group, Row& row) {
@@ -303,7 +273,7 @@ void count_costs(const Group& group, Row& row) {
   }
   std::optional<WriteCosts> costs;
   if (counts.counts_writes_apart()) {
-    costs = counts.write_costs(group.operations(), troubles_of(group.marks(), INT64_MAX));
+    costs = counts.write_costs(group.operations(), group.log().timeline().faults());
   } else if (group.is_foreign() ||  // the judge keeps its nodes busy
              (counted_s > 0 && *writes >= busy_writes_per_second * counted_s)) {
     row.costs_are_bounds = true;
@@ -334,13 +304,13 @@ void tell_of_other_clients(const Group& group, Row& row) {
   if (const std::uint64_t others = operations_of_others(group); others > 0) {
     row.notes.push_back(fmt::format(
         "clients without a log, such as bench, made {}{} more operation{}{}",
-        group.skipped_lines().without_requests().empty() ? "" : ">", others, others == 1 ? "" : "s",
+        group.log().gaps(Level::info).empty() ? "" : ">", others, others == 1 ? "" : "s",
         row.messages_per_write ? "; only costs count them" : ""));
   }
 }
 
 void weigh_skipped_lines(const Group& group, Row& row) {
-  if (group.skipped_lines().without_requests().empty()) {
+  if (group.log().gaps(Level::info).empty()) {
     return;
   }
   row.is_sample = !group.seen_by_clients();

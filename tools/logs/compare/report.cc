@@ -10,7 +10,7 @@
 #include "common/core/utf8.h"
 #include "tools/logs/compare/report_page.h"
 #include "tools/logs/compare/run_words.h"
-#include "tools/logs/intervals.h"
+#include "tools/logs/model/intervals.h"
 #include "tools/logs/steps/scene_text.h"
 #include "tools/logs/trace/space_time.h"
 
@@ -105,9 +105,10 @@ json::array json_of(const std::vector<Trouble>& troubles, const Interval& span) 
   json::array list;
   for (const Trouble& trouble : troubles) {
     if (trouble.when.end > span.begin && trouble.when.begin < span.end) {
-      list.push_back(json::array{milliseconds_from(trouble.when.begin, span.begin),
-                                 milliseconds_from(trouble.when.end, span.begin), trouble.node,
-                                 trouble.what});
+      list.push_back(
+          json::array{milliseconds_from(trouble.when.begin, span.begin),
+                      milliseconds_from(std::min(trouble.when.end, span.end), span.begin),
+                      trouble.node, trouble.what});
     }
   }
   return list;
@@ -152,12 +153,12 @@ json::object json_of(const ReportedRun& run) {
   object["length_ms"] = milliseconds_from(span.end, span.begin);
   object["nodes"] = group.nodes();
   object["series"] = json_of(series, span);
-  object["troubles"] = json_of(troubles_of(group.marks(), span.end), span);
+  object["troubles"] = json_of(group.log().timeline().faults(), span);
   add_availability(object, group);
   json::array leaders;
-  for (const Mark& mark : group.marks()) {
-    if (mark.kind == Mark::Kind::leader && mark.at >= span.begin && mark.at <= span.end) {
-      leaders.push_back(json::array{milliseconds_from(mark.at, span.begin), mark.node});
+  for (const auto& [node, election] : group.log().timeline().leaders()) {
+    if (span.has(election.end)) {
+      leaders.push_back(json::array{milliseconds_from(election.end, span.begin), node});
     }
   }
   object["leaders"] = std::move(leaders);
@@ -179,9 +180,7 @@ json::object lesson_json(const ReportedRun& run) {
   json::object object = json_of(run);
   object["folder"] = run.group->folder();
   object["words"] = lesson_of(run.row);
-  std::vector<Trouble> dead = dead_roles_of(run.group->marks(), span.end);
-  std::erase_if(dead, [](const Trouble& role) { return role.fault.role != Role::acceptor; });
-  object["dead"] = json_of(dead, span);
+  object["dead"] = json_of(run.group->log().timeline().dead_roles(Role::acceptor), span);
   return object;
 }
 
@@ -230,7 +229,7 @@ json::value proof_bars_json(const ReportedRun& run) {
         {"label", bar_label(each)},
         {"wrong", &each == &proof[judgement.wrong]}});
   }
-  std::vector<Trouble> faults = troubles_of(run.group->marks(), span.end);
+  std::vector<Trouble> faults = run.group->log().timeline().faults();
   std::erase_if(faults, [&](const Trouble& fault) {
     return milliseconds_from(fault.when.end, span.begin) < in_ms(proof.front().call) ||
            milliseconds_from(fault.when.begin, span.begin) > in_ms(proof[judgement.wrong].returned);

@@ -21,9 +21,6 @@ namespace fs = std::filesystem;
 constexpr std::uint32_t no_run = ClientJoin::none;
 constexpr std::array<std::string_view, 5> phase_folders{
     "phase1_sockets", "phase2_rpc", "phase3_2pc", "phase4_paxos", "phase5_raft"};
-/// Where clients log by default, whatever they talk to.
-constexpr std::array<std::string_view, 3> default_logs{
-    "phase1_sockets/tcp_client.log", "phase1_sockets/udp_client.log", "phase2_rpc/rpc_client.log"};
 
 std::string last_name_of(const fs::path& folder) {
   const fs::path plain = folder.lexically_normal();
@@ -38,12 +35,6 @@ bool has_file(const fs::path& folder, std::string_view name) {
 /// Below a judge's folder are the program's own files, whatever they are called.
 Files files_of(const fs::path& folder) {
   return has_file(folder, judge_lock_file) ? files_directly_in(folder) : files_in(folder);
-}
-
-/// Also its rotated parts.
-bool is_default_log(const fs::path& path) {
-  const std::string end = last_name_of(path.parent_path()) + "/" + path.filename().string();
-  return std::ranges::any_of(default_logs, [&end](auto log) { return end.starts_with(log); });
 }
 
 /// A write belongs to each store that was served at its time.
@@ -154,7 +145,7 @@ void RunFinder::add_folder(const fs::path& path) {
     return last_name_of(each).starts_with("phase");
   });
   for (const fs::path& each : inside) {
-    const bool is_aside = each.filename() == "before" || each.filename() == "close_up";
+    const bool is_aside = each.filename() == before_folder || each.filename() == "close_up";
     const Kind kind = is_run(each) ? Kind::run : is_aside ? Kind::aside : Kind::other;
     folders_.push_back({.path = each, .kind = kind, .files = files_of(each)});
   }
@@ -170,7 +161,8 @@ void RunFinder::add_default_logs_beside(const fs::path& run) {
           return fs::equivalent(each.path, beside, unknown);
         })) {
       Files files{.readable = files_directly_in(beside).readable, .missed = {}};
-      std::erase_if(files.readable, [](const std::string& path) { return !is_default_log(path); });
+      std::erase_if(files.readable,
+                    [](const std::string& path) { return !is_default_client_log(path); });
       folders_.push_back({.path = beside, .kind = Kind::aside, .files = std::move(files)});
     }
   }
@@ -226,7 +218,8 @@ void RunFinder::weigh_files() {
     if (operation.servers == no_run || join_.servers()[operation.servers].folder == file.folder) {
       continue;
     }
-    defaults_are_shared_ = defaults_are_shared_ || (!use.shared && is_default_log(file.path));
+    defaults_are_shared_ =
+        defaults_are_shared_ || (!use.shared && is_default_client_log(file.path));
     use.shared = true;
     Folder& served = folders_[join_.servers()[operation.servers].folder];
     if (served.kind == Kind::other && folders_[file.folder].kind != Kind::aside) {
@@ -268,7 +261,7 @@ void RunFinder::add_runs_of(std::uint32_t number) {
 void RunFinder::describe_servers(FoundRun& run, const ClientJoin::Servers& servers) {
   RunShare& share = run.share;
   share.switched_off = servers.lives.switched_off();
-  share.marks = servers.lives.marks();
+  share.unwatched = servers.lives.unwatched();
   for (const ServerLife& life : servers.lives.all()) {
     if (life.store == share.store_starts.size()) {
       share.store_starts.push_back(life.when.begin);
@@ -291,7 +284,7 @@ bool RunFinder::stays_in_its_folder(std::uint32_t file) const {
   if (folder.runs.empty() || uses_[file].shared) {
     return false;
   }
-  if (!is_default_log(log.path)) {
+  if (!is_default_client_log(log.path)) {
     return true;
   }
   return uses_[file].answered && !defaults_are_shared_ && !folder.first_start;
@@ -401,7 +394,7 @@ void RunFinder::tell_what_is_left_out() {
              std::ranges::count(share.files.readable, file.path) > 0;
     };
     if (std::ranges::any_of(share.stores, is_own)) {
-      if (std::ranges::any_of(share.files.readable, is_default_log)) {
+      if (std::ranges::any_of(share.files.readable, is_default_client_log)) {
         found_.notes.push_back(last_name_of(folder.path) +
                                ": no server's log is here, so its clients may have talked to any "
                                "phase; name the servers' folder too");

@@ -1,5 +1,7 @@
 #include "tools/logs/compare/server_lives.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <cstdlib>
 #include <filesystem>
@@ -7,7 +9,7 @@
 #include <numeric>
 
 #include "tools/logs/files/log_lines.h"
-#include "tools/logs/intervals.h"
+#include "tools/logs/model/intervals.h"
 
 namespace kv::logs {
 namespace {
@@ -253,26 +255,25 @@ std::vector<Interval> ServerLives::switched_off() const {
   return off;
 }
 
-std::vector<Mark> ServerLives::marks() const {
-  std::vector<Mark> marks;
+std::vector<Step> ServerLives::unwatched() const {
+  std::vector<Step> steps;
   for (auto life = lives_.begin(); life != lives_.end(); ++life) {
-    if (is_watched(*life)) {
-      continue;
+    const auto add = [&](Micros at, std::string_view event) {
+      if (!is_watched(*life)) {
+        steps.push_back(
+            step_of(at, fmt::format("process=cluster event={} on={}", event, life->writer.first)));
+      }
+    };
+    if (life->start_logged) {
+      add(life->when.begin, "replica_ready");
     }
-    const std::uint32_t node = life->writer.first;
     const auto next = std::ranges::find(life + 1, lives_.end(), life->writer, &ServerLife::writer);
     // Without a stop and without a later start, the process may still run.
     if (life->stopped || next != lives_.end()) {
-      marks.push_back({.at = life->when.end,
-                       .kind = Mark::Kind::down,
-                       .node = node,
-                       .what = life->stopped ? "exit status 0" : "killed"});
-    }
-    if (life->start_logged) {
-      marks.push_back({.at = life->when.begin, .kind = Mark::Kind::up, .node = node, .what = {}});
+      add(life->when.end, life->stopped ? R"(replica_ended how="exit status 0")" : "replica_ended");
     }
   }
-  return marks;
+  return steps;
 }
 
 }  // namespace kv::logs

@@ -13,9 +13,7 @@
 #include <utility>
 #include <vector>
 
-#include "tools/logs/compare_stats.h"
-#include "tools/logs/model/event.h"
-#include "tools/logs/slow_operations.h"
+#include "tools/logs/model/step.h"
 
 namespace kv::logs {
 
@@ -51,8 +49,8 @@ class ServerLives {
   std::uint32_t stores() const { return stores_; }
   /// The times in which all servers were stopped on purpose, or not yet started. Sorted.
   std::vector<Interval> switched_off() const;
-  /// Ends and restarts of servers that no `quintet cluster` watched.
-  std::vector<Mark> marks() const;
+  /// Ends and restarts of servers that no `quintet cluster` watched, as it would have logged them.
+  std::vector<Step> unwatched() const;
 
  private:
   struct Milestone {

@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "tools/logs/files/log_lines.h"
-#include "tools/logs/intervals.h"
+#include "tools/logs/model/intervals.h"
 
 namespace kv::logs {
 namespace {

@@ -130,6 +130,13 @@ std::vector<std::string> logs_among(std::vector<std::string> files) {
   return files;
 }
 
+bool is_default_client_log(const std::string& path) {
+  const std::filesystem::path file = std::filesystem::path{path}.lexically_normal();
+  const std::string end = file.parent_path().filename() / file.filename();
+  return std::ranges::any_of(default_client_logs,
+                             [&end](auto log) { return end.starts_with(log); });
+}
+
 bool has_history_name(const std::string& path) {
   return has_ending(path, history_ending);
 }

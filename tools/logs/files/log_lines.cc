@@ -153,6 +153,24 @@ Result<> read_log_lines(const std::string& path, const std::function<void(std::s
       path, [&take](std::string_view line) { take(from_time(line)); }, tally);
 }
 
+Result<> read_timed_lines(const std::vector<std::string>& files,
+                          const std::function<void(std::int64_t, std::string_view)>& take) {
+  TimeReader time;
+  FileTally unused;
+  const auto take_timed = [&](std::string_view line) {
+    line = from_time(line);
+    if (const auto at = time.read(line)) {
+      take(*at, line);
+    }
+  };
+  for (const std::string& file : files) {
+    if (Result<> read = read_lines(file, take_timed, unused); !read) {
+      return read;
+    }
+  }
+  return {};
+}
+
 std::string_view from_time(std::string_view line) {
   const auto has_time_at = [line](std::size_t at) {
     return line[at + 4] == '-' && line[at + 10] == 'T' && line[at + 19] == '.' &&

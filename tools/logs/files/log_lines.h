@@ -9,6 +9,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "common/core/result.h"
 
@@ -42,6 +43,10 @@ inline std::string why_unreadable(const std::string& path) {
 /// As read_lines(), but removes what grep, docker compose or journalctl add before the time.
 Result<> read_log_lines(const std::string& path, const std::function<void(std::string_view)>& take,
                         FileTally& tally);
+
+/// As read_log_lines(), for the lines that have a time. It stops at the first file that fails.
+Result<> read_timed_lines(const std::vector<std::string>& files,
+                          const std::function<void(std::int64_t, std::string_view)>& take);
 
 /// The part of `line` from its time on; the whole line if it has no time near its beginning.
 std::string_view from_time(std::string_view line);

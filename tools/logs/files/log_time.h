@@ -16,4 +16,6 @@ struct Interval {
   bool operator==(const Interval&) const = default;
 };
 
+inline constexpr Interval all_time{INT64_MIN, INT64_MAX};
+
 }  // namespace kv::logs

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "common/core/quorum.h"
+#include "common/core/utf8.h"
 #include "tools/logs/files/log_lines.h"
 
 namespace kv::logs {
@@ -23,8 +24,12 @@ std::uint32_t node_struck_by(const Step& step) {
 
 std::vector<Change> ClusterState::see(const Step& step, const RunFacts& run) {
   Changes out;
-  if (step.id == Event::cluster_started || step.id == Event::simulated) {
-    *this = {};
+  const bool begins = step.id == Event::cluster_started || step.id == Event::simulated;
+  if (begins || step.id == Event::cluster_stopped) {
+    timeline_.end(step.at, [](const Trouble&) { return true; });
+  }
+  if (begins) {
+    timeline_ = std::exchange(*this, {}).timeline_;
   }
   if (step.id == Event::started || step.author == Author::cluster) {
     run_ = run;
@@ -38,6 +43,9 @@ std::vector<Change> ClusterState::see(const Step& step, const RunFacts& run) {
     on_cluster_step(step, out);
   } else if (step.author == Author::server) {
     on_server_step(step, out);
+  }
+  if (is_ready_ && !run_.is_foreign) {
+    timeline_.set_members(step.at, members_.now());
   }
   return is_stopping_ ? Changes{} : out;
 }
@@ -67,18 +75,23 @@ void ClusterState::on_cluster_step(const Step& step, Changes& out) {
     if (!heal(fault_in(step.rest).links).empty() && !has_faulty_links()) {
       out.push_back({.kind = Changed::all_healed});
     }
-  } else if (step.id == Event::healed && has_faulty_links()) {
+  } else if (step.id == Event::healed) {
+    timeline_.end(step.at, [](const Trouble& each) {
+      return !each.fault.stops_node() && !each.is_dead_role;
+    });
+    if (has_faulty_links()) {
+      out.push_back({.kind = Changed::all_healed});
+    }
     cuts_.clear();
     slow_faults_ = 0;
-    out.push_back({.kind = Changed::all_healed});
   }
 }
 
 void ClusterState::on_ready(const Step& step, Changes& out) {
   const std::uint32_t number = node_struck_by(step);
   const std::string_view disk = field_of(step, "disk");
+  on_start(number, step.at);
   Node& node = nodes_[number];
-  node.is_up = true;
   node.lacks_disk = node.lacks_disk || disk == "new";
   if (is_ready_) {
     out.push_back({Changed::up, number});
@@ -96,6 +109,13 @@ void ClusterState::lose_disk(std::uint32_t number, Changes& out) {
   }
 }
 
+void ClusterState::on_start(std::uint32_t number, Micros at) {
+  nodes_[number].is_up = true;
+  nodes_[number].killed_at.reset();
+  timeline_.add_restart(at, number);
+  timeline_.end(at, [number](const Trouble& each) { return each.fault.crashes(number); });
+}
+
 void ClusterState::on_end(std::uint32_t number, Micros at) {
   Node& node = nodes_[number];
   node.is_up = false;
@@ -104,9 +124,11 @@ void ClusterState::on_end(std::uint32_t number, Micros at) {
   node.dead_by_chance.clear();
   node.forgot_at = at;
   node.forgetful_until = INT64_MAX;
-  for (RoleFailure& failure : role_failures_) {
-    failure.when.end = failure.node == number ? std::min(failure.when.end, at) : failure.when.end;
-  }
+  timeline_.end(at, [number](const Trouble& each) {
+    return each.node == number && (each.is_dead_role || each.fault.kind == Fault::Kind::pause);
+  });
+  timeline_.begin(
+      {{node.killed_at.value_or(at), INT64_MAX}, number, "down", {Fault::Kind::crash, number}});
 }
 
 void ClusterState::on_process_end(const Step& step, Changes& out) {
@@ -152,6 +174,7 @@ void ClusterState::on_list(const NodeSet& before, Changes& out) {
 void ClusterState::on_fault(const Step& step, bool begins, Changes& out) {
   using enum Fault::Kind;
   const Fault fault = fault_in(step.rest);
+  record_fault(step, fault, begins);
   if (fault.kind == pause) {
     on_pause(step, fault.node, begins, out);
   } else if (fault.kind == kill && begins && !run_.is_simulated) {
@@ -185,6 +208,25 @@ void ClusterState::on_fault(const Step& step, bool begins, Changes& out) {
   }
 }
 
+void ClusterState::record_fault(const Step& step, const Fault& fault, bool begins) {
+  const std::string what = escaped(text_in(step.rest, "what"));
+  const auto is_same = [&](const Trouble& each) {
+    return each.node == fault.node && each.what == what;
+  };
+  if (fault.kind == Fault::Kind::crash) {
+    if (begins && !run_.is_simulated) {
+      nodes_[fault.node].killed_at = step.at;
+    }
+  } else if (begins) {
+    timeline_.begin({{step.at, INT64_MAX}, fault.node, what, fault});
+  } else if (timeline_.end(step.at, is_same, 1) == 0 && fault.kind == Fault::Kind::pause) {
+    // `pause leader` can end as `pause 3`, if a command resumed that node or all nodes.
+    timeline_.end(step.at, [&fault](const Trouble& each) {
+      return each.node == fault.node && each.fault.kind == fault.kind;
+    });
+  }
+}
+
 void ClusterState::on_pause(const Step& step, std::uint32_t number, bool begins, Changes& out) {
   std::uint32_t& pauses = nodes_[number].pauses;
   if (begins && pauses++ == 0) {
@@ -214,14 +256,16 @@ void ClusterState::on_server_step(const Step& step, Changes& out) {
   if (step.id == Event::role_died || step.id == Event::role_born) {
     on_role(step, step.id == Event::role_died, out);
   } else if (step.id == Event::leader) {
-    take_role(step.node, Role::leader, step.at);
+    on_leader(step);
   } else if (step.id == Event::step_down || step.id == Event::follow ||
              step.id == Event::follower) {
     take_role(step.node, Role::follower, step.at);
-  } else if (step.id == Event::candidate ||
-             (step.id == Event::prepare && step.phase == phase_of_paxos)) {
+  } else if (is_campaign(step.id, step.rest)) {
     take_role(step.node, Role::candidate, step.at);
+  } else if (step.id == Event::listening) {  // phase 1 logs no start
+    timeline_.add_restart(step.at, step.node);
   } else if (step.id == Event::started) {
+    timeline_.add_restart(step.at, step.node);
     take_role(step.node, Role::follower, step.at);
     nodes_[step.node].forgot_at = step.at;
     nodes_[step.node].forgetful_until = step.at - 1;  // a first start has nothing to remember
@@ -251,7 +295,8 @@ void ClusterState::on_simulated_step(const Step& step, Changes& out) {
     if (was_up) {
       out.push_back({.kind = Changed::down, .node = step.node, .ends_by_itself = true});
     }
-  } else if (step.id == Event::start && !std::exchange(nodes_[step.node].is_up, true)) {
+  } else if (step.id == Event::start && !nodes_[step.node].is_up) {
+    on_start(step.node, step.at);
     take_role(step.node, Role::follower, step.at);
     nodes_[step.node].forgetful_until = step.at;
     out.push_back({Changed::up, step.node});
@@ -262,6 +307,13 @@ void ClusterState::on_simulated_step(const Step& step, Changes& out) {
     ++nodes_[step.node].hindrances;
     out.push_back({Changed::disk_damaged, step.node});
   }
+}
+
+void ClusterState::on_leader(const Step& step) {
+  const bool has_campaigned = role_at(step.node, step.at) == Role::candidate;
+  timeline_.add_leader(
+      {step.node, {has_campaigned ? roles_[step.node].rbegin()->first : step.at, step.at}});
+  take_role(step.node, Role::leader, step.at);
 }
 
 void ClusterState::on_role(const Step& step, bool dies, Changes& out) {
@@ -296,21 +348,19 @@ void ClusterState::end_role(std::uint32_t number, Role role, Micros at) {
     take_role(number, Role::follower, at);
   }
   if (nodes_[number].dead_roles.insert(role).second) {
-    role_failures_.push_back({{at, INT64_MAX}, number, role});
-  }
-  if (role_failures_.size() > role_failures_max) {
-    role_failures_.pop_front();
+    timeline_.begin({.when = {at, INT64_MAX},
+                     .node = number,
+                     .what = std::string{name_of(role)},
+                     .fault = {.kind = Fault::Kind::kill, .node = number, .role = role},
+                     .is_dead_role = true});
   }
 }
 
 void ClusterState::start_role(std::uint32_t number, Role role, Micros at) {
   nodes_[number].dead_roles.erase(role);
-  const auto failure = std::find_if(
-      role_failures_.rbegin(), role_failures_.rend(),
-      [&](const RoleFailure& each) { return each.node == number && each.role == role; });
-  if (failure != role_failures_.rend()) {
-    failure->when.end = std::min(failure->when.end, at);
-  }
+  timeline_.end(at, [number, role](const Trouble& each) {
+    return each.is_dead_role && each.node == number && each.fault.role == role;
+  });
 }
 
 void ClusterState::take_role(std::uint32_t number, Role role, Micros at) {

@@ -4,7 +4,6 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <deque>
 #include <map>
 #include <optional>
 #include <set>
@@ -15,6 +14,7 @@
 #include "tools/logs/model/members.h"
 #include "tools/logs/model/run_facts.h"
 #include "tools/logs/model/step.h"
+#include "tools/logs/model/timeline.h"
 
 namespace kv::logs {
 
@@ -93,17 +93,9 @@ struct Availability {
   bool operator==(const Availability&) const = default;
 };
 
-/// A time in which a role of a running node was dead. It ends at INT64_MAX while it lasts.
-struct RoleFailure {
-  Interval when;
-  std::uint32_t node = 0;
-  Role role = Role::replica;
-};
-
 class ClusterState {
  public:
-  static constexpr std::size_t role_failures_max = 1000;  // it keeps the latest
-  static constexpr std::size_t roles_max = 100;           // the same, of each node
+  static constexpr std::size_t roles_max = 100;  // of each node; it keeps the latest
 
   /// Give it all lines of the cluster and of the servers, in the order of their times. The
   /// replicas' first start and the orderly stop of the whole cluster are no changes.
@@ -112,7 +104,8 @@ class ClusterState {
   /// Nothing before the cluster is ready, and in phases 1 and 2.
   std::optional<Availability> availability() const;
   const Members& members() const { return members_; }
-  const std::deque<RoleFailure>& role_failures() const { return role_failures_; }
+  /// It also has the earlier starts of the cluster.
+  const Timeline& timeline() const { return timeline_; }
   /// Whether it says that it leads. An earlier leader may say so too, until it steps down.
   bool leads(std::uint32_t node) const { return role_at(node, INT64_MAX) == Role::leader; }
   NodeSet leaders() const;
@@ -133,7 +126,8 @@ class ClusterState {
     bool was_refused = false;   // before it was up; only then the cluster says if its disk is new
     bool is_untouched = false;  // it is known to have accepted nothing, so it can't forget
     std::uint32_t pauses = 0;
-    std::uint32_t hindrances = 0;  // faults of its disk or thread, which may or may not stop it
+    std::uint32_t hindrances = 0;     // faults of its disk or thread, which may or may not stop it
+    std::optional<Micros> killed_at;  // a busy machine hears of the process's end much later
     std::set<Role> dead_roles;
     std::set<Role> dead_by_chance;
     /// A diskless acceptor surely remembered nothing from the first time to the second.
@@ -143,15 +137,18 @@ class ClusterState {
 
   void on_cluster_step(const Step& step, Changes& out);
   void on_ready(const Step& step, Changes& out);
+  void on_start(std::uint32_t number, Micros at);
   void on_end(std::uint32_t number, Micros at);
   void on_process_end(const Step& step, Changes& out);
   void on_member_change(const Step& step, Changes& out);
   void on_list(const NodeSet& before, Changes& out);
   void on_fault(const Step& step, bool begins, Changes& out);
+  void record_fault(const Step& step, const Fault& fault, bool begins);
   void on_pause(const Step& step, std::uint32_t number, bool begins, Changes& out);
   NodeLinks heal(const NodeLinks& links);
   void on_server_step(const Step& step, Changes& out);
   void on_simulated_step(const Step& step, Changes& out);
+  void on_leader(const Step& step);
   void on_role(const Step& step, bool dies, Changes& out);
   void end_role(std::uint32_t number, Role role, Micros at);
   void start_role(std::uint32_t number, Role role, Micros at);
@@ -171,7 +168,7 @@ class ClusterState {
   std::map<std::uint32_t, Node> nodes_;
   std::map<NodeLinks::value_type, std::uint32_t> cuts_;  // how many faults cut each link
   std::uint32_t slow_faults_ = 0;                        // slow links and storms
-  std::deque<RoleFailure> role_failures_;
+  Timeline timeline_;
   std::map<std::uint32_t, std::map<Micros, Role>> roles_;  // of each node, from that time on
 };
 

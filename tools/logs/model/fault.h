@@ -51,6 +51,7 @@ struct Fault {
   NodeLinks links{};
   Role role = Role::replica;
 
+  bool crashes(std::uint32_t wanted) const { return kind == Kind::crash && node == wanted; }
   bool stops_node() const { return node != 0 && (kind == Kind::crash || kind == Kind::pause); }
   bool cuts() const { return kind == Kind::cut || kind == Kind::partition; }
   bool only_delays() const { return kind == Kind::slow || kind == Kind::storm; }

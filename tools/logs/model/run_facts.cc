@@ -1,5 +1,6 @@
 #include "tools/logs/model/run_facts.h"
 
+#include <algorithm>
 #include <string>
 
 #include "tools/logs/files/log_lines.h"
@@ -8,7 +9,11 @@ namespace kv::logs {
 
 void RunFacts::see(const LineHead& head, std::string_view fields) {
   phase = head.phase == 0 ? phase : head.phase;
-  if (head.id == Event::sync) {
+  nodes = std::max({nodes, head.node, 1U});
+  if (head.id == Event::cluster_started) {
+    nodes = std::max(nodes, static_cast<std::uint32_t>(number_in(fields, "replicas")));
+    is_foreign = find_field(fields, "engine").has_value();
+  } else if (head.id == Event::sync) {
     logs_steps = logs_syncs = true;
   } else if (head.id == Event::send) {
     logs_steps = logs_steps || find_field(fields, "name");

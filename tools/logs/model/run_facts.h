@@ -10,7 +10,9 @@
 namespace kv::logs {
 
 struct RunFacts {
-  std::uint32_t phase = 0;
+  std::uint32_t phase = 0;  // 0: no line says it
+  std::uint32_t nodes = 0;  // the highest number of a node
+  bool is_foreign = false;  // another system's replicas, which log no syncs and elections
   bool is_simulated = false;
   bool is_operated = false;    // a simulated operator changes its members and disks
   bool is_leaderless = false;  // Paxos with --leader none

@@ -4,14 +4,42 @@
 #include <iterator>
 #include <utility>
 
+#include "tools/logs/model/intervals.h"
+
 namespace kv::logs {
 
 void RunLog::add(std::string_view line) {
-  if (const auto at = time_.read(line)) {
-    const Step& step = steps_.emplace_back(step_of(*at, fields_of(line)));
-    if (step.id != Event::receive) {
-      waiting_.push_back(step);
-    }
+  const auto at = time_.read(line);
+  Step step = at ? step_of(*at, fields_of(line)) : Step{};
+  if (!at || is_address_probe(step.op, step.rest)) {
+    return;
+  }
+  if (step.id != Event::receive) {
+    waiting_.push_back(step);
+  }
+  steps_.push_back(std::move(step));
+}
+
+bool RunLog::skim(const LineHead& head) {
+  using enum Event;
+  constexpr Event changing[] = {started,    start,       crash,         listening,
+                                role_died,  role_born,   leader,        step_down,
+                                follow,     follower,    members,       membership,
+                                raft_start, skips_lines, skipped_lines, dropped_lines};
+  facts_.see(head, head.rest);
+  return head.author == Author::cluster || std::ranges::count(changing, head.id) > 0 ||
+         is_campaign(head.id, head.rest);
+}
+
+void RunLog::keep(Step step) {
+  if (waiting_.size() < steps_max) {
+    waiting_.push_back(std::move(step));
+  }
+}
+
+void RunLog::finish() {
+  for (const Step& step : take_until(INT64_MAX)) {
+    see(step);
   }
 }
 
@@ -49,7 +77,7 @@ std::vector<Change> RunLog::see(const Step& step) {
   if (step.author == Author::client) {
     return {};
   }
-  facts_.see({.phase = step.phase, .id = step.id}, step.rest);
+  facts_.see({.phase = step.phase, .node = step.node, .id = step.id}, step.rest);
   see_gap(step);
   if (step.id == Event::append_refused) {
     see_refusal(step, MessageKind::append_refused);
@@ -64,32 +92,60 @@ std::vector<Change> RunLog::see(const Step& step) {
 // --- gaps ----------------------------------------------------------------------------------------
 
 void RunLog::see_gap(const Step& step) {
+  const auto level = [&step] {
+    return field_of(step, "of") == "debug" ? Level::debug : Level::info;
+  };
   if (step.id == Event::skips_lines) {
-    gaps_.push_back({{step.at, INT64_MAX}, step.node, std::string{field_of(step, "of")}});
-  } else if (step.id == Event::skipped_lines || step.id == Event::started) {
-    end_gaps(step.node, field_of(step, "of"),
-             step.at - static_cast<Micros>(number_in(step, "quiet_us")));
+    gaps_.push_back({{step.at, INT64_MAX}, INT64_MAX, step.node, level()});
+  } else if (step.id == Event::skipped_lines) {
+    const Gap gap{{started_at_[step.node], step.at},
+                  step.at - static_cast<Micros>(number_in(step, "quiet_us")),
+                  step.node,
+                  level()};
+    if (!end_gaps(gap)) {  // its begin is in a lost file
+      gaps_.push_back(gap);
+    }
+  } else if (step.id == Event::dropped_lines) {  // it does not tell since when
+    gaps_.push_back({{started_at_[step.node], step.at}, step.at, step.node});
+  } else if (step.id == Event::started || step.id == Event::listening) {  // phase 1 logs no start
+    started_at_[step.node] = step.at;
+    end_gaps({{0, step.at}, step.at, step.node});
   } else if (step.id == Event::replica_ended ||
              (step.id == Event::fault_begins && fault_in(step.rest).kind == Fault::Kind::pause)) {
-    // That node logs no end of its gaps.
-    end_gaps(static_cast<std::uint32_t>(number_in(step, "on")), {}, step.at);
+    // That node has nothing more to skip, and can't say so.
+    end_gaps({{0, INT64_MAX}, step.at, static_cast<std::uint32_t>(number_in(step, "on"))});
   }
 }
 
-/// An empty `level`: of all levels.
-void RunLog::end_gaps(std::uint32_t node, std::string_view level, Micros at) {
+/// Gives the open gaps of that node and level the two ends of `end`. False if there is none.
+bool RunLog::end_gaps(const Gap& end) {
+  bool found = false;
   for (Gap& gap : gaps_) {
-    if (gap.node == node && gap.when.end == INT64_MAX && (level.empty() || gap.level == level)) {
-      gap.when.end = at;
+    if (gap.node == end.node && gap.when.end == INT64_MAX &&
+        (!end.level || gap.level == end.level)) {
+      gap.when.end = end.when.end;
+      gap.last_at = std::min(gap.last_at, end.last_at);
+      found = true;
     }
   }
+  return found;
 }
 
 bool RunLog::has_gap(std::uint32_t node, const Interval& when) const {
   return std::ranges::any_of(gaps_, [&](const Gap& gap) {
-    return (node == 0 || gap.node == 0 || gap.node == node) && gap.when.begin <= when.end &&
-           gap.when.end >= when.begin;
+    return (node == 0 || gap.node == 0 || gap.node == node) &&
+           overlap({gap.when.begin, gap.last_at}, when);
   });
+}
+
+std::vector<Interval> RunLog::gaps(Level level) const {
+  std::vector<Interval> times;
+  for (const Gap& gap : gaps_) {
+    if (gap.level.value_or(level) == level) {
+      times.push_back(gap.when);
+    }
+  }
+  return united(std::move(times));
 }
 
 // --- refusals ------------------------------------------------------------------------------------

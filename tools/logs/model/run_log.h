@@ -1,5 +1,6 @@
-// The model of a run while its logs grow: the latest steps in the order of their times, and what
-// the steps so far say about the run, its nodes, and the gaps in its logs.
+// The one model of a run: its steps in the order of their times, and what they say about the run,
+// its nodes, and the gaps in its logs. `quintet run` keeps the latest steps while the logs grow.
+// The comparison reads finished logs of any size, and keeps only the steps that change the model.
 #pragma once
 
 #include <cstddef>
@@ -10,6 +11,7 @@
 #include <tuple>
 #include <vector>
 
+#include "common/core/level.h"
 #include "tools/logs/files/log_lines.h"
 #include "tools/logs/model/cluster_state.h"
 #include "tools/logs/model/message.h"
@@ -27,7 +29,15 @@ class RunLog {
   /// A line of a server, of the cluster, or of any client, in any order.
   void add(std::string_view line);
   /// The caller has left out lines of that time.
-  void miss(const Interval& when) { gaps_.push_back({.when = when}); }
+  void miss(const Interval& when) { gaps_.push_back({.when = when, .last_at = when.end}); }
+
+  // For finished logs, instead of add() and see():
+  /// Takes the facts of a line of a server or the cluster. Returns whether keep() needs its step.
+  bool skim(const LineHead& head);
+  /// In any order. Steps beyond steps_max are lost.
+  void keep(Step step);
+  /// Sees the steps that were kept.
+  void finish();
 
   /// The steps up to that time that no earlier call has returned, sorted. Pass each to see().
   std::vector<Step> take_until(Micros until);
@@ -41,22 +51,27 @@ class RunLog {
 
   const RunFacts& facts() const { return facts_; }
   const ClusterState& cluster() const { return cluster_; }
+  const Timeline& timeline() const { return cluster_.timeline(); }
   /// Whether lines of that node may be missing. Node 0: of any node.
   bool has_gap(std::uint32_t node, const Interval& when) const;
+  /// When some server may lack lines of that level: `info` has the requests and answers, and
+  /// `debug` the other steps. Sorted; the last may end at INT64_MAX.
+  std::vector<Interval> gaps(Level level) const;
   /// As message_of(), with the reason that a replica of Raft has logged for its refusal.
   std::optional<Message> message_with_reason(const Step& step) const;
 
  private:
   struct Gap {
-    Interval when;
-    std::uint32_t node = 0;  // 0: all
-    std::string level{};
+    Interval when;                 // until its node says that it logs again
+    Micros last_at = INT64_MAX;    // of the last line that can be missing
+    std::uint32_t node = 0;        // 0: all
+    std::optional<Level> level{};  // nothing: all
   };
   /// The kind, both ends, the refuser's term, and the refused index.
   using Refusal = std::tuple<MessageKind, std::uint32_t, std::uint32_t, std::string, std::uint64_t>;
 
   void see_gap(const Step& step);
-  void end_gaps(std::uint32_t node, std::string_view level, Micros at);
+  bool end_gaps(const Gap& end);
   void see_refusal(const Step& step, MessageKind kind);
 
   TimeReader time_;
@@ -67,7 +82,8 @@ class RunLog {
   RunFacts facts_;
   ClusterState cluster_;
   std::vector<Gap> gaps_;
-  std::map<Refusal, Reason> refusals_;  // `unknown` if several reasons fit
+  std::map<std::uint32_t, Micros> started_at_;  // by node
+  std::map<Refusal, Reason> refusals_;          // `unknown` if several reasons fit
 };
 
 }  // namespace kv::logs

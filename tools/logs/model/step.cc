@@ -35,6 +35,7 @@ LineHead head_of(std::string_view fields) {
       head.name = field.value;
     }
   }
+  head.rest = fields;
   if (head.author == Author::server && head.node == 0 && head.phase >= 3) {
     // Replicas name their node. A simulator writes these for its clients and its faults.
     const bool of_faults = declared_event(Author::cluster, 0, head.event) != nullptr;
@@ -44,6 +45,15 @@ LineHead head_of(std::string_view fields) {
   head.node = head.author == Author::server ? std::max<std::uint32_t>(head.node, 1) : 0;
   head.phase = head.author == Author::client ? 0 : head.phase;
   return head;
+}
+
+bool is_campaign(Event event, std::string_view fields) {
+  return event == Event::candidate || (event == Event::prepare && find_field(fields, "ballot"));
+}
+
+/// Failover::failure_of_ping() makes that ID.
+bool is_address_probe(std::string_view op, std::string_view fields) {
+  return op.find("-ping.") != std::string_view::npos && find_field(fields, "verb") == "ping";
 }
 
 Step step_of(Micros at, std::string_view fields) {

@@ -18,10 +18,17 @@ struct LineHead {
   std::uint32_t phase = 0;  // of a server or cluster; clients don't know it
   std::uint32_t node = 0;   // 0: no server
   std::string_view name;    // of a client
-  std::string_view event;
+  std::string_view event;   // empty: it is no line of a log
   Event id = Event::other;  // of that event
+  std::string_view rest{};  // the fields behind the event
 };
 LineHead head_of(std::string_view fields);
+
+/// Whether this event of a server starts an election of Raft or a ballot of Paxos.
+bool is_campaign(Event event, std::string_view fields);
+/// Whether a server logs the PING with which a client chooses between its addresses. Nobody has
+/// typed that PING, so it is no operation.
+bool is_address_probe(std::string_view op, std::string_view fields);
 
 struct Step {
   Micros at = 0;

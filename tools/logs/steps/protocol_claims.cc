@@ -249,23 +249,22 @@ void ClaimFinder::add_once(Claim claim) {
 
 /// The dead roles that the operation needs: all at its own nodes, and elsewhere those that vote.
 void ClaimFinder::add_failures() {
-  for (const RoleFailure& failure : steps_.log.cluster().role_failures()) {
-    const bool votes = failure.role == Role::acceptor || failure.role == Role::participant ||
-                       failure.role == Role::raft;
-    const bool is_own = failure.node == scene_.asked && failure.role != Role::proposer &&
-                        failure.role != Role::coordinator;
+  for (const Trouble& failure : steps_.log.timeline().troubles(steps_.at_server)) {
+    const Role role = failure.fault.role;
+    const bool votes = role == Role::acceptor || role == Role::participant || role == Role::raft;
+    const bool is_own =
+        failure.node == scene_.asked && role != Role::proposer && role != Role::coordinator;
     const Claim* const silent = first_of(scene_.claims, [&failure](const Claim& each) {
       return each.fact == Fact::silent && each.from == failure.node;
     });
     const bool matters = failure.node == scene_.lead || (is_own && !votes) ||
                          (votes && (scene_.writes || is_own || silent != nullptr));
-    if (matters && failure.when.begin <= steps_.at_server.end &&
-        failure.when.end > steps_.at_server.begin) {
+    if (failure.is_dead_role && matters) {
       scene_.is_usual = false;
       round_.clear();
       const Micros at = std::max(failure.when.begin, steps_.at_server.begin);
       const Micros shown_at = silent == nullptr ? at : std::max(at, silent->at - 1);
-      add(Fact::failed, at, failure.node, failure.role).shown_at = shown_at;
+      add(Fact::failed, at, failure.node, role).shown_at = shown_at;
     }
   }
 }

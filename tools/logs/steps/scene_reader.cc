@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "tools/logs/files/log_lines.h"
+#include "tools/logs/files/seen_lines.h"
 #include "tools/logs/steps/protocol_claims.h"
 #include "tools/logs/steps/step_words.h"
 
@@ -406,21 +407,19 @@ void SceneReader::add_scene(Scene scene) {
 Result<> read_scenes(const std::vector<std::string>& files,
                      const std::function<void(const Scene&)>& take) {
   std::vector<TimedLine> lines;
-  TimeReader time;
-  FileTally tally;
-  const auto keep = [&](std::string_view line) {
-    if (const auto at = time.read(line); at && tally.bytes <= finished_log_bytes_max) {
-      lines.push_back({*at, std::string{line}});
+  SeenLines seen;  // clients' lines are also in the run's client.log
+  std::size_t bytes = 0;
+  const Result<> read = read_timed_lines(files, [&](Micros at, std::string_view line) {
+    bytes += line.size() + 1;
+    if (bytes <= finished_log_bytes_max &&
+        (head_of(fields_of(line)).name.empty() || !seen.again(line))) {
+      lines.push_back({at, std::string{line}});
     }
-  };
-  for (const std::string& file : files) {
-    if (Result<> read = read_log_lines(file, keep, tally); !read) {
-      return read;
-    }
-    if (tally.bytes > finished_log_bytes_max) {
-      return Error{fmt::format("the logs have more than {} MiB: name a folder with fewer",
-                               finished_log_bytes_max >> 20)};
-    }
+  });
+  if (!read || bytes > finished_log_bytes_max) {
+    return read ? Error{fmt::format("the logs have more than {} MiB: name a folder with fewer",
+                                    finished_log_bytes_max >> 20)}
+                : read.error();
   }
   std::ranges::stable_sort(lines, {}, &TimedLine::at);
   read_scenes(lines, SceneReader{}, take);

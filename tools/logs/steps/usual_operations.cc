@@ -4,12 +4,14 @@
 
 #include <algorithm>
 #include <array>
-#include <iterator>
-#include <map>
 #include <tuple>
 #include <utility>
 
+#include "common/core/joined.h"
+#include "common/core/transformed.h"
 #include "tools/logs/files/log_lines.h"
+#include "tools/logs/files/seen_lines.h"
+#include "tools/logs/model/intervals.h"
 #include "tools/logs/steps/operation_scene.h"
 #include "tools/logs/steps/step_words.h"
 #include "tools/logs/steps/wrapping.h"
@@ -21,7 +23,6 @@ namespace {
 constexpr Micros usual_lead = 100'000;
 constexpr Micros usual_trail = 1'000'000;
 constexpr Micros usual_trail_least = 50'000;
-constexpr std::size_t requests_open_max = 1024;
 constexpr std::size_t outline_indent = 11;
 constexpr std::size_t outline_end = comparison_columns - std::string_view{" messages syncs"}.size();
 constexpr std::size_t faults_named_max = 3;
@@ -29,15 +30,12 @@ constexpr std::size_t faults_named_max = 3;
 constexpr std::size_t lines_tried_max = 10 * UsualOperations::lines_max;
 
 /// The lines of a role's own server say when it was dead, so the order to kill it is left out.
-std::vector<Trouble> faults_among(const std::vector<Mark>& marks) {
-  std::vector<Trouble> faults = troubles_of(marks, INT64_MAX);
-  std::erase_if(faults, [](const Trouble& each) { return each.fault.kind == Fault::Kind::kill; });
-  std::ranges::move(dead_roles_of(marks, INT64_MAX), std::back_inserter(faults));
+std::vector<Trouble> faults_during(const Interval& when, const RunLog& run) {
+  std::vector<Trouble> faults = run.timeline().troubles(when);
+  std::erase_if(faults, [](const Trouble& each) {
+    return each.fault.kind == Fault::Kind::kill && !each.is_dead_role;
+  });
   return faults;
-}
-
-bool meets(const Interval& time, const Trouble& fault) {
-  return fault.when.begin <= time.end && time.begin < fault.when.end;
 }
 
 std::string clause_of(const Trouble& trouble) {
@@ -54,142 +52,88 @@ std::string clause_of(const Trouble& trouble) {
 }
 
 /// Why the cost of this scene is not the usual one. Empty: it is.
-std::string fault_text(const Scene& scene, const Interval& when,
-                       const std::vector<Trouble>& faults) {
-  std::string text;
-  std::size_t count = 0;
-  for (const Trouble& fault : faults) {
-    if (meets(when, fault) && ++count <= faults_named_max) {
-      text += (text.empty() ? "" : ", ") + clause_of(fault);
-    }
+std::string fault_text(const Scene& scene, const Interval& when, const RunLog& run) {
+  std::vector<std::string> clauses = transformed(faults_during(when, run), clause_of);
+  if (clauses.size() > faults_named_max) {
+    clauses.resize(faults_named_max);
+    clauses.emplace_back("and more");
   }
-  if (count > 0 || scene.is_usual) {
-    return count > faults_named_max ? text + ", and more" : text;
+  if (!clauses.empty()) {
+    return joined(clauses, ", ");
   }
-  const auto silent = std::ranges::find(scene.claims, Fact::silent, &Claim::fact);
-  return silent == scene.claims.end() ? "a step failed or was repeated"
-                                      : fmt::format("no answer came from node {}", silent->from);
-}
-
-/// Empty while the cluster has the size of its start.
-std::string size_text(const MemberTimes& members, Micros at) {
-  const auto founders = members.lists().upper_bound(INT64_MIN);
-  const std::size_t size = members.at(at).size();
-  return size == 0 || size == founders->second.size()
+  if (!scene.is_usual) {
+    const auto silent = std::ranges::find(scene.claims, Fact::silent, &Claim::fact);
+    return silent == scene.claims.end() ? "a step failed or was repeated"
+                                        : fmt::format("no answer came from node {}", silent->from);
+  }
+  const auto& lists = run.timeline().member_lists();
+  const std::size_t size = run.timeline().members_at(scene.at, 0).size();
+  return size == 0 || size == lists.begin()->second.size()
              ? ""
-             : fmt::format("the members had changed from {} to {}", founders->second.size(), size);
+             : fmt::format("the members had changed from {} to {}", lists.begin()->second.size(),
+                           size);
 }
 
 struct Candidate {
   LoggedOperation operation;
   bool writes = false;
-  std::size_t rank = 0;  // among those of its server
   bool is_calm = true;   // it met no fault
+  std::size_t rank = 0;  // among those of its server and kind
 };
 
-/// Finds the first answered writes and reads in a server's log.
-class CandidateFinder {
- public:
-  CandidateFinder(std::uint32_t phase, std::vector<Trouble> faults, std::vector<Candidate>& found)
-      : phase_(phase), faults_(std::move(faults)), found_(found) {}
-
-  void take(std::string_view line) {
-    if (std::ranges::min(calm_) == UsualOperations::candidates_max) {
+/// Adds the first answered writes and reads in a server's log.
+Result<> add_candidates(const std::string& file, const RunLog& run, std::vector<Candidate>& found) {
+  RunFacts facts;                                      // at that line
+  std::array<std::array<std::size_t, 2>, 2> counts{};  // by is_calm and writes
+  return read_timed_lines({file}, [&](Micros at, std::string_view line) {
+    if (std::ranges::min(counts[1]) >= UsualOperations::candidates_max) {
       return;
     }
-    const std::string_view fields = fields_of(line);
-    const LineHead head = head_of(fields);
-    const auto field = [fields](std::string_view name) {
-      return find_field(fields, name).value_or("");
-    };
-    const auto at = time_.read(line);
-    if (!at || head.author != Author::server || (phase_ != 0 && head.phase != phase_)) {
+    const LineHead head = head_of(fields_of(line));
+    if (head.author != Author::server || head.phase != run.facts().phase) {
       return;
     }
-    run_.see(head, fields);
-    if (head.id == Event::request && open_.size() < requests_open_max) {
-      open_.try_emplace(std::string{field("op")}, *at);
-    } else if (const auto request = open_.find(field("op"));
-               head.id == Event::answer && request != open_.end()) {
-      const bool writes = is_write_verb(field("verb"));
-      const bool counts = (writes || field("verb") == "get") &&
-                          (field("result") == "ok" || (!writes && field("result") == "not_found"));
-      if (counts) {
-        add({request->first, {request->second, *at}, run_}, writes);
-      }
-      open_.erase(request);
-    }
-  }
-
- private:
-  void add(LoggedOperation operation, bool writes) {
-    const std::size_t kind = writes ? 1 : 0;
-    if (calm_[kind] == UsualOperations::candidates_max) {
+    facts.see(head, head.rest);
+    const std::string verb = head.id == Event::answer ? text_in(head.rest, "verb") : "";
+    const bool writes = is_write_verb(verb);
+    if ((!writes && verb != "get") || counts[1][writes] >= UsualOperations::candidates_max) {
       return;
     }
-    const bool is_calm = std::ranges::none_of(
-        faults_, [&operation](const Trouble& fault) { return meets(operation.when, fault); });
-    if (std::size_t& count = (is_calm ? calm_ : troubled_)[kind];
+    const std::string result = text_in(head.rest, "result");
+    const Interval when{at - static_cast<Micros>(number_in(head.rest, "us")), at};
+    const bool is_calm = faults_during(when, run).empty();
+    std::size_t& count = counts[is_calm][writes];
+    if ((result == "ok" || (!writes && result == "not_found")) &&
         count < UsualOperations::candidates_max) {
-      found_.push_back({std::move(operation), writes, count++, is_calm});
+      found.push_back({{text_in(head.rest, "op"), when, facts}, writes, is_calm, count++});
     }
-  }
-
-  const std::uint32_t phase_;
-  const std::vector<Trouble> faults_;
-  std::vector<Candidate>& found_;
-  TimeReader time_;
-  RunFacts run_;
-  std::map<std::string, Micros, std::less<>> open_;
-  std::array<std::size_t, 2> calm_{};  // reads, writes
-  std::array<std::size_t, 2> troubled_{};
-};
+  });
+}
 
 Interval around(const LoggedOperation& operation) {
   return {operation.when.begin - usual_lead,
           operation.when.end + (operation.run.phase > 2 ? usual_trail : usual_trail_least)};
 }
 
-struct Surroundings {
-  RunLog log;
-  Micros whole_until = INT64_MAX;  // later lines may be missing
-};
-
-Result<Surroundings> lines_around(const std::vector<Candidate>& candidates,
-                                  const std::vector<std::string>& files) {
-  std::map<Micros, Micros> ends;  // by beginning: the latest end so far
-  for (const Candidate& each : candidates) {
-    const Interval when = around(each.operation);
-    ends[when.begin] = std::max(ends[when.begin], when.end);
-  }
-  Micros latest = INT64_MIN;
-  for (auto& [begin, end] : ends) {
-    latest = end = std::max(latest, end);
-  }
-  Surroundings found;
-  TimeReader time;
+Result<> add_lines_around(const std::vector<Candidate>& candidates,
+                          const std::vector<std::string>& files, RunLog& run) {
+  const std::vector<Interval> times =
+      merged(transformed(candidates, [](const Candidate& each) { return around(each.operation); }));
+  SeenLines seen;
   for (const std::string& file : files) {
-    std::size_t room = UsualOperations::lines_max / files.size();
-    const auto keep = [&](std::string_view line) {
-      const Micros at = time.read(line).value_or(INT64_MAX);
-      const auto next = ends.upper_bound(at);
-      if (next == ends.begin() || at > std::prev(next)->second) {
-        return;
+    std::size_t lines = 0;
+    const std::size_t lines_max = UsualOperations::lines_max / files.size();
+    const auto keep = [&](Micros at, std::string_view line) {
+      if (lines <= lines_max && covers(times, {at, at}) && !seen.again(line)) {
+        ++lines > lines_max ? run.miss({at, INT64_MAX}) : run.add(line);
       }
-      if (room == 0 || head_of(fields_of(line)).id == Event::skips_lines) {
-        found.whole_until = std::min(found.whole_until, at);
-        return;
-      }
-      --room;
-      found.log.add(line);
     };
-    FileTally tally;
-    if (Result<> read = read_log_lines(file, keep, tally); !read) {
-      return read.error();
+    if (Result<> read = read_timed_lines({file}, keep); !read) {
+      return read;
     }
   }
-  found.log.take_until(INT64_MAX);
-  return found;
+  run.take_until(INT64_MAX);
+  return {};
 }
 
 constexpr int merit_max = 3;
@@ -244,44 +188,37 @@ std::string usual_lines(std::uint32_t phase, const std::optional<Scene>& scene,
 
 }  // namespace
 
-Result<UsualOperations> usual_operations_in(const std::vector<std::string>& files,
-                                            std::uint32_t phase, const std::vector<Mark>& marks) {
-  const std::vector<Trouble> faults = faults_among(marks);
+Result<UsualOperations> usual_operations_in(const std::vector<std::string>& files, RunLog run) {
   std::vector<Candidate> candidates;
   for (const std::string& file : files) {
-    CandidateFinder finder{phase, faults, candidates};
-    FileTally tally;
-    const auto take = [&finder](std::string_view line) { finder.take(line); };
-    if (Result<> read = read_log_lines(file, take, tally); !read) {
+    if (const Result<> read = add_candidates(file, run, candidates); !read) {
       return read.error();
     }
   }
-  if (candidates.empty()) {
-    return UsualOperations{.phase = phase};
-  }
-  const Result<Surroundings> near = lines_around(candidates, files);
-  if (!near) {
-    return near.error();
+  if (const Result<> read =
+          candidates.empty() ? Result<>{} : add_lines_around(candidates, files, run);
+      !read) {
+    return read.error();
   }
   std::ranges::sort(candidates, {}, [](const Candidate& each) {
     return std::tuple{!each.is_calm, each.rank, each.operation.when.begin};
   });
-  UsualOperations usual{.phase = phase};
-  const MemberTimes members{marks, 0};
+  UsualOperations usual{.phase = run.facts().phase};
   std::size_t lines_tried = 0;
   for (Candidate& each : candidates) {
     std::optional<Scene>& best = each.writes ? usual.write : usual.read;
     std::string& best_fault = each.writes ? usual.write_fault : usual.read_fault;
     const int best_merit = best ? merit_of(*best, best_fault) : -1;
+    const Interval when = each.operation.when;
     if (best_merit == merit_max || lines_tried > lines_tried_max ||
-        each.operation.when.end + usual_trail_least > near->whole_until) {
+        run.has_gap(0, {when.begin, when.end + usual_trail_least})) {
       continue;
     }
     each.operation.lines_until = around(each.operation).end;
-    lines_tried += near->log.between(around(each.operation)).size();
-    Scene scene = scene_of(each.operation, near->log);
-    std::string fault = fault_text(scene, each.operation.when, faults);
-    fault = fault.empty() ? size_text(members, scene.at) : fault;
+    each.operation.when.begin -= usual_lead;  // its request is logged a moment before it is timed
+    lines_tried += run.between(around(each.operation)).size();
+    Scene scene = scene_of(each.operation, run);
+    std::string fault = fault_text(scene, when, run);
     if (scene.has_cost && merit_of(scene, fault) > best_merit) {
       best_fault = std::move(fault);
       best = std::move(scene);

@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "common/core/result.h"
-#include "tools/logs/model/troubles.h"
+#include "tools/logs/model/run_log.h"
 #include "tools/logs/steps/scene.h"
 
 namespace kv::logs {
@@ -30,12 +30,10 @@ struct UsualOperations {
   std::string read_fault{};
 };
 
-/// It prefers operations that met no fault of the run's sorted `marks`, and that all replicas took
-/// part in. Then it prefers those that were sent to the leader or coordinator. Only servers of
-/// `phase` count; 0: any. It fails if a file can't be read.
-Result<UsualOperations> usual_operations_in(const std::vector<std::string>& files,
-                                            std::uint32_t phase,
-                                            const std::vector<Mark>& marks = {});
+/// `run` is the finished model of these files. It prefers operations that met no fault, and that
+/// all replicas took part in. Then it prefers those that were sent to the leader or coordinator. It
+/// fails if a file can't be read.
+Result<UsualOperations> usual_operations_in(const std::vector<std::string>& files, RunLog run);
 
 /// Two tables, with a line for each run: the steps in a few words, the messages and the syncs. Runs
 /// without a phase are left out.

@@ -92,12 +92,8 @@ void add_to(std::vector<Part>& parts, Part part) {
 
 // --- what the cluster was like -------------------------------------------------------------------
 
-Causes::Causes(Run run)
-    : run_(std::move(run)),
-      members_(run_.marks, run_.nodes),
-      troubles_(troubles_of(run_.marks, INT64_MAX)) {
-  std::ranges::move(dead_roles_of(run_.marks, INT64_MAX), std::back_inserter(troubles_));
-  for (const Interval& when : shared_stalls(members_, run_.waits, troubles_)) {
+Causes::Causes(Run run) : run_(std::move(run)), troubles_(run_.timeline.troubles()) {
+  for (const Interval& when : shared_stalls(run_.timeline, run_.nodes, run_.waits)) {
     stalls_.push_back({when});
   }
   if (run_.phase >= 4) {
@@ -108,42 +104,32 @@ Causes::Causes(Run run)
 /// An election lasts from the event that made it necessary (if that is not known, from its winner's
 /// campaign) until there is a leader.
 void Causes::find_elections() {
-  std::uint32_t leader = 0;
-  std::vector<Micros> campaigns(run_.nodes + 1, 0);
-  for (const Mark& mark : run_.marks) {
-    if (mark.node == 0 || mark.node > run_.nodes) {
-      continue;
+  Leadership last;
+  for (const Leadership& next : run_.timeline.leaders()) {
+    Election election{.when = next.election, .what = "for an election: "};
+    if (const Trouble* const why = trouble_of_leader(last, next.election.begin)) {
+      election.when.begin = why->when.begin;
+      election.what += "the leader, " + node_text(last.node) + ", " + state_of(*why) + "; ";
+      election.lost = last.node;
     }
-    if (mark.kind == Mark::Kind::campaign) {
-      campaigns[mark.node] = mark.at;
-    } else if (mark.kind == Mark::Kind::leader) {
-      const Micros campaign = campaigns[mark.node] == 0 ? mark.at : campaigns[mark.node];
-      const Trouble* const why = trouble_of_leader(leader, campaign);
-      std::string what = "for an election: ";
-      if (why != nullptr) {
-        what += "the leader, " + node_text(leader) + ", " + state_of(*why) + "; ";
-      }
-      what += node_text(mark.node) + " led from " + at_text(mark.at - run_.zero) + " on";
-      elections_.push_back({.when = {why != nullptr ? why->when.begin : campaign, mark.at},
-                            .what = what,
-                            .lost = why != nullptr ? leader : 0});
-      leader = mark.node;
-      leaders_.emplace_back(mark.at, leader);
-    }
+    election.what +=
+        node_text(next.node) + " led from " + at_text(next.election.end - run_.zero) + " on";
+    elections_.push_back(std::move(election));
+    last = next;
   }
 }
 
 /// The latest thing that kept the leader from leading before that campaign. It may be over: others
 /// notice it late.
-const Trouble* Causes::trouble_of_leader(std::uint32_t leader, Micros campaign) const {
-  const Micros since = leaders_.empty() ? 0 : leaders_.back().first;
+const Trouble* Causes::trouble_of_leader(const Leadership& leader, Micros campaign) const {
   const Trouble* latest = nullptr;
   for (const Trouble& trouble : troubles_) {
-    const bool ends_it = stops_node(trouble) || trouble.fault.kills(Role::proposer) ||
+    const bool ends_it = trouble.fault.stops_node() || trouble.fault.kills(Role::proposer) ||
                          trouble.fault.kills(Role::raft) || trouble.fault.kills(Role::leader);
-    const bool meant = (trouble.node == leader && ends_it) || keeps_from_majority(trouble, leader);
-    if (leader != 0 && meant && trouble.when.begin <= campaign &&
-        trouble.when.end > std::max(since, campaign - noticed_within) &&
+    const bool meant =
+        (trouble.node == leader.node && ends_it) || keeps_from_majority(trouble, leader.node);
+    if (leader.node != 0 && meant && trouble.when.begin <= campaign &&
+        trouble.when.end > std::max(leader.election.end, campaign - noticed_within) &&
         (latest == nullptr || trouble.when.begin > latest->when.begin)) {
       latest = &trouble;
     }
@@ -152,7 +138,7 @@ const Trouble* Causes::trouble_of_leader(std::uint32_t leader, Micros campaign) 
 }
 
 bool Causes::keeps_from_majority(const Trouble& trouble, std::uint32_t node) const {
-  const NodeSet& members = members_.at(trouble.when.begin);
+  const NodeSet members = run_.timeline.members_at(trouble.when.begin, run_.nodes);
   std::size_t reached = 0;
   for (const std::uint32_t other : members) {
     reached += trouble.fault.is_between(node, other) ? 0 : 1;
@@ -161,9 +147,10 @@ bool Causes::keeps_from_majority(const Trouble& trouble, std::uint32_t node) con
 }
 
 std::uint32_t Causes::leader_at(Micros at) const {
-  const auto next =
-      std::ranges::upper_bound(leaders_, at, {}, &decltype(leaders_)::value_type::first);
-  return next == leaders_.begin() ? 0 : std::prev(next)->second;
+  const auto& leaders = run_.timeline.leaders();
+  const auto next = std::ranges::upper_bound(
+      leaders, at, {}, [](const Leadership& each) { return each.election.end; });
+  return next == leaders.begin() ? 0 : std::prev(next)->node;
 }
 
 Causes::Meanwhile Causes::during(const Interval& when) const {
@@ -194,7 +181,7 @@ std::string Causes::state_of(const Trouble& trouble) const {
   if (trouble.fault.kind == Fault::Kind::kill) {
     return fmt::format("had a dead {} {}", name_of(trouble.fault.role), told(trouble.when));
   }
-  if (!stops_node(trouble)) {
+  if (!trouble.fault.stops_node()) {
     return "was cut off (" + trouble.what + ") " + told(trouble.when);
   }
   return (trouble.fault.kind == Fault::Kind::crash ? "was down " : "was paused ") +
@@ -215,7 +202,7 @@ std::string Causes::reason(const Moment& moment, std::uint32_t waits,
       return ": the link between them was " + std::string{fault.cuts() ? "cut " : "slow "} +
              told(trouble->when);
     }
-    if (of_role || (trouble->node == for_node && stops_node(*trouble))) {
+    if (of_role || (trouble->node == for_node && trouble->fault.stops_node())) {
       return ": " + node_text(for_node) + " " + state_of(*trouble);
     }
   }
@@ -251,13 +238,13 @@ bool Causes::by_stall(const Moment& moment, bool despite_stopped, Part& part) co
   std::set<std::uint32_t> stopped;
   std::set<std::uint32_t> paused;
   for (const Trouble* const trouble : moment.meanwhile.troubles) {
-    if (stops_node(*trouble) && lasts_at(trouble->when, moment.at)) {
+    if (trouble->fault.stops_node() && lasts_at(trouble->when, moment.at)) {
       (trouble->fault.kind == Fault::Kind::crash ? stopped : paused).insert(trouble->node);
     }
   }
   const bool all_run = stopped.empty() && paused.empty();
   const auto lasts = [&moment](const Stall* stall) { return lasts_at(stall->when, moment.at); };
-  if (run_.nodes > 1 && paused.size() >= members_.at(moment.at).size()) {
+  if (run_.nodes > 1 && paused.size() >= run_.timeline.members_at(moment.at, run_.nodes).size()) {
     part.what = "while all nodes were paused together";
   } else if ((all_run || despite_stopped) && std::ranges::any_of(moment.meanwhile.stalls, lasts)) {
     part.what =
@@ -272,7 +259,7 @@ bool Causes::by_asked_node(const Moment& moment, Part& part) const {
       continue;
     }
     const bool stopped = trouble->node == moment.asked &&
-                         (stops_node(*trouble) || trouble->fault.kills(Role::learner));
+                         (trouble->fault.stops_node() || trouble->fault.kills(Role::learner));
     if (!stopped && (run_.phase < 4 || !keeps_from_majority(*trouble, moment.asked))) {
       continue;
     }
@@ -303,7 +290,8 @@ bool Causes::by_vote(const Moment& moment, Part& part) const {
   const auto& troubles = moment.meanwhile.troubles;
   const auto missing = std::ranges::find_if(troubles, [&](const Trouble* each) {
     return lasts_at(each->when, moment.at) &&
-           (stops_node(*each) || each->fault.kind == Fault::Kind::kill || each->fault.cuts());
+           (each->fault.stops_node() || each->fault.kind == Fault::Kind::kill ||
+            each->fault.cuts());
   });
   if (run_.phase != 3 || !moment.writes || missing == troubles.end()) {
     return false;
@@ -386,7 +374,8 @@ bool Causes::by_wait(const Moment& moment, Part& part) const {
 bool Causes::by_disks(const Moment& moment, Part& part) const {
   const std::set<std::uint32_t> slow = slow_disks(moment);
   const bool enough_without =
-      run_.phase == 3 ? slow.empty() : 2 * slow.size() <= members_.at(moment.at).size();
+      run_.phase == 3 ? slow.empty()
+                      : 2 * slow.size() <= run_.timeline.members_at(moment.at, run_.nodes).size();
   if (run_.phase < 3 || (run_.phase == 3 && !moment.writes) || enough_without) {
     return false;
   }

@@ -1,9 +1,9 @@
 // Explains what an operation waited for. Divides its time into parts that add up to the whole.
 //
-// The logs have three sources: the state of replicas and links (marks), long waits (waits, and keys
-// in doubt), and what each node did for the operation (steps; complete only at --log-level debug).
-// A fault counts only while it lasts, so no cause comes after its effect. Time that none of them
-// explains is "not logged".
+// The logs have three sources: the state of replicas and links (the timeline), long waits
+// (waits, and keys in doubt), and what each node did for the operation (steps; complete only at
+// --log-level debug). A fault counts only while it lasts, so no cause comes after its effect. Time
+// that none of them explains is "not logged".
 #pragma once
 
 #include <cstdint>
@@ -24,7 +24,7 @@ class Causes {
   struct Run {
     std::uint32_t phase = 0;
     std::uint32_t nodes = 1;
-    std::vector<Mark> marks;  // sorted by their times
+    Timeline timeline;
     std::vector<KeyInDoubt> doubts;
     std::vector<Wait> waits;
     Micros zero = 0;  // times are told from here on
@@ -64,7 +64,7 @@ class Causes {
   };
 
   void find_elections();
-  const Trouble* trouble_of_leader(std::uint32_t leader, Micros campaign) const;
+  const Trouble* trouble_of_leader(const Leadership& leader, Micros campaign) const;
   bool keeps_from_majority(const Trouble& trouble, std::uint32_t node) const;
   std::uint32_t leader_at(Micros at) const;
   Meanwhile during(const Interval& when) const;
@@ -88,11 +88,9 @@ class Causes {
   Part cause_at(const Moment& moment, const Stretch& stretch) const;
 
   Run run_;
-  MemberTimes members_;
   std::vector<Trouble> troubles_;
   std::vector<Election> elections_;
   std::vector<Stall> stalls_;
-  std::vector<std::pair<Micros, std::uint32_t>> leaders_;  // each leader, with its beginning
 };
 
 }  // namespace kv::logs

@@ -5,7 +5,7 @@
 #include <map>
 #include <utility>
 
-#include "tools/logs/intervals.h"
+#include "tools/logs/model/intervals.h"
 
 namespace kv::logs {
 namespace {
@@ -23,8 +23,8 @@ bool fill_half_of(const Stalls& times, const Interval& when) {
 
 }  // namespace
 
-std::vector<Interval> shared_stalls(const MemberTimes& members, const std::vector<Wait>& waits,
-                                    const std::vector<Trouble>& troubles) {
+std::vector<Interval> shared_stalls(const Timeline& timeline, std::uint32_t nodes,
+                                    const std::vector<Wait>& waits) {
   std::map<std::uint32_t, Stalls> stalled;
   std::map<std::uint32_t, Stalls> down;
   for (const Wait& wait : waits) {
@@ -32,8 +32,8 @@ std::vector<Interval> shared_stalls(const MemberTimes& members, const std::vecto
       stalled[wait.node].push_back(wait.when);
     }
   }
-  for (const Trouble& trouble : troubles) {
-    if (stops_node(trouble)) {
+  for (const Trouble& trouble : timeline.faults()) {
+    if (trouble.fault.stops_node()) {
       down[trouble.node].push_back(trouble.when);
     }
   }
@@ -45,7 +45,7 @@ std::vector<Interval> shared_stalls(const MemberTimes& members, const std::vecto
   }
   const auto is_shared = [&](const Interval& when) {
     std::uint32_t stalling = 0;
-    for (const std::uint32_t node : members.at(when.begin)) {
+    for (const std::uint32_t node : timeline.members_at(when.begin, nodes)) {
       if (fill_half_of(stalled[node], when)) {
         ++stalling;
       } else if (!fill_half_of(down[node], when)) {

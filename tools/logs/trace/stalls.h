@@ -11,15 +11,10 @@
 
 namespace kv::logs {
 
-/// Whether it keeps the whole node from working. Other troubles are of links, disks or roles.
-inline bool stops_node(const Trouble& trouble) {
-  return trouble.fault.stops_node();
-}
-
 /// A node stalls while it waits long for its disk, or has a long queue. Its stall is shared if each
 /// other running node stalls for at least half of that time; there must be such a node. The result
 /// is sorted, and has no overlaps.
-std::vector<Interval> shared_stalls(const MemberTimes& members, const std::vector<Wait>& waits,
-                                    const std::vector<Trouble>& troubles);
+std::vector<Interval> shared_stalls(const Timeline& timeline, std::uint32_t nodes,
+                                    const std::vector<Wait>& waits);
 
 }  // namespace kv::logs

@@ -90,53 +90,26 @@ Traces::Traces(const std::vector<std::string>& ops, std::uint32_t phase) : phase
 }
 
 Result<> Traces::read(const std::vector<std::string>& files) {
-  if (Result<> read = read_with(&Traces::own_line, files); !read) {
+  if (Result<> read = read_timed_lines(files, std::bind_front(&Traces::own_line, this)); !read) {
     return read;
   }
   for (auto& [op, way] : ways_) {
     find_ties(way);
   }
-  return read_with(&Traces::other_line, files);
-}
-
-void Traces::take(const std::vector<std::string_view>& lines) {
-  for (const std::string_view line : lines) {
-    own_line(line);
-  }
-  for (auto& [op, way] : ways_) {
-    find_ties(way);
-  }
-  for (const std::string_view line : lines) {
-    other_line(line);
-  }
-}
-
-Result<> Traces::read_with(void (Traces::*pass)(std::string_view),
-                           const std::vector<std::string>& files) {
-  const auto take_line = [this, pass](std::string_view text) { (this->*pass)(text); };
-  for (const std::string& file : files) {
-    FileTally tally;
-    if (Result<> read = read_log_lines(file, take_line, tally); !read) {
-      return read;
-    }
-  }
-  return {};
+  return read_timed_lines(files, std::bind_front(&Traces::other_line, this));
 }
 
 bool Traces::counts(const LineHead& head) const {
   return phase_ == 0 || head.phase == 0 || head.phase == phase_;
 }
 
-void Traces::own_line(std::string_view text) {
+void Traces::own_line(Micros at, std::string_view text) {
   const std::string_view fields = fields_of(text);
   const auto op = find_field(fields, "op");
   const auto found = op ? ways_.find(unquoted(*op)) : ways_.end();
-  if (found == ways_.end() || !counts(head_of(fields))) {
-    return;
-  }
-  const auto at = time_.read(text);
-  if (at && !seen_.again(text)) {  // some keep copies beside their logs
-    keep(step_of(*at, fields), found->second.own);
+  // Some keep copies beside their logs.
+  if (found != ways_.end() && counts(head_of(fields)) && !seen_.again(text)) {
+    keep(step_of(at, fields), found->second.own);
   }
 }
 
@@ -165,29 +138,25 @@ void Traces::find_ties(Way& way) {
 }
 
 /// A line with an ID is about that operation alone.
-void Traces::other_line(std::string_view text) {
+void Traces::other_line(Micros at, std::string_view text) {
   const std::string_view fields = fields_of(text);
   const LineHead head = head_of(fields);
   if (head.author == Author::client || !counts(head) || find_field(fields, "op")) {
     return;
   }
-  const auto at = time_.read(text);
-  if (!at) {
-    return;
-  }
   const EventType* const type = declared_event(head.author, head.phase, head.event, fields);
   if (type != nullptr && concerns_all(type->duty)) {
     if (meanwhile_.size() < meanwhile_max && !seen_.again(text)) {
-      meanwhile_.push_back(step_of(*at, fields));
+      meanwhile_.push_back(step_of(at, fields));
     }
   } else if (type != nullptr && !type->place.empty()) {
-    entry_line(*at, fields, *type);
+    entry_line(at, fields, *type);
   } else if (const auto txn = transactions_.empty() ? std::nullopt : find_field(fields, "txn")) {
     const auto [begin, end] = transactions_.equal_range(*txn);
     const bool fresh = begin != end && !seen_.again(text);
     for (auto tied = begin; fresh && tied != end; ++tied) {
-      if (Way& way = *tied->second; *at >= way.when.begin && *at <= way.when.end) {
-        keep(step_of(*at, fields), way.of_transactions);
+      if (Way& way = *tied->second; at >= way.when.begin && at <= way.when.end) {
+        keep(step_of(at, fields), way.of_transactions);
       }
     }
   }

@@ -14,8 +14,8 @@
 #include "common/core/result.h"
 #include "tools/logs/files/log_lines.h"
 #include "tools/logs/files/log_time.h"
+#include "tools/logs/files/seen_lines.h"
 #include "tools/logs/model/step.h"
-#include "tools/logs/seen_lines.h"
 
 namespace kv::logs {
 
@@ -38,9 +38,6 @@ class Traces {
   /// without its ID. Fails if one can't be read.
   Result<> read(const std::vector<std::string>& files);
 
-  /// The same for lines in memory.
-  void take(const std::vector<std::string_view>& lines);
-
   /// Sorted by time. Faults only from shortly before the first step to the last.
   std::vector<Step> steps_of(std::string_view op) const;
 
@@ -57,11 +54,10 @@ class Traces {
     std::map<std::uint64_t, Entry> entries;  // by slot or index
   };
 
-  Result<> read_with(void (Traces::*pass)(std::string_view), const std::vector<std::string>& files);
   bool counts(const LineHead& head) const;
-  void own_line(std::string_view text);
+  void own_line(Micros at, std::string_view text);
   void find_ties(Way& way);
-  void other_line(std::string_view text);
+  void other_line(Micros at, std::string_view text);
   void entry_line(Micros at, std::string_view fields, const EventType& type);
   void keep(Step step, std::vector<Step>& steps);
   void add_meanwhile(const Way& way, std::vector<Step>& steps) const;
@@ -73,7 +69,6 @@ class Traces {
   std::map<std::uint32_t, std::string> rounds_;  // by node: the last in which it began something
   std::vector<Step> meanwhile_;
   std::size_t steps_ = 0;
-  TimeReader time_;
   SeenLines seen_;
 };
 

@@ -1,4 +1,4 @@
-#include "tools/logs/intervals.h"
+#include "tools/logs/model/intervals.h"
 
 #include <algorithm>
 #include <functional>

@@ -1,0 +1,61 @@
+#include "tools/logs/compare/outcomes.h"
+
+#include "common/core/hash.h"
+#include "common/kv/names.h"
+#include "tools/logs/files/log_lines.h"
+
+namespace kv::logs {
+
+/// Null if there is no ID, or if it is new and `most` are kept already.
+Outcome* Outcomes::find_or_add(std::string_view op, std::size_t most) {
+  if (!op.empty() && outcomes_.size() < most &&
+      indexes_.try_emplace(hash_of(op), outcomes_.size()).second) {
+    return &outcomes_.emplace_back();
+  }
+  const auto found = indexes_.find(hash_of(op));
+  return found == indexes_.end() ? nullptr : &outcomes_[found->second];
+}
+
+void Outcomes::add_request(Micros at, std::uint32_t node, std::string_view fields) {
+  const std::string_view op = find_field(fields, "op").value_or("");
+  Outcome* outcome = find_or_add(op, size_max);
+  if (outcome != nullptr && !outcome->is_from_client && outcome->is_answered) {
+    indexes_.erase(hash_of(op));  // each process numbers the requests without an ID anew
+    outcome = find_or_add(op, size_max);
+  }
+  if (outcome == nullptr || outcome->node != 0) {
+    return;
+  }
+  outcome->node = node;
+  outcome->expires = number_in(fields, "lives_ms") > 0;
+  if (!outcome->is_from_client) {
+    outcome->verb = named<Verb>(text_in(fields, "verb")).value_or(Verb::ping);
+    outcome->key = hash_of(text_in(fields, "key"));
+    outcome->when = {at, at};
+  }
+}
+
+void Outcomes::add_answer(std::string_view op, const Finished& answer) {
+  if (Outcome* const outcome = find_or_add(op, 0); outcome != nullptr && !outcome->is_from_client) {
+    outcome->status = answer.status;
+    outcome->when.end = answer.end.value_or(answer.call);
+    outcome->is_answered = true;
+  }
+}
+
+void Outcomes::add_clients(std::string_view op, const Finished& finished,
+                           const sim::Operation& operation, bool has_value) {
+  if (Outcome* const outcome = find_or_add(op, 2 * size_max)) {
+    *outcome = {.verb = finished.verb,
+                .status = finished.status,
+                .when = {finished.call, finished.end.value_or(finished.call)},
+                .key = hash_of(operation.key),
+                .value = has_value ? std::optional{hash_of(operation.value)} : std::nullopt,
+                .node = outcome->node,
+                .is_answered = finished.reached_a_server && finished.end,
+                .is_from_client = true,
+                .expires = outcome->expires};
+  }
+}
+
+}  // namespace kv::logs
