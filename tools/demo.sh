@@ -47,10 +47,12 @@ fail() {
   exit 1
 }
 
-# fresh FOLDER: keeps the files of the last run once, under $logs/before.
+# fresh FOLDER: keeps the files of the last run once, under $logs/before. A start by hand without an
+# operation replaces no run there.
 fresh() {
   local name
   name=$(basename "$1")
+  [ ! -e "$1/idle" ] || grep -rqs --exclude='*_client.log*' ' event=request ' "$1" || name+=-idle
   if [ -e "$1" ]; then
     mkdir -p "$logs/before"
     rm -rf "$logs/before/$name"
@@ -93,6 +95,7 @@ run_client() {
     timeout "$timeout_s" "$bin/$program" "$@" --name "$program" --log "$folder/$program.log" \
       >"$scratch/$program.out" 2>&1 ||
     { cat "$scratch/$program.out"; fail "$program did not get all its answers"; }
+  sed -i -E "s/ phase=[0-9]+ / phase=$phase /" "$folder/$program.log" # clients don't know the phase
   printf '%-11s %s\n' "$program" "$(tail -n 1 "$scratch/$program.out")"
 }
 

@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "tools/logs/files/log_lines.h"
+#include "tools/logs/steps/side_scenes.h"
 #include "tools/logs/steps/step_words.h"
 
 namespace kv::claims {
@@ -60,7 +61,7 @@ class SceneCheck {
 
   Broken check_title() const;
   Broken check(const Claim& claim) const;
-  Broken check_change(const logs::Change& change) const;
+  Broken check_change(const logs::Change& change, Micros at) const;
 
  private:
   const Call* call() const;
@@ -505,7 +506,8 @@ Broken SceneCheck::check(const Claim& claim) const {
       return check_election(claim);
     case Fact::failed:
       return check_change(
-          {.kind = logs::Change::Kind::role_died, .node = claim.from, .role = claim.sender});
+          {.kind = logs::Change::Kind::role_died, .node = claim.from, .role = claim.sender},
+          claim.at);
     case Fact::confirmation:
       return unless(
           truth_.can_confirm(claim.nodes, claim.from, {scene_.claims.front().at, claim.at}),
@@ -517,10 +519,15 @@ Broken SceneCheck::check(const Claim& claim) const {
 
 // --- faults --------------------------------------------------------------------------------------
 
-Broken SceneCheck::check_change(const logs::Change& change) const {
+Broken SceneCheck::check_change(const logs::Change& change, Micros at) const {
   using enum logs::Change::Kind;
-  const Micros from = scene_.claims.empty() ? scene_.at : scene_.claims.front().at;
-  const auto was = [&](auto fits) { return truth_.was(change.node, {from, scene_.at}, fits); };
+  // A leader that steps down may have missed a voter that is back by now.
+  const Micros missed_for = scene_.kind == Scene::Kind::messages ? logs::SideScenes::missed_for : 0;
+  const logs::Interval when =
+      missed_for > 0
+          ? logs::Interval{at - missed_for, at}
+          : logs::Interval{scene_.claims.empty() ? at : scene_.claims.front().at, scene_.at};
+  const auto was = [&](auto fits) { return truth_.was(change.node, when, fits); };
   if (change.kind == up || change.kind == down) {
     return unless(was([&](const NodeState& state) { return state.is_up == (change.kind == up); }),
                   "a_node_is_up_or_down_as_told");
@@ -560,7 +567,7 @@ std::optional<Untruth> find_false_claim(std::span<const Scene> scenes, const Tru
   for (const Scene& scene : scenes) {
     const SceneCheck check{scene, truth, items};
     if (const Broken rule =
-            scene.change ? check.check_change(*scene.change) : check.check_title()) {
+            scene.change ? check.check_change(*scene.change, scene.at) : check.check_title()) {
       return Untruth{rule, "its title", &scene};
     }
     for (const Claim& claim : scene.claims) {

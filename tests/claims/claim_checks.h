@@ -19,7 +19,8 @@ struct Untruth {
 /// The first thing that a scene says, and that is not so.
 std::optional<Untruth> find_false_claim(std::span<const logs::Scene> scenes, const Truth& truth);
 
-/// The same for the printed rows, at the terminal and in steps.txt: their order, counts and costs.
+/// The same for the printed rows, at the terminal and in steps.txt: their counts and costs, their
+/// order, and the order of the scenes.
 std::optional<Untruth> find_false_row(std::span<const logs::Scene> scenes, const Truth& truth);
 
 /// The first thing that a student must be told, and that no scene has.

@@ -74,6 +74,9 @@ bool is_cause(const Claim& cause, const Claim& effect, const Truth& truth) {
         arrived_at == effect.at && truth.arrivals.count({effect.at, effect.from}) == 1;
     return is_turn(effect) && cause.fate != logs::Fate::late && (has_counted || has_woken);
   }
+  if (cause.fact == Fact::apply) {
+    return effect.fact == Fact::answer && cause.from == effect.from && cause.at < effect.at;
+  }
   const bool follows =
       is_turn(effect) || effect.fact == Fact::message || effect.fact == Fact::answer;
   return is_turn(cause) && follows && cause.from == effect.from && cause.at < effect.at;
@@ -150,6 +153,47 @@ std::optional<Untruth> find_in(const Scene& scene, const Truth& truth) {
   return at_terminal ? at_terminal : find_early_row(rows_without_facts(scene), truth);
 }
 
+/// Whether this message of a replica that is behind follows from that row of a write: it brings the
+/// write's value, or refuses the write's entry.
+bool fetches(const Claim& fetch, const Claim& of_write, const Truth& truth) {
+  if (fetch.message == MessageKind::learned && of_write.fact == Fact::decision) {
+    return of_write.at <= fetch.at && truth.sent.at(fetch.number).items.front().has(of_write.last);
+  }
+  return fetch.reason == logs::Reason::mismatch && is_cause(of_write, fetch, truth);
+}
+
+/// An election stays above the writes that wait for it, even if a replica catches up during it.
+bool shows_only_catching_up(const Scene& scene) {
+  return scene.kind == Scene::Kind::messages &&
+         std::ranges::none_of(scene.claims, [](const Claim& each) {
+           using enum MessageKind;
+           constexpr MessageKind of_elections[] = {prepare,          promise,      refused,
+                                                   long_promise,     pre_vote,     pre_vote_granted,
+                                                   pre_vote_refused, request_vote, vote_granted,
+                                                   vote_refused,     timeout_now};
+           return (each.fact != Fact::message && each.fact != Fact::truncates) ||
+                  std::ranges::count(of_elections, each.message) > 0;
+         });
+}
+
+std::optional<Untruth> find_early_scene(std::span<const Scene> scenes, const Truth& truth) {
+  for (std::size_t i = 0; i < scenes.size(); ++i) {
+    for (const Claim& fetch :
+         shows_only_catching_up(scenes[i]) ? scenes[i].claims : std::vector<Claim>{}) {
+      const auto is_fetched = [&](const Claim& each) { return fetches(fetch, each, truth); };
+      for (const Scene& later : scenes.subspan(i)) {
+        if (later.writes && std::ranges::any_of(later.claims, is_fetched)) {
+          return Untruth{"no_scene_stands_above_its_cause",
+                         fmt::format("node {}: {} at {} us is above {}", fetch.from, fetch.name,
+                                     fetch.at - run_start, later.op),
+                         &scenes[i]};
+        }
+      }
+    }
+  }
+  return std::nullopt;
+}
+
 }  // namespace
 
 std::optional<Untruth> find_false_row(std::span<const Scene> scenes, const Truth& truth) {
@@ -159,7 +203,7 @@ std::optional<Untruth> find_false_row(std::span<const Scene> scenes, const Truth
       return found;
     }
   }
-  return std::nullopt;
+  return find_early_scene(scenes, truth);
 }
 
 }  // namespace kv::claims

@@ -177,13 +177,16 @@ std::vector<Item> items_of_paxos(ByteView message, Micros at, Truth& truth) {
   if (const auto grant = unpack<ReadAt>(message)) {
     return {{MessageKind::read_grant, "", {{grant->slot.value, grant->slot.value}}}};
   }
+  if (const auto learned = unpack<Learned>(message)) {
+    const std::uint64_t first = learned->first.value;
+    return {{MessageKind::learned, "", {{first, first + learned->values.size() - 1}}}};
+  }
   const std::map<Kind, MessageKind> others{{Kind::forward, MessageKind::forward},
                                            {Kind::recover_ask, MessageKind::recover_ask},
                                            {Kind::recover_tell, MessageKind::recover_tell},
                                            {Kind::read_ask, MessageKind::read_query},
                                            {Kind::long_promise, MessageKind::long_promise},
                                            {Kind::learn, MessageKind::learn},
-                                           {Kind::learned, MessageKind::learned},
                                            {Kind::snapshot_ask, MessageKind::snapshot_ask},
                                            {Kind::snapshot_chunk, MessageKind::snapshot_chunk}};
   const auto other = others.find(kind_of(message).value_or(Kind{}));

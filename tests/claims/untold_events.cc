@@ -26,7 +26,9 @@ class Demands {
   void of_terms();
   void of_damaged_frames();
   void of_write(const Scene& scene);
+  void of_fetches(const Scene& scene);
   void of_election(const Scene& scene);
+  void of_lost_majority(const Scene& scene);
   void of_text();
 
   std::optional<Untruth> first;
@@ -185,6 +187,53 @@ void Demands::of_write(const Scene& scene) {
   }
 }
 
+/// What brings a write's value to the replica that answers it is a row of that write, with a cost.
+void Demands::of_fetches(const Scene& scene) {
+  const auto request = std::ranges::find(scene.claims, Fact::request, &Claim::fact);
+  const auto decision = std::ranges::find(scene.claims, Fact::decision, &Claim::fact);
+  const auto answer = std::ranges::find(scene.claims, Fact::answer, &Claim::fact);
+  if (std::max({request, decision, answer}) == scene.claims.end() || request->to != answer->from) {
+    return;
+  }
+  for (const auto& [number, sent] : truth_.sent) {
+    const bool brings_it = !sent.items.empty() && sent.items.front().has(decision->last) &&
+                           (sent.items.front().kind == MessageKind::learned ||
+                            (sent.items.front().kind == MessageKind::append_entries &&
+                             sent.items.front().round == decision->round));
+    if (brings_it && sent.to == answer->from && sent.at > request->at &&
+        sent.arrived_at.value_or(INT64_MAX) < answer->at) {
+      const auto row = std::ranges::find(scene.claims, number, &Claim::number);
+      demand(row < answer && row->cost == 1, "a_fetch_is_a_row_of_its_write", sent.to, sent.at,
+             &scene);
+    }
+  }
+}
+
+/// A leader that has lost its majority stands below the voters that are dead.
+void Demands::of_lost_majority(const Scene& scene) {
+  const logs::Role role = truth_.phase == 4 ? logs::Role::acceptor : logs::Role::raft;
+  for (const Claim& claim : scene.claims) {
+    if (claim.fact != Fact::steps_down || claim.reason != logs::Reason::no_majority) {
+      continue;
+    }
+    const auto may_answer = [role](const NodeState& state) {
+      return state.is_up && (state.is_waiting || !state.dead_roles.contains(role));
+    };
+    for (std::uint32_t node = 1; node <= truth_.nodes; ++node) {
+      const bool votes =
+          !truth_.was(claim.from, {claim.at - 1, claim.at}, [node](const NodeState& state) {
+            return std::ranges::any_of(state.voters,
+                                       [node](const auto& list) { return !list.contains(node); });
+          });
+      const bool is_named = std::ranges::any_of(scene.claims, [node](const Claim& each) {
+        return each.fact == Fact::failed && each.from == node;
+      });
+      demand(is_named || !votes || truth_.was(node, {claim.at - 1, claim.at}, may_answer),
+             "the_dead_voters_of_a_lost_majority_are_named", node, claim.at, &scene);
+    }
+  }
+}
+
 /// It has each request and each vote of its time, except copies.
 void Demands::of_election(const Scene& scene) {
   std::set<std::uint64_t> told;
@@ -240,8 +289,10 @@ std::optional<Untruth> find_untold_event(std::span<const Scene> scenes, const Tr
   for (const Scene& scene : scenes) {
     if (scene.kind == Scene::Kind::operation) {
       demands.of_write(scene);
+      demands.of_fetches(scene);
     } else if (scene.kind == Scene::Kind::messages && !truth.is_leaderless) {
       demands.of_election(scene);
+      demands.of_lost_majority(scene);
     }
   }
   demands.of_text();

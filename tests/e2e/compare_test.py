@@ -30,9 +30,8 @@ def test_comparing_no_logs_is_exit_1_with_a_reason(box):
 
 def test_each_folder_of_a_phase_is_a_row(box, made):
     table = box.quintet("compare", "made", "--html", "report.html")
-    assert [(row[0], row[1], row[3]) for row in rows(table, "phase[12]_made *5 ")] == [
-        ("phase1_made", "5", "0.03"), ("phase2_made", "5", "0.03")]
-    assert len(rows(table, "phase[12]_made *nothing yet")) == 2, "below it stands what to trust each with"
+    assert [(row[0], row[-1]) for row in rows(table, "phase[12]_made *5 ")] == [
+        ("phase1_made", "yes"), ("phase2_made", "yes")]
     assert '"name":"phase2_made"' in (box / "report.html").read_text(), "the report is one file"
 
 

@@ -34,6 +34,8 @@ def test_the_demo_runs_clients_load_and_faults_and_compares_the_phases(box):
     answers = Log(box / "logs/phase2_rpc/logs/server-1.log")
     assert answers.count("event=answer .* transport=rpc .* thread=worker-") > answers.count("event=answer .*=tcp ")
 
+    assert set(re.findall(r" phase=(\d)", (box / "logs/phase2_rpc/tcp_client.log").read_text())) == {"2"}
+
     folder = box / "logs/phase1_sockets"
     assert all((folder / name).stat().st_size for name in ("logs/server-1.log", "tcp_client.log", "history.jsonl"))
     assert Log(folder / "logs/server-1.log").count("event=stopped") == 1

@@ -55,3 +55,11 @@ def test_the_example_logs_have_the_kinds_of_steps_that_a_run_has_today(box, phas
 def test_the_examples_show_how_a_protocol_recovers(phase, steps):
     text = (ROOT / "logs/examples" / FOLDERS[phase] / "steps.txt").read_text()
     assert [step for step in steps if step not in text] == []
+
+
+@pytest.mark.parametrize("phase", FOLDERS)
+def test_the_examples_name_their_own_phase_and_have_tcp_and_udp_clients(phase):
+    examples = ROOT / "logs/examples" / FOLDERS[phase]
+    clients = (examples / "client.log").read_text()
+    assert kinds_in(clients + (examples / "server.log").read_text(), r" phase=(\d)") == {str(phase)}
+    assert kinds_in(clients, r' server="(\w+) ') >= {"tcp", "udp"}

@@ -1,6 +1,4 @@
 """`quintet compare` on logs whose truth is known: what the table and the report's data claim."""
-import datetime
-import json
 import re
 import signal
 import socket
@@ -9,72 +7,7 @@ import pytest
 
 from harness.server import start_server
 from harness.waiting import TIMEOUT_S
-
-START = datetime.datetime(2026, 1, 1, tzinfo=datetime.timezone.utc)
-
-
-class Run:
-    """Writes the logs of one run. Times are in milliseconds."""
-
-    def __init__(self, box, folder, phase):
-        self.box, self.folder, self.phase = box, f"logs/{folder}", phase
-        self.files = {}
-        self.operations = 0
-
-    def log(self, name, ms, fields):
-        time = (START + datetime.timedelta(milliseconds=ms)).strftime("%Y-%m-%dT%H:%M:%S.%fZ")
-        self.files.setdefault(name, []).append(f"{time} info phase={self.phase} {fields}\n")
-
-    def server(self, ms, event, node=1):
-        self.log(f"server-{node}.log", ms, f"node={node} event={event}")
-
-    def cluster(self, ms, event):
-        self.log("cluster.log", ms, f"process=cluster event={event}")
-
-    def served(self, ms, verb="put", key="k", result="ok", took=1, op="nc.1"):
-        self.server(ms, f"request op={op} transport=tcp verb={verb} key={key}")
-        self.server(ms + took, f"answer op={op} transport=tcp verb={verb} result={result} us={round(took * 1000)}")
-
-    def ask(self, ms, verb="put", key="k", result="ok", took=1):
-        self.operations += 1
-        op = f"c.{self.operations}"
-        written, found = (" value=v", "") if verb == "put" else ("", " value=v" * (result == "ok"))
-        self.log("client.log", ms, f"client=c event=request op={op} verb={verb} key={key}{written}")
-        self.log("client.log", ms + took,
-                 f"client=c event=answer op={op} result={result} us={round(took * 1000)}{found}")
-        self.served(ms, verb, key, result, took, op)
-        return op
-
-    def history(self, operations):
-        """Each is its time, verb, result and node."""
-        self.box.write(f"{self.folder}/history.jsonl", "".join(json.dumps({
-            "op": verb, "key": "k", "value": "v", "call": ms * 10**6, "return": (ms + 1) * 10**6, "result": result,
-            "id": f"load.{ms}", "node": f"n{node - 1}", "wall_ns": int(START.timestamp()) * 10**9}) + "\n"
-            for ms, verb, result, node in operations))
-
-    def start(self, ms, nodes=1):
-        for node in range(1, nodes + 1):
-            self.server(ms, "started", node)
-            self.server(ms + 1, f"listening tcp=127.0.0.1:{node}", node)
-
-    def totals(self, ms, node, writes, idle=0, more=""):
-        """A write costs each node 2 messages, 20 bytes and 1 sync."""
-        self.server(ms, f"totals messages_sent={2 * writes + idle} bytes_sent={20 * writes + idle} syncs={writes + 3} "
-                        f"write_messages={2 * writes} write_bytes={20 * writes} write_syncs={writes} {more}", node)
-
-    def save(self):
-        for name, lines in self.files.items():
-            self.box.write(f"{self.folder}/{name}", "".join(sorted(lines, key=lambda line: line.split()[0])))
-        return self
-
-
-def report_of(box, *runs):
-    """The terminal's text, and the data of the first run."""
-    for run in runs:
-        run.save()
-    text = box.quintet("compare", "logs", "--html", "report.html").out
-    data = re.search(r'id="data">(.*?)</script>', (box / "report.html").read_text(), re.S)[1]
-    return text, json.loads(data)["runs"][0]
+from harness.written_run import Run, report_of
 
 
 @pytest.fixture
@@ -93,7 +26,7 @@ def test_idle_traffic_stands_apart_from_the_cost_of_a_write(box, paxos):
         paxos.totals(10_000, node, writes=5, idle=1000)
     text, run = report_of(box, paxos)
     assert (run["messages"], run["bytes"], run["syncs"], run["other_messages_per_second"]) == (6, 60, 3, 300)
-    assert re.search(r"^phase4_paxos +5 .* 6\.0 +3\.00 ", text, re.M), text
+    assert "6.0" not in text, "a run by hand shows no averages"
 
 
 @pytest.mark.parametrize("counted, messages", [(3, 6), (0, None)])
@@ -106,7 +39,8 @@ def test_a_killed_replica_does_not_make_writes_look_cheap(box, paxos, counted, m
         paxos.totals(2000, node, writes=5)
     text, run = report_of(box, paxos)
     assert run["messages"] == (messages and pytest.approx(messages))
-    assert ("has not logged its last counts" in " ".join(text.split())) == (messages is None)
+    assert ("has not logged its last counts" in str(run["notes"])) == (messages is None)
+    assert "average" not in text, "a run by hand shows no averages"
 
 
 def test_the_writes_of_a_client_without_a_log_share_the_cost(box, paxos):
@@ -122,8 +56,8 @@ def test_writes_that_no_log_shows_leave_the_cost_unknown(box, paxos):
     paxos.ask(100)
     for node in 1, 2, 3:
         paxos.totals(1000, node, writes=100, more="write_requests=100" if node == 1 else "")
-    text, run = report_of(box, paxos)
-    assert run["messages"] is None and "writes that no log shows" in " ".join(text.split())
+    run = report_of(box, paxos)[1]
+    assert run["messages"] is None and "writes that no log shows" in str(run["notes"])
 
 
 @pytest.mark.parametrize("writes, messages", [(5, None), (200, 6)])
@@ -163,7 +97,8 @@ def test_a_few_writes_do_not_bear_the_cost_of_faults(box, paxos, trouble, writes
     for node in 1, 2, 3:
         paxos.totals(3000, node, writes=1000)
     text, run = report_of(box, paxos)
-    assert (run["messages"], "too few writes" in text) == (messages, messages is None)
+    assert (run["messages"], "too few writes" in str(run["notes"])) == (messages, messages is None)
+    assert bool(re.search(r"^phase4_paxos .* 6\.0 +3\.00 ", text, re.M)) == bool(messages), text
 
 
 @pytest.mark.parametrize("others", [0, 100])
@@ -373,14 +308,23 @@ def forgets(box, folder, phase):
     return run
 
 
-def test_the_proof_of_phase_1_moves_to_the_report_if_there_is_one(box):
-    text, run = report_of(box, forgets(box, "phase1_sockets", 1))
-    assert "expected to forget" in text and "<- wrong" not in text and "<- wrong" in run["why"]
+def under_load(run):
+    """A history makes it a load. Its write is at the time of the run's first one."""
+    run.history([(1000, "put", "ok", 1)])
+    return run
+
+
+@pytest.mark.parametrize("by_hand", [False, True])
+def test_the_proof_of_phase_1_moves_to_the_report_if_there_is_one_or_the_run_is_by_hand(box, by_hand):
+    forgetful = forgets(box, "phase1_sockets", 1)
+    text, run = report_of(box, forgetful if by_hand else under_load(forgetful))
+    assert ("lost, as expected" if by_hand else "expected to forget") in text
+    assert "<- wrong" not in text and "<- wrong" in run["why"]
     bars = [(round(bar["call_ms"]), round(bar["return_ms"]), bar["label"], bar["wrong"])
             for bar in run["proof_bars"]["operations"]]
     assert bars == [(0, 1, "put k v → ok", False), (2000, 2001, "get k → not_found", True)]
     assert run["proof_bars"]["faults"] == [[500, 1500, 1, "down"]]
-    assert "<- wrong" in box.quintet("compare", "logs").out
+    assert ("<- wrong" in box.quintet("compare", "logs").out) != by_hand
 
 
 def test_a_phase_with_a_disk_that_forgets_is_an_alarm_with_its_proof(box):
@@ -396,7 +340,7 @@ def test_six_runs_leave_room_on_a_screen_of_80_columns(box):
         runs.append(Run(box, folder, phase))
         runs[-1].start(0, nodes=3)
         runs[-1].ask(1000)
-    lines = report_of(box, *runs)[0].splitlines()
+    lines = report_of(box, *map(under_load, runs))[0].splitlines()
     assert max(map(len, lines)) <= 80 and len(lines) <= 38 and "Acceptor threads" in lines[-3], "\n".join(lines)
 
 

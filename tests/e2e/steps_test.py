@@ -10,6 +10,7 @@ from harness.logs import Log, fields_of
 from harness.programs import ROOT
 from harness.stalls import expect, may_time_out, note_repetition, undisturbed
 from harness.waiting import TIMEOUT_S, eventually
+from harness.written_run import report_of
 
 PAUSE_S = 0.25  # without operations; it ends a burst
 IDLE_S = 2  # several times as long as the pause between two sweeps for expired items
@@ -234,7 +235,8 @@ def test_a_cluster_that_has_shrunk_keeps_its_counts_in_the_next_run(box, phase):
     usual(run, run.lead, "GET colour", ("heartbeat", "still leads", "VALUE blue"), (4, 0))
     run.process.stop()
     compared = box.quintet("compare", "logs").out
-    assert re.search(r"confirmed ×2, read +4 +0$", compared, re.M) and "was down" not in compared, compared
+    assert re.search(r"confirmed ×2, read +4 +0$", compared, re.M), compared
+    assert "was down" not in compared.split("\n\n")[0], compared
     assert "not the usual cost: the members had changed from 5 to 3" in compared
 
 
@@ -246,7 +248,41 @@ def test_a_write_without_one_acceptor_does_not_show_that_a_replica_may_fail(box)
     run.type(run.lead(), "GET colour")
     run.ctl("kill", victim)  # no write follows
     run.process.stop()
-    assert re.search("^phase4_paxos +nothing yet$", box.quintet("compare", "logs").out, re.M)
+    text, data = report_of(box)
+    assert re.search("^phase4_paxos +2( +not tried){3} +yes$", text, re.M) and data["trust"] == "nothing yet", text
+
+
+@pytest.mark.ci
+def test_a_replica_without_its_acceptor_fetches_a_write_below_its_request(box):
+    run = Run(box, 4)
+    run.ctl("kill", node := run.other(), "acceptor")
+    start = len(run.terminal.text)
+    block = run.type(node, "PUT colour blue")
+    assert has_in_order(block, "accept", "chosen", "learn", "learned", "OK"), block
+    assert "catches up" not in run.terminal.text[start:]
+
+
+@pytest.mark.ci
+def test_a_leader_that_loses_its_majority_names_the_dead_acceptors(box):
+    run = Run(box, 4)
+    dead = [run.other(number) for number in range(3)]
+    run.ctl("kill", dead[0])
+    for node in dead[1:]:
+        run.ctl("kill", node, "acceptor")
+    run.terminal.shows(rf"^  {dead[0]} {dead[1]} {dead[2]} +failed +its acceptor: .*\n  \d +steps down +no majority")
+
+
+def test_the_ping_with_which_a_client_chooses_a_server_is_no_operation(box):
+    run = Run(box, 1)
+    address = run.nodes[1].addresses["tcp"]
+    box.run(box.program("tcp_client"), f"{address},{address.replace('127.0.0.1', 'localhost')}", "--no-demo",
+            input="GET colour\nPING\n")
+    assert has_in_order(run.block("GET colour"), "connect", "request", "read")
+    run.process.stop()
+    assert sum("event=request" in line and "verb=ping" in line for line in run.server_lines()) == 2
+    assert run.terminal.count("^PING") == 1
+    text, data = report_of(box)
+    assert data["operations"] == 2 and "without a log" not in text
 
 
 def test_the_copies_of_a_forwarded_write_count(box):

@@ -1,11 +1,15 @@
 """A new user's desk: a fresh clone, and terminals in it. `desk.py` alone makes the clone."""
+import contextlib
 import os
 import pathlib
+import pty
 import queue
+import re
 import shutil
 import signal
 import subprocess
 import tempfile
+import termios
 import threading
 import time
 
@@ -26,24 +30,32 @@ def make_clone():
 
 
 class Terminal:
-    """Runs one command until it ends, or prints `ready` and so turns out to be a server."""
+    """Runs one command until it ends, or prints `ready` and so turns out to be a server.
 
-    def __init__(self, command, typed, environment):
+    It prints to a pipe, or with `size` to a real terminal of so many rows and columns.
+    """
+
+    def __init__(self, command, typed, environment, size=None):
+        self.command = command
+        self.screen, output = pty.openpty() if size else os.pipe()
+        if size:
+            termios.tcsetwinsize(output, size)
         with tempfile.TemporaryFile() as keys:
             keys.write(typed.encode())
             keys.seek(0)
             self.process = subprocess.Popen(
-                ["bash", "-o", "pipefail", "-c", command], cwd=CLONE, env=environment, stdin=keys, text=True,
-                errors="replace", stdout=subprocess.PIPE, stderr=subprocess.STDOUT, start_new_session=True,
-                preexec_fn=lambda: signal.signal(signal.SIGINT, signal.SIG_DFL))
+                ["bash", "-o", "pipefail", "-c", command], cwd=CLONE, env=environment, stdin=keys, stdout=output,
+                stderr=output, start_new_session=True, preexec_fn=lambda: signal.signal(signal.SIGINT, signal.SIG_DFL))
+        os.close(output)
         self.shown = ""
         self.status = None  # while it runs
         self.lines = queue.Queue()
         threading.Thread(target=self.read, daemon=True).start()
 
     def read(self):
-        for line in self.process.stdout:
-            self.lines.put(line)
+        with open(self.screen, errors="replace") as screen, contextlib.suppress(OSError):  # a terminal ends with EIO
+            for line in screen:
+                self.lines.put(re.sub("\x1b\\[[0-9;]*[A-Za-z]", "", line))
         self.lines.put(None)
 
     def wait_for(self, is_wanted, silence_s=SILENCE_S_MAX):
@@ -77,6 +89,9 @@ class Terminal:
 class Desk:
     """Begins without programs and logs. The object files stay, so that all tests share one build."""
 
+    def __init__(self, size=None):
+        self.size = size
+
     def __enter__(self):
         subprocess.run(["git", "checkout", "--quiet", "."], cwd=CLONE, check=True)
         subprocess.run(["git", "clean", "-qfdx", "--exclude=/build"], cwd=CLONE, check=True)
@@ -95,7 +110,7 @@ class Desk:
 
     def type(self, command, typed=""):
         """In a new terminal."""
-        terminal = Terminal(command, typed, self.environment)
+        terminal = Terminal(command, typed, self.environment, self.size)
         self.terminals.append(terminal)
         # The demo shows the lines of its clusters, and goes on.
         terminal.wait_for(lambda line: line.split()[:1] == ["ready"] and not command.startswith("make demo"))

@@ -1,12 +1,16 @@
 """Types the commands of each page in a fresh clone. `PAGE…` or `--except PAGE…` chooses pages.
 
 A page has only the programs that its own commands built. A server runs until the end of its block.
+COURSE is typed at a small terminal, which its screens must fit.
 """
 import re
 import sys
 
 from desk import Desk
 from pages import FIVE_MACHINES, all_pages, blocks_of, claims_of, finish, first_terminal_claims_of, sentence
+
+COURSE = "docs/COURSE.md"
+ROWS, COLUMNS = 24, 80
 
 
 def type_line(desk, page, line):
@@ -32,16 +36,38 @@ def watch_first_terminal(desk, page, line):
     sentence(name, all(server.shows(text, since) for text in texts), server.shown[since:])
 
 
+def check_screens(desk):
+    """A terminal breaks a wider line wherever it reaches the edge. `diff -y` is not ours."""
+    for terminal in desk.terminals:
+        name = f"{COURSE}: {claims_of(terminal.command)[0]}"
+        wide = [line for line in terminal.shown.splitlines() if len(line) > COLUMNS]
+        if not terminal.command.startswith("diff"):
+            sentence(f"{name} fits {COLUMNS} columns", not wide, "\n".join(wide))
+        if terminal.command.startswith("make run"):
+            opening = re.search(r"^node 1 .*:1111 .*:5555.*?^Ctrl-C stops it.*?\n", terminal.shown, re.M | re.S)
+            sentence(f"{name} begins with the course's ports, and its opening fits {ROWS} rows",
+                     opening and opening[0].count("\n") < ROWS, terminal.shown)
+
+
+def check_final_table(desk):
+    [table] = [block.lines for block in blocks_of(COURSE) if block.lines[0].startswith("by hand")]
+    [shown] = [terminal.shown for terminal in desk.terminals if terminal.command.startswith("make compare")]
+    sentence(f"{COURSE}: make compare prints the page's table", "\n".join(table) in re.sub("\n +", "\n", shown), shown)
+
+
 def type_page(page):
     blocks = [block for block in blocks_of(page) if block.is_run]
     if not blocks or page == FIVE_MACHINES:
         return
-    with Desk() as desk:
+    with Desk((ROWS, COLUMNS) if page == COURSE else None) as desk:
         for block in blocks:
             for line in block.lines:
                 type_line(desk, page, line)
                 watch_first_terminal(desk, page, line)
             desk.stop_servers()
+        if page == COURSE:
+            check_screens(desk)
+            check_final_table(desk)
 
 
 def chosen_pages(words):

@@ -5,10 +5,12 @@
 #include <cerrno>
 #include <filesystem>
 #include <fstream>
+#include <span>
 
 #include "tools/cluster/control/acceptor_failures.h"
 #include "tools/cluster/control/control_server.h"
 #include "tools/cluster/own_folder.h"
+#include "tools/logs/files/log_files.h"
 #include "tools/logs/steps/wrapping.h"
 
 namespace kv::cluster {
@@ -19,9 +21,23 @@ using Path = std::filesystem::path;
 /// An empty file. `make demo` uses the same folders, and its runs lack it.
 constexpr std::string_view by_hand_mark = "by_hand";
 
+/// The opening lists so many nodes.
+constexpr std::size_t node_rows_max = 5;
+
 bool is_marked(const Path& folder) {
   std::error_code unreadable;
   return std::filesystem::exists(folder / by_hand_mark, unreadable);
+}
+
+Result<> put_mark(const Path& folder, std::string_view mark) {
+  if (!std::ofstream{folder / mark}) {
+    return Error{(folder / mark).string() + ": " + std::generic_category().message(errno)};
+  }
+  return {};
+}
+
+Path before_of(const Path& folder, std::string_view ending = "") {
+  return folder.parent_path() / logs::before_folder / folder.filename().concat(ending);
 }
 
 /// Diskless acceptors that have all stopped can't recover.
@@ -57,7 +73,7 @@ bool belongs_to_the_run(const Plan& plan, const std::string& name) {
   if (!has_peers(plan.phase) && name.find("_client.log") != std::string::npos) {
     return false;
   }
-  return name != by_hand_mark && name != control_socket_name;
+  return name != control_socket_name;
 }
 
 std::vector<Path> files_of_the_run(const Plan& plan, const Path& folder) {
@@ -81,8 +97,12 @@ std::string move_earlier_run(const Plan& plan) {
   if (files.empty()) {
     return {};
   }
-  const Path before = folder.parent_path() / "before" / folder.filename();
-  std::filesystem::remove_all(before);
+  const bool is_idle = logs::is_idle_run(folder);
+  const Path before = before_of(folder, is_idle ? "-idle" : "");
+  std::filesystem::remove_all(is_idle ? before : before_of(folder, "-older"));
+  if (std::filesystem::exists(before)) {
+    std::filesystem::rename(before, before_of(folder, "-older"));
+  }
   std::filesystem::create_directories(before);
   for (const Path& file : files) {
     std::filesystem::rename(file, before / file.filename());
@@ -100,12 +120,11 @@ bool has_makefile() {
   return std::filesystem::exists("Makefile", unreadable);
 }
 
-/// In a narrow terminal, the purpose gets a line of its own.
+/// A terminal that is too narrow for the purpose gets only the command.
 std::string command_line(const std::string& command, std::string_view purpose) {
   const std::string line = fmt::format("  {:<40} # {}", command, purpose);
   const std::size_t columns = logs::terminal_columns();
-  return columns == 0 || line.size() <= columns ? line + "\n"
-                                                : fmt::format("  # {}\n  {}\n", purpose, command);
+  return (columns == 0 || line.size() <= columns ? line : "  " + command) + "\n";
 }
 
 std::string what_runs(const Plan& plan, const FolderState& folder) {
@@ -148,13 +167,26 @@ Result<FolderState> prepare_folder(const Plan& plan, bool fresh) {
     if (!fresh && is_marked(plan.dir) && has_lasting_data(plan)) {
       return FolderState{.continues = true};
     }
-    const bool was_by_hand = is_marked(plan.dir);
-    const std::string moved_to = move_earlier_run(plan);
-    const Path mark = Path{plan.dir} / by_hand_mark;
-    if (!std::ofstream{mark}) {
-      return Error{mark.string() + ": " + std::generic_category().message(errno)};
+    const FolderState folder{.moved_to = move_earlier_run(plan)};
+    if (const Result<> marked = put_mark(plan.dir, by_hand_mark); !marked) {
+      return marked.error();
     }
-    return FolderState{.was_by_hand = was_by_hand, .moved_to = moved_to};
+    // At these levels the servers log no requests, so each start counts as used.
+    const std::string level = server_flag_of(plan, "--log-level");
+    const Result<> marked =
+        level == "warn" || level == "error" ? Result<>{} : put_mark(plan.dir, logs::idle_mark);
+    return marked ? Result<FolderState>{folder} : marked.error();
+  } catch (const std::filesystem::filesystem_error& failure) {
+    return error_of(failure);
+  }
+}
+
+Result<> mark_as_used(const std::string& dir) {
+  try {
+    std::filesystem::remove(Path{dir} / logs::idle_mark);
+    std::filesystem::remove_all(before_of(dir, "-older"));
+    std::filesystem::remove_all(before_of(dir, "-idle"));
+    return {};
   } catch (const std::filesystem::filesystem_error& failure) {
     return error_of(failure);
   }
@@ -168,18 +200,37 @@ Result<> restore_folder(const Plan& plan, const FolderState& folder) {
     for (const Path& file : files_of_the_run(plan, plan.dir)) {
       std::filesystem::remove_all(file);
     }
-    if (!folder.was_by_hand) {
-      std::filesystem::remove(Path{plan.dir} / by_hand_mark);
-    }
     if (!folder.moved_to.empty()) {
       for (const Path& file : files_of_the_run(plan, folder.moved_to)) {
         std::filesystem::rename(file, plan.dir / file.filename());
       }
+      std::filesystem::remove(folder.moved_to);
+    }
+    const Path older = before_of(plan.dir, "-older");
+    if (folder.moved_to == before_of(plan.dir) && std::filesystem::exists(older)) {
+      std::filesystem::rename(older, folder.moved_to);
     }
     return {};
   } catch (const std::filesystem::filesystem_error& failure) {
     return error_of(failure);
   }
+}
+
+std::string course_ports_text(const Plan& plan, const std::vector<NodeId>& members) {
+  const std::size_t shown = members.size() > node_rows_max ? node_rows_max - 1 : members.size();
+  std::string text;
+  for (const NodeId node : std::span{members}.first(shown)) {
+    text += fmt::format("node {} tcp=127.0.0.1:{} udp=127.0.0.1:{}", node.value,
+                        port_of(plan, Door::tcp, node), port_of(plan, Door::udp, node));
+    text += plan.phase == host::Phase::sockets
+                ? "\n"
+                : fmt::format(" rpc=127.0.0.1:{}\n", port_of(plan, Door::rpc, node));
+  }
+  if (shown < members.size()) {
+    text += fmt::format("and {} more nodes, which `quintet ctl status` lists\n",
+                        members.size() - shown);
+  }
+  return logs::fitted(text);
 }
 
 std::string what_to_type_next(const Plan& plan, const FolderState& folder) {
@@ -190,7 +241,8 @@ std::string what_to_type_next(const Plan& plan, const FolderState& folder) {
   };
   const std::string ctl = as_typed("quintet") + " ctl ";
   const std::string victim = has_peers(plan.phase) && plan.replicas > 1 ? "2" : "1";
-  std::string text = logs::fitted(what_runs(plan, folder)) + "In another terminal, type:\n\n";
+  const std::string gap = logs::terminal_columns() == 0 ? "\n" : "";
+  std::string text = what_runs(plan, folder) + "In another terminal, type:\n" + gap;
   constexpr std::string_view first_purpose = "a few operations, then a prompt";
   const bool teaches_rpc = plan.phase == host::Phase::rpc;
   if (teaches_rpc) {
@@ -213,13 +265,13 @@ std::string what_to_type_next(const Plan& plan, const FolderState& folder) {
   }
   text += command_line(has_makefile() ? "make compare" : as_typed("quintet") + " compare logs",
                        "a row for each phase that you ran");
-  std::string hints = "\n";
+  text += gap;
   if (has_peers(plan.phase) && plan.replicas > 1) {
-    hints += "ctl also cuts the network with `partition`, and mends it with `heal`.\n";
+    text += "ctl also cuts the network with `partition`, and mends it with `heal`.\n";
   }
-  hints += "The steps of your operations are kept in " + plan.dir + "/steps.txt.\n";
-  return text +
-         logs::fitted(hints + "Ctrl-C stops it. Until then, you see here what happens to it.\n");
+  text += "The steps of your operations are kept in " + plan.dir + "/steps.txt.\n";
+  text += fmt::format("The lines of your clients are kept in {}/{}.\n", plan.dir, client_log_name);
+  return logs::fitted(text + "Ctrl-C stops it. Until then, you see here what happens to it.\n");
 }
 
 }  // namespace kv::cluster

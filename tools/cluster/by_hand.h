@@ -15,6 +15,9 @@ namespace kv::cluster {
 /// every other second, and a majority is down for 0.2 % of the time.
 inline constexpr std::string_view acceptor_failures = "acceptor=8s:500ms";
 
+/// In the run's folder: the lines of its clients.
+inline constexpr std::string_view client_log_name = "client.log";
+
 /// Whether diskless acceptors run without --fail. AcceptorFailures then takes its place.
 bool is_diskless_without_fail(const Plan& plan);
 
@@ -26,21 +29,27 @@ std::string by_hand_folder(host::Phase phase);
 std::vector<std::string> running_by_hand();
 
 struct FolderState {
-  bool continues = false;    // the replicas find the data of the last run
-  bool was_by_hand = false;  // the earlier run, if there was one
-  std::string moved_to;      // where the files of an earlier run are now; empty if there were none
+  bool continues = false;  // the replicas find the data of the last run
+  std::string moved_to;    // where the files of an earlier run are now; empty if there were none
 };
 
 /// A run lasts as long as its data. So replicas continue the last run by hand, unless `fresh` is
-/// set or its acceptors were diskless. The files of any other run move to before/ beside the
-/// folder, and replace what is there. The folder must exist.
+/// set or its acceptors were diskless. The files of any other run move to before/PHASE beside the
+/// folder, or to before/PHASE-idle if it had no operation. What was in before/PHASE waits in
+/// before/PHASE-older. The folder must exist.
 Result<FolderState> prepare_folder(const Plan& plan, bool fresh);
+
+/// Call it at the run's first operation. Only then does before/PHASE-older go.
+Result<> mark_as_used(const std::string& dir);
 
 /// Undoes prepare_folder() after the servers refused their flags, so that a mistyped flag does not
 /// replace the earlier run.
 Result<> restore_folder(const Plan& plan, const FolderState& folder);
 
-/// Lines for the terminal, once the cluster is ready.
+/// The ports that the course uses, for a terminal. All ports of a node don't fit into one line.
+std::string course_ports_text(const Plan& plan, const std::vector<NodeId>& members);
+
+/// Lines for the person, once the cluster is ready. With the ports, they fit into 24 rows.
 std::string what_to_type_next(const Plan& plan, const FolderState& folder);
 
 }  // namespace kv::cluster

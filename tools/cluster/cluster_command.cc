@@ -26,6 +26,7 @@
 #include "tools/cluster/own_folder.h"
 #include "tools/cluster/role_finder.h"
 #include "tools/cluster/run_advice.h"
+#include "tools/logs/steps/wrapping.h"
 
 namespace kv::tools {
 namespace {
@@ -315,6 +316,9 @@ void Run::on_ready(const std::vector<NodeId>& silent) {
   std::string text;
   for (const NodeId node : cluster_->members()) {
     text += address_line(*cluster_, node) + "\n";
+  }
+  if (narrator_ && logs::terminal_columns() != 0) {
+    text = cluster::course_ports_text(cluster_->plan(), cluster_->members());
   }
   text += "ready\n";
   if (narrator_) {

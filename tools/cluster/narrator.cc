@@ -1,6 +1,7 @@
 #include "tools/cluster/narrator.h"
 
 #include <fcntl.h>
+#include <fmt/format.h>
 #include <poll.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -11,16 +12,14 @@
 #include <utility>
 
 #include "common/os/clock.h"
+#include "tools/cluster/by_hand.h"
 #include "tools/cluster/run_advice.h"
+#include "tools/logs/files/log_files.h"
 #include "tools/logs/steps/wrapping.h"
 
 namespace kv::cluster {
 namespace {
 
-/// Where the clients log unless they are told otherwise, whichever phase they talk to.
-constexpr std::string_view default_client_logs[] = {"logs/phase1_sockets/tcp_client.log",
-                                                    "logs/phase1_sockets/udp_client.log",
-                                                    "logs/phase2_rpc/rpc_client.log"};
 constexpr std::size_t warnings_max = 100;
 
 logs::Micros wall_micros() {
@@ -77,14 +76,17 @@ void print_if_there_is_room(std::string_view text) {
 }  // namespace
 
 Narrator::Narrator(const Plan& plan)
-    : steps_path_(plan.dir + "/" + std::string{logs::steps_file_name}) {
+    : dir_(plan.dir),
+      clients_(plan),
+      steps_{fmt::format("{}/{}", dir_, logs::steps_file_name)},
+      client_log_{fmt::format("{}/{}", dir_, client_log_name)} {
   for (std::uint32_t node = 1; node <= replicas_max; ++node) {
     follow(log_file(plan, {node}));
-    follow(error_file(plan, {node}), {node});
+    follow(error_file(plan, {node})).error_output_of = {node};
   }
   follow(cluster_log_file(plan));
-  for (const std::string_view path : default_client_logs) {
-    follow(std::string{path});
+  for (const std::string_view path : logs::default_client_logs) {
+    follow(fmt::format("logs/{}", path)).is_of_clients = true;
   }
 }
 
@@ -103,15 +105,14 @@ void Narrator::start() {
   thread_ = std::thread{[this] { run(); }};
 }
 
-void Narrator::follow(const std::string& path, NodeId error_output_of) {
-  files_[path] = {.seen_bytes = size_or_zero(path), .error_output_of = error_output_of};
+Narrator::File& Narrator::follow(const std::string& path) {
+  return files_[path] = {.seen_bytes = size_or_zero(path)};
 }
 
 void Narrator::run() {
-  // As for the clients' logs: it has values, so only its owner may read it.
-  steps_ = host::Descriptor{
-      ::open(steps_path_.c_str(), O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, S_IRUSR | S_IWUSR)};
-  keep(size_or_zero(steps_path_) > 0 ? "\n" : "");  // a run that continues
+  open(steps_);
+  open(client_log_);
+  keep(steps_, size_or_zero(steps_.path) > 0 ? "\n" : "");  // a run that continues
   for (bool is_last = false; !is_last;) {
     {
       MutexLock lock{mutex_};
@@ -121,16 +122,28 @@ void Narrator::run() {
     read_files();
     for (const logs::Scene& scene : is_last ? reader_.finish() : reader_.take(read_at_)) {
       tell(scene);
-      keep(steps_text_.of(scene));
+      keep(steps_, steps_text_.of(scene));
     }
+    keep_clients_lines(read_at_ + (is_last ? OwnClients::first_line_timeout : 0));
     if (!is_last) {
       tell_warnings(read_at_ - logs::SceneReader::delay);
     }
   }
-  if (size_or_zero(steps_path_) > 0) {
-    print_if_there_is_room(
-        logs::fitted("\nThe run has ended. Its steps are in " + steps_path_ + ".\n"));
+  tell_end();
+}
+
+void Narrator::tell_end() {
+  if (size_or_zero(steps_.path) == 0) {
+    return;
   }
+  std::string text = "\nThe run has ended. Its steps are in " + steps_.path + ".\n";
+  if (size_or_zero(client_log_.path) > 0) {
+    text += "The lines of its clients are in " + client_log_.path + ".\n";
+  }
+  if (missing_clients_ > missing_clients_named_max) {
+    text += fmt::format("{} clients have logged elsewhere.\n", missing_clients_);
+  }
+  print_if_there_is_room(logs::fitted(text));
 }
 
 void Narrator::read_files() {
@@ -145,9 +158,28 @@ void Narrator::read_files() {
       rest.remove_prefix(line.size() + 1);
       if (file.error_output_of == NodeId{}) {
         reader_.add(line);
+        file.is_of_clients ? clients_.add_client_line(line)
+                           : clients_.add_server_line(line, read_at_);
       } else if (warnings_.size() < warnings_max) {
         warnings_.push_back({read_at_, file.error_output_of, std::string{line}});
       }
+    }
+  }
+}
+
+void Narrator::keep_clients_lines(logs::Micros until) {
+  keep(client_log_, clients_.take_lines());
+  for (const std::string& name : clients_.take_missing(until)) {
+    if (++missing_clients_ <= missing_clients_named_max) {
+      warn(
+          fmt::format("client {} logs elsewhere, so {} lacks its lines. Start clients in the "
+                      "folder of this run's terminal, with their default log",
+                      name, client_log_.path));
+    }
+  }
+  if (clients_.has_operation() && !std::exchange(is_used_, true)) {
+    if (const Result<> marked = mark_as_used(dir_); !marked) {
+      warn(marked.error().message);
     }
   }
 }
@@ -172,14 +204,25 @@ void Narrator::tell(logs::Scene scene) {
   print_if_there_is_room((needs_gap ? "\n" : "") + terminal_text(scene, logs::terminal_columns()));
 }
 
-void Narrator::keep(const std::string& text) {
-  if (steps_path_.empty() || text.empty() ||
-      ::write(steps_.number(), text.data(), text.size()) == std::ssize(text)) {
-    return;
+void Narrator::warn(std::string sentence) {
+  tell({.kind = logs::Scene::Kind::warning, .at = wall_micros(), .title = std::move(sentence)});
+}
+
+/// As for the clients' logs: the file has values, so only its owner may read it.
+void Narrator::open(Output& output) {
+  output.file = host::Descriptor{
+      ::open(output.path.c_str(), O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, S_IRUSR | S_IWUSR)};
+  if (!output.file.open()) {
+    warn(output.path + " cannot be written");
   }
-  tell({.kind = logs::Scene::Kind::warning,
-        .at = wall_micros(),
-        .title = std::exchange(steps_path_, {}) + " cannot be written, so it ends here"});
+}
+
+void Narrator::keep(Output& output, const std::string& text) {
+  if (output.file.open() && !text.empty() &&
+      ::write(output.file.number(), text.data(), text.size()) != std::ssize(text)) {
+    output.file.close();
+    warn(output.path + " cannot be written, so it ends here");
+  }
 }
 
 }  // namespace kv::cluster

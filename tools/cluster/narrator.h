@@ -1,6 +1,7 @@
 // Tells the person at the terminal what happens in a cluster: the steps of each operation,
 // elections, faults, and the servers' own warnings. It reads that from the logs of servers and
-// clients, and keeps the same text in the run's steps.txt.
+// clients, and keeps the same text in the run's steps.txt. It copies the lines of the run's
+// clients to its client.log.
 #pragma once
 
 #include <condition_variable>
@@ -15,6 +16,7 @@
 #include "common/core/time.h"
 #include "common/os/process/descriptor.h"
 #include "tools/cluster/cluster_plan.h"
+#include "tools/cluster/own_clients.h"
 #include "tools/logs/steps/scene_reader.h"
 #include "tools/logs/steps/scene_text.h"
 
@@ -27,6 +29,8 @@ class Narrator {
   static constexpr Duration poll_interval = std::chrono::milliseconds{100};
   /// Of one file in one poll. It skips the older lines of a file that has grown by more.
   static constexpr std::size_t read_bytes_max = std::size_t{4} * 1024 * 1024;
+  /// It names so many clients that log elsewhere, and counts the others.
+  static constexpr std::size_t missing_clients_named_max = 3;
 
   /// Make it before the replicas start. It ignores what the files have already.
   explicit Narrator(const Plan& plan);
@@ -42,6 +46,11 @@ class Narrator {
   struct File {
     std::uintmax_t seen_bytes = 0;
     NodeId error_output_of;  // 0 for a log
+    bool is_of_clients = false;
+  };
+  struct Output {
+    std::string path;
+    host::Descriptor file{};  // closed after a failure
   };
   struct Warning {
     logs::Micros at = 0;
@@ -49,14 +58,18 @@ class Narrator {
     std::string line;
   };
 
-  void follow(const std::string& path, NodeId error_output_of = {});
+  File& follow(const std::string& path);
   void run();
   void read_files();
   void tell_warnings(logs::Micros until);
   void tell(logs::Scene scene);
-  void keep(const std::string& text);
+  void keep_clients_lines(logs::Micros until);
+  void tell_end();
+  void warn(std::string sentence);
+  void open(Output& output);
+  void keep(Output& output, const std::string& text);
 
-  std::string steps_path_;  // empty after a failure
+  const std::string dir_;
   std::thread thread_;
   Mutex mutex_;
   std::condition_variable ends_;
@@ -68,7 +81,11 @@ class Narrator {
   logs::Micros read_at_ = 0;
   std::deque<Warning> warnings_;  // they wait as long as scenes do
   logs::StepsText steps_text_;
-  host::Descriptor steps_;
+  OwnClients clients_;
+  Output steps_;
+  Output client_log_;
+  std::size_t missing_clients_ = 0;
+  bool is_used_ = false;  // the run has had an operation
   bool last_had_rows_ = false;
 };
 

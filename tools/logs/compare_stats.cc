@@ -22,10 +22,6 @@ std::size_t step_of(std::uint64_t nanoseconds) {
   return std::min(Series::latency_steps - 1, static_cast<std::size_t>(step));
 }
 
-bool is_good(Status status) {
-  return status <= Status::conflict;
-}
-
 /// A wait that is no more than so many usual latencies is no outage in the chart.
 constexpr std::int64_t usual_latencies_max = 10;
 
@@ -161,16 +157,11 @@ void Standstills::visit_gap(const Interval& gap, Take take) const {
   take(Interval{begin, gap.end});
 }
 
-Standstills::Sum Standstills::within(const std::vector<Interval>& spans) const {
-  Sum sum;
-  Micros least = 1;
-  visit(spans, least, [&](const Interval& time) {
-    const Micros length = time.end - time.begin;
-    sum.longest = std::max(sum.longest, length);
-    sum.all += length >= outage_least ? length : 0;
-    least = std::min(sum.longest + 1, outage_least);
-  });
-  return sum;
+Micros Standstills::longest_within(const std::vector<Interval>& spans) const {
+  Micros longest = 0;
+  visit(spans, longest,
+        [&longest](const Interval& time) { longest = std::max(longest, time.end - time.begin); });
+  return longest;
 }
 
 std::vector<Interval> Standstills::each_within(const std::vector<Interval>& spans,
@@ -399,7 +390,7 @@ double OperationStats::per_second(std::uint64_t count) const {
 }
 
 Micros OperationStats::longest_stall() const {
-  return all_.within(served_spans()).longest;
+  return all_.longest_within(served_spans());
 }
 
 std::optional<Micros> OperationStats::without_writes() const {
@@ -412,7 +403,9 @@ std::optional<Micros> OperationStats::without_writes() const {
 }
 
 std::optional<Micros> OperationStats::without_reads() const {
-  return asked_ > writes_asked_ ? std::optional{reads_.within(served_spans()).all} : std::nullopt;
+  return asked_ > writes_asked_
+             ? std::optional{total_length(reads_.each_within(served_spans(), outage_least))}
+             : std::nullopt;
 }
 
 std::vector<Interval> OperationStats::write_outages() const {

@@ -84,6 +84,12 @@ class Series {
   Bucket* last_ = nullptr;
 };
 
+/// Whether the store has executed the operation: it was successful, or found nothing, or another
+/// value.
+constexpr bool is_good(Status status) {
+  return status <= Status::conflict;
+}
+
 struct Finished {
   Verb verb = Verb::get;
   Status status = Status::unknown;
@@ -104,14 +110,9 @@ class Standstills {
   /// Of a longer operation only the end counts.
   static constexpr Micros open_max = 3'600'000'000;
 
-  struct Sum {
-    Micros longest = 0;
-    Micros all = 0;  // of those of outage_least or more
-  };
-
   void add(const Finished& operation, bool good);
   /// Within these spans, which are sorted.
-  Sum within(const std::vector<Interval>& spans) const;
+  Micros longest_within(const std::vector<Interval>& spans) const;
   /// The single standstills of at least `least` within these spans. Two that touch have one success
   /// between them.
   std::vector<Interval> each_within(const std::vector<Interval>& spans, Micros least) const;
@@ -166,7 +167,6 @@ class OperationStats {
     return of(Status::ok) + of(Status::not_found) + of(Status::conflict);
   }
   std::uint64_t writes_answered() const { return write_latency_.count(); }
-  std::uint64_t reads_answered() const { return read_latency_.count(); }
   load::Histogram latency() const;
   const load::Histogram& read_latency() const { return read_latency_; }
   const load::Histogram& write_latency() const { return write_latency_; }

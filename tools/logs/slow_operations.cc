@@ -10,10 +10,6 @@ bool faster(const Notable& one, const Notable& other) {
   return one.latency_ns > other.latency_ns;  // so that the fastest is on top of the heap
 }
 
-bool has_good_end(const Finished& finished) {
-  return finished.status <= Status::conflict;
-}
-
 /// Quotes a text for a shell: as one word, without commands.
 std::string shell_word(std::string_view text) {
   constexpr std::string_view plain =
@@ -35,7 +31,7 @@ bool SlowOperations::wants(const Finished& finished, std::string_view op) const 
       (!op_.empty() && op != op_)) {
     return false;
   }
-  if (!has_good_end(finished)) {
+  if (!is_good(finished.status)) {
     return failed_.size() < failed_max;
   }
   return slowest_.size() < kept_max_ || finished.latency_ns > slowest_.front().latency_ns;
@@ -50,7 +46,7 @@ void SlowOperations::show(const Finished& finished, std::string what, std::strin
                   .call = finished.call,
                   .end = finished.end.value_or(finished.call),
                   .latency_ns = finished.latency_ns};
-  if (!has_good_end(finished)) {
+  if (!is_good(finished.status)) {
     failed_.push_back(std::move(notable));
     return;
   }

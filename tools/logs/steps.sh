@@ -1,9 +1,10 @@
 #!/bin/bash
 # steps.sh PHASE FOLDER
 #
-# Plays one fixed script on a new cluster of this phase: PUT, GET and DELETE, and then a PUT after
-# each of these dies: an acceptor, a replica, and the leader or coordinator. It leaves the logs in
-# FOLDER, which must not exist, and prints their steps. Setting: QUINTET_BIN.
+# Plays one fixed script on a new cluster of this phase: PUT, GET and DELETE over TCP and UDP, and
+# then a PUT after each of these dies: an acceptor, a replica, and the leader or coordinator. Phase 2
+# begins with a PUT and a GET by RPC. It leaves the logs in FOLDER, which must not exist, and prints
+# their steps. Setting: QUINTET_BIN.
 set -euo pipefail
 [ $# -eq 2 ] || { echo "usage: $0 PHASE FOLDER" >&2; exit 2; }
 bin=${QUINTET_BIN:-build/bin}
@@ -54,10 +55,9 @@ esac
 [ -n "$asked" ] || fail "it has no leader"
 victim=$((phase <= 2 ? 1 : asked == 5 ? 4 : 5))
 
-# ask TRANSPORT LINE: from phase 2 on the client uses RPC.
+# ask TRANSPORT LINE
 ask() {
   local transport=$1 address
-  [ "$phase" -eq 1 ] || transport=rpc
   address=$(sed -nE "s/^node $asked .*\\b$transport=([^ ]*).*/\\1/p" <<<"$addresses")
   "$bin/${transport}_client" "$address" --no-demo --log "$folder/client.log" <<<"$2" 2>&1
 }
@@ -78,6 +78,10 @@ put_after_crash() {
   fi
 }
 
+if [ "$phase" -eq 2 ]; then
+  must_succeed rpc 'PUT colour white'
+  must_succeed rpc 'GET colour'
+fi
 must_succeed tcp 'PUT colour blue'
 must_succeed udp 'GET colour'
 must_succeed tcp 'DELETE colour'
@@ -109,4 +113,5 @@ if [ "$phase" -eq 3 ]; then
 fi
 ctl stop
 wait "$cluster" || fail "the cluster ended with exit status $?"
+sed -i -E "s/ phase=[0-9]+ / phase=$phase /" "$folder/client.log" # clients don't know the phase
 "$bin/quintet" trace --steps "$folder"

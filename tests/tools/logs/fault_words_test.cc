@@ -120,7 +120,7 @@ BOOST_AUTO_TEST_CASE(random_failures_are_summed_up_after_the_first_few) {
   BOOST_TEST(fail() == "");
   BOOST_TEST(told.server(3, "role_died role=acceptor") == "node 3: its acceptor failed; ");
   told.now += FaultWords::summary_interval;
-  BOOST_TEST(told.server(1, "totals") == "meanwhile 2 acceptors failed; ");
+  BOOST_TEST(told.server(1, "totals") == "meanwhile, at random: 2 acceptor failures; ");
 }
 
 BOOST_AUTO_TEST_CASE(the_role_of_phase_5_is_called_a_role) {

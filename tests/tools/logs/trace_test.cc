@@ -8,8 +8,8 @@
 
 #include <boost/test/unit_test.hpp>
 
+#include "tools/logs/trace/space_time.h"
 #include "tools/logs/trace/trace_arrows.h"
-#include "tools/logs/trace/trace_page.h"
 
 namespace kv::logs {
 namespace {

@@ -28,14 +28,6 @@ std::string_view client_in_id(std::string_view id) {
   return id.substr(0, id.rfind('.'));
 }
 
-/// `name` has its quotes.
-std::string_view text_in_history(std::string_view line, std::string_view name) {
-  const std::size_t at = line.find(name);
-  const std::size_t quote = at == line.npos ? at : line.find('"', at + name.size());
-  line.remove_prefix(quote == line.npos ? line.size() : quote + 1);
-  return line.substr(0, line.find('"'));
-}
-
 /// Adds each HOST:PORT of a text such as "tcp a:1,b:2".
 void add_addresses(std::vector<std::string>& addresses, std::string_view text) {
   while (!text.empty()) {
@@ -106,13 +98,13 @@ void ClientJoin::read_clients(const std::string& path, std::uint32_t folder) {
 }
 
 void ClientJoin::history_line(std::string_view line, std::size_t number) {
-  const std::string_view id = text_in_history(line, R"("id")");
+  const std::string_view id = json_text_in(line, R"("id")");
   if (number < history_ids_max) {
     operation_of(id, 0, none);
   }
   if (!id.empty() && history_keys_.size() + history_clients_.size() < operations_max) {
     history_clients_.insert(hash_of(client_in_id(id)));
-    history_keys_.insert(hash_of(text_in_history(line, R"("key")")));
+    history_keys_.insert(hash_of(json_text_in(line, R"("key")")));
   }
 }
 

@@ -20,7 +20,7 @@
 #include <boost/unordered/unordered_flat_set.hpp>
 
 #include "tools/logs/compare/server_lives.h"
-#include "tools/logs/foreign_write_reader.h"
+#include "tools/logs/foreign_writes.h"
 #include "tools/logs/model/event.h"
 
 namespace kv::logs {

@@ -23,7 +23,7 @@ constexpr std::size_t failed_shown = 2;
 std::vector<Notable> unusual_among(std::vector<Notable> all) {
   std::vector<Notable> failed;
   std::erase_if(all, [&failed](const Notable& each) {
-    const bool good = each.status <= Status::conflict;
+    const bool good = is_good(each.status);
     if (!good && !each.op.empty() && failed.size() < failed_shown) {
       failed.push_back(each);
     }
@@ -52,7 +52,7 @@ std::vector<Notable> calm_among(const std::vector<Notable>& all, std::string_vie
   std::vector<const Notable*> calm;
   for (const Notable& each : all) {
     const auto next = std::ranges::lower_bound(unusual, each.call, {}, &Interval::end);
-    if (each.what.starts_with(verb) && each.status <= Status::conflict && !each.op.empty() &&
+    if (each.what.starts_with(verb) && is_good(each.status) && !each.op.empty() &&
         (next == unusual.end() || next->begin > each.end)) {
       calm.push_back(&each);
     }

@@ -73,15 +73,18 @@ std::vector<logs::Group> groups_of(std::vector<logs::FoundRun> runs) {
 /// Further runs of a phase lie beside its folder: close_up/phase3_2pc beside phase3_2pc.
 fs::path close_up_of(const logs::Group& group, std::string_view ending = "") {
   const fs::path run = (fs::path{group.folder()} / "").lexically_normal().parent_path();
-  return run.parent_path() / "close_up" / run.filename().concat(ending);
+  const fs::path above = run.parent_path();
+  return (above.filename() == logs::before_folder ? above.parent_path() : above) / "close_up" /
+         run.filename().concat(ending);
 }
 
-/// The runs in which acceptors fail at random. They get no row, so that the comparison stays fair.
+/// The demo's runs in which acceptors fail at random. They get no row, so that the comparison stays
+/// fair.
 std::vector<logs::Group> read_lessons(const std::vector<logs::Group>& groups) {
   std::vector<logs::Group> lessons;
   for (const logs::Group& group : groups) {
     const fs::path folder = close_up_of(group, "_acceptors");
-    if (std::error_code unknown; fs::is_directory(folder, unknown)) {
+    if (std::error_code unknown; group.has_history() && fs::is_directory(folder, unknown)) {
       std::ranges::move(groups_of(logs::find_runs({folder}).runs), std::back_inserter(lessons));
     }
   }

@@ -29,43 +29,14 @@ std::optional<Wait::Kind> wait_of(Event event) {
 
 /// Whether copies of a server's log would add to the sum of these events.
 bool counts_once(Event event) {
-  return event == Event::request || event == Event::answer || event == Event::retry;
-}
-
-Micros micros_of(sim::HistoryTime time) {
-  return std::chrono::floor<std::chrono::microseconds>(time.time_since_epoch()).count();
-}
-
-/// Whether a line of a request or an answer comes from the front door. Lines of the replica itself,
-/// and lines about other things than operations, don't count.
-bool is_at_door(std::string_view fields) {
-  bool transport = false;
-  bool verb = false;
-  Field field;
-  while (!(transport && verb) && next_field(fields, field)) {
-    transport |= field.name == "transport";
-    verb |= field.name == "verb";
-  }
-  return transport && verb;
-}
-
-/// The text after the name `name` in a history line of any form. Names are quoted, and quotes
-/// inside texts have a backslash.
-std::string_view json_behind(std::string_view text, std::string_view name) {
-  const std::size_t at = text.find(name);
-  if (at == std::string_view::npos) {
-    return {};
-  }
-  text.remove_prefix(at + name.size());
-  text.remove_prefix(std::min(text.find_first_not_of(" :"), text.size()));
-  return text;
+  return event == Event::request || event == Event::answer || event == Event::retry ||
+         event == Event::totals;
 }
 
 /// The node that a client of the judge asked: "n0" is node 1. 0: the line names none.
 std::uint32_t judged_node_in(std::string_view text) {
-  const std::string_view name = json_behind(text, "\"node\"");
-  const auto number =
-      name.starts_with("\"n") ? number_of(name.substr(2, name.find('"', 2) - 2)) : std::nullopt;
+  const std::string_view name = json_text_in(text, R"("node")");
+  const auto number = name.starts_with('n') ? number_of(name.substr(1)) : std::nullopt;
   return number ? static_cast<std::uint32_t>(*number + 1) : 0;
 }
 
@@ -286,7 +257,7 @@ void Group::run_line(Micros at, std::string_view text, const LineHead& head) {
     return;
   }
   const bool changes_model = log_.skim(head);
-  if ((changes_model || counts_once(head.id)) && head.id != Event::started && seen_.again(text)) {
+  if ((changes_model || counts_once(head.id)) && seen_.again(text)) {
     ++repeated_;
     return;
   }
@@ -384,7 +355,9 @@ void Group::server_line(Micros at, std::uint32_t node, Event event, std::string_
   }
   if (event == Event::answer) {
     server_answer(at, fields);
-  } else if (event == Event::request && is_at_door(fields)) {
+  } else if (event == Event::request && find_field(fields, "transport") &&
+             find_field(fields, "verb")) {
+    // The other requests are the replica's own, or no operations of the store.
     ++server_requests_;
     outcomes_.add_request(at, node, fields);
   } else if (event == Event::totals) {
@@ -521,9 +494,7 @@ Result<> Group::read_operation(std::string_view text) {
   if (Result<> read = sim::read_operation(text, operation_); !read) {
     return read;
   }
-  std::string_view quoted = json_behind(text, "\"id\"");
-  quoted.remove_prefix(std::min<std::size_t>(1, quoted.size()));
-  id_.assign(quoted.substr(0, quoted.find('"')));
+  id_.assign(json_text_in(text, R"("id")"));
   wall_ns_ = wall_in(text).value_or(wall_ns_);
   return {};
 }

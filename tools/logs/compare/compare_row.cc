@@ -67,14 +67,6 @@ struct HopelessTimes {
   std::vector<std::vector<Interval>> at_node;
 };
 
-void extend(std::vector<Interval>& times, const Interval& more) {
-  if (!times.empty() && times.back().end == more.begin) {
-    times.back().end = more.end;
-  } else {
-    times.push_back(more);
-  }
-}
-
 HopelessTimes hopeless_times_of(const Group& group) {
   const Timeline& timeline = group.log().timeline();
   const std::vector<Trouble> troubles = timeline.troubles();
@@ -108,15 +100,15 @@ HopelessTimes hopeless_times_of(const Group& group) {
       const bool can_write = reaches && std::ranges::none_of(open, stops);
       anywhere |= can_write;
       if (!can_write || std::ranges::any_of(open, hinders)) {
-        extend(times.at_node[node], {from, until});
+        times.at_node[node].push_back({from, until});
       }
     }
     if (!anywhere) {
-      extend(times.everywhere, {from, until});
+      times.everywhere.push_back({from, until});
     }
     from = until;
   }
-  return times;
+  return {merged(times.everywhere), transformed(times.at_node, merged)};
 }
 
 /// Whether each write that this outage hindered was sent to a replica that could not have written.
@@ -124,7 +116,7 @@ bool is_excused(const Group& group, const Interval& outage, const HopelessTimes&
   bool any = false;
   for (const Outcome& write : group.outcomes().all()) {
     const bool is_hindered =
-        (write.status > Status::conflict && write.status != Status::bad_request) ||
+        (!is_good(write.status) && write.status != Status::bad_request) ||
         write.when.end - write.when.begin >= OperationStats::drawn_outage_least;
     if (!changes_something(write.verb) || !is_hindered || (!write.is_answered && write.node == 0) ||
         write.when.begin < outage.begin || write.when.begin >= outage.end) {
@@ -261,14 +253,14 @@ void count_costs(const Group& group, Row& row) {
   if (group.operations().writes_answered() == 0) {
     return;
   }
+  const std::string no_costs = "no average cost of a write: ";
   const std::optional<double> writes = writes_behind_totals(group);
   if (!writes || row.is_sample) {
-    row.notes.emplace_back("no average cost of a write: the servers had writes that no log shows");
+    row.why_no_costs = no_costs + "the servers had writes that no log shows";
     return;
   }
   if (counts.counts_writes_apart() && faults_outweigh(group, *writes)) {
-    row.notes.emplace_back(
-        "no average cost of a write: too few writes to tell it from what faults and failures cost");
+    row.why_no_costs = no_costs + "too few writes to tell it from what faults and failures cost";
     return;
   }
   std::optional<WriteCosts> costs;
@@ -281,11 +273,10 @@ void count_costs(const Group& group, Row& row) {
                        static_cast<double>(totals.syncs)};
   }
   if (!costs) {
-    row.notes.emplace_back(
-        counts.counts_writes_apart()
-            ? "no average cost of a write: a killed or running replica has not logged its last "
-              "counts"
-            : "no average cost of a write: these logs don't count idle traffic apart");
+    row.why_no_costs =
+        no_costs + (counts.counts_writes_apart()
+                        ? "a killed or running replica has not logged its last counts"
+                        : "these logs don't count idle traffic apart");
     return;
   }
   row.messages_per_write = costs->messages / *writes;
@@ -305,7 +296,7 @@ void tell_of_other_clients(const Group& group, Row& row) {
     row.notes.push_back(fmt::format(
         "clients without a log, such as bench, made {}{} more operation{}{}",
         group.log().gaps(Level::info).empty() ? "" : ">", others, others == 1 ? "" : "s",
-        row.messages_per_write ? "; only costs count them" : ""));
+        row.messages_per_write && !row.is_by_hand ? "; only costs count them" : ""));
   }
 }
 
@@ -360,6 +351,7 @@ Row row_of(const Group& group) {
   count_outages(group, row);
   weigh_skipped_lines(group, row);
   row.is_by_hand = !group.has_history() && !row.is_sample && !is_load(operations);
+  row.experiment = row.is_by_hand ? experiment_in(group) : Experiment{};
   if (group.has_totals()) {
     count_costs(group, row);
   }

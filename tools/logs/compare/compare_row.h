@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "tools/logs/compare/compare_group.h"
+#include "tools/logs/compare/experiment.h"
 
 namespace kv::logs {
 
@@ -60,6 +61,8 @@ struct Row {
   std::optional<double> other_messages_per_second;  // those that no write caused
   /// No load ran, so the rates only show how fast somebody typed.
   bool is_by_hand = false;
+  Experiment experiment{};     // of a run by hand
+  std::string why_no_costs{};  // a note; empty: it has the costs of a write, or nothing to count
   /// A connected majority acknowledged no write in an outage that was long enough for an election.
   bool majority_stood_still = false;
   /// The logs don't show which nodes matter. So a trial counts only if it has hit each node.

@@ -3,9 +3,11 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <functional>
+#include <iterator>
 #include <utility>
 
+#include "common/core/joined.h"
+#include "common/core/transformed.h"
 #include "tools/logs/compare/run_words.h"
 #include "tools/logs/files/log_lines.h"
 #include "tools/logs/steps/usual_operations.h"
@@ -18,15 +20,20 @@ constexpr std::string_view nothing = "-";
 /// A longer name of a run has a line of its own.
 constexpr std::size_t name_columns_max = 16;
 constexpr std::size_t gap_columns_max = 4;
+/// A wider cell has a line for each of its outcomes.
+constexpr std::size_t outcomes_columns_max = 17;
 
-/// Lines of the same width: a heading, the titles of the columns, and one line for each run.
-using TextBlock = std::vector<std::string>;
+/// The cells of one line, or the lines of one column.
+using Cells = std::vector<std::string>;
 
+/// Neighbours with the same heading stand close together below it.
 struct Column {
+  std::string_view heading;
   std::string_view title;
-  std::function<std::string(const Row&)> cell;
   bool is_optional = false;  // it is left out if no run has a figure
 };
+
+enum class Side : std::uint8_t { left, right };
 
 std::string optional_number(const std::optional<double>& number, int decimals) {
   return number ? fmt::format("{:.{}f}", *number, decimals) : std::string{nothing};
@@ -38,7 +45,8 @@ std::string median_text(const Speed& speed) {
                              : fmt::format("{:.{}f}", speed.p50_us * 1e-3, decimals);
 }
 
-std::string word_of(const Judgement& judgement) {
+std::string word_of(const Row& row) {
+  const Judgement& judgement = row.linearizable;
   switch (judgement.verdict) {
     case Verdict::yes:
       return judgement.one_key_in == 1 ? "yes" : "yes 1/" + std::to_string(judgement.one_key_in);
@@ -52,74 +60,36 @@ std::string word_of(const Judgement& judgement) {
   return std::string{nothing};
 }
 
-/// Empty if all its columns are left out.
-TextBlock block_of(std::string_view heading, const std::vector<Column>& columns,
-                   const std::vector<Row>& rows) {
-  const auto align = [](TextBlock& lines) {
-    const std::size_t width = std::ranges::max(lines, {}, &std::string::size).size();
-    for (std::string& line : lines) {
-      line.insert(0, width - line.size(), ' ');
+std::string name_text(const Row& row) {
+  return row.name + (row.seen_by_clients ? "" : " *");
+}
+
+/// The columns below each heading as lines of one width: the heading, the titles, and the cells.
+std::vector<Cells> blocks_of(const std::vector<Column>& columns, const std::vector<Cells>& lines,
+                             Side side) {
+  const auto align = [side](Cells& cells) {
+    const std::size_t width = std::ranges::max(cells, {}, &std::string::size).size();
+    for (std::string& cell : cells) {
+      cell.insert(side == Side::right ? 0 : cell.size(), width - cell.size(), ' ');
     }
   };
-  TextBlock block;
-  for (const Column& column : columns) {
-    TextBlock cells{std::string{column.title}};
-    for (const Row& row : rows) {
-      cells.push_back(column.cell(row));
-    }
-    if (column.is_optional && std::ranges::count(cells, nothing) == std::ssize(rows)) {
+  std::vector<Cells> blocks;
+  for (std::size_t i = 0; i < columns.size(); ++i) {
+    Cells cells = transformed(lines, [i](const Cells& line) { return line[i + 1]; });
+    if (columns[i].is_optional && std::ranges::count(cells, nothing) == std::ssize(cells)) {
       continue;
     }
+    cells.emplace(cells.begin(), columns[i].title);
     align(cells);
-    block.resize(cells.size());
-    for (std::size_t i = 0; i < cells.size(); ++i) {
-      block[i] += (block[i].empty() ? "" : " ") + cells[i];
+    if (blocks.empty() || blocks.back().front() != columns[i].heading) {
+      blocks.emplace_back(cells.size() + 1).front() = columns[i].heading;
+    }
+    for (std::size_t line = 0; line < cells.size(); ++line) {
+      std::string& text = blocks.back()[line + 1];
+      text += (text.empty() ? "" : side == Side::right ? " " : "   ") + cells[line];
     }
   }
-  if (!block.empty()) {
-    block.emplace(block.begin(), heading);
-    align(block);
-  }
-  return block;
-}
-
-std::vector<Column> speed_columns(Speed Row::*speed) {
-  const auto rate = [speed](const Row& row) {
-    return row.is_sample || row.is_by_hand ? std::string{nothing} : rate_text(row.*speed);
-  };
-  return {{"per s", rate, true},
-          {"ms", [speed](const Row& row) { return median_text(row.*speed); }}};
-}
-
-Column cost_column(std::string_view title, std::optional<double> Row::*cost, int decimals) {
-  const auto cell = [=](const Row& row) {
-    return (row.*cost && row.costs_are_bounds ? "<" : "") + optional_number(row.*cost, decimals);
-  };
-  return {title, cell, true};
-}
-
-Column seconds_column(std::string_view title, std::optional<double> Row::*seconds) {
-  return {title, [seconds](const Row& row) { return optional_number(row.*seconds, 2); }};
-}
-
-std::vector<TextBlock> blocks_of(const std::vector<Row>& rows) {
-  const auto operations = [](const Row& row) {
-    return (row.is_sample ? ">" : "") + std::to_string(row.operations);
-  };
-  const auto verdict = [](const Row& row) { return word_of(row.linearizable); };
-  std::vector<TextBlock> blocks{block_of("", {{"ops", operations}}, rows),
-                                block_of("writes", speed_columns(&Row::writes), rows),
-                                block_of("reads", speed_columns(&Row::reads), rows),
-                                block_of("per write",
-                                         {cost_column("msgs", &Row::messages_per_write, 1),
-                                          cost_column("syncs", &Row::syncs_per_write, 2)},
-                                         rows),
-                                block_of("stood still",
-                                         {seconds_column("writes", &Row::without_writes_s),
-                                          seconds_column("reads", &Row::without_reads_s)},
-                                         rows),
-                                block_of("", {{"linear", verdict}}, rows)};
-  std::erase(blocks, TextBlock{});
+  std::ranges::for_each(blocks, align);
   return blocks;
 }
 
@@ -131,28 +101,130 @@ std::string line_begun_with(const std::string& name, std::size_t columns, std::s
   return line.append(columns - columns_of(line), ' ');
 }
 
-std::string table_text(const std::vector<Row>& rows) {
-  const std::vector<TextBlock> blocks = blocks_of(rows);
+/// Each line has the name of its run, and then a cell for each column.
+std::string table_text(const std::string& kind, const std::vector<Column>& columns,
+                       const std::vector<Cells>& lines, Side side) {
+  const std::vector<Cells> blocks = blocks_of(columns, lines, side);
   std::size_t spare = comparison_columns - blocks.size();
-  for (const TextBlock& block : blocks) {
+  for (const Cells& block : blocks) {
     spare -= std::min(spare, block.front().size());
   }
-  std::vector<std::string> names{"", "run"};
-  for (const Row& row : rows) {
-    names.push_back(row.name + (row.seen_by_clients ? "" : " *"));
-  }
+  Cells names = transformed(lines, [](const Cells& line) { return line.front(); });
+  names.insert(names.begin(), {kind, "run"});
   const std::size_t name_columns =
       std::min(spare, columns_of(std::ranges::max(names, {}, columns_of)));
   const std::size_t gap = std::min(gap_columns_max, 1 + (spare - name_columns) / blocks.size());
   std::string text;
   for (std::size_t i = 0; i < names.size(); ++i) {
     std::string line = line_begun_with(names[i], name_columns, text);
-    for (const TextBlock& block : blocks) {
+    for (const Cells& block : blocks) {
       line.append(gap, ' ').append(block[i]);
     }
     text += line.erase(line.find_last_not_of(' ') + 1) + "\n";
   }
   return text;
+}
+
+// --- runs by hand --------------------------------------------------------------------------------
+
+std::string experiment_table(const std::vector<Row>& rows) {
+  std::vector<Cells> lines;
+  for (const Row& row : rows) {
+    const std::size_t first = lines.size();
+    lines.push_back({name_text(row), std::to_string(row.operations), "", "", "", word_of(row)});
+    std::size_t column = 2;
+    for (const auto& cell :
+         {row.experiment.writes, row.experiment.reads, row.experiment.earlier_writes}) {
+      Cells words = words_of(cell);
+      words =
+          joined(words, ", ").size() > outcomes_columns_max ? words : Cells{joined(words, ", ")};
+      lines.resize(std::max(lines.size(), first + words.size()), Cells(lines.front().size()));
+      for (std::size_t i = 0; i < words.size(); ++i) {
+        lines[first + i][column] = words[i];
+      }
+      ++column;
+    }
+  }
+  constexpr std::string_view down = "while a server was down";
+  return table_text("by hand",
+                    {{"", "ops"},
+                     {down, "a write"},
+                     {down, "a read"},
+                     {"after its restart", "the earlier write"},
+                     {"", "linear"}},
+                    lines, Side::left);
+}
+
+/// The steps of the experiment that fill the empty cells. Empty if there are none.
+std::string missing_steps_text(std::vector<Row> rows) {
+  std::erase_if(rows, [](const Row& row) { return row.experiment.is_complete(); });
+  const auto unless_tried = [&rows](Experiment::Cell Experiment::*cell, const std::string& steps) {
+    const auto lacks = [cell](const Row& row) { return (row.experiment.*cell).empty(); };
+    return std::ranges::any_of(rows, lacks) ? steps : "";
+  };
+  const auto clusters = std::ranges::count_if(rows, &Row::has_replicas);
+  const std::string victim = clusters > 0 ? "2" : "1";  // the student asks node 1
+  const std::string steps =
+      unless_tried(&Experiment::earlier_writes, "PUT a 1; ") + "quintet ctl kill " + victim +
+      unless_tried(&Experiment::reads, "; GET a") + unless_tried(&Experiment::writes, "; PUT b 2") +
+      unless_tried(&Experiment::earlier_writes, "; quintet ctl restart " + victim + "; GET a");
+  const bool has_both = clusters > 0 && clusters < std::ssize(rows);
+  return rows.empty()
+             ? ""
+             : fmt::format("  not tried: to fill the cell, type this in its phase{}\n    {}\n",
+                           has_both ? " (a lone server is node 1)" : "", steps);
+}
+
+bool has_forgotten_by_hand(const Row& row) {
+  return row.experiment.earlier_writes.contains(Experiment::lost_as_expected);
+}
+
+std::string by_hand_text(const std::vector<Row>& rows) {
+  const std::string table = experiment_table(rows);
+  const auto legend = [&table](std::string_view word, std::string_view meaning) {
+    return table.find(word) == table.npos ? "" : fmt::format("  {}: {}.\n", word, meaning);
+  };
+  return table +
+         legend("linear", "linearizable, so one order of the operations explains all answers") +
+         legend("as expected", "phases 1 and 2 have no disk, so they forget in a crash") +
+         legend("unknown", "the client cannot tell whether that write was done") +
+         legend("waited", "its answer came only after the restart") + missing_steps_text(rows);
+}
+
+// --- runs under load -----------------------------------------------------------------------------
+
+Cells figures_in(const Row& row) {
+  const auto rate = [&row](const Speed& speed) {
+    return row.is_sample ? std::string{nothing} : rate_text(speed);
+  };
+  const auto cost = [&row](const std::optional<double>& number, int decimals) {
+    return (number && row.costs_are_bounds ? "<" : "") + optional_number(number, decimals);
+  };
+  return {name_text(row),
+          (row.is_sample ? ">" : "") + std::to_string(row.operations),
+          rate(row.writes),
+          median_text(row.writes),
+          rate(row.reads),
+          median_text(row.reads),
+          cost(row.messages_per_write, 1),
+          cost(row.syncs_per_write, 2),
+          optional_number(row.without_writes_s, 2),
+          optional_number(row.without_reads_s, 2),
+          word_of(row)};
+}
+
+std::string load_table(const std::vector<Row>& rows) {
+  const std::vector<Column> columns{{"", "ops"},
+                                    {"writes", "per s", true},
+                                    {"writes", "ms"},
+                                    {"reads", "per s", true},
+                                    {"reads", "ms"},
+                                    {"per write", "msgs", true},
+                                    {"per write", "syncs", true},
+                                    {"stood still", "writes"},
+                                    {"stood still", "reads"},
+                                    {"", "linear"}};
+  return table_text("under load", columns, transformed(rows, figures_in), Side::right);
 }
 
 std::string legend_text(const std::vector<Row>& rows) {
@@ -165,9 +237,6 @@ std::string legend_text(const std::vector<Row>& rows) {
           : "\n";
   if (std::ranges::any_of(rows, &Row::costs_are_bounds)) {
     text += "  <: with reads and idle traffic, which these logs don't count apart.\n";
-  }
-  if (!std::ranges::all_of(rows, &Row::seen_by_clients)) {
-    text += "  *: without logs of clients; these are the servers' own counts.\n";
   }
   return text;
 }
@@ -191,6 +260,8 @@ std::string advice_text(const std::vector<Row>& rows, Details details) {
   }
   return text;
 }
+
+// --- both ----------------------------------------------------------------------------------------
 
 /// A proof has a line for each operation, and then sentences. In such a line, two blanks come
 /// before the file, which gets a line of its own here.
@@ -225,12 +296,20 @@ std::string notes_text(const Row& row, Details details) {
     note(fmt::format("{} lines were not understood", row.not_understood));
   }
   std::ranges::for_each(row.notes, note);
+  if (!row.is_by_hand && !row.why_no_costs.empty()) {
+    note(row.why_no_costs);
+  }
+  if (const std::uint64_t failures = row.experiment.other_failures; failures > 0) {
+    note(fmt::format("{} operation{} failed while no server was down", failures,
+                     failures == 1 ? "" : "s"));
+  }
   if (row.linearizable.one_key_in > 1) {
     note(fmt::format("too many operations to hold, so one key in {} was judged",
                      row.linearizable.one_key_in));
   }
-  if (row.linearizable.verdict == Verdict::no &&
-      (details == Details::here || !forgot_as_expected(row))) {
+  const bool is_no_news =
+      forgot_as_expected(row) && (details == Details::in_report || has_forgotten_by_hand(row));
+  if (row.linearizable.verdict == Verdict::no && !is_no_news) {
     text += paragraph(row.name + " is not linearizable; nothing explains these:") +
             proof_text(row.linearizable);
   } else if (row.linearizable.verdict == Verdict::cannot_tell) {
@@ -242,9 +321,19 @@ std::string notes_text(const Row& row, Details details) {
 }  // namespace
 
 std::string to_text(const std::vector<Row>& rows, Details details) {
-  std::string text =
-      table_text(rows) + legend_text(rows) + "\n" + advice_text(rows, details) + "\n";
-  if (std::ranges::any_of(rows, forgot_as_expected)) {
+  std::vector<Row> by_hand;
+  std::vector<Row> loads;
+  std::ranges::partition_copy(rows, std::back_inserter(by_hand), std::back_inserter(loads),
+                              &Row::is_by_hand);
+  std::string text = by_hand.empty() ? "" : by_hand_text(by_hand);
+  if (!loads.empty()) {
+    text += (text.empty() ? "" : "\n") + load_table(loads) + legend_text(loads);
+  }
+  if (!std::ranges::all_of(rows, &Row::seen_by_clients)) {
+    text += "  *: without logs of clients; these are the servers' own counts.\n";
+  }
+  text += loads.empty() ? "\n" : "\n" + advice_text(loads, details) + "\n";
+  if (std::ranges::any_of(loads, forgot_as_expected)) {
     text += "Phases 1 and 2 have no disk, so they are expected to forget in a crash.\n";
   }
   for (const Row& row : rows) {

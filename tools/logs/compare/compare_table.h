@@ -1,4 +1,4 @@
-// The comparison as a table: one row for each run, the same columns for all phases.
+// The comparison as text. Runs by hand have one table, and runs under load another.
 #pragma once
 
 #include <cstdint>
@@ -18,7 +18,7 @@ enum class Details : std::uint8_t {
 
 // All these texts are whole lines of at most comparison_columns.
 
-/// The table with its legend, advice and notes. It leaves out rates and costs that no run has.
+/// The tables with their legends, advice and notes. It leaves out rates and costs that no run has.
 std::string to_text(const std::vector<Row>& rows, Details details = Details::here);
 
 /// What a run with failing acceptors showed.

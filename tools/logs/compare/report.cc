@@ -7,10 +7,11 @@
 
 #include <boost/json.hpp>
 
+#include "common/core/joined.h"
 #include "common/core/utf8.h"
-#include "tools/logs/compare/report_page.h"
 #include "tools/logs/compare/run_words.h"
 #include "tools/logs/model/intervals.h"
+#include "tools/logs/pages/page_text.h"
 #include "tools/logs/steps/scene_text.h"
 #include "tools/logs/trace/space_time.h"
 
@@ -75,7 +76,13 @@ json::object json_of(const Row& row) {
   object["costs_are_bounds"] = row.costs_are_bounds;
   object["other_messages_per_second"] = optional_number(row.other_messages_per_second);
   object["notes"] = json::array(row.notes.begin(), row.notes.end());
+  if (!row.why_no_costs.empty()) {
+    object["notes"].as_array().emplace_back(row.why_no_costs);
+  }
   object["by_hand"] = row.is_by_hand;
+  object["write_while_down"] = joined(words_of(row.experiment.writes), ", ");
+  object["read_while_down"] = joined(words_of(row.experiment.reads), ", ");
+  object["earlier_write"] = joined(words_of(row.experiment.earlier_writes), ", ");
   object["sample"] = row.is_sample;
   if (row.is_sample) {
     for (const char* const unknown :

@@ -37,6 +37,12 @@ Files files_of(const fs::path& folder) {
   return has_file(folder, judge_lock_file) ? files_directly_in(folder) : files_in(folder);
 }
 
+void leave_out(const fs::path& folder, Files& files) {
+  const std::string start = folder / "";
+  std::erase_if(files.readable, [&](const std::string& path) { return path.starts_with(start); });
+  std::erase_if(files.missed, [&](const MissedFile& file) { return file.path.starts_with(start); });
+}
+
 /// A write belongs to each store that was served at its time.
 void add_foreign_writes(const ClientJoin::Servers& servers, RunShare& share) {
   const bool has_disks = servers.phase != 1 && servers.phase != 2;
@@ -84,6 +90,7 @@ class RunFinder {
   using Operation = ClientJoin::Operation;
 
   void add_folder(const fs::path& path);
+  void add_run(const fs::path& run, std::vector<fs::path>& earlier_runs);
   void add_default_logs_beside(const fs::path& run);
   void read();
   void weigh_files();
@@ -131,12 +138,7 @@ void RunFinder::add_folder(const fs::path& path) {
   };
   if (std::ranges::none_of(inside, is_run)) {
     Files files = files_of(path);
-    const std::string examples = path / examples_folder / "";
-    const auto is_example = [&examples](const std::string& file) {
-      return file.starts_with(examples);
-    };
-    std::erase_if(files.readable, is_example);
-    std::erase_if(files.missed, [&](const MissedFile& file) { return is_example(file.path); });
+    leave_out(path / examples_folder, files);
     return folders_.push_back({.path = path, .files = std::move(files)});
   }
   std::erase(inside, path / examples_folder);
@@ -144,12 +146,37 @@ void RunFinder::add_folder(const fs::path& path) {
   std::stable_partition(inside.begin(), inside.end(), [](const fs::path& each) {
     return last_name_of(each).starts_with("phase");
   });
+  std::vector<fs::path> earlier_runs;
   for (const fs::path& each : inside) {
     const bool is_aside = each.filename() == before_folder || each.filename() == "close_up";
-    const Kind kind = is_run(each) ? Kind::run : is_aside ? Kind::aside : Kind::other;
-    folders_.push_back({.path = each, .kind = kind, .files = files_of(each)});
+    if (is_run(each)) {
+      add_run(each, earlier_runs);
+    } else {
+      folders_.push_back(
+          {.path = each, .kind = is_aside ? Kind::aside : Kind::other, .files = files_of(each)});
+    }
+    for (const fs::path& run : is_aside ? earlier_runs : std::vector<fs::path>{}) {
+      leave_out(run, folders_.back().files);
+    }
   }
   folders_.push_back({.path = path, .kind = Kind::other, .files = files_directly_in(path)});
+}
+
+/// An idle start gives way to the run that it has replaced, which then joins `earlier_runs`.
+void RunFinder::add_run(const fs::path& run, std::vector<fs::path>& earlier_runs) {
+  const fs::path before = run.parent_path() / before_folder;
+  const fs::path earlier = before / run.filename();
+  const bool gives_way = has_file(before, run.filename().string()) && is_idle_run(run);
+  if (gives_way) {
+    folders_.push_back({.path = earlier, .files = files_of(earlier)});
+    earlier_runs.push_back(earlier);
+    found_.notes.push_back(fmt::format("{} has no operation yet, so its row shows {}", run.string(),
+                                       earlier.string()));
+  } else if (has_file(earlier, "history.jsonl") && !has_file(run, "history.jsonl")) {
+    found_.notes.push_back(fmt::format("the demo's run is now in {}", earlier.string()));
+  }
+  folders_.push_back(
+      {.path = run, .kind = gives_way ? Kind::aside : Kind::run, .files = files_of(run)});
 }
 
 /// So that `logs/phase5_raft` alone has its clients too.

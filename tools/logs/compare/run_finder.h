@@ -3,7 +3,8 @@
 // A run is a sub-folder called phase…, judge… or etcd, or else the folder itself. Its servers' logs
 // lie in it. Its clients' logs can lie anywhere in the given folders: see ClientJoin. Servers in a
 // sub-folder with another name are a run if a client's log outside that sub-folder talked to them.
-// `before` and `close_up` never are. `examples` is not even read.
+// `before` and `close_up` never are. `examples` is not even read. A start by hand without an
+// operation is no run either: the run that it has moved to `before` takes its place.
 #pragma once
 
 #include <string>

@@ -53,26 +53,21 @@ void take_start(ServerLife& life, std::string_view fields) {
 
 void ServerLives::line(Micros at, const LogWriterName& writer, Event event,
                        std::string_view fields) {
-  using Kind = Milestone::Kind;
   if (last_ == nullptr || last_->first != writer) {
     last_ = &*lines_.try_emplace(writer).first;
   }
   Lines& lines = last_->second;
-  std::optional<Kind> kind;
-  if (event == Event::started || event == Event::cluster_started) {
-    kind = Kind::started;
-  } else if (event == Event::listening || event == Event::ready) {
-    kind = Kind::listening;
-  } else if (event == Event::recovered) {
-    kind = Kind::recovered;
-  } else if (event == Event::stopped || event == Event::cluster_stopped) {
-    kind = Kind::stopped;
+  const Event kind = event == Event::cluster_started   ? Event::started
+                     : event == Event::cluster_stopped ? Event::stopped
+                     : event == Event::ready           ? Event::listening
+                                                       : event;
+  const bool is_milestone = kind == Event::started || kind == Event::listening ||
+                            kind == Event::recovered || kind == Event::stopped;
+  if (is_milestone && events_++ < events_max) {
+    lines.events.push_back({at, kind, std::string{fields}});
   }
-  if (kind && events_++ < events_max) {
-    lines.events.push_back({at, *kind, std::string{fields}});
-  }
-  if (kind || lines.while_ended || std::abs(at - lines.while_began) > while_us) {
-    lines.while_ended = kind || lines.times.empty();
+  if (is_milestone || lines.while_ended || std::abs(at - lines.while_began) > while_us) {
+    lines.while_ended = is_milestone || lines.times.empty();
     lines.while_began = at;
     lines.times.push_back(at);
   }
@@ -106,7 +101,6 @@ Micros ServerLives::latest_end_of(const ServerLife& life) const {
 }
 
 void ServerLives::add_lives(const LogWriterName& writer, Lines& lines, bool durable) {
-  using Kind = Milestone::Kind;
   std::ranges::sort(lines.events);
   const auto copies = std::unique(lines.events.begin(), lines.events.end());
   lines.events.erase(copies, lines.events.end());
@@ -114,15 +108,15 @@ void ServerLives::add_lives(const LogWriterName& writer, Lines& lines, bool dura
   std::vector<ServerLife> lives{{.writer = writer, .when = {lines.times.front(), 0}}};
   bool has_door = false;
   for (const Milestone& event : lines.events) {
-    const bool failed = event.kind == Kind::started && writer.first != 0 &&
-                        (&event == &lines.events.back() || (&event)[1].kind == Kind::started ||
-                         (&event)[1].kind == Kind::stopped);
+    const bool failed = event.kind == Event::started && writer.first != 0 &&
+                        (&event == &lines.events.back() || (&event)[1].kind == Event::started ||
+                         (&event)[1].kind == Event::stopped);
     if (failed) {
       continue;  // mostly because the process before it still has the ports
     }
     // Phase 1 logs no start: its first line says where it listens.
-    const bool is_door = event.kind == Kind::listening && find_field(event.fields, "tcp");
-    if (event.kind == Kind::started || (is_door && (has_door || !lives.back().start_logged))) {
+    const bool is_door = event.kind == Event::listening && find_field(event.fields, "tcp");
+    if (event.kind == Event::started || (is_door && (has_door || !lives.back().start_logged))) {
       if (lives.back().when.begin == event.at) {
         lives.pop_back();
       }
@@ -131,11 +125,11 @@ void ServerLives::add_lives(const LogWriterName& writer, Lines& lines, bool dura
     }
     has_door |= is_door;
     ServerLife& life = lives.back();
-    if (event.kind == Kind::started) {
+    if (event.kind == Event::started) {
       take_start(life, event.fields);
-    } else if (event.kind == Kind::listening) {
+    } else if (event.kind == Event::listening) {
       take_addresses(life, event.fields);
-    } else if (event.kind == Kind::recovered) {
+    } else if (event.kind == Event::recovered) {
       life.began_empty = find_field(event.fields, "records") == "0" &&
                          find_field(event.fields, "snapshot_record") == "0";
     } else {

@@ -54,9 +54,8 @@ class ServerLives {
 
  private:
   struct Milestone {
-    enum class Kind : std::uint8_t { started, listening, recovered, stopped };
     Micros at = 0;
-    Kind kind = Kind::started;
+    Event kind = Event::started;  // or listening, recovered, stopped
     std::string fields;
     auto operator<=>(const Milestone&) const = default;
   };

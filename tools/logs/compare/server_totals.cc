@@ -41,13 +41,8 @@ Totals totals_in(std::string_view fields) {
 }  // namespace
 
 void ServerTotals::started(Micros at, std::uint32_t node) {
-  Node& counted = nodes_[node];
-  if (counted.starts.insert(at).second) {
-    counted.processes.push_back({.totals = {}, .counted = {at, at}, .start_logged = true});
-    counted.told_at = at;
-  } else {
-    counted.told_at = std::max(counted.told_at, counted.last_told_at);
-  }
+  nodes_[node].processes.push_back({.totals = {}, .counted = {at, at}, .start_logged = true});
+  nodes_[node].told_at = at;
 }
 
 void ServerTotals::line(Micros at, std::uint32_t node, std::string_view fields) {
@@ -57,7 +52,6 @@ void ServerTotals::line(Micros at, std::uint32_t node, std::string_view fields) 
     return;  // from a copy
   }
   counted.told_at = at;
-  counted.last_told_at = std::max(counted.last_told_at, at);
   counts_writes_apart_ &= find_field(fields, "write_syncs").has_value();
   const Totals now = totals_in(fields);
   const auto is_less_than = [&now](const Totals& before) {

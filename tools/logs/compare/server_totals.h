@@ -5,7 +5,6 @@
 #include <cstdint>
 #include <map>
 #include <optional>
-#include <set>
 #include <string_view>
 #include <vector>
 
@@ -34,7 +33,7 @@ struct WriteCosts {
   double syncs = 0;
 };
 
-/// Lines of a log's copy count once.
+/// Give it each start once. Totals from a log's copy count once.
 class ServerTotals {
  public:
   void started(Micros at, std::uint32_t node);
@@ -60,9 +59,7 @@ class ServerTotals {
   };
   struct Node {
     std::vector<Process> processes;
-    Micros told_at = INT64_MIN;       // the last line of the current process
-    Micros last_told_at = INT64_MIN;  // of any process
-    std::set<Micros> starts;
+    Micros told_at = INT64_MIN;  // the last line of the current process
   };
 
   Interval uncounted_time(std::uint32_t node, std::size_t process,

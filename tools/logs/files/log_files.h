@@ -38,6 +38,10 @@ Files files_directly_in(const std::string& folder);
 std::vector<std::string> logs_in(const std::string& folder);
 std::vector<std::string> logs_among(std::vector<std::string> files);
 
+/// Whether this folder has a start by hand that no client has used. The mark goes only a moment
+/// after the first request, and other servers can log there too. So it also reads the logs.
+bool is_idle_run(const std::string& folder);
+
 /// Also true for its rotated parts.
 bool is_default_client_log(const std::string& path);
 

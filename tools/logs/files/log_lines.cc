@@ -291,4 +291,15 @@ std::uint64_t number_in(std::string_view fields, std::string_view name) {
   return number_of(find_field(fields, name).value_or("")).value_or(0);
 }
 
+/// Quotes inside texts have a backslash, so no text looks like a name.
+std::string_view json_behind(std::string_view line, std::string_view name) {
+  line.remove_prefix(std::min(line.find(name), line.size()));
+  return line.substr(std::min(line.find_first_not_of(" :", name.size()), line.size()));
+}
+
+std::string_view json_text_in(std::string_view line, std::string_view name) {
+  line = json_behind(line, name);
+  return line.starts_with('"') ? line.substr(1, line.find('"', 1) - 1) : "";
+}
+
 }  // namespace kv::logs

@@ -98,6 +98,11 @@ std::string text_in(std::string_view fields, std::string_view name);
 /// The value of `name` in `fields`. It is 0 if there is no such field, or if it is no number.
 std::uint64_t number_in(std::string_view fields, std::string_view name);
 
+/// The rest of a history's line, from the value of `name` on. `name` has its quotes.
+std::string_view json_behind(std::string_view line, std::string_view name);
+/// That value, if it is a text without escapes.
+std::string_view json_text_in(std::string_view line, std::string_view name);
+
 // Names and values are short, so this loop is faster than a call to memchr().
 inline bool next_field(std::string_view& fields, Field& field) {
   const char* at = fields.data();

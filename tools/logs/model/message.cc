@@ -180,6 +180,14 @@ Places places_agreed_in(const Step& step) {
           .ranges = field_of(step, "slots")};
 }
 
+std::uint32_t Message::fetcher() const {
+  using enum MessageKind;
+  const bool asks = kind == learn || kind == snapshot_ask || reason == Reason::mismatch;
+  return asks                                                                    ? from
+         : kind == learned || kind == snapshot_chunk || kind == install_snapshot ? to
+                                                                                 : 0;
+}
+
 std::optional<Message> Message::item_about(std::string_view transaction) const {
   std::string_view transactions = field_of(*line, "txns");
   std::string_view words = field_of(

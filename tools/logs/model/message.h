@@ -125,6 +125,8 @@ struct Message {
   /// The time of its arrival if its sender has logged nothing.
   Micros sent_at() const { return line->at; }
   bool arrived_by(Micros at) const { return arrived_at && *arrived_at <= at; }
+  /// The replica that fetches what it has missed with this message; 0: it is no such message.
+  std::uint32_t fetcher() const;
 
   /// A message of two-phase commit has many items. Returns the one about this transaction.
   std::optional<Message> item_about(std::string_view transaction) const;

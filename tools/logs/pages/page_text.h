@@ -1,10 +1,17 @@
 // The files of this folder as text in the program. CMake writes the definitions from
-// page_text.cc.in. The report itself is declared in report_page.h.
+// page_text.cc.in.
 #pragma once
 
 #include <string_view>
 
 namespace kv::logs {
+
+/// report.html with its styles and scripts. Its charts are drawn on canvases without a library:
+/// that could not draw the bands and marks that we need, and a build would need a download.
+extern const std::string_view report_page;
+
+/// judged.html, for a ReportSubject. It also has the mark @TITLE@, twice.
+extern const std::string_view judged_page;
 
 /// trace.html with its scripts. See fill_page().
 extern const std::string_view trace_page;

@@ -44,6 +44,9 @@
  * @property {string[]} notes
  * @property {boolean} forgot it has no disk, and was killed
  * @property {boolean} by_hand no load ran, so its rates say nothing
+ * @property {string} write_while_down what became of the writes of a run by hand
+ * @property {string} read_while_down
+ * @property {string} earlier_write
  * @property {number} writes that succeeded
  * @property {boolean} sample the logs lack operations
  * @property {boolean} costs_are_bounds they include other traffic than that of writes
@@ -57,7 +60,14 @@
  * @typedef {Timeline & { folder: string, words: string, dead: Trouble[] }} Lesson
  */
 
-/** The fields of a run that the table shows, with their headings. */
+/** The fields that the table of runs by hand shows, with their headings. */
+const byHandColumns = {
+  name: "phase, by hand", operations: "operations",
+  write_while_down: "a write while a server was down",
+  read_while_down: "a read while a server was down",
+  earlier_write: "the earlier write, after its restart" };
+
+/** The same for runs under load. */
 const columns = {
   name: "phase", operations: "operations", writes_per_second: "writes per s",
   write_p50_ms: "write p50 ms", write_p99_ms: "write p99 ms", reads_per_second: "reads per s",

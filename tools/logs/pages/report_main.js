@@ -67,6 +67,7 @@ if (subject) {
   byId("command", HTMLElement).textContent = subject.command;
   byId("details", HTMLElement).textContent = subject.details;
 } else {
+  addTable("by-hand", allRuns.filter(run => run.by_hand), byHandColumns);
   addSteps();
   addOperations();
 }
@@ -75,7 +76,7 @@ addProofs();
 addLegends();
 addZoom();
 addChoiceOfPhase();
-addTable();
+addTable("ledger", allRuns.filter(run => !run.by_hand), columns);
 drawCharts();
 window.addEventListener("resize", drawCharts);
 matchMedia("(prefers-color-scheme: dark)").addEventListener("change", drawCharts);

@@ -90,7 +90,7 @@ function cellText(value) {
 /**
  * What stands before a figure that is only a bound.
  * @param {Run} run
- * @param {keyof typeof columns} key
+ * @param {keyof typeof columns | keyof typeof byHandColumns} key
  */
 function markOf(run, key) {
   if (run[key] === null) return "";
@@ -99,15 +99,19 @@ function markOf(run, key) {
   return run.sample && counts.includes(key) ? "≥ " : "";
 }
 
-/** A column for each run. */
-function addTable() {
-  for (const key of /** @type {(keyof typeof columns)[]} */ (Object.keys(columns))) {
+/**
+ * A column for each run. A table without runs is hidden, with its section.
+ * @param {string} id
+ * @param {Run[]} shown
+ * @param {Partial<typeof columns & typeof byHandColumns>} headings
+ */
+function addTable(id, shown, headings) {
+  const table = byId(id, HTMLElement);
+  table.closest("section")?.toggleAttribute("hidden", shown.length === 0);
+  for (const key of /** @type {(keyof typeof headings)[]} */ (Object.keys(headings))) {
     const line = make("tr"), tag = key === "name" ? "th" : "td";
-    const isRate = key === "writes_per_second" || key === "reads_per_second";
-    /** @param {Run} run */
-    const text = run => markOf(run, key) + cellText(isRate && run.by_hand ? null : run[key]);
-    line.append(make(tag, subject && key === "name" ? "run" : columns[key]),
-                ...allRuns.map(run => make(tag, text(run))));
-    byId("ledger", HTMLElement).append(line);
+    line.append(make(tag, subject && key === "name" ? "run" : headings[key]),
+                ...shown.map(run => make(tag, markOf(run, key) + cellText(run[key]))));
+    table.append(line);
   }
 }

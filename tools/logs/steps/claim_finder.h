@@ -27,6 +27,7 @@ class ClaimFinder {
   void add_write();
   void add_read();
   void add_ballots();
+  void add_fetches();
   void add_failures();
   std::uint32_t syncs() const { return static_cast<std::uint32_t>(syncs_.size()); }
 
@@ -54,6 +55,8 @@ class ClaimFinder {
   Claim& add(Claim claim) { return scene_.claims.emplace_back(std::move(claim)); }
   Claim& add(Fact fact, Micros at, std::uint32_t node, Role role);
   void add_once(Claim claim);
+  bool is_waiting(std::uint32_t node, Micros at) const;
+  bool answers_within(std::uint32_t node, const Interval& when) const;
   const Step* count_sync(std::uint32_t node, const Interval& when);
   void add_silent(const NodeSet& asked, const NodeSet& answered, Claim claim);
   const Message* add_hops(Event event, MessageKind kind);

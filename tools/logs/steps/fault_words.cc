@@ -209,13 +209,13 @@ std::vector<Scene> FaultWords::sum_up(Micros at) {
     return {};
   }
   const auto text_of = [](const auto& each) {
-    return fmt::format("{} {}{}", each.second, role_as_noun(each.first),
+    return fmt::format("{} {} failure{}", each.second, name_of(each.first),
                        each.second == 1 ? "" : "s");
   };
-  Scene scene = scene_with(
-      Scene::Kind::role,
-      {"meanwhile " + joined(transformed(std::exchange(untold_failures_, {}), text_of), " and ") +
-       " failed"});
+  Scene scene =
+      scene_with(Scene::Kind::role,
+                 {"meanwhile, at random: " +
+                  joined(transformed(std::exchange(untold_failures_, {}), text_of), " and ")});
   scene.at = summed_up_at_ = at;
   return {std::move(scene)};
 }

@@ -29,9 +29,10 @@ struct OperationSteps {
   const LoggedOperation& operation;
   const RunLog& log;
   StepWindow window;
-  std::vector<const Step*> requests{};
-  std::vector<const Step*> own{};  // the others that name it, except its answers
-  Interval at_server{};            // from its first request to its last answer
+  std::vector<const Step*> requests{};  // at servers
+  std::vector<const Step*> answers{};   // of servers
+  std::vector<const Step*> own{};       // the others that name it
+  Interval at_server{};                 // from its first request to its last answer
   bool has_id = true;
   bool is_read = false;  // a GET
 };

@@ -48,10 +48,8 @@ class OperationScene {
   OperationSteps steps_;
   Scene scene_;
   std::string_view verb_;
-  std::vector<const Step*> requests_;  // at servers
-  std::vector<const Step*> answers_;   // of servers
-  std::ptrdiff_t repetitions_ = 0;     // the last ones among the store's answers
-  const Step* end_ = nullptr;          // at its client
+  std::ptrdiff_t repetitions_ = 0;  // the last ones among the store's answers
+  const Step* end_ = nullptr;       // at its client
 };
 
 OperationScene::OperationScene(const LoggedOperation& operation, const RunLog& log)
@@ -66,7 +64,7 @@ OperationScene::OperationScene(const LoggedOperation& operation, const RunLog& l
              .op = operation.id,
              .asked = operation.target} {
   const Step* request = sort_steps();
-  request = request != nullptr || requests_.empty() ? request : requests_.front();
+  request = request != nullptr || steps_.requests.empty() ? request : steps_.requests.front();
   if (request != nullptr) {
     verb_ = verb_of(*request);
     scene_.writes = is_write_verb(verb_);
@@ -89,9 +87,9 @@ const Step* OperationScene::sort_steps() {
     } else if (step.duty == Duty::request && is_over) {
       is_asked_anew = true;
     } else if (step.duty == Duty::request) {
-      requests_.push_back(&step);
-    } else if (step.duty == Duty::answer && !is_over && !requests_.empty()) {
-      answers_.push_back(&step);
+      steps_.requests.push_back(&step);
+    } else if (step.duty == Duty::answer && !is_over && !steps_.requests.empty()) {
+      steps_.answers.push_back(&step);
     } else if (step.duty != Duty::answer && !is_asked_anew) {
       repetitions_ += step.id == Event::repetition ? 1 : 0;
       steps_.own.push_back(&step);
@@ -131,7 +129,7 @@ Claim& OperationScene::add(Fact fact, const Step& step) {
 }
 
 void OperationScene::add_request(const Step& request) {
-  const bool is_first = &request == requests_.front();
+  const bool is_first = &request == steps_.requests.front();
   if (is_first && scene_.phase <= 2 && field_of(request, "transport") == "rpc") {
     Claim& stub = add(Fact::stub, request);
     stub.from = 0;
@@ -163,8 +161,9 @@ void OperationScene::add_connection(const Step& request) {
 /// A log without repetitions proves only that the first answer has executed a write.
 void OperationScene::add_execution(const Step& answer) {
   const auto results = [this](const auto& is_placed) {
-    return std::ranges::count_if(
-        answers_, [&](const Step* each) { return is_placed(each) && is_stores_answer(*each); });
+    return std::ranges::count_if(steps_.answers, [&](const Step* each) {
+      return is_placed(each) && is_stores_answer(*each);
+    });
   };
   const bool is_first = results([&answer](const Step* each) { return each < &answer; }) == 0;
   if (results([&answer](const Step* each) { return each >= &answer; }) <= repetitions_) {
@@ -186,7 +185,7 @@ bool OperationScene::is_overwritten(const Step& answer) const {
   for (const Step& step : after_answer) {
     if (step.node != 0 && step.id == Event::request && step.op != operation_.id &&
         is_write_verb(verb_of(step)) &&
-        field_of(step, "key") == field_of(*requests_.front(), "key")) {
+        field_of(step, "key") == field_of(*steps_.requests.front(), "key")) {
       later.insert(step.op);
     } else if (step.id == Event::repetition) {
       later.erase(step.op);
@@ -213,7 +212,7 @@ void OperationScene::add_answer(const Step& answer) {
   claim.name = verb_ == "get" && result == "ok" ? "VALUE" : in_capitals(result);
   claim.fate = operation_.is_abandoned ? Fate::abandoned : Fate::untold;
   if (end_ != nullptr && type_of(*end_).kind == EventKind::message && has_result(end_) &&
-      std::ranges::count_if(answers_, has_result) == 1 && !operation_.was_answered) {
+      std::ranges::count_if(steps_.answers, has_result) == 1 && !operation_.was_answered) {
     claim.fate = Fate::received;
     claim.text = text_in(end_->rest, "why");
     if (const auto value = find_field(end_->rest, "value");
@@ -237,7 +236,7 @@ void OperationScene::add_work(const Step& step) {
 void OperationScene::add_end() {
   const bool is_unknown = end_->id == Event::answered && field_of(*end_, "result") == "unknown";
   const bool was_told = std::ranges::any_of(
-      answers_, [](const Step* answer) { return field_of(*answer, "result") == "unknown"; });
+      steps_.answers, [](const Step* answer) { return field_of(*answer, "result") == "unknown"; });
   if (type_of(*end_).kind != EventKind::message || (is_unknown && !was_told)) {
     scene_.is_usual = false;
     Claim& claim = add(Fact::gives_up, *end_);
@@ -247,31 +246,31 @@ void OperationScene::add_end() {
 }
 
 Scene OperationScene::make() && {
-  scene_.has_succeeded = !answers_.empty() && is_stores_answer(*answers_.back());
-  scene_.is_usual = scene_.has_succeeded && requests_.size() == 1 &&
-                    answers_.back()->node == requests_.front()->node;
-  scene_.has_cost = scene_.phase <= 2 && !answers_.empty();
-  std::ranges::for_each(requests_, [this](const Step* request) { add_request(*request); });
-  if (!requests_.empty()) {
-    const Step& last = *requests_.back();
+  scene_.has_succeeded = !steps_.answers.empty() && is_stores_answer(*steps_.answers.back());
+  scene_.is_usual = scene_.has_succeeded && steps_.requests.size() == 1 &&
+                    steps_.answers.back()->node == steps_.requests.front()->node;
+  scene_.has_cost = scene_.phase <= 2 && !steps_.answers.empty();
+  std::ranges::for_each(steps_.requests, [this](const Step* request) { add_request(*request); });
+  if (!steps_.requests.empty()) {
+    const Step& last = *steps_.requests.back();
     scene_.asked = last.node;
     scene_.transport = in_capitals(field_of(last, "transport"));
-    const bool is_answered = !answers_.empty() && answers_.back() > &last;
-    steps_.at_server = {requests_.front()->at, is_answered ? answers_.back()->at : scene_.at};
+    const bool is_answered = !steps_.answers.empty() && steps_.answers.back() > &last;
+    steps_.at_server = {steps_.requests.front()->at,
+                        is_answered ? steps_.answers.back()->at : scene_.at};
     std::ranges::for_each(steps_.own, [this](const Step* step) { add_work(*step); });
   }
-  if (scene_.phase > 2 && !requests_.empty()) {
+  if (scene_.phase > 2 && !steps_.requests.empty()) {
     if (operation_.is_reused) {
       steps_.own.clear();
       steps_.has_id = false;
     } else if (steps_.own.empty()) {
-      find_steps_without_id(*requests_.front());
+      find_steps_without_id(*steps_.requests.front());
     }
-    steps_.requests = requests_;
     steps_.is_read = verb_ == "get";
     add_protocol_claims(steps_, scene_);
   }
-  std::ranges::for_each(answers_, [this](const Step* answer) { add_answer(*answer); });
+  std::ranges::for_each(steps_.answers, [this](const Step* answer) { add_answer(*answer); });
   if (end_ != nullptr) {
     add_end();
   }

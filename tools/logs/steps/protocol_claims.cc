@@ -209,14 +209,44 @@ void ClaimFinder::add_read() {
 
 // --- around it -----------------------------------------------------------------------------------
 
+/// Whether that node has a request of the operation, and has not answered it yet.
+bool ClaimFinder::is_waiting(std::uint32_t node, Micros at) const {
+  return at <= steps_.at_server.end &&
+         std::ranges::any_of(steps_.requests, [&](const Step* request) {
+           return request->node == node && request->at <= at &&
+                  !answers_within(node, {request->at, at - 1});
+         });
+}
+
+bool ClaimFinder::answers_within(std::uint32_t node, const Interval& when) const {
+  return std::ranges::any_of(
+      steps_.answers, [&](const Step* each) { return each->node == node && when.has(each->at); });
+}
+
+/// A replica that is behind must fetch what it lacks before it can answer. In Raft it refuses an
+/// append, and the leader then sends earlier entries.
+void ClaimFinder::add_fetches() {
+  std::map<std::uint32_t, std::uint64_t> refused;  // the index that each follower lacks
+  for (const Message& each : messages_) {
+    Claim claim = claim_of(steps_.log.message_with_reason(*each.line).value_or(each));
+    const bool repairs = each.kind == MessageKind::append_entries && refused.contains(each.to) &&
+                         each.places.first <= refused[each.to];
+    const bool refuses = claim.reason == Reason::mismatch;
+    if (!is_waiting(repairs ? each.to : refuses ? each.from : each.fetcher(), each.sent_at())) {
+      continue;
+    }
+    if (refuses) {
+      refused[each.from] = each.places.last;
+    } else if (!repairs) {
+      claim.first = claim.last = 0;  // the place of a snapshot is no attempt of this operation
+    }
+    scene_.is_usual = false;
+    add_once(std::move(claim));
+  }
+}
+
 /// Without a leader, a proposer asks for promises when its own clients need them.
 void ClaimFinder::add_ballots() {
-  const auto is_waiting = [this](std::uint32_t node, Micros at) {
-    return at <= steps_.at_server.end &&
-           std::ranges::any_of(steps_.requests, [&](const Step* each) {
-             return each->node == node && each->at <= at;
-           });
-  };
   std::map<std::string_view, Micros> ballots;
   for (const Message& message : messages_) {
     const auto ballot = ballots.find(message.round);
@@ -279,6 +309,7 @@ void add_protocol_claims(const OperationSteps& steps, Scene& scene) {
   if (scene.is_leaderless) {
     finder.add_ballots();
   }
+  finder.add_fetches();
   finder.add_failures();
   scene.syncs = finder.syncs();
 }

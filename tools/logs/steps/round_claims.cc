@@ -102,7 +102,7 @@ void ClaimFinder::add_round(Round& round) {
   count_in(claim, round.agreed, voters_of(round, at));
 }
 
-/// Copies after the decision are catching up.
+/// Copies after the decision count only for the replica that must answer.
 void ClaimFinder::add_requests(Round& round) {
   const Micros until = round.decision == nullptr ? steps_.at_server.end : round.decision->at;
   round.asked_at = round.last_at = round.begin;
@@ -110,7 +110,8 @@ void ClaimFinder::add_requests(Round& round) {
     const bool asks =
         message.kind == MessageKind::accept || message.kind == MessageKind::append_entries;
     if (asks && message.round == round_ && message.places.has(round.place) &&
-        (round.asked.insert(message.to).second || message.sent_at() <= until)) {
+        (round.asked.insert(message.to).second || message.sent_at() <= until ||
+         is_waiting(message.to, message.sent_at()))) {
       add(claim_of(message));
       round.asked_at = round.asked_at == round.begin ? message.sent_at() : round.asked_at;
       round.last_at = std::min(message.sent_at(), until);
@@ -275,7 +276,7 @@ void ClaimFinder::add_learners(const std::vector<Attempt>& attempts) {
       }
     } else if (!decides && !attempts.empty() && told.insert(step.node).second) {
       add(Fact::apply, step.at, step.node, scene_.phase == 4 ? Role::learner : Role::follower)
-          .shown_at = INT64_MAX;
+          .shown_at = answers_within(step.node, {step.at, INT64_MAX}) ? step.at : INT64_MAX;
     }
     for (Claim& claim : std::span{scene_.claims}.subspan(before)) {
       claim.first = claim.last = place;

@@ -134,6 +134,7 @@ struct Scene {
   std::string postscript{};    // of a sentence, for the terminal only: ", in term 2"
   std::vector<Claim> claims{};
   std::uint64_t left_out = 0;  // further messages
+  bool catches_up = false;     // it shows only how replicas fetch what they have missed
 
   // What a sentence about a fault claims:
   std::optional<Change> change{};

@@ -63,8 +63,14 @@ std::vector<Scene> SceneReader::take(Micros now) {
     oldest = std::min(oldest, each.operation.when.begin);
   }
   log_.forget_before(oldest - operation_lead);
+  for (Scene& scene : scenes_) {
+    if (scene.catches_up) {
+      put_below_its_writes(scene, until);
+    }
+  }
   std::ranges::stable_sort(scenes_, {}, &Scene::at);
-  const auto held = std::ranges::lower_bound(scenes_, side_.open_since(), {}, &Scene::at);
+  const auto held =
+      std::ranges::lower_bound(scenes_, std::min(side_.open_since(), until + 1), {}, &Scene::at);
   std::vector<Scene> scenes{std::make_move_iterator(scenes_.begin()),
                             std::make_move_iterator(held)};
   scenes_.erase(scenes_.begin(), held);
@@ -209,7 +215,9 @@ void SceneReader::read_execution(const Step& step) {
 void SceneReader::read_message(const Step& step) {
   const std::optional<Message> message = log_.message_with_reason(step);
   // Without a leader, ballots are idle traffic unless an operation waits for them.
+  // What a replica fetches before it answers is in the scene of that operation.
   if (message && !log_.cluster().is_stopping() &&
+      (message->fetcher() == 0 || !is_asked(message->fetcher())) &&
       !(log_.facts().is_leaderless && message->topic == StepTopic::election)) {
     side_.add(*message, operation_runs(step.at));
   }
@@ -395,6 +403,22 @@ void SceneReader::take_side_scene(Micros now) {
     side->phase = log_.facts().phase;
     find_roles(log_.cluster(), *side);
     add_scene(std::move(*side));
+  }
+}
+
+/// A write can be the reason why a replica catches up. So that scene waits for each write that
+/// began before its last message. While such a write is open, the scene lies after `now`.
+void SceneReader::put_below_its_writes(Scene& catch_up, Micros now) const {
+  const Micros last_at = catch_up.claims.back().at;
+  for (const Scene& each : scenes_) {
+    if (each.writes && !each.claims.empty() && each.claims.front().at <= last_at) {
+      catch_up.at = std::max(catch_up.at, each.at + 1);
+    }
+  }
+  for (const auto& [id, each] : open_) {
+    if (!each.key.empty() && each.operation.when.begin <= last_at) {
+      catch_up.at = std::max(catch_up.at, now + 1);
+    }
   }
 }
 

@@ -96,6 +96,7 @@ class SceneReader {
   bool show(Open& closed, Known& known);
   void announce_sample(Micros at);
   void take_side_scene(Micros now);
+  void put_below_its_writes(Scene& catch_up, Micros now) const;
   void add_scene(Scene scene);
 
   bool shows_all_;

@@ -11,6 +11,7 @@ namespace kv::logs {
 namespace {
 
 constexpr std::size_t terms_max = 64;
+constexpr const char* catch_up_title = "a replica catches up";
 
 bool has_fact(const Scene& scene, Fact fact) {
   return std::ranges::find(scene.claims, fact, &Claim::fact) != scene.claims.end();
@@ -35,7 +36,7 @@ std::string title_of_side_scene(const Scene& scene, StepTopic topic) {
          : has_fact(scene, Fact::steps_down) ? "a leader steps down"
          : topic == StepTopic::members       ? "the replicas agree on who is a member"
          : topic == StepTopic::catch_up || has_fact(scene, Fact::truncates)
-             ? "a replica catches up"
+             ? catch_up_title
              : "between the replicas";
 }
 
@@ -91,6 +92,9 @@ void SideScenes::add(const Message& message, bool operation_runs) {
 void SideScenes::add(const Step& step, const RunLog& log, bool operation_runs) {
   const bool steps_down = (step.id == Event::step_down || step.id == Event::follow) &&
                           log.cluster().leads(step.node) && !log.facts().is_leaderless;
+  if (steps_down && claim_of_election(step).reason == Reason::no_majority) {
+    add_dead_voters(step, log);
+  }
   if (steps_down || step.id == Event::adopt || step.id == Event::truncate) {
     add(claim_of_election(step), step.id == Event::adopt ? StepTopic::election : StepTopic::other);
   } else if (step.id == Event::pre_candidate || step.id == Event::candidate) {
@@ -105,6 +109,20 @@ void SideScenes::add(const Step& step, const RunLog& log, bool operation_runs) {
         StepTopic::operation);
   } else if (step.phase == 3) {
     add_doubt(step);
+  }
+}
+
+/// Most random failures are not told, so a reader would blame only the others.
+void SideScenes::add_dead_voters(const Step& step, const RunLog& log) {
+  const Role voter = step.phase == 4 ? Role::acceptor : Role::raft;
+  NodeSet dead;
+  for (const Trouble& each : log.timeline().troubles({step.at - missed_for, step.at})) {
+    const bool is_dead =
+        each.is_dead_role ? each.fault.kills(voter) : each.fault.crashes(each.node);
+    if (is_dead && dead.insert(each.node).second) {
+      add({.fact = Fact::failed, .at = step.at, .from = each.node, .sender = voter},
+          StepTopic::other);
+    }
   }
 }
 
@@ -158,6 +176,7 @@ std::optional<Scene> SideScenes::take(Micros now) {
   }
   std::optional<Scene> scene = std::exchange(open_, std::nullopt);
   scene->title = title_of_side_scene(*scene, topic_);
+  scene->catches_up = scene->title == catch_up_title;
   if (topic_ == StepTopic::other && scene->at - shown_at_ >= repetition_interval) {
     forget();
   }

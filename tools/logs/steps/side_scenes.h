@@ -27,6 +27,8 @@ class SideScenes {
   static constexpr std::size_t other_messages_max = 32;
   /// The same message within this time is a copy.
   static constexpr Micros copy_within = 5'000'000;
+  /// A leader misses a voter for about so long before it steps down.
+  static constexpr Micros missed_for = 250'000;
   static constexpr std::size_t remembered_max = 4096;  // messages; also blocked participants
   /// Writes without a logged request are shown at most so often.
   static constexpr Micros repetition_interval = 1'000'000;
@@ -52,6 +54,7 @@ class SideScenes {
 
   bool is_copy(const Message& message);
   void add(Claim claim, StepTopic topic);
+  void add_dead_voters(const Step& step, const RunLog& log);
   void add_candidacy(const Step& step);
   void add_victory(const Step& step, const RunFacts& run);
   void add_doubt(const Step& step);

@@ -273,7 +273,8 @@ std::string facts_of(const Claim& claim, const Scene& scene) {
     case Fact::adopts:
       return place_text(claim, scene) + (claim.text.empty() ? "" : ", from ballot " + claim.text);
     case Fact::failed:
-      return "its " + std::string{name_of(claim.sender)};
+      return "its " + std::string{name_of(claim.sender)} +
+             (claim.sender == Role::raft ? " role" : "");
     case Fact::blocked:
       return "key " + escaped_word(claim.text);
     case Fact::news:

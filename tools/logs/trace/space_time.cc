@@ -98,4 +98,9 @@ std::string script_json(const json::value& value) {
   return safe;
 }
 
+std::string trace_html(const std::string& op, const std::string& words,
+                       const std::vector<Step>& steps, std::uint32_t nodes) {
+  return fill_page(trace_page, script_json(space_time_data(op, words, steps, nodes)));
+}
+
 }  // namespace kv::logs

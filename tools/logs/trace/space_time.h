@@ -25,4 +25,8 @@ boost::json::object space_time_data(const std::string& op, const std::string& wo
 /// end.
 std::string script_json(const boost::json::value& value);
 
+/// A page with the diagram of one operation. `words` say why it took as long as it did.
+std::string trace_html(const std::string& op, const std::string& words,
+                       const std::vector<Step>& steps, std::uint32_t nodes);
+
 }  // namespace kv::logs

@@ -26,9 +26,9 @@
 #include "tools/logs/steps/scene_reader.h"
 #include "tools/logs/steps/scene_text.h"
 #include "tools/logs/steps/wrapping.h"
+#include "tools/logs/trace/space_time.h"
 #include "tools/logs/trace/trace.h"
 #include "tools/logs/trace/trace_arrows.h"
-#include "tools/logs/trace/trace_page.h"
 
 namespace kv::tools {
 namespace {

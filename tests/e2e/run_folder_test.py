@@ -1,0 +1,118 @@
+"""The folder of `quintet run`: its client.log, and what becomes of the runs before it."""
+import re
+import subprocess
+
+import pytest
+
+from harness.by_hand import Run
+from harness.logs import Log
+from harness.written_run import report_of
+
+
+def client(box, run, line, *flags, transport="tcp"):
+    box.run(box.program(f"{transport}_client"), run.nodes[1].addresses[transport], "--no-demo", "--timeout", "10s",
+            *flags, input=line + "\n", status=None)
+
+
+def used_run(box, key, phase=1, *flags):
+    run = Run(box, phase, *flags)
+    run.type(1, f"PUT {key} 1")
+    run.process.stop()
+
+
+def folders_with(box, key):
+    return [str(path.parents[1].relative_to(box / "logs")) for path in box.folder.glob("logs/**/server-1.log")
+            if f"key={key} " in path.read_text()]
+
+
+@pytest.mark.parametrize("phase", [1, 2, pytest.param(5, marks=pytest.mark.ci)])
+def test_client_log_has_the_lines_of_this_run_with_its_phase_and_each_counts_once(box, phase):
+    other = Run(box, 3 - min(phase, 2))
+    client(box, other, "PUT before 1")
+    run = Run(box, phase)
+    for transport in "tcp", "udp":
+        client(box, run, f"PUT {transport} 1", "--name", "ann", transport=transport)
+        client(box, other, "PUT stranger 1", "--name", "ann", transport=transport)
+    run.ctl("kill", 1)
+    client(box, run, "GET unsent")
+    log = Log(run.folder / "client.log")
+    log.shows("event=not_sent")
+    run.process.stop()
+    other.process.stop()
+
+    assert re.findall(r"event=request .* key=(\w+)", log.text) == ["tcp", "udp", "unsent"]
+    assert log.count("event=start ") == log.count("event=stop ") == 3
+    assert set(re.findall(r" phase=(\d)", log.text)) == {str(phase)}
+    assert log.path.stat().st_mode & 0o077 == 0, "it has values"
+    assert run.terminal.count(f"{run.folder.name}/client.log") == 2 and "elsewhere" not in run.terminal.text
+    assert (box / "logs/phase1_sockets/tcp_client.log").read_text().count("key=tcp ") == 1
+
+    compared = box.quintet("compare", "logs").out
+    assert re.search(rf"^{run.folder.name} +3 .* yes$", compared, re.M) and "twice" not in compared, compared
+    assert box.quintet("trace", "--steps", run.folder).out.count("PUT tcp 1") == 1
+    op = log.shows(r"event=request op=(\S+)")[1]
+    assert len(re.findall(r" request verb=put key=tcp value=1", box.quintet("trace", "logs", "--op", op).out)) == 1
+
+
+def test_a_client_that_is_older_than_the_run_brings_only_its_later_lines(box):
+    first = Run(box, 1)
+    port = first.nodes[1].ports["tcp"]
+    typed = box.start(box.program("tcp_client"), "127.0.0.1", port, "--no-demo", stdin=subprocess.PIPE)
+    typed.type("PUT early 1\n")
+    first.block("PUT early")
+    first.process.stop()
+    run = Run(box, 1, "--base-port", port - 1)
+    typed.type("PUT late 1\n")
+    log = Log(run.folder / "client.log")
+    log.shows("event=answer")
+    assert re.findall(r"event=request .* key=(\w+)", log.text) == ["late"]
+
+
+def test_the_terminal_names_a_client_that_logs_elsewhere_and_no_other_program(box):
+    run = Run(box, 1)
+    assert run.nodes[1].ask("@mine.1 PUT colour blue").endswith("OK")
+    client(box.another(), run, "GET colour\nGET colour", "--name", "far")
+    run.terminal.shows("client far logs elsewhere")
+    run.process.stop()
+    assert run.terminal.count("logs elsewhere") == 1
+
+
+@pytest.mark.parametrize("phase, flags", [(1, ()), pytest.param(5, ("--fresh",), marks=pytest.mark.ci)])
+def test_starts_without_an_operation_push_no_run_out(box, phase, flags):
+    for key in "first", "second":
+        used_run(box, key, phase, *flags)
+    (idle := Run(box, phase, *flags)).process.kill()
+    box.quintet("run", "--phase", phase, "--base-port", 0, *flags, "--log-levl", "debug", status=2)
+    Run(box, phase, *flags).process.stop()
+    name = idle.folder.name
+    assert folders_with(box, "first") == [f"before/{name}-older"] and folders_with(box, "second") == [f"before/{name}"]
+    text, data = report_of(box)
+    assert (data["name"], data["operations"]) == (name, 1) and f"logs/before/{name}" in text, text
+
+    used_run(box, "third", phase, *flags)
+    assert [path.name for path in (box / "logs/before").iterdir()] == [name]
+    assert folders_with(box, "second") == [f"before/{name}"]
+
+
+def test_a_mistyped_flag_leaves_both_earlier_runs_where_they_were(box):
+    for key in "first", "second":
+        used_run(box, key)
+    box.quintet("run", "--phase", 1, "--base-port", 0, "--log-levl", "debug", status=2)
+    assert folders_with(box, "first") + folders_with(box, "second") == ["before/phase1_sockets", "phase1_sockets"]
+
+
+@pytest.mark.parametrize("level, used_by", [("warn", None), ("info", "server-1.log")])
+def test_a_start_counts_as_used_if_it_logs_no_requests_or_another_server_has_logged_there(box, level, used_by):
+    Run(box, 1, "--log-level", level).process.stop()
+    if used_by:
+        box.write(f"logs/phase1_sockets/{used_by}", "2026-01-01T00:00:00.000000Z info phase=1 event=request op=a.1\n")
+    assert "is in logs/before/phase1_sockets now" in Run(box, 1).terminal.text
+
+
+def test_the_comparison_says_where_the_demos_run_is(box):
+    box.write("logs/phase1_sockets/history.jsonl", '{"op":"get","key":"k","call":1,"return":2,"result":"not_found"}\n')
+    run = Run(box, 1)
+    assert re.search(r"^under load.*\n.*\nphase1_sockets +1 ", box.quintet("compare", "logs").out, re.M)
+    run.type(1, "PUT colour blue")
+    text = box.quintet("compare", "logs").out
+    assert "the demo's run is now in logs/before/phase1_sockets" in text and "under load" not in text

@@ -1,0 +1,145 @@
+#include "tools/logs/compare/experiment.h"
+
+#include <algorithm>
+
+#include "common/checker/plain_history.h"
+#include "common/core/hash.h"
+
+namespace kv::logs {
+namespace {
+
+/// What a read of one key may find, by the writes so far.
+struct KeyState {
+  const Outcome* put = nullptr;  // the last acknowledged write, if that has stored a value
+  // Until when other writes can have taken effect:
+  Micros stored_until = INT64_MIN;
+  Micros erased_until = INT64_MIN;
+
+  void add(const Outcome& write) {
+    const bool erases = write.verb == Verb::erase || write.expires;
+    if (write.status == Status::unknown) {
+      (erases ? erased_until : stored_until) = INT64_MAX;
+    } else if (write.status == Status::ok) {
+      stored_until = std::max(stored_until, put == nullptr ? INT64_MIN : put->when.end);
+      erased_until = std::max(erased_until, erases ? write.when.end : INT64_MIN);
+      put = erases ? nullptr : &write;
+    }
+  }
+};
+
+std::vector<Trouble> down_times_of(const Group& run) {
+  std::vector<Trouble> times = run.log().timeline().faults();
+  std::erase_if(times, [](const Trouble& each) { return !each.fault.crashes(each.node); });
+  for (const Interval& off : run.share() ? run.share()->switched_off : std::vector<Interval>{}) {
+    times.push_back({.when = off, .restarts_at = off.end});
+  }
+  return times;
+}
+
+std::string_view failure_of(const Outcome& operation) {
+  const bool is_unknown = operation.status == Status::unknown;
+  return is_unknown && changes_something(operation.verb) ? "unknown"
+         : operation.is_answered                         ? "refused"
+         : is_unknown || operation.node != 0             ? "no answer"
+                                                         : "no server";
+}
+
+/// Empty if the operation says nothing about the time in which that server was down.
+std::string_view outcome_during(const Trouble& down, const Outcome& operation) {
+  const Interval& when = operation.when;
+  if (!is_good(operation.status)) {
+    return when.begin <= down.when.end && when.end >= down.when.begin ? failure_of(operation) : "";
+  }
+  const Micros back_at = std::min(down.when.end, down.restarts_at);
+  if (when.begin < down.when.begin || when.end >= back_at) {
+    const Micros waited = back_at - std::max(when.begin, down.when.begin);
+    return when.end >= back_at && waited >= OperationStats::outage_least ? "waited" : "";
+  }
+  // A replica of two-phase commit needs no other one to see that a write changes nothing.
+  return !changes_something(operation.verb) ? "answered"
+         : operation.status == Status::ok   ? "done"
+                                            : "no change";
+}
+
+/// Whether a write that no Outcome has can explain this read: one of Redis, a batch, an expiry.
+bool is_explained_by_others(const Group& run, const Outcome& put, const Outcome& read) {
+  const auto explains = [&](const auto& of_store) {
+    const ForeignWrite& write = of_store.first;
+    return (write.key.empty() || hash_of(write.key) == read.key) &&
+           write.verb != (read.status == Status::ok ? Verb::erase : Verb::put) &&
+           write.visible_from <= read.when.end && write.done_at >= put.when.begin;
+  };
+  return run.log().has_gap(0, {put.when.begin, read.when.end}) ||
+         (run.share() && std::ranges::any_of(run.share()->written_by_others, explains));
+}
+
+/// For an answered read after a restart. Empty if another write can explain its answer.
+std::string_view fate_of_put(const Group& run, const KeyState& key, const Outcome& read) {
+  const Outcome& put = *key.put;
+  const bool has_found = read.status == Status::ok;
+  if (has_found && (!put.value || !read.value || put.value == read.value)) {
+    return "kept";
+  }
+  if ((has_found ? key.stored_until : key.erased_until) >= put.when.begin ||
+      is_explained_by_others(run, put, read)) {
+    return {};
+  }
+  if (run.phase() == 1 || run.phase() == 2) {
+    return Experiment::lost_as_expected;
+  }
+  const auto is_between = [&](Micros at) { return Interval{put.when.end, read.when.end}.has(at); };
+  const bool has_other_data =
+      run.share() && std::ranges::any_of(run.share()->store_starts, is_between);
+  return has_other_data ? "" : "lost";
+}
+
+}  // namespace
+
+Experiment experiment_in(const Group& run) {
+  std::vector<Outcome> operations = run.outcomes().all();
+  std::erase_if(operations, [](const Outcome& each) {
+    return !sim::is_about_one_key(each.verb) || each.status == Status::bad_request;
+  });
+  // A read can find each write that began before its answer.
+  std::ranges::stable_sort(operations, {}, [](const Outcome& each) {
+    return changes_something(each.verb) ? each.when.begin : each.when.end;
+  });
+  const std::vector<Trouble> down_times = down_times_of(run);
+  std::map<std::uint64_t, KeyState> keys;
+  Experiment experiment;
+  for (const Outcome& operation : operations) {
+    KeyState& key = keys[operation.key];
+    const bool writes = changes_something(operation.verb);
+    std::string_view outcome;
+    bool reads_after_restart = false;
+    for (const Trouble& down : down_times) {
+      outcome = outcome.empty() ? outcome_during(down, operation) : outcome;
+      reads_after_restart |= !writes && key.put != nullptr &&
+                             Interval{key.put->when.end, operation.when.end}.has(down.restarts_at);
+    }
+    const bool has_failed = !is_good(operation.status);
+    if (!outcome.empty()) {
+      ++(writes ? experiment.writes : experiment.reads)[outcome];
+    } else if (has_failed) {
+      ++(reads_after_restart ? experiment.earlier_writes[failure_of(operation)]
+                             : experiment.other_failures);
+    }
+    if (writes) {
+      key.add(operation);
+    } else if (reads_after_restart && !has_failed) {
+      ++experiment.earlier_writes[fate_of_put(run, key, operation)];
+    }
+  }
+  experiment.earlier_writes.erase("");
+  return experiment;
+}
+
+std::vector<std::string> words_of(const Experiment::Cell& cell) {
+  std::vector<std::string> words;
+  for (const auto& [outcome, count] : cell) {
+    words.push_back((cell.size() == 1 ? "" : std::to_string(count) + " ").append(outcome));
+  }
+  return cell.empty() ? std::vector<std::string>{"not tried"} : words;
+}
+
+}  // namespace kv::logs
