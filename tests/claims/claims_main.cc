@@ -126,7 +126,20 @@ std::vector<logs::TimedLine> lines_after_restart(const WatchedRun& run) {
 }
 
 /// How often each kind of claim was checked.
-using Tally = std::map<logs::Fact, std::uint64_t>;
+struct Tally {
+  std::map<logs::Fact, std::uint64_t> facts;
+  std::uint64_t fetches = 0;      // in the scene of a write
+  std::uint64_t dead_voters = 0;  // of a leader that steps down
+
+  void add(const logs::Scene& scene) {
+    for (const logs::Claim& claim : scene.claims) {
+      ++facts[claim.fact];
+      fetches += scene.writes && (claim.message == logs::MessageKind::learned ||
+                                  claim.reason == logs::Reason::mismatch);
+      dead_voters += scene.kind == logs::Scene::Kind::messages && claim.fact == logs::Fact::failed;
+    }
+  }
+};
 
 bool holds(const Options& options, std::uint64_t seed, Tally& tally) {
   const Features features = features_of(options, seed);
@@ -140,9 +153,7 @@ bool holds(const Options& options, std::uint64_t seed, Tally& tally) {
   }
   const std::vector<logs::Scene> scenes = scenes_in(run.lines);
   for (const logs::Scene& scene : scenes) {
-    for (const logs::Claim& claim : scene.claims) {
-      ++tally[claim.fact];
-    }
+    tally.add(scene);
   }
   const std::vector<logs::Scene> restarted = scenes_in(lines_after_restart(run));
   std::optional<Untruth> found = find_false_claim(scenes, run.truth);
@@ -167,17 +178,18 @@ int run_seeds(const Options& options) {
     broken += holds(options, options.seed + number, tally) ? 0 : 1;
   }
   std::uint64_t claims = 0;
-  for (const auto& [fact, count] : tally) {
+  for (const auto& [fact, count] : tally.facts) {
     claims += count;
   }
   using enum logs::Fact;
+  auto& facts = tally.facts;
   fmt::print(
       "{} claims. Among them: {} groups, {} repetitions, {} adoptions, {} chosen unnoticed, {} "
       "deletions, {} step-downs, {} split votes, {} aborts of blocked participants, {} malformed "
-      "packets\n{} passed, {} failed\n",
-      claims, tally[shares], tally[repetition], tally[adopts], tally[unnoticed], tally[truncates],
-      tally[steps_down], tally[split_vote], tally[aborts_at_last], tally[malformed],
-      options.seeds - broken, broken);
+      "packets, {} fetches for a write, {} dead voters\n{} passed, {} failed\n",
+      claims, facts[shares], facts[repetition], facts[adopts], facts[unnoticed], facts[truncates],
+      facts[steps_down], facts[split_vote], facts[aborts_at_last], facts[malformed], tally.fetches,
+      tally.dead_voters, options.seeds - broken, broken);
   return broken == 0 ? 0 : 1;
 }
 

@@ -201,7 +201,7 @@ void Demands::of_fetches(const Scene& scene) {
                             (sent.items.front().kind == MessageKind::append_entries &&
                              sent.items.front().round == decision->round));
     if (brings_it && sent.to == answer->from && sent.at > request->at &&
-        sent.arrived_at.value_or(INT64_MAX) < answer->at) {
+        sent.arrived_at.value_or(INT64_MAX) <= answer->at) {
       const auto row = std::ranges::find(scene.claims, number, &Claim::number);
       demand(row < answer && row->cost == 1, "a_fetch_is_a_row_of_its_write", sent.to, sent.at,
              &scene);
