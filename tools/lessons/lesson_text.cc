@@ -5,10 +5,10 @@
 #include <algorithm>
 
 #include "common/core/joined.h"
+#include "common/core/text/wrapping.h"
 #include "common/core/transformed.h"
 #include "tools/lessons/replica_states.h"
 #include "tools/lessons/timeline.h"
-#include "tools/logs/steps/wrapping.h"
 
 namespace kv::lessons {
 namespace {
@@ -16,7 +16,7 @@ namespace {
 using logs::take_item;
 
 std::string lines_of(std::string_view words) {
-  return logs::wrapped("", words, 0, columns_max);
+  return wrapped("", words, 0, columns_max);
 }
 
 bool is_picture(std::string_view lines) {
@@ -66,7 +66,7 @@ std::string removal_text(const Lesson& lesson) {
     if (line.starts_with("+++ b/")) {
       text += fmt::format("  {}:\n", line.substr(std::string_view{"+++ b/"}.size()));
     } else if ((line.starts_with('-') || line.starts_with('+')) && !line.starts_with("--- ")) {
-      text += logs::wrapped("  ", line.substr(0, line.find("  // ", 3)), 7, columns_max);
+      text += wrapped("  ", line.substr(0, line.find("  // ", 3)), 7, columns_max);
     }
   }
   return text;

@@ -9,9 +9,9 @@
 
 #include "common/checker/linearizability.h"
 #include "common/core/joined.h"
+#include "common/core/text/wrapping.h"
 #include "common/core/transformed.h"
 #include "tools/logs/files/log_lines.h"
-#include "tools/logs/steps/wrapping.h"
 
 namespace kv::lessons {
 namespace {
@@ -90,9 +90,9 @@ std::string table_of(const std::vector<Row>& rows) {
   std::vector<std::string> lines(rows.size(), "  │");
   for (std::size_t column = 0; column < rows.front().size(); ++column) {
     const std::size_t begin =
-        std::ranges::max(transformed(lines, logs::columns_of)) + (column == 0 ? 1 : 2);
+        std::ranges::max(transformed(lines, columns_of)) + (column == 0 ? 1 : 2);
     for (std::size_t row = 0; row < rows.size(); ++row) {
-      logs::pad_to(begin, lines[row]);
+      pad_to(begin, lines[row]);
       lines[row] += rows[row][column];
     }
   }

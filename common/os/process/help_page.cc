@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "common/core/check.h"
+#include "common/core/text/wrapping.h"
 #include "common/core/transformed.h"
 
 namespace kv::host {
@@ -14,32 +15,13 @@ namespace {
 
 constexpr std::size_t help_column = 32;
 
-/// Appends `text` to `line`, and continues at column `indent` of further lines. It breaks only
-/// after `separator`, which ends with a blank.
-std::string wrapped(std::string line, std::string_view text, std::size_t indent,
-                    std::string_view separator = " ") {
-  std::string lines;
-  for (bool is_first = true; !text.empty(); is_first = false) {
-    const std::size_t found = text.find(separator);
-    const std::string_view word =
-        text.substr(0, found == std::string_view::npos ? found : found + separator.size() - 1);
-    text.remove_prefix(std::min(word.size() + 1, text.size()));
-    if (!is_first && line.size() + 1 + word.size() > HelpPage::columns_max) {
-      lines += std::exchange(line, std::string(indent, ' ')) + "\n";
-    } else if (!is_first) {
-      line += ' ';
-    }
-    line += word;
-  }
-  return lines + line + "\n";
-}
-
 std::string wrapped_purpose(const std::string& purpose) {
   std::string text;
   std::istringstream lines{purpose};
   for (std::string line; std::getline(lines, line);) {
     const std::size_t indent = std::min(line.find_first_not_of(' '), line.size());
-    text += wrapped(line.substr(0, indent), line.substr(indent), indent, indent > 0 ? ", " : " ");
+    text += wrapped(line.substr(0, indent), line.substr(indent), indent, HelpPage::columns_max,
+                    indent > 0 ? ", " : " ");
   }
   return text;
 }
@@ -93,7 +75,7 @@ std::string HelpPage::section(const std::string& heading, const std::vector<Entr
       head.clear();
     }
     head.append(help_column - head.size(), ' ');
-    text += wrapped(head, entry.help, help_column);
+    text += wrapped(head, entry.help, help_column, columns_max);
   }
   return text;
 }
@@ -115,7 +97,8 @@ std::string HelpPage::text() const {
   others.push_back({.name = "--version", .value = {}, .help = "print the version and exit"});
 
   constexpr std::string_view label = "Usage: ";
-  std::string page = wrapped_purpose(purpose_) + wrapped(std::string{label}, usage_, label.size());
+  std::string page =
+      wrapped_purpose(purpose_) + wrapped(std::string{label}, usage_, label.size(), columns_max);
   page += section("Arguments", arguments_);
   page += common.empty() ? section("Flags", others) : section("Common flags", common);
   for (const std::string& topic : topics_) {

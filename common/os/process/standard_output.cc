@@ -2,6 +2,7 @@
 
 #include <poll.h>
 #include <stdio_ext.h>
+#include <sys/ioctl.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -83,6 +84,14 @@ struct HeldWarnings {
 } held_warnings;
 
 }  // namespace
+
+std::size_t window_columns(int descriptor) {
+  winsize size{};
+  if (::ioctl(descriptor, TIOCGWINSZ, &size) != 0 || size.ws_col == 0) {
+    return 0;
+  }
+  return std::max<std::size_t>(size.ws_col, window_columns_least);
+}
 
 std::string why_output_lost(int error) {
   const std::string why = "cannot write to standard output";

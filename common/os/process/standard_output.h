@@ -3,6 +3,7 @@
 #pragma once
 
 #include <chrono>
+#include <cstddef>
 #include <initializer_list>
 #include <string>
 #include <string_view>
@@ -11,6 +12,12 @@
 #include "common/core/time.h"
 
 namespace kv::host {
+
+/// A narrower window counts as this wide, so that an indented line still has space for words.
+inline constexpr std::size_t window_columns_least = 40;
+
+/// The width of the terminal at this descriptor. 0: it is no terminal, or its width is unknown.
+std::size_t window_columns(int descriptor);
 
 /// The message for a failed write; `error` is an error number.
 std::string why_output_lost(int error);

@@ -1,9 +1,15 @@
-// Fits text to the width of a terminal.
+// The width in which a terminal shows the steps.
 #pragma once
 
+#include <unistd.h>
+
+#include <algorithm>
 #include <cstddef>
 #include <string>
 #include <string_view>
+
+#include "common/core/text/wrapping.h"
+#include "common/os/process/standard_output.h"
 
 namespace kv::logs {
 
@@ -11,20 +17,19 @@ inline constexpr std::size_t terminal_columns_least = 60;
 inline constexpr std::size_t terminal_columns_max = 100;
 
 /// The width of the terminal at the standard output, within those limits. 0: it is no terminal.
-std::size_t terminal_columns();
+inline std::size_t terminal_columns() {
+  const std::size_t columns = host::window_columns(STDOUT_FILENO);
+  return columns == 0 ? 0 : std::clamp(columns, terminal_columns_least, terminal_columns_max);
+}
 
-/// Letters of East Asia and emoji take two.
-std::size_t columns_of(std::string_view text);
+/// Whole lines, wrapped for that width if there is a terminal.
+inline std::string fitted(std::string_view lines) {
+  return wrapped_lines(lines, terminal_columns());
+}
 
-/// At least one blank follows.
-void pad_to(std::size_t column, std::string& line);
-
-/// `line` and then `words`, in whole lines of at most `columns`. Further lines have `indent`
-/// blanks. It breaks only a word that is longer than a line, and escapes what is not printable.
-std::string wrapped(std::string line, std::string_view words, std::size_t indent,
-                    std::size_t columns);
-
-/// Whole lines, wrapped for the terminal at the standard output if there is one.
-std::string fitted(std::string_view lines);
+// Names of release 0.6.0.
+using kv::columns_of;
+using kv::pad_to;
+using kv::wrapped;
 
 }  // namespace kv::logs
