@@ -268,25 +268,40 @@ Result<> Console::parse(std::string_view line, wire::LineRequest& request) {
       parsed = parse_words(before_comment(line), request);
     }
   } else if (!in_batch_ && resembles_script_line(line)) {
-    return admit_punctuated_key(request.command);
+    const Command& command = request.command;  // in `PUT (k, v)` the key is `(k,`
+    return admit_punctuation(
+        "key", command.key,
+        "drop the blank, as in " + script_example(command.verb, command.key.starts_with('(')));
   }
   if (terminal_.is_typed() && has_quoted_key_with_blank(line)) {
     return Error{"a key can't have blanks, even in quotes: write my_key. A value needs no quotes"};
   }
-  return parsed;
+  const bool is_command = parsed && !in_batch_ && request.kind == wire::LineRequest::Kind::command;
+  return is_command ? admit_stray_comma(request.command) : parsed;
 }
 
-/// In `PUT (k, v)` the key is `(k,`. A person gets advice. A script may rely on that key, so it
-/// only gets a warning, once.
-Result<> Console::admit_punctuated_key(const Command& command) {
-  const std::string key = escaped(command.key);
-  const std::string advice =
-      "drop the blank, as in " + script_example(command.verb, key.starts_with('('));
-  if (terminal_.is_typed()) {
-    return Error{fmt::format("the key would be '{}': {}", key, advice)};
+Result<> Console::admit_stray_comma(const Command& command) {
+  const StrayComma comma = stray_comma_in(command);
+  if (comma == StrayComma::none) {
+    return {};
   }
-  if (!std::exchange(has_warned_of_key_, true)) {
-    terminal_.print(fmt::format("  {} warning: the key is '{}': {}\n", line_name(), key, advice));
+  const std::string advice = "drop the comma, as in " + plain_example(command.verb);
+  return comma == StrayComma::ends_key ? admit_punctuation("key", command.key, advice)
+                                       : admit_punctuation("value", command.value, advice);
+}
+
+/// A person gets advice. A script may rely on what the line has always stored, so it only gets a
+/// warning, once.
+Result<> Console::admit_punctuation(std::string_view part, std::string_view bytes,
+                                    std::string_view advice) {
+  const std::string_view shown = cut_utf8(bytes, wire::line_key_bytes_max);
+  const std::string text = escaped(shown) + (shown.size() < bytes.size() ? "..." : "");
+  if (terminal_.is_typed()) {
+    return Error{fmt::format("the {} would be '{}': {}", part, text, advice)};
+  }
+  if (!std::exchange(has_warned_of_punctuation_, true)) {
+    terminal_.print(
+        fmt::format("  {} warning: the {} is '{}': {}\n", line_name(), part, text, advice));
   }
   return {};
 }

@@ -68,7 +68,9 @@ class Console {
   bool run_line(std::string_view line);
   std::string why_no_command(std::string_view line, wire::LineRequest& request);
   Result<> parse(std::string_view line, wire::LineRequest& request);
-  Result<> admit_punctuated_key(const Command& command);
+  Result<> admit_stray_comma(const Command& command);
+  Result<> admit_punctuation(std::string_view part, std::string_view bytes,
+                             std::string_view advice);
   std::string line_name() const;
   void refuse_line(std::string_view line, std::string_view why);
 
@@ -89,10 +91,10 @@ class Console {
   std::uint64_t sessions_ = 1;
   std::uint64_t operations_ = 0;
   std::uint64_t answered_ = 0;
-  std::uint64_t lines_ = 0;         // read so far, empty ones too
-  std::uint64_t not_sent_ = 0;      // lines
-  bool in_batch_ = false;           // a MULTI was refused: its lines are refused too
-  bool has_warned_of_key_ = false;  // see admit_punctuated_key()
+  std::uint64_t lines_ = 0;     // read so far, empty ones too
+  std::uint64_t not_sent_ = 0;  // lines
+  bool in_batch_ = false;       // a MULTI was refused: its lines are refused too
+  bool has_warned_of_punctuation_ = false;
 };
 
 }  // namespace kv::client

@@ -188,11 +188,27 @@ bool resembles_script_line(std::string_view line) {
          line.find(',') != line.npos && line.ends_with(')');
 }
 
+StrayComma stray_comma_in(const Command& command) {
+  if (command.verb != Verb::put && command.verb != Verb::get && command.verb != Verb::erase) {
+    return StrayComma::none;
+  }
+  // A key or value that is only a comma separates nothing.
+  if (command.key.size() > 1 && command.key.ends_with(',')) {
+    return StrayComma::ends_key;
+  }
+  const std::string_view value = without_padding(command.value);
+  return value.size() > 1 && value.starts_with(',') ? StrayComma::begins_value : StrayComma::none;
+}
+
 std::string script_example(Verb verb, bool is_call) {
   if (verb == Verb::put) {
     return is_call ? "PUT(key, value)" : "PUT,key,value";
   }
   return word_for(verb) + (is_call ? "(key)" : ",key");
+}
+
+std::string plain_example(Verb verb) {
+  return word_for(verb) + (verb == Verb::put ? " key value" : " key");
 }
 
 std::string_view before_comment(std::string_view text) {

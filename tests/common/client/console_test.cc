@@ -220,6 +220,47 @@ BOOST_AUTO_TEST_CASE(a_blank_before_a_call_keeps_its_meaning_in_a_pipe_with_one_
   BOOST_TEST(!world.terminal.shows("line 2 warning"));
 }
 
+BOOST_AUTO_TEST_CASE(a_comma_behind_the_key_gets_advice_at_a_terminal) {
+  const struct {
+    const char* line;
+    const char* advice;
+  } rows[] = {{"PUT k, v", "the key would be 'k,': drop the comma, as in PUT key value"},
+              {"put\tk,\tv", "the key would be 'k,'"},
+              {R"(PUT "k", "v")", R"(the key would be '"k",')"},
+              {"PUTFOR 500 k, v", "the key would be 'k,'"},
+              {"PUT k , v", "the value would be ', v': drop the comma, as in PUT key value"},
+              {"PUT k ,v", "the value would be ',v'"},
+              {"GET k,", "the key would be 'k,': drop the comma, as in GET key"},
+              {"del k, # gone", "as in DELETE key"}};
+  for (const auto& [line, advice] : rows) {
+    World world;
+    world.terminal.typed = true;
+    world.terminal.lines = {line};
+    world.console().run();
+    BOOST_TEST(world.transport.commands.empty(), line);
+    BOOST_TEST(world.terminal.shows(advice), world.terminal.printed);
+  }
+}
+
+BOOST_AUTO_TEST_CASE(a_person_can_still_store_commas) {
+  World world;
+  world.terminal.typed = true;
+  world.terminal.lines = {"PUT 1,2 a, b,", "PUT , ,", R"(PUT("k,", ", v"))"};
+  world.console().run();
+  const std::map<std::string, std::string> stored{{"1,2", "a, b,"}, {",", ","}, {"k,", ", v"}};
+  BOOST_TEST((world.transport.store == stored), world.terminal.printed);
+}
+
+BOOST_AUTO_TEST_CASE(a_comma_behind_the_key_keeps_its_meaning_in_a_pipe_with_one_warning) {
+  World world;
+  world.terminal.lines = {"PUT k, v", "PUT k , w"};
+  world.console().run();
+  BOOST_TEST(world.transport.store.at("k,") == "v");
+  BOOST_TEST(world.transport.store.at("k") == ", w");
+  BOOST_TEST(world.terminal.shows("line 1 warning: the key is 'k,': drop the comma"));
+  BOOST_TEST(!world.terminal.shows("line 2 warning"));
+}
+
 BOOST_AUTO_TEST_CASE(the_end_of_the_input_is_an_exit) {
   World world;
   world.terminal.lines = {"GET a"};
