@@ -16,7 +16,7 @@ jobs = "$$(cmake/jobs.sh $(if $(filter all %tests,$@),tests))"
 build = flock $(BUILD)/build.lock cmake --build $(root)/$(BUILD) --parallel $(jobs) --target
 
 .PHONY: all programs tests quick_tests ci_tests watched_programs help setup clean test test_deep unit_test e2e_test demo run bench compare fuzz fuzz_short fuzzers lint \
-        format peers phase1_sockets phase2_rpc phase3_2pc phase4_paxos phase5_raft soak bench_journal \
+        format peers phase1 phase2 phase3 phase4 phase5 phase1_sockets phase2_rpc phase3_2pc phase4_paxos phase5_raft soak bench_journal \
         bench_sim bench_pages sim_soak mutants chaos upgrade lives no_election install package playground playground_test gateway \
         judge judge_trials lesson log_examples fresh container_test packaged FORCE
 
@@ -32,13 +32,18 @@ $(BUILD)/bin/%: $(BUILD)/build.ninja FORCE
 # Each phase's target builds all that its README uses.
 PHASES := phase1_sockets phase2_rpc phase3_2pc phase4_paxos phase5_raft
 CLIENTS := tcp_client udp_client rpc_client
-phase1_sockets: PROGRAMS := phase1_server tcp_client udp_client ## builds phase 1 alone
-phase2_rpc: PROGRAMS := phase2_server $(CLIENTS) ## builds phase 2 alone
-phase3_2pc: PROGRAMS := phase3_server phase3_sim $(CLIENTS) ## builds phase 3 alone
-phase4_paxos: PROGRAMS := phase4_server phase4_sim phase4_search $(CLIENTS) ## builds phase 4 alone
-phase5_raft: PROGRAMS := phase5_server phase5_sim cs3700_replica $(CLIENTS) ## builds phase 5 alone
+phase1_sockets: PROGRAMS := phase1_server tcp_client udp_client ## builds phase 1 alone; also: make phase1, or make in its folder
+phase2_rpc: PROGRAMS := phase2_server $(CLIENTS) ## builds phase 2 alone; also: make phase2, or make in its folder
+phase3_2pc: PROGRAMS := phase3_server phase3_sim $(CLIENTS) ## builds phase 3 alone; also: make phase3, or make in its folder
+phase4_paxos: PROGRAMS := phase4_server phase4_sim phase4_search $(CLIENTS) ## builds phase 4 alone; also: make phase4, or make in its folder
+phase5_raft: PROGRAMS := phase5_server phase5_sim cs3700_replica $(CLIENTS) ## builds phase 5 alone; also: make phase5, or make in its folder
 $(PHASES): $(BUILD)/build.ninja
 	@$(build) $(PROGRAMS) quintet
+phase1: phase1_sockets
+phase2: phase2_rpc
+phase3: phase3_2pc
+phase4: phase4_paxos
+phase5: phase5_raft
 
 # `make CXX=clang++` only has an effect in a new build folder. CMake finds ccache by itself.
 chosen_compiler = $(if $(filter-out default,$(origin CXX)),-DCMAKE_CXX_COMPILER='$(strip $(filter-out ccache,$(CXX)))')

@@ -72,3 +72,12 @@ def test_the_user_chooses_the_number_of_compilers(student, command, level, jobs)
 def test_by_default_the_compilers_fit_into_the_memory(student, target, compiler_bytes):
     jobs = int(re.search(r"--parallel (\d+)", student("make", target))[1])
     assert 1 <= jobs <= os.sysconf("SC_PHYS_PAGES") * os.sysconf("SC_PAGE_SIZE") / compiler_bytes
+
+
+@pytest.mark.parametrize("phase", range(1, 6))
+def test_a_phase_is_built_by_its_number_and_from_its_folder(box, student, phase):
+    folder, = (path.name for path in ROOT.glob(f"phase{phase}_*"))
+    box.write(f"{folder}/Makefile", (ROOT / folder / "Makefile").read_text())
+    build, = re.findall(f"cmake --build .* phase{phase}_server .*", student("make", folder))
+    assert build in student("make", f"phase{phase}", status=2)
+    assert build in student("make", "-C", folder, status=2)
