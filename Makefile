@@ -67,8 +67,7 @@ compile_commands.json: build/build.ninja
 # --- what people type ----------------------------------------------------------------------------
 
 help: ## this list
-	@sed -nE 's/^([a-z0-9_]+):.*## /\1\t/p' $(MAKEFILE_LIST) | expand -t 18 | \
-	  sed -E '/.{101}/s/^(.{1,100}) /\1\n\t/' | expand -t 18
+	@sed -nE 's/^([a-z0-9_]+):.*## /\1\t/p' $(MAKEFILE_LIST) | expand -t 18 | tools/fit.sh 18 100
 
 setup: ## installs the packages that are missing, by name; nothing if all are there
 	@tools/setup.sh build

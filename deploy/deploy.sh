@@ -50,7 +50,7 @@ start_process() {
   remember "$QUINTET_SERVER" "$pid"
   until grep -q '^ready ' "$out"; do
     if ! running "$QUINTET_SERVER" >/dev/null || [ "$SECONDS" -ge "$deadline" ]; then
-      cat "$QUINTET_STATE/server.err" >&2
+      "$root/tools/fit.sh" <"$QUINTET_STATE/server.err" >&2
       stop "$QUINTET_SERVER"
       fail "the server did not start"
     fi
@@ -98,10 +98,10 @@ if [ $# -eq 1 ]; then
   if [ "$QUINTET_MODE:$mode" = auto:process ] && command -v docker podman >/dev/null; then
     say "no container engine answers: if it ran containers before, start it and clean up again"
   fi
-  [ "$stopped" -gt 0 ] || say "nothing that it started from $QUINTET_STATE was running"
+  [ "$stopped" -gt 0 ] || say "nothing that it started from $(shown "$QUINTET_STATE") was running"
   say "cleaned up"
   exit 0
 fi
 if [ "$mode" = process ]; then start_process; else start_container; fi
-say "its log: $QUINTET_LOGS/server-1.log"
+say "its log: $(shown "$QUINTET_LOGS")/server-1.log"
 say "clients: deploy/run_client.sh NAME PORT TCP|UDP; stop: deploy/deploy.sh cleanup-only"

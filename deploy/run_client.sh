@@ -35,7 +35,7 @@ run_process() {
   return_to_owner "$root/logs"
   return_to_owner "$root/build/deploy"
   exec 9<"$QUINTET_STATE/$name.pid"  # see forgotten()
-  exec "$bin/$program" "$QUINTET_HOST" "$port" --name "$name" --log "$QUINTET_LOGS/$name.log"
+  exec "$bin/$program" "$QUINTET_HOST" "$port" --name "$name" --log "$(shown "$QUINTET_LOGS")/$name.log"
 }
 
 run_container() {

@@ -17,7 +17,11 @@ root=$(CDPATH='' cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
 
 bin=$root/build/bin
 
-say() { echo "$(basename "$0"): $*"; }
+say() {
+  if [ -t 1 ]; then echo "$(basename "$0"): $*" | "$root/tools/fit.sh"; else echo "$(basename "$0"): $*"; fi
+}
+# shown PATH: at a terminal, the path is relative if that makes it shorter.
+if [ -t 1 ]; then shown() { echo "${1#"$PWD"/}"; }; else shown() { echo "$1"; }; fi
 fail() {
   say "$*" >&2
   exit 1

@@ -65,7 +65,7 @@ void declare(host::Flags& flags, Settings& settings) {
 }
 
 int fail(const Error& error) {
-  host::print_error({"phase1_server: ", error.message});
+  host::print_fitted_error({"phase1_server: ", error.message});
   return 1;
 }
 

@@ -55,7 +55,7 @@ Result<> found(host::ServerFlags server) {
 
 /// Prints the error. Returns the exit status.
 int exit_with(const ReplicaProgram& program, const Error& error) {
-  host::print_error({program.name, ": ", error.message});
+  host::print_fitted_error({program.name, ": ", error.message});
   return 1;
 }
 

@@ -6,6 +6,13 @@
 # missing outside CI. It installs nothing in the environment of environment.yml, or on a system without dpkg.
 set -eu
 
+# A command that the user may copy stays on one line, so it does not go through this.
+# An image's build has this script alone, without fit.sh.
+say() {
+  fit=$(dirname "$0")/fit.sh
+  if [ -t 1 ] && [ -x "$fit" ]; then echo "setup: $*" | "$fit"; else echo "setup: $*"; fi
+}
+
 packages_of() {
   case "$1" in
     build)
@@ -91,7 +98,7 @@ install_for_node() {
   command -v npm >/dev/null 2>&1 || return 0
   for package in "$@"; do
     [ ! -d "build/npm/node_modules/${package%@*}" ] || continue
-    echo "setup: installing $* into build/npm"
+    say "installing $* into build/npm"
     npm install --silent --no-audit --no-fund --prefix build/npm "$@" || echo "setup: npm failed" >&2
     return
   done
@@ -115,7 +122,7 @@ apt_install() {
 install_packages() {
   missing=$(missing_of "$@" | xargs)
   [ -n "$missing" ] || return 0
-  echo "setup: installing $missing"
+  say "installing $missing"
   for package in $missing; do
     case "$package" in
       haproxy | prometheus | redis-server | memcached | nutcracker)
@@ -157,20 +164,20 @@ END
 [ $# -gt 0 ] || set -- build
 for set in "$@"; do packages_of "$set" >/dev/null; done
 if [ "$(uname -s)" != Linux ]; then
-  echo "setup: Quintet needs Linux. With Docker or podman, deploy/demo.sh runs the demo in a container" >&2
+  say "Quintet needs Linux. With Docker or podman, deploy/demo.sh runs the demo in a container" >&2
   exit 1
 fi
 ! has_conda_environment || exit 0
 if ! command -v dpkg-query >/dev/null 2>&1; then
   wanted=$(for set in "$@"; do packages_of "$set"; done | tr '\n' ' ')
-  echo "setup: this is no Debian; install by hand what stands for: $wanted" >&2
+  say "this is no Debian; install by hand what stands for: $wanted" >&2
   show_the_other_way
   exit 0
 fi
 
 missing=$(missing_of "$@" | xargs)
 if [ -n "$missing" ]; then
-  [ "$(id -u)" -eq 0 ] || echo "setup: missing: $missing"
+  [ "$(id -u)" -eq 0 ] || say "missing: $missing"
   if prepare_apt; then install_packages "$@"; fi
   for name in "$@"; do
     missing=$(missing_of "$name" | xargs)

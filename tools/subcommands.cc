@@ -1,5 +1,7 @@
 #include "tools/subcommands.h"
 
+#include <unistd.h>
+
 #include <algorithm>
 #include <array>
 #include <cstdio>
@@ -54,6 +56,7 @@ constexpr std::array subcommands = {
 constexpr int exit_wrong_use = 2;
 
 void print_help() {
+  constexpr std::size_t purpose_column = 13;
   std::printf("Runs clusters and load, and reads their logs.\n");
   std::printf("Usage: quintet SUBCOMMAND [FLAG...]\n");
   std::string_view topic;
@@ -62,9 +65,10 @@ void print_help() {
       topic = subcommand.topic;
       std::printf("\n%.*s:\n", static_cast<int>(topic.size()), topic.data());
     }
-    std::printf("  %-10.*s %.*s\n", static_cast<int>(subcommand.name.size()),
-                subcommand.name.data(), static_cast<int>(subcommand.purpose.size()),
-                subcommand.purpose.data());
+    std::string line = "  " + std::string{subcommand.name};
+    line.resize(purpose_column, ' ');
+    line.append(subcommand.purpose).append("\n");
+    std::fputs(host::fitted_for(STDOUT_FILENO, line, purpose_column).c_str(), stdout);
   }
   std::printf("\nSee `quintet SUBCOMMAND --help`. --version prints the version.\n");
 }
@@ -87,7 +91,7 @@ int run(const Subcommand& subcommand, std::initializer_list<LinkedSubcommand> li
 }
 
 int wrong_use(const std::string& why) {
-  std::fprintf(stderr, "quintet: %s; try `quintet --help`\n", why.c_str());
+  host::print_message("quintet", why + "; try `quintet --help`");
   return exit_wrong_use;
 }
 

@@ -9,6 +9,7 @@
 #include "common/client/script_line.h"
 #include "common/client/wording.h"
 #include "common/core/check.h"
+#include "common/core/text/wrapping.h"
 #include "common/core/utf8.h"
 #include "common/kv/failure_reason.h"
 #include "common/kv/session_expiry.h"
@@ -116,6 +117,23 @@ Result<> parse_words(std::string_view line, wire::LineRequest& request) {
   return {};
 }
 
+/// Wraps `words`, and keeps `tail` in one piece behind them, so that a person can copy a value.
+std::string result_lines(const std::string& words, const std::string& tail, std::size_t columns) {
+  if (columns == 0) {
+    return words + tail + "\n";
+  }
+  constexpr std::size_t indent = 4;
+  const std::size_t words_end = words.find_last_not_of(' ') + 1;
+  std::string text = wrapped("", words.substr(0, words_end), indent, columns);
+  text.replace(text.size() - 1, 1, words.substr(words_end));
+  const std::size_t used = columns_of(std::string_view{text}.substr(text.rfind('\n') + 1));
+  if (const std::size_t width = columns_of(tail);
+      used + width > columns && indent + width <= columns) {
+    text.erase(text.find_last_not_of(' ') + 1).append("\n").append(indent, ' ');
+  }
+  return text + tail + "\n";
+}
+
 }  // namespace
 
 bool is_client_name(std::string_view name) {
@@ -163,14 +181,14 @@ void Console::run_demo() {
                      run_group("Five GET, one of a key that is not there:\n", "get") &&
                      run_group("Five DELETE, one of a key that is not there:\n", "delete");
   if (!whole) {
-    terminal_.print("The demo stops here, because it reaches no server.\n");
+    print("The demo stops here, because it reaches no server.\n");
   }
 }
 
 /// False if an operation could not be sent.
 bool Console::run_group(std::string_view title, std::string_view group) {
   if (terminal_.ended().empty()) {
-    terminal_.print(title);
+    print(title);
   }
   for (const DemoStep& step : demo_steps) {
     if (step.group != group || !terminal_.ended().empty()) {
@@ -209,7 +227,7 @@ bool Console::run_line(std::string_view line) {
     return true;
   }
   if (begins_with_word(line, "help") || line == "?") {
-    terminal_.print(help_text);
+    print(help_text);
     return true;
   }
   wire::LineRequest request;
@@ -300,8 +318,7 @@ Result<> Console::admit_punctuation(std::string_view part, std::string_view byte
     return Error{fmt::format("the {} would be '{}': {}", part, text, advice)};
   }
   if (!std::exchange(has_warned_of_punctuation_, true)) {
-    terminal_.print(
-        fmt::format("  {} warning: the {} is '{}': {}\n", line_name(), part, text, advice));
+    print(fmt::format("  {} warning: the {} is '{}': {}\n", line_name(), part, text, advice));
   }
   return {};
 }
@@ -314,7 +331,7 @@ std::string Console::line_name() const {
 void Console::refuse_line(std::string_view line, std::string_view why) {
   ++not_sent_;
   const std::string name = line_name();
-  terminal_.print("  " + name + (name.empty() ? "" : " ") + "not sent: " + std::string{why} + "\n");
+  print("  " + name + (name.empty() ? "" : " ") + "not sent: " + std::string{why} + "\n");
   events_.event(Level::warn, wire::LogFields{}
                                  .add("event", "wrong_line")
                                  .add("bytes", line.size())
@@ -365,6 +382,10 @@ CallResult Console::call_in_session(Command& command, Duration& took) {
 }
 
 // --- what it says --------------------------------------------------------------------------------
+
+void Console::print(std::string_view lines) {
+  terminal_.print(wrapped_lines(lines, options_.window_columns()));
+}
 
 void Console::log_start() {
   events_.event(Level::info, wire::LogFields{}
@@ -422,6 +443,11 @@ void Console::log_result(const Command& command, const CallResult& result, Durat
 
 void Console::print_result(const Command& command, const CallResult& result, Duration took) {
   std::string line = "  " + request_text(command) + " -> ";
+  const std::string time = "(" + duration_text(took) + ")";
+  if (result.outcome == Outcome::answered && !result.reply.value.empty()) {
+    const std::string value = answer_text(command.verb, result.reply);
+    return terminal_.print(result_lines(line, value + "  " + time, options_.window_columns()));
+  }
   switch (result.outcome) {
     case Outcome::answered:
       line += answer_text(command.verb, result.reply);
@@ -439,14 +465,13 @@ void Console::print_result(const Command& command, const CallResult& result, Dur
       break;
   }
   line += result.advice.empty() ? "" : ". " + result.advice;
-  terminal_.print(line + "  (" + duration_text(took) + ")\n");
+  terminal_.print(result_lines(line + "  ", time, options_.window_columns()));
 }
 
 void Console::print_totals() {
-  terminal_.print(std::to_string(operations_) +
-                  (operations_ == 1 ? " operation, " : " operations, ") +
-                  std::to_string(answered_) + " answered" +
-                  (not_sent_ == 0 ? "" : "; lines refused: " + std::to_string(not_sent_)) + "\n");
+  print(std::to_string(operations_) + (operations_ == 1 ? " operation, " : " operations, ") +
+        std::to_string(answered_) + " answered" +
+        (not_sent_ == 0 ? "" : "; lines refused: " + std::to_string(not_sent_)) + "\n");
 }
 
 }  // namespace kv::client

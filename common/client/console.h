@@ -46,6 +46,8 @@ class Console {
     bool demo = true;                            // whether run() begins with the demo operations
     /// RPC: the method that the stub calls for a verb. The log's request lines name it.
     std::string_view (*method_of)(Verb) = nullptr;
+    /// The width to which the output is wrapped now; 0: it is not wrapped.
+    std::size_t (*window_columns)() = [] { return std::size_t{0}; };
   };
 
   /// Calls `now` before and after each operation.
@@ -79,6 +81,7 @@ class Console {
   void renew_session();
   void log_request(const Command& command);
   void log_result(const Command& command, const CallResult& result, Duration took);
+  void print(std::string_view lines);
   void print_result(const Command& command, const CallResult& result, Duration took);
   void print_totals();
 

@@ -1,5 +1,7 @@
 #include "common/os/flags.h"
 
+#include <unistd.h>
+
 #include <algorithm>
 #include <charconv>
 #include <cstdio>
@@ -214,8 +216,9 @@ struct Flags::Parser {
   Parser(std::string name, std::string purpose)
       : program{std::move(name)}, app{"", program}, page{program, std::move(purpose)} {
     app.allow_extras();  // CLI11 would only stop; our message names the problem
-    app.formatter_fn(
-        [this](const CLI::App*, const std::string&, CLI::AppFormatMode) { return page.text(); });
+    app.formatter_fn([this](const CLI::App*, const std::string&, CLI::AppFormatMode) {
+      return page.text(window_columns);
+    });
     app.set_help_flag("-h,--help");
     app.set_version_flag("--version", version_line(program));
   }
@@ -283,6 +286,8 @@ struct Flags::Parser {
   std::string program;
   CLI::App app;
   HelpPage page;
+  std::size_t window_columns = 0;  // of the terminal that gets --help
+  Reader advice_on_surplus = [](std::string_view) { return std::string{}; };
   std::vector<std::function<std::string()>> steps;
 };
 
@@ -497,12 +502,13 @@ std::optional<int> Flags::parse(std::vector<std::string> arguments, std::string&
 std::optional<int> Flags::parse(int argc, const char* const* argv) {
   std::string output;
   std::string error;
+  parser_->window_columns = window_columns(STDOUT_FILENO);
   const auto exit_code = parse({argv + 1, argv + argc}, output, error);
   if (const auto printed = print_now(output); !printed) {
-    std::fprintf(stderr, "%s: %s\n", parser_->program.c_str(), printed.error().message.c_str());
+    print_message(parser_->program, printed.error().message);
     return exit_output_lost;
   }
-  std::fputs(error.c_str(), stderr);
+  std::fputs(fitted_for(STDERR_FILENO, error).c_str(), stderr);
   return exit_code;
 }
 

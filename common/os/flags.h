@@ -133,7 +133,7 @@ class Flags {
 
   /// Nothing if the program should continue. Otherwise its exit status: 0 after --help and
   /// --version (1 if the text could not be written), 2 after an error, which is one line on
-  /// standard error.
+  /// standard error. A terminal gets both wrapped to its width.
   std::optional<int> parse(int argc, const char* const* argv);
 
   /// The same, but it writes to `output` and `error`. `arguments` has no program name.

@@ -21,6 +21,7 @@
 #include "common/checker/history.h"
 #include "common/core/check.h"
 #include "common/os/process/interrupts.h"
+#include "common/os/process/standard_output.h"
 #include "common/sim/coverage.h"
 #include "common/sim/draw/feature_pairs.h"
 #include "common/sim/draw/run_source.h"
@@ -83,9 +84,8 @@ class Runner {
       }
       add(report, run.features);
       if (report.log_lost) {
-        std::fprintf(stderr,
-                     "%s: the log cannot be written there: is it a folder, with free space?\n",
-                     log_folder(seed).c_str());
+        host::print_message(log_folder(seed),
+                            "the log cannot be written there: is it a folder, with free space?");
       }
       if (report.broken) {
         interrupts.reset();  // the failure is printed first, so a signal may end the shrinking
@@ -113,10 +113,13 @@ class Runner {
   void tell_broken(const DrawnRun& run, std::uint64_t seed, const Report& report);
   void tell_shrunk(const DrawnRun& run, std::uint64_t seed, const Report& report);
   void tell_good(std::uint64_t seeds) const;
+  /// Prints whole lines, wrapped for a terminal.
   template <typename... Values>
   void tell(fmt::format_string<const Values&...> text, const Values&... values) const {
-    std::fputs(fmt::format(text, values...).c_str(), options_.out);
+    tell_for_copying(host::fitted_for(::fileno(options_.out), fmt::format(text, values...)));
   }
+  /// Prints a command or a scenario, in which a further line end would change the meaning.
+  void tell_for_copying(const std::string& lines) const { std::fputs(lines.c_str(), options_.out); }
   void tell_left_out() const;
   void add(const Report& report, Features features);
   std::string log_folder(std::uint64_t seed) const;
@@ -136,18 +139,18 @@ bool Runner::load_scenario() {
   std::ifstream file{folder ? "" : options_.scenario, std::ios::binary};
   const Bytes text{std::istreambuf_iterator<char>{file}, {}};
   if (!file.is_open() || file.bad()) {
-    std::fprintf(stderr, "%s: %s\n", options_.scenario.c_str(),
-                 folder ? "is a folder: name the scenario in it" : "cannot be read");
+    host::print_message(options_.scenario,
+                        folder ? "is a folder: name the scenario in it" : "cannot be read");
     return false;
   }
   auto parsed = parse_scenario(wire::plain_text(text), source_.traits.roles);
   if (const auto* error = std::get_if<ScenarioError>(&parsed)) {
-    std::fprintf(stderr, "%s:%u: %s\n", options_.scenario.c_str(), error->line, error->why.c_str());
+    host::print_message(fmt::format("{}:{}", options_.scenario, error->line), error->why);
     return false;
   }
   scenario_ = std::move(std::get<Scenario>(parsed));
   if (scenario_->follows_restore && !options_.restores) {
-    std::fprintf(stderr, "%s: after_restore needs --restores\n", options_.scenario.c_str());
+    host::print_message(options_.scenario, "after_restore needs --restores");
     return false;
   }
   if (source_.named.has(Feature::restores) &&
@@ -293,8 +296,9 @@ void Runner::tell_broken(const DrawnRun& run, std::uint64_t seed, const Report& 
   if (const Features shown = run.features & source_.counted; !shown.empty()) {
     tell("  features:{}\n", names_of(shown));
   }
-  tell("repeat: {}{} --seed {}{}{}\n", options_.program, flags_of(source_.named), seed,
-       options_.scenario.empty() ? "" : " --scenario ", options_.scenario);
+  tell_for_copying(fmt::format("repeat: {}{} --seed {}{}{}\n", options_.program,
+                               flags_of(source_.named), seed,
+                               options_.scenario.empty() ? "" : " --scenario ", options_.scenario));
   if (options_.shrink_runs_max > 0) {
     tell_shrunk(run, seed, report);
   }
@@ -322,25 +326,26 @@ void Runner::tell_shrunk(const DrawnRun& run, std::uint64_t seed, const Report& 
   std::ofstream file{path};
   file << format_scenario(shrunk.scenario);
   file.close();
-  tell("shrunk in {} runs from {} faults and {} operations to {} and {}:\n{}", shrunk.runs,
+  tell("shrunk in {} runs from {} faults and {} operations to {} and {}:\n", shrunk.runs,
        scenario.faults.size(), scenario.load.operations, shrunk.scenario.faults.size(),
-       shrunk.scenario.load.operations, format_scenario(shrunk.scenario));
+       shrunk.scenario.load.operations);
+  tell_for_copying(format_scenario(shrunk.scenario));
   if (file) {
-    tell("repeat: {}{} --seed {} --scenario {}\n", options_.program,
-         flags_of(run.features & features_beside_scenario), seed, path);
+    tell_for_copying(fmt::format("repeat: {}{} --seed {} --scenario {}\n", options_.program,
+                                 flags_of(run.features & features_beside_scenario), seed, path));
   } else {
     tell("{} could not be written\n", path);
   }
 }
 
 void Runner::tell_good(std::uint64_t seeds) const {
-  tell("{}: {} seed{} from {} hold;", source_.traits.name, seeds, seeds == 1 ? "" : "s",
-       options_.seed);
-  const auto print = [this](std::string_view name, std::uint64_t count) {
-    tell(" {}={}", name, count);
+  std::string line = fmt::format("{}: {} seed{} from {} hold;", source_.traits.name, seeds,
+                                 seeds == 1 ? "" : "s", options_.seed);
+  const auto append = [&line](std::string_view name, std::uint64_t count) {
+    line += fmt::format(" {}={}", name, count);
   };
-  Counts::fields(sum_, print);
-  tell(" fingerprint={:016x}\n", fingerprint_);
+  Counts::fields(sum_, append);
+  tell("{} fingerprint={:016x}\n", line, fingerprint_);
   tell("{}{}", pairs_.text(), coverage_.text());
   if (scenario_) {
     tell_left_out();

@@ -6,7 +6,6 @@
 
 #include <algorithm>
 #include <clocale>
-#include <cstdio>
 #include <cstring>
 #include <ctime>
 #include <thread>
@@ -36,9 +35,7 @@ class LogEvents final : public client::EventSink {
     writer_.flush();
   }
   /// Writes to standard error, so that a script still reads one line for each operation.
-  void tell(std::string_view text) override {
-    std::fprintf(stderr, "%s: %s\n", program_.c_str(), std::string{text}.c_str());
-  }
+  void tell(std::string_view text) override { host::print_message(program_, text); }
 
  private:
   host::LogWriter writer_;
@@ -91,8 +88,7 @@ void add_client_flags(host::Flags& flags, ClientFlags& target) {
 }
 
 int fail(const ClientProgram& program, std::string_view why) {
-  std::fprintf(stderr, "%s: %.*s\n", program.name.c_str(), static_cast<int>(why.size()),
-               why.data());
+  host::print_message(program.name, why);
   return 1;
 }
 
@@ -124,8 +120,9 @@ int run_console(const ClientProgram& program, const ClientFlags& flags, client::
   if (flags.ping) {
     return console.ping() ? 0 : 1;
   }
-  terminal.print(flags.console.name + " talks to " + transport.server() +
-                 "; its log: " + (flags.log == "-" ? "standard error" : flags.log) + "\n");
+  terminal.print(host::fitted_for(
+      STDOUT_FILENO, flags.console.name + " talks to " + transport.server() +
+                         "; its log: " + (flags.log == "-" ? "standard error" : flags.log) + "\n"));
   const bool all_answered = console.run();
   if (terminal.output_error() != 0) {
     return fail(program, host::why_output_lost(terminal.output_error()));
@@ -188,6 +185,7 @@ int run_client(const ClientProgram& program, int argc, char** argv) {
   flags.console.name = program.name_prefix + "-" + std::to_string(getpid());
   flags.console.run = draw_run();
   flags.console.method_of = program.method_of;
+  flags.console.window_columns = [] { return host::window_columns(STDOUT_FILENO); };
   host::Flags parser{program.name, program.purpose};
   program.add_arguments(parser);
   add_client_flags(parser, flags);
@@ -203,8 +201,7 @@ int run_client(const ClientProgram& program, int argc, char** argv) {
                              .for_owner_alone = true};
   auto log = host::Log::open(options);
   if (!log && flags.log == program.log) {  // it is only the default log
-    std::fprintf(stderr, "%s: %s; this run has no log\n", program.name.c_str(),
-                 log.error().message.c_str());
+    host::print_message(program.name, log.error().message + "; this run has no log");
     options.path = flags.log = "/dev/null";
     log = host::Log::open(options);
   }

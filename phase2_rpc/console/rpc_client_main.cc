@@ -124,7 +124,7 @@ Result<RpcClient::Options> options_of(const Settings& settings) {
 }
 
 int fail(const std::string& why) {
-  std::fprintf(stderr, "rpc_client: %s\n", why.c_str());
+  host::print_message("rpc_client", why);
   return 1;
 }
 

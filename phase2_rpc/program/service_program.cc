@@ -130,7 +130,7 @@ void add_service_flags(host::Flags& flags, ServiceSettings& settings) {
 
 int run_service(const ServiceProgram& program, const ServiceSettings& settings) {
   const auto fail = [&program](const Error& error) {
-    host::print_error({program.name, ": ", error.message});
+    host::print_fitted_error({program.name, ": ", error.message});
     return 1;
   };
   if (settings.server.reload_pid != 0) {

@@ -1,5 +1,8 @@
 // phase4_search: searches every run of two proposers and three acceptors, one of which crashes
 // once.
+#include <fmt/format.h>
+#include <unistd.h>
+
 #include <chrono>
 #include <cstdio>
 #include <ctime>
@@ -7,6 +10,7 @@
 
 #include "common/os/flags.h"
 #include "common/os/process/interrupts.h"
+#include "common/os/process/standard_output.h"
 #include "phase4_paxos/sim/search.h"
 
 int main(int argc, char** argv) {
@@ -32,13 +36,13 @@ int main(int argc, char** argv) {
   const std::clock_t begun = std::clock();
   const paxos::SearchResult result = paxos::search(bounds);
   const double seconds = static_cast<double>(std::clock() - begun) / CLOCKS_PER_SEC;
-  std::printf("acceptor=%s states=%llu steps=%llu complete=%s states_per_s=%.0f %s\n",
-              memory.c_str(), static_cast<unsigned long long>(result.states),
-              static_cast<unsigned long long>(result.steps), result.complete ? "yes" : "no",
-              static_cast<double>(result.states) / seconds,
-              result.broken.empty() ? "holds" : ("broken=" + result.broken).c_str());
+  std::string text = fmt::format(
+      "acceptor={} states={} steps={} complete={} states_per_s={:.0f} {}\n", memory, result.states,
+      result.steps, result.complete ? "yes" : "no", static_cast<double>(result.states) / seconds,
+      result.broken.empty() ? "holds" : "broken=" + result.broken);
   for (std::size_t i = 0; i < result.run.size(); ++i) {
-    std::printf("  %2zu %s\n", i + 1, result.run[i].c_str());
+    text += fmt::format("  {:2} {}\n", i + 1, result.run[i]);
   }
+  std::fputs(host::fitted_for(STDOUT_FILENO, text).c_str(), stdout);
   return result.broken.empty() ? 0 : 1;
 }

@@ -14,7 +14,7 @@ from harness.clients import Endpoints
 from harness.logs import Log
 from harness.process import has_ended, wait_until_stopped
 from harness.programs import ROOT
-from harness.terminal import Client
+from harness.terminal import Client, screen_of
 
 DEPLOY, RUN_CLIENT = ROOT / "deploy/deploy.sh", ROOT / "deploy/run_client.sh"
 BUILD_TIMEOUT_S = 280  # deploy.sh calls make
@@ -191,3 +191,14 @@ def test_each_deployment_cleans_up_by_its_own_label(box, deployment):
 def test_the_scripts_avoid_what_macos_is_known_to_lack(name):
     lacking = r"\$\{\w+(\^|,|@)|=\(\)|mapfile|readarray|(declare|local) -[An]|realpath|readlink -|stat -|sed -i"
     assert not re.search(lacking, (ROOT / "deploy" / name).read_text())
+
+
+def test_at_a_terminal_the_scripts_wrap_their_lines_and_shorten_their_paths(deployment):
+    def shown(*words):
+        return screen_of(*words, cwd=deployment.box.folder, env=deployment.env, timeout_s=BUILD_TIMEOUT_S)
+
+    screen = shown(DEPLOY)
+    screen = screen[screen.index("deploy.sh: the server runs"):]  # behind what the build prints
+    screen += shown(RUN_CLIENT, "ann", deployment.server().ports["tcp"], "TCP") + shown(DEPLOY, "cleanup-only")
+    assert [line for line in screen.splitlines() if len(line) > 80] == []
+    assert {"logs/server-1.log", "logs/ann.log", "cleanup-only"} <= set(screen.split())

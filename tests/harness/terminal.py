@@ -1,17 +1,34 @@
-"""Our three clients as processes, at a pipe or at a terminal."""
+"""Our three clients as processes at a pipe, and any program at a terminal."""
 import fcntl
 import os
 import struct
 import subprocess
 import termios
 import threading
+from concurrent.futures import ThreadPoolExecutor
 
 from harness.logs import Log
-from harness.outputs import chunks_of
+from harness.outputs import chunks_of, output_of_kind
 from harness.process import Process
+from harness.programs import as_text, run
 from harness.waiting import TIMEOUT_S, eventually
 
 PROTOCOLS = ("tcp", "udp", "rpc")
+
+
+def resize(terminal, rows, columns):
+    fcntl.ioctl(terminal, termios.TIOCSWINSZ, struct.pack("HHHH", rows, columns, 0, 0))
+
+
+def screen_of(*words, columns=80, **how):
+    """As programs.run(), with both outputs at a terminal of that width. Returns all that the terminal gets."""
+    __tracebackhide__ = True
+    with output_of_kind("terminal") as (reading, writing), ThreadPoolExecutor() as reader:
+        resize(writing, 24, columns)
+        shown = reader.submit(lambda: b"".join(chunks_of(reading.fileno())))
+        with writing:
+            run(*words, stdout=writing, stderr=writing, **how)
+        return as_text(shown.result()).replace("\r\n", "\n")
 
 
 def client_words(box, protocol, *words, timeout=f"{TIMEOUT_S}s", log="/dev/null"):
@@ -56,7 +73,7 @@ class TerminalClient(Process):
         return termios.tcgetattr(self.terminal)
 
     def resize(self, rows, columns):
-        fcntl.ioctl(self.keyboard, termios.TIOCSWINSZ, struct.pack("HHHH", rows, columns, 0, 0))
+        resize(self.keyboard, rows, columns)
 
     def type(self, keys):
         while keys:

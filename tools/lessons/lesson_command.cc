@@ -19,7 +19,7 @@ namespace kv::lessons {
 namespace {
 
 int fail(const std::string& why, int status = EXIT_FAILURE) {
-  host::print_error({"quintet lesson: ", why});
+  host::print_fitted_error({"quintet lesson: ", why});
   return status;
 }
 

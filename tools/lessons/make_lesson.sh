@@ -5,7 +5,7 @@ set -eu
 build=$1 name=$LESSON_NAME breaks=$LESSON_BREAK
 
 fail() {
-  echo "make lesson: $*" >&2
+  echo "make lesson: $*" | tools/fit.sh >&2
   exit 2
 }
 

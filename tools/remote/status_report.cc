@@ -6,8 +6,10 @@
 #include <cmath>
 #include <cstdlib>
 #include <optional>
+#include <utility>
 #include <vector>
 
+#include "common/core/text/wrapping.h"
 #include "common/core/transformed.h"
 #include "common/os/json_object.h"
 #include "common/replica/members/member_rules.h"
@@ -15,8 +17,6 @@
 
 namespace kv::remote {
 namespace {
-
-using StatusCells = std::vector<std::string>;
 
 /// Larger numbers are no counts: a double has no digits for them.
 constexpr double count_max = 9e15;
@@ -59,7 +59,7 @@ std::optional<std::int64_t> lag_of(const MemberView& member, const ClusterView& 
 
 // --- for people ----------------------------------------------------------------------------------
 
-StatusCells cells_of(const MemberView& member, const ClusterView& view) {
+TableRow cells_of(const MemberView& member, const ClusterView& view) {
   const auto count = [](std::optional<std::int64_t> value) {
     return value ? std::to_string(*value) : "";
   };
@@ -85,27 +85,13 @@ StatusCells cells_of(const MemberView& member, const ClusterView& view) {
           status != nullptr ? fmt::format("{:+}ms", member.clock_skew_ms) : ""};
 }
 
-std::string table_of(const ClusterView& view) {
-  std::vector<StatusCells> rows{{"node", "address", "role", "standing", "health", "lag", "keys",
-                                 "store", "disk", "used", "free", "version", "supports", "skew"}};
+std::string table_of(const ClusterView& view, std::size_t columns) {
+  std::vector<TableRow> rows{{"node", "address", "role", "standing", "health", "lag", "keys",
+                              "store", "disk", "used", "free", "version", "supports", "skew"}};
   for (const MemberView& member : view.members) {
     rows.push_back(cells_of(member, view));
   }
-  std::vector<std::size_t> widths(rows.front().size());
-  for (StatusCells& row : rows) {
-    for (std::size_t i = 0; i < row.size(); ++i) {
-      row[i] = row[i].empty() ? "-" : row[i];
-      widths[i] = std::max(widths[i], row[i].size());
-    }
-  }
-  std::string text;
-  for (const StatusCells& row : rows) {
-    for (std::size_t i = 0; i + 1 < row.size(); ++i) {
-      text += row[i] + std::string(widths[i] - row[i].size() + 2, ' ');
-    }
-    text += row.back() + "\n";
-  }
-  return text;
+  return table_text(std::move(rows), columns);
 }
 
 std::string remark_on_disk(const MemberView& member, const ClusterView& view) {
@@ -231,22 +217,52 @@ std::string remark_on_volume(const MemberView& member) {
                      node_text(member.node), mib(needed), mib(missing));
 }
 
-std::string status_text(const ClusterView& view) {
+std::string table_text(std::vector<TableRow> rows, std::size_t columns) {
+  constexpr std::size_t gap = 2;
+  std::vector<std::size_t> widths(rows.empty() ? 0 : rows.front().size());
+  for (TableRow& row : rows) {
+    row.resize(widths.size());
+    for (std::size_t i = 0; i < row.size(); ++i) {
+      row[i] = row[i].empty() ? "-" : row[i];
+      widths[i] = std::max(widths[i], row[i].size());
+    }
+  }
+  std::string text;
+  for (std::size_t begin = 1, end = 1; begin < widths.size(); begin = end) {
+    std::size_t used = widths[0] + gap + widths[end++];
+    while (end < widths.size() && (columns == 0 || used + gap + widths[end] <= columns)) {
+      used += gap + widths[end++];
+    }
+    text += text.empty() ? "" : "\n";
+    for (const TableRow& row : rows) {
+      text += fmt::format("{:<{}}", row[0], widths[0] + gap);
+      for (std::size_t i = begin; i + 1 < end; ++i) {
+        text += fmt::format("{:<{}}", row[i], widths[i] + gap);
+      }
+      text += row[end - 1] + "\n";
+    }
+  }
+  return text;
+}
+
+std::string status_text(const ClusterView& view, std::size_t columns) {
   if (!view.is_known()) {
     return {};
   }
   const std::string leader =
       view.leader == NodeId{} ? ", no leader" : ", " + node_text(view.leader) + " leads";
-  std::string text = fmt::format("cluster {}: phase {}, feature level {}{}\n", view.name,
-                                 view.phase, view.feature_level, view.has_leaders() ? leader : "");
-  text += table_of(view);
+  const std::string head =
+      fmt::format("cluster {}: phase {}, feature level {}{}\n", view.name, view.phase,
+                  view.feature_level, view.has_leaders() ? leader : "");
+  std::string remarks;
   for (const MemberView& member : view.members) {
-    text += remarks_on(member, view);
+    remarks += remarks_on(member, view);
   }
   for (const Probe& other : view.others) {
-    text += other.address + ": " + why_no_member(other, view) + "\n";
+    remarks += other.address + ": " + why_no_member(other, view) + "\n";
   }
-  return text + remark_on_level(view) + (status_result(view) ? "the cluster takes writes\n" : "");
+  remarks += remark_on_level(view) + (status_result(view) ? "the cluster takes writes\n" : "");
+  return wrapped_lines(head, columns) + table_of(view, columns) + wrapped_lines(remarks, columns);
 }
 
 std::string status_json(const ClusterView& view) {

@@ -14,13 +14,14 @@ namespace kv::host {
 namespace {
 
 constexpr std::size_t help_column = 32;
+constexpr std::size_t columns_least = 60;
 
-std::string wrapped_purpose(const std::string& purpose) {
+std::string wrapped_purpose(const std::string& purpose, std::size_t columns) {
   std::string text;
   std::istringstream lines{purpose};
   for (std::string line; std::getline(lines, line);) {
     const std::size_t indent = std::min(line.find_first_not_of(' '), line.size());
-    text += wrapped(line.substr(0, indent), line.substr(indent), indent, HelpPage::columns_max,
+    text += wrapped(line.substr(0, indent), line.substr(indent), indent, columns,
                     indent > 0 ? ", " : " ");
   }
   return text;
@@ -66,7 +67,8 @@ void HelpPage::hide(const std::string& name) {
   std::erase(first_, name);
 }
 
-std::string HelpPage::section(const std::string& heading, const std::vector<Entry>& entries) {
+std::string HelpPage::section(const std::string& heading, const std::vector<Entry>& entries,
+                              std::size_t columns) {
   std::string text = entries.empty() ? "" : "\n" + heading + ":\n";
   for (const Entry& entry : entries) {
     std::string head = "  " + entry.name + (entry.value.empty() ? "" : " " + entry.value);
@@ -75,7 +77,7 @@ std::string HelpPage::section(const std::string& heading, const std::vector<Entr
       head.clear();
     }
     head.append(help_column - head.size(), ' ');
-    text += wrapped(head, entry.help, help_column, columns_max);
+    text += wrapped(head, entry.help, help_column, columns);
   }
   return text;
 }
@@ -88,7 +90,9 @@ std::vector<HelpPage::Entry> HelpPage::flags_of(const std::string& topic) const 
   return entries;
 }
 
-std::string HelpPage::text() const {
+std::string HelpPage::text(std::size_t window_columns) const {
+  const std::size_t columns =
+      window_columns == 0 ? columns_max : std::clamp(window_columns, columns_least, columns_max);
   std::vector<Entry> common = transformed(first_, [this](const std::string& name) {
     return *std::ranges::find(flags_, name, &Entry::name);
   });
@@ -97,14 +101,15 @@ std::string HelpPage::text() const {
   others.push_back({.name = "--version", .value = {}, .help = "print the version and exit"});
 
   constexpr std::string_view label = "Usage: ";
-  std::string page =
-      wrapped_purpose(purpose_) + wrapped(std::string{label}, usage_, label.size(), columns_max);
-  page += section("Arguments", arguments_);
-  page += common.empty() ? section("Flags", others) : section("Common flags", common);
+  std::string page = wrapped_purpose(purpose_, columns) +
+                     wrapped(std::string{label}, usage_, label.size(), columns);
+  page += section("Arguments", arguments_, columns);
+  page +=
+      common.empty() ? section("Flags", others, columns) : section("Common flags", common, columns);
   for (const std::string& topic : topics_) {
-    page += section(topic, flags_of(topic));
+    page += section(topic, flags_of(topic), columns);
   }
-  return common.empty() ? page : page + section("Other flags", others);
+  return common.empty() ? page : page + section("Other flags", others, columns);
 }
 
 }  // namespace kv::host

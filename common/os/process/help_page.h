@@ -1,4 +1,5 @@
-// The text of --help: the purpose, the usage, and the flags by topic, within 100 columns.
+// The text of --help: the purpose, the usage, and the flags by topic, within 100 columns or the
+// width of a narrower terminal.
 #pragma once
 
 #include <cstddef>
@@ -26,7 +27,8 @@ class HelpPage {
   void hide(const std::string& name);
 
   /// Flags without a topic stand first, unless others are shown first: then they stand last.
-  std::string text() const;
+  /// `window_columns` is 0 if the text is not for a terminal.
+  std::string text(std::size_t window_columns) const;
 
  private:
   struct Entry {
@@ -37,7 +39,8 @@ class HelpPage {
   };
 
   std::vector<Entry>::iterator find_flag(const std::string& name);
-  static std::string section(const std::string& heading, const std::vector<Entry>& entries);
+  static std::string section(const std::string& heading, const std::vector<Entry>& entries,
+                             std::size_t columns);
   std::vector<Entry> flags_of(const std::string& topic) const;
 
   const std::string purpose_;

@@ -15,6 +15,7 @@
 #include <utility>
 
 #include "common/core/mutex.h"
+#include "common/core/text/wrapping.h"
 #include "common/os/clock.h"
 
 namespace kv::host {
@@ -93,6 +94,10 @@ std::size_t window_columns(int descriptor) {
   return std::max<std::size_t>(size.ws_col, window_columns_least);
 }
 
+std::string fitted_for(int descriptor, std::string_view lines, std::size_t indent) {
+  return wrapped_lines(lines, window_columns(descriptor), indent);
+}
+
 std::string why_output_lost(int error) {
   const std::string why = "cannot write to standard output";
   return error == 0 ? why : why + ": " + std::strerror(error);
@@ -111,6 +116,16 @@ Result<> print_now(std::string_view text) {
 void print_error(std::initializer_list<std::string_view> parts, Duration timeout) {
   char room[PIPE_BUF];
   write_error(error_line(parts, room), run_now() + timeout);
+}
+
+void print_fitted_error(std::initializer_list<std::string_view> parts) {
+  char room[PIPE_BUF];
+  write_error(fitted_for(STDERR_FILENO, error_line(parts, room)), run_now() + error_timeout);
+}
+
+void print_message(std::string_view program, std::string_view text) {
+  const std::string line = std::string{program}.append(": ").append(text).append("\n");
+  std::fputs(fitted_for(STDERR_FILENO, line).c_str(), stderr);
 }
 
 void print_warning(std::initializer_list<std::string_view> parts) {

@@ -19,6 +19,10 @@ inline constexpr std::size_t window_columns_least = 40;
 /// The width of the terminal at this descriptor. 0: it is no terminal, or its width is unknown.
 std::size_t window_columns(int descriptor);
 
+/// The lines, wrapped for the terminal at this descriptor. For a pipe or a file they are unchanged.
+/// An indented line continues with `indent` blanks.
+std::string fitted_for(int descriptor, std::string_view lines, std::size_t indent = 4);
+
 /// The message for a failed write; `error` is an error number.
 std::string why_output_lost(int error);
 
@@ -29,11 +33,19 @@ inline bool print_now(std::string_view text, std::string& why) {
   return print_now(text).succeeded(why);
 }
 
+inline constexpr Duration error_timeout = std::chrono::seconds{1};
+
 /// Prints the parts as one line on standard error, in one piece of at most PIPE_BUF bytes. Control
 /// characters are replaced. Drops the line if there is no buffer space within `timeout`, because a
 /// reader that has stopped must not stop a server. Needs no memory, and raises no SIGPIPE.
-void print_error(std::initializer_list<std::string_view> parts,
-                 Duration timeout = std::chrono::seconds{1});
+void print_error(std::initializer_list<std::string_view> parts, Duration timeout = error_timeout);
+
+/// As print_error(), but a terminal gets the line wrapped. It needs memory.
+void print_fitted_error(std::initializer_list<std::string_view> parts);
+
+/// For a program that serves nobody: prints `program: text` on standard error, wrapped for a
+/// terminal. It takes a text of any length, and waits for a slow reader.
+void print_message(std::string_view program, std::string_view text);
 
 /// As print_error(), for trouble that the program survives. It never waits for buffer space.
 void print_warning(std::initializer_list<std::string_view> parts);

@@ -40,6 +40,17 @@ BOOST_AUTO_TEST_CASE(a_volume_that_is_too_small_is_named_with_the_size_that_it_n
       report_has(status_text(cluster.survey()), "node 2 is too small: it needs 101 MiB. Add 20"));
 }
 
+BOOST_AUTO_TEST_CASE(columns_that_do_not_fit_continue_in_a_table_with_the_same_first_column) {
+  const std::vector<TableRow> rows{{"node", "address", "role"}, {"1", "", "follower"}};
+  for (const std::size_t columns : {0U, 23U}) {
+    BOOST_TEST(table_text(rows, columns) == "node  address  role\n1     -        follower\n");
+  }
+  for (const std::size_t columns : {1U, 22U}) {
+    BOOST_TEST(table_text(rows, columns) ==
+               "node  address\n1     -\n\nnode  role\n1     follower\n");
+  }
+}
+
 BOOST_AUTO_TEST_CASE(a_member_that_only_the_caller_misses_still_counts) {
   FakeCluster cluster{5, 3};
   cluster.kill(2);

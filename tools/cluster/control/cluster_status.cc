@@ -4,9 +4,12 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <iterator>
 #include <memory>
+#include <sstream>
 #include <utility>
 
+#include "common/core/text/wrapping.h"
 #include "tools/cluster/replica_page.h"
 #include "tools/cluster/role_finder.h"
 #include "tools/remote/change_checks.h"
@@ -153,7 +156,34 @@ void ask_view(LocalCalls& calls, Duration timeout,
       [view, done = std::move(done)](const Result<>& asked) { done(asked, *view); });
 }
 
+/// The cells of a line of the table, with the role moved from the end to the third place.
+remote::TableRow cells_by_importance(const std::string& line) {
+  std::istringstream words{line};
+  remote::TableRow cells{std::istream_iterator<std::string>{words}, {}};
+  if (cells.size() > 2) {
+    std::rotate(cells.begin() + 2, cells.end() - 1, cells.end());
+  }
+  return cells;
+}
+
 }  // namespace
+
+std::string fitted_status(const std::vector<std::string>& lines, std::size_t columns) {
+  std::vector<remote::TableRow> rows;
+  std::string table;
+  std::string remarks;
+  bool fits = true;
+  for (const std::string& line : lines) {
+    if (rows.empty() || (remarks.empty() && line.find_first_of("123456789") == 0)) {
+      rows.push_back(cells_by_importance(line));
+      table += line + "\n";
+      fits = fits && line.size() <= columns;
+    } else {
+      remarks += line + "\n";
+    }
+  }
+  return (fits ? table : remote::table_text(rows, columns)) + wrapped_lines(remarks, columns);
+}
 
 void ask_status(const Cluster& cluster, LocalCalls& calls, const StatusDone& done) {
   const auto survey =

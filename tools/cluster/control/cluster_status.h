@@ -1,6 +1,7 @@
 // The answer to `quintet ctl status` for the cluster that this process runs.
 #pragma once
 
+#include <cstddef>
 #include <functional>
 #include <string>
 #include <vector>
@@ -22,5 +23,9 @@ using StatusDone = std::function<void(const std::vector<std::string>& lines, con
 void ask_status(const Cluster& cluster, LocalCalls& calls, const StatusDone& done);
 /// As remote::status_json(). It fails if the cluster takes no writes.
 void ask_status_json(const Cluster& cluster, LocalCalls& calls, const StatusDone& done);
+
+/// The lines of ask_status() for a terminal of that width. If the table is too wide for it, the
+/// role moves next to the state, and the last columns move into a second table.
+std::string fitted_status(const std::vector<std::string>& lines, std::size_t columns);
 
 }  // namespace kv::cluster

@@ -12,6 +12,7 @@
 #include <cerrno>
 #include <cstddef>
 #include <cstring>
+#include <fstream>
 #include <iterator>
 #include <sstream>
 
@@ -49,11 +50,11 @@ bool use_address(int (*use)(int, const sockaddr*, socklen_t), const Descriptor& 
 }
 
 /// If the system does not tell, it is nobody.
-uid_t peer_user(const Descriptor& socket) {
+ucred peer_of(const Descriptor& socket) {
   ucred peer{.pid = 0, .uid = static_cast<uid_t>(-1), .gid = 0};
   socklen_t length = sizeof peer;
   ::getsockopt(socket.number(), SOL_SOCKET, SO_PEERCRED, &peer, &length);
-  return peer.uid;
+  return peer;
 }
 
 /// An abstract socket has no permissions, so both sides check this.
@@ -182,7 +183,7 @@ ControlServer::~ControlServer() {
 void ControlServer::accept() {
   Descriptor socket{::accept4(socket_.number(), nullptr, nullptr, SOCK_NONBLOCK | SOCK_CLOEXEC)};
   if (socket.open() && callers_.size() < calls_max &&
-      (!is_abstract_ || may_control(peer_user(socket), ::geteuid()))) {
+      (!is_abstract_ || may_control(peer_of(socket).uid, ::geteuid()))) {
     callers_.push_back(std::make_shared<Caller>(*this, std::move(socket)));
   }
 }
@@ -205,10 +206,18 @@ Result<Descriptor> connect_control(const std::string& dir) {
   if (!folder.open() || !use_address(::connect, socket, abstract_socket_of(folder))) {
     return Error{"no cluster runs in " + dir};
   }
-  if (!may_control(::geteuid(), peer_user(socket))) {
+  if (!may_control(::geteuid(), peer_of(socket).uid)) {
     return Error{"the cluster in " + dir + " belongs to another user"};
   }
   return socket;
+}
+
+pid_t suspended_process_at(const Descriptor& socket) {
+  const ucred peer = peer_of(socket);
+  std::string stat;
+  std::getline(std::ifstream{fmt::format("/proc/{}/stat", peer.pid)}, stat);
+  const std::size_t name_ends = stat.rfind(')');
+  return name_ends != std::string::npos && stat.compare(name_ends, 3, ") T") == 0 ? peer.pid : 0;
 }
 
 }  // namespace kv::cluster

@@ -7,6 +7,7 @@
 #pragma once
 
 #include <event2/bufferevent.h>
+#include <sys/types.h>
 
 #include <functional>
 #include <list>
@@ -70,5 +71,9 @@ class ControlServer {
 
 /// Connects to the cluster that runs in `dir`. Fails if there is none.
 Result<sockets::Descriptor> connect_control(const std::string& dir);
+
+/// After Ctrl-Z a cluster's socket still takes a command, and nobody answers. This returns that
+/// cluster's process for a socket from connect_control(), or 0 if the cluster is not suspended.
+pid_t suspended_process_at(const sockets::Descriptor& socket);
 
 }  // namespace kv::cluster

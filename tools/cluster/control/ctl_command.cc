@@ -6,16 +6,18 @@
 
 #include <cerrno>
 #include <cstdio>
-#include <fstream>
+#include <functional>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "common/core/joined.h"
+#include "common/core/text/wrapping.h"
 #include "common/os/disk/whole_file.h"
 #include "common/os/flags.h"
 #include "common/os/process/standard_output.h"
 #include "tools/cluster/by_hand.h"
+#include "tools/cluster/control/cluster_status.h"
 #include "tools/cluster/control/control_server.h"
 #include "tools/cluster/control/ctl_words.h"
 #include "tools/cluster/control/remote_ctl.h"
@@ -26,7 +28,7 @@ namespace {
 constexpr int exit_refused = 1;
 
 int fail(const std::string& why) {
-  std::fprintf(stderr, "quintet ctl: %s\n", why.c_str());
+  host::print_message("quintet ctl", why);
   return exit_refused;
 }
 
@@ -44,13 +46,13 @@ bool send_all(int socket, std::string_view text) {
 /// Scripts read an answer such as `leader is node 3`, so beside one the confirmation goes to
 /// standard error. The change is made, so lost output is no failure.
 void print_confirmation(const std::string& what, bool has_printed) {
-  if (has_printed || !host::print_now(what + "\n")) {
-    std::fprintf(stderr, "%s\n", what.c_str());
+  if (has_printed || !host::print_now(host::fitted_for(STDOUT_FILENO, what + "\n"))) {
+    std::fputs(host::fitted_for(STDERR_FILENO, what + "\n").c_str(), stderr);
   }
 }
 
-/// Prints the lines of the answer as they arrive. The last one has the result.
-int print_answer(int socket) {
+/// Passes the lines of the answer to `print` as they arrive. The last one has the result.
+int read_answer(int socket, const std::function<Result<>(const std::string& line)>& print) {
   bool has_printed = false;
   std::string confirmation;
   std::string pending;
@@ -80,7 +82,7 @@ int print_answer(int socket) {
       if (line.starts_with("error ")) {
         return fail(line.substr(std::string_view{"error "}.size()));
       }
-      if (const Result<> printed = host::print_now(line + "\n"); !printed) {
+      if (const Result<> printed = print(line); !printed) {
         return fail(printed.error().message);
       }
       has_printed = true;
@@ -88,17 +90,21 @@ int print_answer(int socket) {
   }
 }
 
-/// After Ctrl-Z the cluster's socket still takes a command, and nobody answers. 0 if it is awake.
-pid_t suspended_process_at(int socket) {
-  ucred peer{};
-  socklen_t size = sizeof peer;
-  if (::getsockopt(socket, SOL_SOCKET, SO_PEERCRED, &peer, &size) != 0) {
-    return 0;
-  }
-  std::string stat;
-  std::getline(std::ifstream{fmt::format("/proc/{}/stat", peer.pid)}, stat);
-  const std::size_t name_ends = stat.rfind(')');
-  return name_ends != std::string::npos && stat.compare(name_ends, 3, ") T") == 0 ? peer.pid : 0;
+/// `columns` is 0 if the lines must stay as they are.
+int print_answer(int socket, std::size_t columns) {
+  return read_answer(socket, [columns](const std::string& line) {
+    return host::print_now(wrapped_lines(line + "\n", columns));
+  });
+}
+
+int print_status(int socket, std::size_t columns) {
+  std::vector<std::string> lines;
+  const int exit_code = read_answer(socket, [&lines](const std::string& line) {
+    lines.push_back(line);
+    return Result<>{};
+  });
+  const Result<> printed = host::print_now(cluster::fitted_status(lines, columns));
+  return printed ? exit_code : fail(printed.error().message);
 }
 
 /// Without --dir: the cluster in the default folder, or else the one of `quintet run`.
@@ -215,7 +221,7 @@ int run_local_ctl(const CtlFlags& ctl) {
   if (!socket) {
     return fail(socket.error().message);
   }
-  if (const pid_t suspended = suspended_process_at(socket->number()); suspended != 0) {
+  if (const pid_t suspended = cluster::suspended_process_at(*socket); suspended != 0) {
     return fail(fmt::format(
         "the cluster is suspended, with all its links: type fg in its terminal, or kill -CONT {}. "
         "To pause one replica, take `quintet ctl pause NODE`",
@@ -225,7 +231,9 @@ int run_local_ctl(const CtlFlags& ctl) {
                 fmt::format("{}{}\n{}", ctl.reset ? "reset " : "", joined(words, " "), text))) {
     return fail("the cluster ended meanwhile");
   }
-  return print_answer(socket->number());
+  const std::size_t columns = ctl.remote.json ? 0 : host::window_columns(STDOUT_FILENO);
+  return words.front() == "status" && columns > 0 ? print_status(socket->number(), columns)
+                                                  : print_answer(socket->number(), columns);
 }
 
 }  // namespace

@@ -1,6 +1,7 @@
 #include "tools/cluster/control/remote_ctl.h"
 
 #include <fmt/format.h>
+#include <unistd.h>
 
 #include <algorithm>
 #include <string_view>
@@ -75,7 +76,8 @@ Result<ChangeRequest> read_change(ChangeVerb verb, const std::vector<std::string
 Result<> print_remote_status(remote::ClusterClient& client, bool json) {
   const remote::ClusterView view = client.survey();
   Result<> printed =
-      host::print_now(json ? remote::status_json(view) + "\n" : remote::status_text(view));
+      host::print_now(json ? remote::status_json(view) + "\n"
+                           : remote::status_text(view, host::window_columns(STDOUT_FILENO)));
   return printed ? remote::status_result(view) : printed;
 }
 
@@ -84,7 +86,7 @@ Result<> make_remote_change(remote::ClusterClient& client, const ChangeRequest& 
   Result<> printed;
   const remote::Tell tell = [&printed](const std::string& line) {
     if (printed) {
-      printed = host::print_now(line + "\n");
+      printed = host::print_now(host::fitted_for(STDOUT_FILENO, line + "\n"));
     }
   };
   if (Result<> changed = remote::change_cluster(client, request, tell).result; !changed) {
