@@ -13,7 +13,8 @@ endif()
 # Beginnings of paths.
 set(cold_paths common/client/ phase1_sockets/client/ phase1_sockets/admin/ phase2_rpc/console/rpc_client_main
   phase1_sockets/tcp_client phase1_sockets/udp_client
-  common/os/flags common/os/process/ common/os/sockets/announced_address common/os/sockets/certificate_
+  common/os/flags common/os/process/ common/os/request_display
+  common/os/sockets/announced_address common/os/sockets/certificate_
   common/os/sockets/credentials common/os/sockets/tls.cc
   common/os/disk/directory_owner common/os/disk/file_system_errors common/os/disk/secret_file
   common/dialects/client_commands common/dialects/command_docs common/dialects/config_commands

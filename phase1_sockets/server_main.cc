@@ -14,6 +14,7 @@
 #include "common/os/process/standard_output.h"
 #include "common/os/process/start_failure.h"
 #include "common/os/process/version.h"
+#include "common/os/request_display.h"
 #include "common/store/service/backend.h"
 #include "common/wire/hop_fields.h"
 #include "common/wire/logfmt.h"
@@ -84,10 +85,12 @@ Result<> start(FrontDoor& door) {
 int run(Settings& settings) {
   host::SignalWatch signals{"phase1_server", settings.door.drain_patience};
   const host::ReloadRequests reloads;
+  const host::RequestDisplay display{settings.server};
   const auto opened_log = host::Log::open({.path = settings.server.log,
                                            .context = "phase=1",
                                            .level = settings.server.log_level,
-                                           .steps = settings.server.log_steps});
+                                           .steps = settings.server.log_steps,
+                                           .on_lines = display.log_observer()});
   if (!opened_log) {
     return fail(opened_log.error());
   }
@@ -138,6 +141,7 @@ int run(Settings& settings) {
   if (const Result<> started = start(**door); !started) {
     return fail(started.error());
   }
+  display.greet();
   signals.wait([&log, &door, &reloads] {
     log.reopen();
     reloads.serve([&door] { return (*door)->reload(); });

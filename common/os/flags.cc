@@ -280,7 +280,12 @@ struct Flags::Parser {
   /// The error for the first argument too many; empty if there is none.
   std::string surplus() const {
     const auto extras = app.remaining();
-    return extras.empty() ? "" : "argument " + in_quotes(extras.front()) + " is one too many";
+    if (extras.empty()) {
+      return {};
+    }
+    const std::string advice = advice_on_surplus(extras.front());
+    return "argument " + in_quotes(extras.front()) + " is one too many" +
+           (advice.empty() ? "" : ". " + advice);
   }
 
   std::string program;
@@ -459,6 +464,10 @@ void Flags::add_rest(const std::string& shape, std::vector<std::string>& target,
 void Flags::refuse(const std::string& name, const std::string& why) {
   parser_->app.get_option(name)->check([why](const std::string&) { return why; });
   parser_->page.hide(name);
+}
+
+void Flags::advise_on_surplus(Reader advice) {
+  parser_->advice_on_surplus = std::move(advice);
 }
 
 void Flags::finally(std::function<std::string()> step) {

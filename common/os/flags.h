@@ -125,6 +125,10 @@ class Flags {
   void add_rest(const std::string& shape, std::vector<std::string>& target,
                 const std::string& help);
 
+  /// If an argument is one too many, the error goes on with the sentence that `advice` returns for
+  /// that argument. It may return the empty string.
+  void advise_on_surplus(Reader advice);
+
   /// Adds a step that runs after all flags are parsed, in the order of declaration. It can set
   /// defaults that depend on other flags, and refuse combinations by returning the reason.
   void finally(std::function<std::string()> step);

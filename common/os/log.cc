@@ -119,6 +119,9 @@ struct Log::Sink : spdlog::sinks::base_sink<spdlog::details::null_mutex> {
     const std::string_view lines = payload.substr(sizeof head);
     const std::size_t written = write(lines, lines_end_early);
     count_dropped(lines_in(lines.substr(written)));
+    if (options.on_lines) {
+      options.on_lines(lines);
+    }
     bytes_pending -= payload.size();
     if (--batches_pending == 0 && written == lines.size()) {
       report(unreported.exchange(0));  // an idle server has no next batch

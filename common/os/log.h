@@ -15,6 +15,7 @@
 
 #include <cstdint>
 #include <ctime>
+#include <functional>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -53,6 +54,8 @@ class Log {
     /// At level debug, for a person who follows single operations: replicas leave idle traffic out,
     /// and under load the log takes only a sample (LogSample).
     bool steps = false;
+    /// Gets each batch of whole lines after the file, on the writing thread. It must never wait.
+    std::function<void(std::string_view lines)> on_lines{};
   };
 
   /// How many batches may wait, whatever their size.

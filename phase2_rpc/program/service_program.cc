@@ -12,6 +12,7 @@
 #include "common/os/process/standard_output.h"
 #include "common/os/process/start_failure.h"
 #include "common/os/process/version.h"
+#include "common/os/request_display.h"
 #include "common/wire/logfmt.h"
 #include "phase1_sockets/front_door.h"
 #include "phase2_rpc/server/access_log.h"
@@ -101,6 +102,18 @@ Result<std::shared_ptr<host::Credentials>> read_credentials(const ServiceSetting
   return host::Credentials::read(std::move(files));
 }
 
+std::string started_fields(const ServiceSettings& settings, std::uint64_t seed,
+                           const host::Log& log) {
+  return wire::LogFields{}
+      .add("event", "started")
+      .add("version", host::version())
+      .add("threads", settings.server.threads)
+      .add("handlers", settings.handlers)
+      .add("seed", seed)
+      .add("steps", log.wants(Level::debug) ? "yes" : "no")
+      .text();
+}
+
 Result<> print_ready_line(const std::string& line) {
   if (Result<> memory = host::ensure_memory(); !memory) {
     return memory;
@@ -138,10 +151,12 @@ int run_service(const ServiceProgram& program, const ServiceSettings& settings) 
   }
   host::SignalWatch signals{program.name, settings.drain_patience};
   const host::ReloadRequests reloads;
+  const host::RequestDisplay display{settings.server};
   const auto opened_log = host::Log::open({.path = settings.server.log,
                                            .context = program.log_context,
                                            .level = settings.server.log_level,
-                                           .steps = settings.server.log_steps});
+                                           .steps = settings.server.log_steps,
+                                           .on_lines = display.log_observer()});
   if (!opened_log) {
     return fail(opened_log.error());
   }
@@ -156,14 +171,7 @@ int run_service(const ServiceProgram& program, const ServiceSettings& settings) 
     return fail(credentials.error());
   }
   RpcSide rpc{settings, *served->service, log, *credentials};
-  rpc.access.write(Level::info, wire::LogFields{}
-                                    .add("event", "started")
-                                    .add("version", host::version())
-                                    .add("threads", settings.server.threads)
-                                    .add("handlers", settings.handlers)
-                                    .add("seed", seed)
-                                    .add("steps", log.wants(Level::debug) ? "yes" : "no")
-                                    .text());
+  rpc.access.write(Level::info, started_fields(settings, seed, log));
   const auto opened_door = sockets::FrontDoor::open(
       *served->service, log, door_options(program.name, settings, *served, rpc, *credentials));
   if (!opened_door) {
@@ -182,6 +190,7 @@ int run_service(const ServiceProgram& program, const ServiceSettings& settings) 
                                     .text());
   const Result<> ready = print_ready_line(door.ready_line() + " rpc=" + address);
   if (ready) {
+    display.greet();
     served->set_dismissal([&door] { door.cut_off_clients(); });
     signals.wait([&log, &door, &reloads] {
       log.reopen();

@@ -53,8 +53,10 @@ void add_port_argument(Flags& flags, Phase phase, ServerFlags& target) {
           ? "serves TCP and UDP on this port; also HOST:PORT"
           : "serves RPC on this port; also HOST:PORT. TCP and UDP then default to free ports");
   const auto use = phase == Phase::sockets ? use_for_sockets : use_for_rpc;
-  flags.finally(
-      [&flags, &target, port, use] { return port->off ? "" : use(flags, *port, target); });
+  flags.finally([&flags, &target, port, use] {
+    target.has_port_argument = !port->off;
+    return port->off ? "" : use(flags, *port, target);
+  });
 }
 
 }  // namespace kv::host

@@ -171,6 +171,18 @@ void add_replica_flags(Flags& flags, Phase phase, const std::vector<std::string>
   });
 }
 
+/// The servers of phases 1 and 2 take a port as an argument, so a student tries that here too.
+void advise_on_port_argument(Flags& flags, Phase phase) {
+  flags.advise_on_surplus([phase](std::string_view argument) -> std::string {
+    if (Endpoint port; !read_endpoint(argument, port).empty() || port.off) {
+      return {};
+    }
+    const std::string number = std::to_string(static_cast<int>(phase));
+    return "This server is one replica of a cluster, and `make run PHASE=" + number +
+           "` starts them all. A single replica takes its port with --tcp";
+  });
+}
+
 void show_common_server_flags(Flags& flags, Phase phase) {
   flags.show_first({"--tcp", "--udp"});
   if (phase >= Phase::rpc) {
@@ -267,6 +279,7 @@ void add_server_flags(Flags& flags, Phase phase, ServerFlags& target,
   flags.add("--seed", target.seed, "every random choice; by default drawn, and logged");
   if (phase >= Phase::two_phase) {
     add_replica_flags(flags, phase, roles, target);
+    advise_on_port_argument(flags, phase);
   }
   flags.topic({});
   show_common_server_flags(flags, phase);

@@ -58,6 +58,8 @@ struct ServerFlags {
   std::uint32_t reload_pid = 0;  // not 0: call request_reload() instead of serving
 
   ByteCount read_ahead_max{256 * 1024 * 1024};
+
+  bool has_port_argument = false;  // as in `phase1_server 32000`
 };
 
 /// Declares the flags of `phase`. After parse(), `log` and `data` are set, and --peers includes
