@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "common/kv/failure_reason.h"
+#include "tools/cluster/control/control_server.h"
 
 namespace kv::cluster {
 namespace {
@@ -98,6 +99,17 @@ std::string start_failure_by_hand(std::string_view why, const Plan& plan,
          (folder.continues && is_about_data
               ? ". To start without the last run's data, add --fresh (for make run: to FLAGS)"
               : "");
+}
+
+std::string advice_on_cluster_in(const std::string& dir, std::string_view usual_advice) {
+  const Result<sockets::Descriptor> socket = connect_control(dir);
+  const pid_t suspended = socket ? suspended_process_at(*socket) : 0;
+  if (suspended == 0) {
+    return std::string{usual_advice};
+  }
+  return fmt::format(
+      "it is suspended, as after Ctrl-Z. Type fg in its terminal, or kill -CONT {}. Then {}",
+      suspended, usual_advice);
 }
 
 }  // namespace kv::cluster

@@ -18,4 +18,9 @@ std::string without_operators_advice(std::string_view message);
 std::string start_failure_by_hand(std::string_view why, const Plan& plan,
                                   const FolderState& folder);
 
+/// What to do about the cluster that runs in `dir` and is in the way. That is `usual_advice`,
+/// unless Ctrl-Z has suspended the cluster: then it neither serves nor gets Ctrl-C, and the advice
+/// is `fg`.
+std::string advice_on_cluster_in(const std::string& dir, std::string_view usual_advice);
+
 }  // namespace kv::cluster
