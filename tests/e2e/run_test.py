@@ -46,6 +46,16 @@ def test_without_a_cluster_ctl_says_how_to_start_one(box):
     assert "make run PHASE" in box.quintet("ctl", "status", status=None).err
 
 
+def test_after_ctrl_z_a_second_run_advises_fg(box):
+    def second_run():
+        return box.quintet("run", "--phase", 1, "--base-port", 0, status=1).complaint()
+
+    first = start(box, "--phase", 1)
+    assert "already: use that one, or stop it with Ctrl-C" in second_run()
+    first.pause()
+    assert f"Type fg in its terminal, or kill -CONT {first.pid}. " in second_run()
+
+
 def test_the_terminal_shows_the_leader_and_the_acceptors_that_fail(box):
     terminal = start(box, *PAXOS, "--seed", 1).out
     terminal.shows("^..:..:.. node . is the leader, in ballot [0-9]")

@@ -209,7 +209,7 @@ void warn(const Settings& settings, const std::string& text) {
 }
 
 int fail(const Settings& settings, const std::string& why) {
-  host::print_error({settings.command(), ": ", why});
+  host::print_fitted_error({settings.command(), ": ", why});
   return exit_failed;
 }
 
@@ -380,19 +380,23 @@ void Run::stop(std::function<void()> stopped) {
 Result<> may_start(const Settings& settings) {
   const cluster::Plan& plan = settings.options.plan;
   if (cluster::connect_control(plan.dir)) {
-    return Error{
-        "a cluster runs in " + plan.dir + " already" +
-        (settings.by_hand ? ": use that one, or stop it with Ctrl-C in its terminal" : "")};
+    const std::string advice = cluster::advice_on_cluster_in(
+        plan.dir, "use that one, or stop it with Ctrl-C in its terminal");
+    return Error{"a cluster runs in " + plan.dir + " already" +
+                 (settings.by_hand ? ": " + advice : "")};
   }
   const auto port = cluster::usual_port_in_use(plan);
   if (!port) {
     return {};
   }
   const std::vector<std::string> running = cluster::running_by_hand();
+  const std::string advice = running.empty()
+                                 ? "Stop the server that has it"
+                                 : "The cluster in " + running.front() + " still runs: " +
+                                       cluster::advice_on_cluster_in(
+                                           running.front(), "stop it with Ctrl-C in its terminal");
   return Error{fmt::format("port {} is in use. {}, or take other ports with --base-port 0{}", *port,
-                           running.empty() ? "Stop the server that has it"
-                                           : "The cluster in " + running.front() +
-                                                 " still runs: stop it with Ctrl-C in its terminal",
+                           advice,
                            settings.by_hand ? " (for make run: FLAGS='--base-port 0')" : "")};
 }
 
