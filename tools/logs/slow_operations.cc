@@ -3,25 +3,13 @@
 #include <algorithm>
 #include <cstdint>
 
+#include "common/core/text/shell_word.h"
+
 namespace kv::logs {
 namespace {
 
 bool faster(const Notable& one, const Notable& other) {
   return one.latency_ns > other.latency_ns;  // so that the fastest is on top of the heap
-}
-
-/// Quotes a text for a shell: as one word, without commands.
-std::string shell_word(std::string_view text) {
-  constexpr std::string_view plain =
-      "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-./:,+@";
-  if (!text.empty() && text.find_first_not_of(plain) == std::string_view::npos) {
-    return std::string{text};
-  }
-  std::string word = "'";
-  for (const char byte : text) {
-    word += byte == '\'' ? std::string{"'\\''"} : std::string{byte};
-  }
-  return word + "'";
 }
 
 }  // namespace

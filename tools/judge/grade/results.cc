@@ -2,13 +2,13 @@
 
 #include <fmt/format.h>
 
-#include <cctype>
 #include <cerrno>
 #include <cstdio>
 #include <cstring>
 #include <fstream>
 #include <sstream>
 
+#include "common/core/text/shell_word.h"
 #include "tools/judge/excerpt.h"
 
 namespace kv::judge {
@@ -17,17 +17,6 @@ namespace {
 /// Stalls explain a lack of progress if they took this part of its time: 1 s of 15 s.
 constexpr int stalled_part = 15;
 constexpr std::size_t faults_told_max = 6;
-
-std::string shell_word(const std::string& word) {
-  std::string quoted;
-  bool is_plain = !word.empty();
-  for (const char byte : word) {
-    is_plain &= std::isalnum(static_cast<unsigned char>(byte)) != 0 ||
-                std::string_view{"+,-./:=@_"}.find(byte) != std::string_view::npos;
-    quoted += byte == '\'' ? R"('\'')" : std::string{byte};
-  }
-  return is_plain ? word : "'" + quoted + "'";
-}
 
 /// "n1, n2 and n3"
 std::string names_in_prose(const Nodes& nodes) {

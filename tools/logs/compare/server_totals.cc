@@ -16,27 +16,16 @@ constexpr std::uint64_t extrapolation_max = 4;
 /// So few uncounted writes, as one in this number, change no figure much.
 constexpr std::uint64_t negligible_one_in = 20;
 
-void add_totals(Totals& sum, const Totals& more) {
-  sum.messages += more.messages;
-  sum.bytes += more.bytes;
-  sum.records += more.records;
-  sum.syncs += more.syncs;
-  sum.write_messages += more.write_messages;
-  sum.write_bytes += more.write_bytes;
-  sum.write_syncs += more.write_syncs;
-  sum.write_requests += more.write_requests;
-}
-
-Totals totals_in(std::string_view fields) {
-  return {.messages = number_in(fields, "messages_sent"),
-          .bytes = number_in(fields, "bytes_sent"),
-          .records = number_in(fields, "records"),
-          .syncs = number_in(fields, "syncs"),
-          .write_messages = number_in(fields, "write_messages"),
-          .write_bytes = number_in(fields, "write_bytes"),
-          .write_syncs = number_in(fields, "write_syncs"),
-          .write_requests = number_in(fields, "write_requests")};
-}
+/// The fields of a `totals` line.
+constexpr std::pair<std::string_view, std::uint64_t Totals::*> counts[] = {
+    {"messages_sent", &Totals::messages},
+    {"bytes_sent", &Totals::bytes},
+    {"records", &Totals::records},
+    {"syncs", &Totals::syncs},
+    {"write_messages", &Totals::write_messages},
+    {"write_bytes", &Totals::write_bytes},
+    {"write_syncs", &Totals::write_syncs},
+    {"write_requests", &Totals::write_requests}};
 
 }  // namespace
 
@@ -53,7 +42,10 @@ void ServerTotals::line(Micros at, std::uint32_t node, std::string_view fields) 
   }
   counted.told_at = at;
   counts_writes_apart_ &= find_field(fields, "write_syncs").has_value();
-  const Totals now = totals_in(fields);
+  Totals now;
+  for (const auto& [name, count] : counts) {
+    now.*count = number_in(fields, name);
+  }
   const auto is_less_than = [&now](const Totals& before) {
     return now.messages < before.messages || now.records < before.records ||
            now.syncs < before.syncs;
@@ -69,7 +61,9 @@ Totals ServerTotals::sum() const {
   Totals sum;
   for (const auto& [node, counted] : nodes_) {
     for (const Process& process : counted.processes) {
-      add_totals(sum, process.totals);
+      for (const auto& [name, count] : counts) {
+        sum.*count += process.totals.*count;
+      }
     }
   }
   return sum;

@@ -15,7 +15,6 @@
 #include "tools/logs/files/log_lines.h"
 #include "tools/logs/model/cluster_state.h"
 #include "tools/logs/model/message.h"
-#include "tools/logs/model/run_facts.h"
 #include "tools/logs/model/step.h"
 
 namespace kv::logs {
