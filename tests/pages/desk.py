@@ -113,7 +113,7 @@ class Desk:
         terminal = Terminal(command, typed, self.environment, self.size)
         self.terminals.append(terminal)
         # The demo shows the lines of its clusters, and goes on.
-        terminal.wait_for(lambda line: line.split()[:1] == ["ready"] and not command.startswith("make demo"))
+        terminal.wait_for(lambda line: re.match(r"ready\s", line) and not command.startswith("make demo"))
         return terminal
 
     def stop_servers(self):
