@@ -254,7 +254,8 @@ class Dispatcher {
   }
 
   /// Adds a handler that takes and returns bytes. Throws std::invalid_argument, as serve() and
-  /// serve_late() do, unless the method has a name, a handler and an unused ID below methods_max.
+  /// serve_late() do, unless the method has a name and an unused ID below methods_max. With an
+  /// empty handler, each call fails as `internal`.
   void add(std::uint16_t id, std::string_view name, Safety safety, Placement placement,
            AnyHandler handler);
   static constexpr std::uint16_t methods_max = 1'024;

@@ -31,9 +31,6 @@ void Dispatcher::add(std::uint16_t id, std::string_view name, Safety safety, Pla
   if (name.empty()) {
     reject_method(id, "needs a name");
   }
-  if (std::visit([](const auto& function) { return !function; }, handler)) {
-    reject_method(id, "has an empty handler");
-  }
   Core& core = *core_;
   const MutexLock lock{core.mutex_};
   if (const Entry* const other = core.entry_of(id)) {

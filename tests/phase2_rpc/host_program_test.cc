@@ -412,10 +412,19 @@ BOOST_AUTO_TEST_CASE(a_forked_child_may_destroy_its_copies) {
   BOOST_TEST(driven->counts().connected == 1U);
 }
 
-BOOST_AUTO_TEST_CASE(an_empty_handler_is_refused) {
-  Dispatcher dispatcher{nullptr, nullptr};
-  BOOST_CHECK_THROW(dispatcher.add(extra.id, extra.name, extra.safety, {}, Dispatcher::Handler{}),
-                    std::invalid_argument);
+BOOST_AUTO_TEST_CASE(an_empty_handler_fails_each_call_of_its_method) {
+  const Dispatcher::AnyHandler handlers[] = {Dispatcher::Handler{}, Dispatcher::LateHandler{},
+                                             Dispatcher::DirectHandler{}};
+  for (const Dispatcher::AnyHandler& empty : handlers) {
+    for (const Where where : {Where::reading_thread, Where::pool}) {
+      World world;
+      world.service.dispatcher.add(extra.id, extra.name, extra.safety, {.where = where}, empty);
+      RpcClient client{world.to_server(), {}};
+      BOOST_TEST((result_of(client, extra).code == Code::internal));
+      BOOST_TEST((result_of(client, extra).code == Code::internal));
+      BOOST_TEST(serves(client));
+    }
+  }
 }
 
 BOOST_AUTO_TEST_SUITE_END()
