@@ -1,12 +1,17 @@
 // Sets up jemalloc in a server, before main(). allocator.cmake says which programs link this file.
 #include <jemalloc/jemalloc.h>
+#include <link.h>
 #include <sys/mman.h>
 
 #include <cstddef>
+#include <cstdlib>
+#include <cstring>
 #include <exception>
 #include <new>
+#include <string>
 #include <utility>
 
+#include "common/core/check.h"
 #include "common/store/table/value_memory.h"
 
 /// The environment variable MALLOC_CONF overrides each of these.
@@ -24,6 +29,17 @@ const char* malloc_conf =
 
 namespace {
 
+/// valgrind replaces malloc(), but does not know jemalloc's own functions and its thread.
+bool is_under_valgrind = false;
+
+/// valgrind's header could tell too, but it may be installed after the build.
+bool has_valgrinds_library() {
+  const auto is_valgrinds = [](dl_phdr_info* library, std::size_t, void*) {
+    return std::strstr(library->dlpi_name, "/vgpreload_core-") != nullptr ? 1 : 0;
+  };
+  return ::dl_iterate_phdr(is_valgrinds, nullptr) != 0;
+}
+
 /// If `ulimit -v` has left no space for the first thread's cache, jemalloc crashes in the next
 /// allocation. This runs after before_main.h, whose handler finds ENOMEM in errno, and says so.
 [[gnu::constructor(102)]] void ensure_address_space() {
@@ -35,25 +51,79 @@ namespace {
   ::munmap(space, bytes);
 }
 
+template <typename Value>
+Value read_setting(const char* name) {
+  Value value{};
+  std::size_t bytes = sizeof(Value);
+  kv::check(mallctl(name, &value, &bytes, nullptr, 0) == 0);
+  return value;
+}
+
+/// Returns true if it fails. jemalloc's own hook maps the pages anew, and so they lose `thp:never`.
+bool commit_pages(extent_hooks_t*, void* extent, std::size_t, std::size_t offset, std::size_t bytes,
+                  unsigned) {
+  return ::mprotect(static_cast<char*>(extent) + offset, bytes, PROT_READ | PROT_WRITE) != 0;
+}
+
+/// Allows every merge of neighbours. jemalloc's own hook must not be copied: in version 5.3.0 it
+/// sets up the thread's cache, under a lock that this needs too. So a thread whose first call is
+/// free() would wait for ever, and soon all others.
+bool merge_extents(extent_hooks_t*, void*, std::size_t, void*, std::size_t, bool, unsigned) {
+  return false;
+}
+
+/// If vm.overcommit_memory is 2, or hidden as by systemd's ProcSubset=pid, jemalloc decommits free
+/// pages: it puts a new mapping over them. Each gap in the heap then costs two of the process's
+/// 65,530 mappings, and at that limit allocations fail. Without the hooks that change mappings,
+/// jemalloc returns free pages by madvise(), as it does elsewhere.
+void keep_mappings_whole() {
+  static extent_hooks_t hooks = *read_setting<extent_hooks_t*>("arena.0.extent_hooks");
+  hooks.dalloc = nullptr;
+  hooks.decommit = nullptr;
+  hooks.commit = commit_pages;
+  hooks.merge = merge_extents;
+  // MALLOC_CONF may ask for more arenas. One more has the blocks from 8 MiB on, which are few.
+  for (unsigned arena = 0; arena < read_setting<unsigned>("opt.narenas"); ++arena) {
+    const std::string name = "arena." + std::to_string(arena) + ".extent_hooks";
+    extent_hooks_t* ours = &hooks;
+    if (mallctl(name.c_str(), nullptr, nullptr, &ours, sizeof(extent_hooks_t*)) != 0) {
+      std::terminate();  // there is no memory for this arena
+    }
+  }
+}
+
 /// Starts the thread that returns free pages while the server is idle. If the system refuses it, it
 /// also refuses the server's first own thread, and the server says in one line what to do. So
 /// jemalloc stays silent here.
-[[gnu::constructor]] void start_background_thread() {
+void start_background_thread() {
   const auto print = std::exchange(malloc_message, [](void*, const char*) {});
   bool is_on = true;
   mallctl("background_thread", nullptr, nullptr, &is_on, sizeof is_on);
   malloc_message = print;
 }
 
+/// After before_main.h and allocator_clock.cc, and before a static object can hold a value.
+[[gnu::constructor(104)]] void set_up_jemalloc() {
+  is_under_valgrind = has_valgrinds_library();
+  if (!is_under_valgrind) {
+    keep_mappings_whole();
+    start_background_thread();
+  }
+}
+
 }  // namespace
 
 void* kv::allocate_value(std::size_t bytes) {
-  void* const memory = mallocx(bytes, 0);
+  void* const memory = is_under_valgrind ? std::malloc(bytes) : mallocx(bytes, 0);
   return memory != nullptr ? memory : throw std::bad_alloc{};
 }
 
 /// The pages of a growing collection move from size to size. The thread's cache would fill their
 /// old places again, and keep half-empty slabs alive: a large hash would take a third more.
 void kv::free_value(void* memory) {
-  dallocx(memory, MALLOCX_TCACHE_NONE);
+  if (is_under_valgrind) {
+    std::free(memory);
+  } else {
+    dallocx(memory, MALLOCX_TCACHE_NONE);
+  }
 }

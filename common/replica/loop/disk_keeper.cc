@@ -106,8 +106,9 @@ void DiskKeeper::watch_replica(Instant now) {
     footprint_ = *footprint;
     has_footprint_ = true;
   }
-  if (const std::uint64_t next = journal_.next_record();
-      std::exchange(next_record_, next) != next) {
+  // With != on the optional itself, GCC compares its unset value first, and memcheck reports that.
+  if (const std::uint64_t next = journal_.next_record(); next_record_.value_or(next + 1) != next) {
+    next_record_ = next;
     written_at_ = now;
     idle_snapshots_ = 0;
   }
