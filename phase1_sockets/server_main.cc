@@ -90,7 +90,8 @@ int run(Settings& settings) {
                                            .context = "phase=1",
                                            .level = settings.server.log_level,
                                            .steps = settings.server.log_steps,
-                                           .on_lines = display.log_observer()});
+                                           .on_lines = display.log_observer(),
+                                           .hidden_from_others = settings.server.guards_keys()});
   if (!opened_log) {
     return fail(opened_log.error());
   }

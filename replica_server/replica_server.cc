@@ -173,7 +173,8 @@ Result<> ReplicaServer::Parts::open_log() {
   auto opened = host::Log::open({.path = flags.server.log,
                                  .context = log_context(program, flags.server),
                                  .level = flags.server.log_level,
-                                 .steps = flags.server.log_steps});
+                                 .steps = flags.server.log_steps,
+                                 .hidden_from_others = flags.server.guards_keys()});
   if (!opened) {
     return opened.error();
   }
@@ -485,7 +486,6 @@ RpcServer::Options ReplicaServer::Parts::rpc_options() const {
   options.listen = flags.server.rpc;
   options.connections_max = flags.connections_max;
   options.peer_connections_max = 64;
-  options.tls = flags.server.security.tls;
   options.insecure = flags.server.security.insecure;
   options.credentials = credentials;
   options.core.memory = flags.cluster;  // replicas share the memory of operations

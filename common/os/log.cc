@@ -129,8 +129,12 @@ struct Log::Sink : spdlog::sinks::base_sink<spdlog::details::null_mutex> {
   }
   void flush_() override {}
 
+  Result<> open(const std::string& path) {
+    return file.open(path, options.for_owner_alone, options.hidden_from_others);
+  }
+
   void reopen() {
-    if (const auto opened = file.open(path_to_reopen, options.for_owner_alone); !opened) {
+    if (const auto opened = open(path_to_reopen); !opened) {
       print_warning({"log: ", opened.error().message, "; continuing in the old file"});
     }
   }
@@ -301,7 +305,7 @@ class Log::SharedBatch {
 
 Result<std::unique_ptr<Log>> Log::open(const Options& options) {
   auto sink = std::make_shared<Sink>(options);
-  if (const auto opened = sink->file.open(options.path, options.for_owner_alone); !opened) {
+  if (const auto opened = sink->open(options.path); !opened) {
     return opened.error();
   }
   return std::unique_ptr<Log>{new Log{options, std::move(sink)}};

@@ -56,6 +56,9 @@ class Log {
     bool steps = false;
     /// Gets each batch of whole lines after the file, on the writing thread. It must never wait.
     std::function<void(std::string_view lines)> on_lines{};
+    /// Only the owner and the group may use the file, since it has keys. A file that exists already
+    /// loses the access of others; if that fails, standard error has the reason.
+    bool hidden_from_others = false;
   };
 
   /// How many batches may wait, whatever their size.

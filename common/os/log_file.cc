@@ -13,6 +13,7 @@
 #include <utility>
 
 #include "common/os/clock.h"
+#include "common/os/process/standard_output.h"
 
 namespace kv::host {
 namespace {
@@ -46,7 +47,14 @@ void end_last_line(const std::string& path, int log, off_t size) {
   }
 }
 
-Result<Descriptor> open_to_append(const std::string& path, bool for_owner_alone) {
+/// The file may be older than the server's password, or logrotate may have made it.
+void hide_from_others(const std::string& path, int log, mode_t mode) {
+  if ((mode & S_IRWXO) != 0 && ::fchmod(log, mode & (S_IRWXU | S_IRWXG)) != 0) {
+    print_warning({"log: cannot hide ", path, " from other users: ", std::strerror(errno)});
+  }
+}
+
+Result<Descriptor> open_to_append(const std::string& path, mode_t mode) {
   const auto folder = std::filesystem::path{path}.parent_path();
   std::error_code error;
   if (!folder.empty() && !std::filesystem::create_directories(folder, error) && error) {
@@ -54,7 +62,7 @@ Result<Descriptor> open_to_append(const std::string& path, bool for_owner_alone)
   }
   // Without O_NONBLOCK, opening a pipe would wait for a reader.
   constexpr int flags = O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC | O_NONBLOCK | O_NOCTTY;
-  Descriptor file{::open(path.c_str(), flags, for_owner_alone ? 0600 : 0644)};
+  Descriptor file{::open(path.c_str(), flags, mode)};
   if (!file.open()) {
     const char* const reason = errno == ENXIO ? "nothing reads this pipe" : std::strerror(errno);
     return Error{"cannot open log " + path + ": " + reason};
@@ -82,10 +90,10 @@ const char* why_not_written(ssize_t result) {
 
 }  // namespace
 
-Result<> LogFile::open(const std::string& path, bool for_owner_alone) {
+Result<> LogFile::open(const std::string& path, bool for_owner_alone, bool hidden_from_others) {
   int number = standard_descriptor_of(path);
   if (number < 0) {
-    auto file = open_to_append(path, for_owner_alone);
+    auto file = open_to_append(path, for_owner_alone ? 0600 : hidden_from_others ? 0640 : 0644);
     if (!file) {
       return file.error();
     }
@@ -97,6 +105,9 @@ Result<> LogFile::open(const std::string& path, bool for_owner_alone) {
   on_disk_ = ::fstat(number, &status) == 0 && S_ISREG(status.st_mode);
   has_reader_ = S_ISFIFO(status.st_mode) || S_ISSOCK(status.st_mode) || ::isatty(number) == 1;
   if (on_disk_ && opened_.open()) {
+    if (hidden_from_others) {
+      hide_from_others(path, number, status.st_mode);
+    }
     end_last_line(path, number, status.st_size);
     torn_ = false;
   } else if (on_disk_) {

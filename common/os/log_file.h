@@ -24,7 +24,8 @@ class LogFile {
   static constexpr Duration turn_timeout = std::chrono::seconds{1};
 
   /// "-" is standard error. Creates missing folders. If it fails, a file that was open stays open.
-  Result<> open(const std::string& path, bool for_owner_alone);
+  /// Log::Options describes the two switches.
+  Result<> open(const std::string& path, bool for_owner_alone, bool hidden_from_others = false);
 
   /// Returns how many bytes of `lines` were written. If that is less than all, `why` has the
   /// reason. A line that a full disk cut is taken back.

@@ -37,7 +37,6 @@ struct RpcSide {
                 .threads = settings.server.threads,
                 .spin = settings.spin,
                 .connections_max = settings.connections_max,
-                .tls = settings.server.security.tls,
                 .insecure = settings.server.security.insecure,
                 .credentials = credentials},
                dispatcher,
@@ -156,7 +155,8 @@ int run_service(const ServiceProgram& program, const ServiceSettings& settings) 
                                            .context = program.log_context,
                                            .level = settings.server.log_level,
                                            .steps = settings.server.log_steps,
-                                           .on_lines = display.log_observer()});
+                                           .on_lines = display.log_observer(),
+                                           .hidden_from_others = settings.server.guards_keys()});
   if (!opened_log) {
     return fail(opened_log.error());
   }

@@ -60,6 +60,9 @@ struct ServerFlags {
   ByteCount read_ahead_max{256 * 1024 * 1024};
 
   bool has_port_argument = false;  // as in `phase1_server 32000`
+
+  /// Whether there is a password or TLS.
+  bool guards_keys() const { return !password_file.empty() || security.tls.wanted(); }
 };
 
 /// Declares the flags of `phase`. After parse(), `log` and `data` are set, and --peers includes
@@ -71,7 +74,7 @@ void add_server_flags(Flags& flags, Phase phase, ServerFlags& target,
 CredentialFiles credential_files_of(const ServerFlags& flags);
 
 /// A warning for each port that serves keys without the password or the certificate that the flags
-/// require at another port.
+/// require at another port. If no port uses the certificate, each port with keys gets a warning.
 std::vector<std::string> open_port_warnings(const ServerFlags& flags);
 
 }  // namespace kv::host
