@@ -68,7 +68,8 @@ struct FrontDoorOptions {
   ExpirySweeper::Pace sweeps;
   /// Adds the service's numbers to /metrics and /status. Loop 0's thread calls it.
   std::function<void(std::vector<host::Metric>&)> more_figures;
-  /// If these are set, they replace `password` and the files in `security`.
+  /// Where they have no password or no TLS, `password` and `security` apply. If both have one, they
+  /// must agree, or open() fails.
   std::shared_ptr<host::Credentials> credentials;
   std::vector<std::string> open_port_warnings;  // start() logs these
   /// Receives the warnings about access that the log gets too. Any thread may call it.

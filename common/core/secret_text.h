@@ -43,4 +43,9 @@ inline std::vector<ByteView> values_of_secret(ByteView text) {
   return values;
 }
 
+inline bool share_a_value(ByteView one, ByteView other) {
+  const auto values = values_of_secret(one);
+  return std::ranges::find_first_of(values, values_of_secret(other)) != values.end();
+}
+
 }  // namespace kv

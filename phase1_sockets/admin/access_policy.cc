@@ -8,20 +8,38 @@
 namespace kv::sockets {
 
 Result<> AccessPolicy::open(commands::Server& server) {
-  if (!options_.credentials) {
+  credentials_ = options_.credentials;
+  if (!credentials_) {
     auto read = host::Credentials::read({.tls = options_.security.tls});
     if (!read) {
       return read.error();
     }
     credentials_ = std::move(*read);
-    server.password = options_.password;
-    return {};
   }
-  credentials_ = options_.credentials;
+  if (credentials_->files().password.empty()) {
+    server.password = options_.password;
+    return open_tls();
+  }
   server.password = credentials_->password();
+  if (!options_.password.empty() && options_.password != server.password) {
+    return Error{"the options password and credentials have different passwords: give only one"};
+  }
   server.current_password = [credentials = credentials_] { return credentials->password(); };
-  if (credentials_->files().password_guards_all) {
+  if (credentials_->guards_all_ports()) {
     line_password_ = [&server](ByteView guess) { return server.is_password(guess); };
+  }
+  return open_tls();
+}
+
+Result<> AccessPolicy::open_tls() {
+  auto opened =
+      host::choose_tls(options_.security.tls, host::TlsSide::server, credentials_->server_tls());
+  if (!opened) {
+    return opened.error();
+  }
+  tls_ = std::move(*opened);
+  if (!tls_ && (options_.tls_ports.tcp || options_.tls_ports.http)) {  // the others are the default
+    return Error{"the option tls_ports names a port, but there is no certificate"};
   }
   return {};
 }
@@ -33,11 +51,11 @@ boost::asio::ssl::context* AccessPolicy::tls_for(Protocol protocol) const {
   const bool wanted = protocol == Protocol::line   ? ports.tcp
                       : protocol == Protocol::resp ? ports.resp
                                                    : ports.memcache;
-  return wanted ? credentials_->server_tls().get() : nullptr;
+  return wanted ? tls_.get() : nullptr;
 }
 
 host::Credentials::TlsContext AccessPolicy::tls_for_http() const {
-  return options_.tls_ports.http ? credentials_->server_tls() : nullptr;
+  return options_.tls_ports.http ? tls_ : nullptr;
 }
 
 Result<> AccessPolicy::may_listen(Protocol protocol, const host::SocketAddress& bound) const {
@@ -45,7 +63,7 @@ Result<> AccessPolicy::may_listen(Protocol protocol, const host::SocketAddress& 
     return {};
   }
   const std::string is_exposed = host::to_text(bound) + " is for other machines too";
-  if (credentials_->files().password_guards_all) {
+  if (credentials_->guards_all_ports()) {
     const std::string port{flag_of(protocol)};
     return Error{"--" + port + " " + is_exposed +
                  ", and the password would cross the network in plain: give TLS with " + port +

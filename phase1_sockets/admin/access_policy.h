@@ -40,7 +40,8 @@ class AccessPolicy {
   /// `log` must outlive it.
   AccessPolicy(Options options, host::Log& log) : options_(std::move(options)), log_(log) {}
 
-  /// Reads the TLS files unless the options have credentials, and gives `server` the password.
+  /// Reads the TLS files unless the credentials have them, and gives `server` the password. Fails
+  /// if a setting would have no effect.
   Result<> open(commands::Server& server);
 
   /// Returns null if this protocol's port is not encrypted.
@@ -49,7 +50,7 @@ class AccessPolicy {
   /// The result is empty if the line protocol asks for no password.
   const PasswordCheck& line_password() const { return line_password_; }
   /// Returns true if a password rules out all datagrams.
-  bool closes_udp() const { return credentials_->files().password_guards_all; }
+  bool closes_udp() const { return credentials_->guards_all_ports(); }
   /// Fails if other machines can reach `bound`, and it lacks the protection for that.
   Result<> may_listen(Protocol protocol, const host::SocketAddress& bound) const;
 
@@ -69,12 +70,14 @@ class AccessPolicy {
   std::string why_unusable() const { return credentials_->why_unusable(); }
 
  private:
+  Result<> open_tls();
   void report_certificate_trouble();
   void report(Level level, std::string_view event, const std::string& why) const;
 
   const Options options_;
   host::Log& log_;
   std::shared_ptr<host::Credentials> credentials_;
+  host::Credentials::TlsContext tls_;  // null: none
   PasswordCheck line_password_;
   std::atomic<bool> reload_failed_{false};
 

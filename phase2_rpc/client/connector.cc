@@ -28,19 +28,16 @@ Connector::Connector(Owner& stub, const RpcClient::Options& options, RpcLoop& lo
       runner_(loop.runner()),
       random_(random),
       core_options_(options.core),
-      tls_(options.tls_context),
       dialer_(loop_),
       back_off_(options.back_off) {
   if (options.servers.empty()) {
     status_.why_unusable = "the RPC client's option servers is empty";
   } else if (options.core.calls_in_flight_max == 0) {
     status_.why_unusable = "the RPC client's option calls_in_flight_max must be at least 1";
-  } else if (!tls_ && options.tls.wanted()) {
-    if (auto opened = host::open_tls(options.tls, host::TlsSide::client)) {
-      tls_ = std::move(*opened);
-    } else {
-      status_.why_unusable = opened.error().message;
-    }
+  } else if (auto tls = host::choose_tls(options.tls, host::TlsSide::client, options.tls_context)) {
+    tls_ = std::move(*tls);
+  } else {
+    status_.why_unusable = tls.error().message;
   }
   if (!options.secret.empty()) {
     core_options_.prove = [this](ByteView nonce) { return prove_secret(options_.secret, nonce); };

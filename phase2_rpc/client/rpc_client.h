@@ -93,6 +93,7 @@ class RpcClient {
     /// Only servers that ask for a password check it. If it is wrong, calls end as unauthenticated.
     std::string password = {};
     /// Clients can share a context from host::open_tls(). If it is null, this client reads `tls`.
+    /// If both are set, they must agree, or the client is unusable.
     std::shared_ptr<boost::asio::ssl::context> tls_context = {};
   };
   using Notice = std::function<void(Level level, std::string_view fields)>;

@@ -16,6 +16,7 @@
 #include "common/core/check.h"
 #include "common/core/mutex.h"
 #include "common/core/result.h"
+#include "common/core/secret_text.h"
 #include "common/kv/failure_reason.h"
 #include "common/os/guest/forks.h"
 #include "common/os/net/listen.h"
@@ -103,19 +104,38 @@ Result<> RpcServer::Impl::bind() {
   if (options.core.calls_in_flight_max == 0) {
     return Error{"the RPC server's option calls_in_flight_max must be at least 1"};
   }
+  if (Result<> usable = check_secret(); !usable) {
+    return usable;
+  }
   const Result<> opened = open_tls();
   return opened ? listen() : opened;
 }
 
+/// A secret from a file comes first, because a reload may change it.
+std::string RpcServer::Impl::secret() const {
+  const bool is_from_credentials =
+      options.credentials &&
+      (options.secret.empty() || !options.credentials->files().secret.empty());
+  return is_from_credentials ? options.credentials->peer_secret() : options.secret;
+}
+
+Result<> RpcServer::Impl::check_secret() const {
+  if (options.secret.empty() || !options.credentials) {
+    return {};
+  }
+  if (options.secret != secret()) {
+    return Error{"the options secret and credentials have different secrets: give only one"};
+  }
+  if (options.credentials->guards_all_ports() &&
+      share_a_value(options.secret, options.credentials->password())) {
+    return Error{"the option secret is the password too, so every caller would be trusted"};
+  }
+  return {};
+}
+
 Result<> RpcServer::Impl::open_tls() {
-  if (options.credentials) {
-    tls = options.credentials->server_tls();
-    return {};
-  }
-  if (!options.tls.wanted()) {
-    return {};
-  }
-  auto opened = host::open_tls(options.tls, host::TlsSide::server);
+  auto opened = host::choose_tls(options.tls, host::TlsSide::server,
+                                 options.credentials ? options.credentials->server_tls() : nullptr);
   if (!opened) {
     return opened.error();
   }
@@ -129,8 +149,7 @@ Result<> RpcServer::Impl::listen() {
     return addresses.error();
   }
   for (const host::SocketAddress& each : *addresses) {
-    if (std::string why = host::why_not_in_plain(each, options.tls, options.insecure || tls);
-        !why.empty()) {
+    if (std::string why = host::why_not_in_plain(each, {}, options.insecure || tls); !why.empty()) {
       return Error{std::move(why)};
     }
   }
@@ -257,7 +276,7 @@ ServerCore::Options RpcServer::Impl::core_options() const {
   if (core.memory.empty()) {
     core.memory = memory_of_this_boot;
   }
-  const bool has_password = options.credentials && options.credentials->files().password_guards_all;
+  const bool has_password = options.credentials && options.credentials->guards_all_ports();
   const bool has_secret = !secret().empty();
   if (has_secret || has_password) {
     core.nonce = draw_nonce();

@@ -53,8 +53,9 @@ class RpcServer {
     host::TlsFiles tls;
     bool insecure = false;  // allows other machines without TLS
     std::string secret;     // of the cluster; empty: no caller is trusted
-    /// If set, they take the place of `secret` and of the files in `tls`, and may have a password
-    /// that callers must prove.
+    /// A password that callers must prove, and TLS files and a secret that can be reloaded. Where
+    /// they have no TLS or no secret, the options above apply. If both have one, they must agree,
+    /// or the server does not start.
     std::shared_ptr<host::Credentials> credentials = {};
   };
   /// Receives log messages on the server's threads. Fields are in logfmt. It may be empty. If it

@@ -89,6 +89,7 @@ struct RpcServer::Impl : std::enable_shared_from_this<Impl> {
         user_notice(std::move(its_notice)) {}
 
   Result<> bind() QUINTET_REQUIRES(mutex);
+  Result<> check_secret() const;
   Result<> open_tls();
   Result<> listen();
   void open_loops(std::vector<host::Descriptor> sockets);
@@ -117,9 +118,7 @@ struct RpcServer::Impl : std::enable_shared_from_this<Impl> {
     }
   }
   ServerCore::Options core_options() const;
-  std::string secret() const {
-    return options.credentials ? options.credentials->peer_secret() : options.secret;
-  }
+  std::string secret() const;
 
   const Options options;
   const Bytes memory_of_this_boot = draw_nonce();

@@ -2,6 +2,8 @@
 #include <fcntl.h>
 #include <openssl/ssl.h>
 
+#include <fstream>
+
 #include <boost/asio/ssl/context.hpp>
 #include <boost/test/unit_test.hpp>
 
@@ -165,6 +167,42 @@ BOOST_AUTO_TEST_CASE(a_handshake_that_never_comes_has_a_deadline) {
   options.request_patience = std::chrono::milliseconds{20};
   DoorWorld world{options};
   BOOST_TEST(TcpTalk{world.door->resp()}.receive_until_closed() == "");
+}
+
+BOOST_AUTO_TEST_CASE(credentials_without_tls_and_a_password_leave_both_options_in_effect) {
+  host::Certificates certificates;
+  certificates.authority("ours");
+  FrontDoorOptions options = World::options(certificates.signed_by("ours", "server"));
+  options.password = "sesame";
+  options.credentials = must(host::Credentials::read({}));
+  DoorWorld world{options};
+  TcpTalk plain{world.door->resp()};
+  plain.send("AUTH sesame\r\nQUIT\r\n");
+  BOOST_REQUIRE(plain.receive_until_closed().find("OK") == std::string::npos);
+  TlsTalk talk{certificates.signed_by("ours", "client"), world.door->resp()};
+  BOOST_TEST(talk.ask("GET k\r\n", 7).starts_with("-NOAUTH"));
+}
+
+BOOST_AUTO_TEST_CASE(a_door_does_not_open_with_a_setting_that_would_have_no_effect) {
+  host::Certificates certificates;
+  certificates.authority("ours");
+  std::ofstream{certificates.file("password")} << "sesame";
+  PatientService service;
+  LogFile file{Level::info};
+  FrontDoorOptions options = World::options({});
+  options.udp = host::endpoint_off;
+  const auto refusal = [&] {
+    const auto door = FrontDoor::open(service, file.log(), options);
+    return door ? "" : door.error().message;
+  };
+  BOOST_TEST(refusal().starts_with("the option tls_ports names a port"));
+  options.credentials = must(host::Credentials::read(
+      {.tls = certificates.signed_by("ours", "one"), .password = certificates.file("password")}));
+  BOOST_TEST(refusal() == "");
+  options.security.tls = certificates.signed_by("ours", "other");
+  BOOST_TEST(refusal().starts_with("the options tls and credentials have different"));
+  options.password = "other";
+  BOOST_TEST(refusal().starts_with("the options password and credentials have different"));
 }
 
 BOOST_AUTO_TEST_SUITE_END()

@@ -305,6 +305,51 @@ BOOST_AUTO_TEST_CASE(without_tls_only_this_machine_is_served_unless_somebody_say
   BOOST_TEST(daring.start() == "");
 }
 
+BOOST_AUTO_TEST_CASE(a_server_with_a_setting_in_its_options_and_its_credentials_needs_them_equal) {
+  host::Certificates certificates;
+  certificates.authority("ours");
+  const host::TlsFiles files = certificates.signed_by("ours", "server");
+  std::ofstream{certificates.file("password")} << "sesame";
+  std::ofstream{certificates.file("secret")} << "shibboleth";
+  host::CredentialFiles shared{.tls = files,
+                               .password = certificates.file("password"),
+                               .secret = certificates.file("secret")};
+  Dispatcher dispatcher{nullptr, nullptr};
+  const auto start = [&](const host::TlsFiles& tls, const std::string& secret) {
+    const RpcServer::Options options{.listen = {.host = "127.0.0.1", .port = 0},
+                                     .tls = tls,
+                                     .secret = secret,
+                                     .credentials = must(host::Credentials::read(shared))};
+    return RpcServer{options, dispatcher, {}}.start();
+  };
+  host::TlsFiles other = files;
+  other.key = certificates.file("./") + std::filesystem::path{files.key}.filename().string();
+  BOOST_TEST(start(other, "shibboleth") == "");
+  other.authority = certificates.authority("theirs");
+  BOOST_TEST(start(other, "").starts_with("the options tls and credentials have different"));
+  BOOST_TEST(start({}, "other").starts_with("the options secret and credentials have different"));
+  shared.tls.client_certificates_optional = true;
+  BOOST_TEST(start(files, "").starts_with("the options tls and credentials have different"));
+  shared.secret.clear();
+  BOOST_TEST(start({}, "sesame").starts_with("the option secret is the password too"));
+}
+
+BOOST_AUTO_TEST_CASE(a_client_is_unusable_if_its_shared_context_lacks_one_of_its_settings) {
+  host::Certificates certificates;
+  certificates.authority("ours");
+  const host::TlsFiles files = certificates.signed_by("ours", "client");
+  RpcClient::Options options{.servers = {{.host = "127.0.0.1", .port = 1}},
+                             .drive = RpcClient::Drive::caller,  // it connects only for a call
+                             .tls = files,
+                             .tls_context = must(host::open_tls(files, host::TlsSide::client))};
+  const auto why_unusable = [&options] { return RpcClient{options, {}}.why_unusable(); };
+  BOOST_TEST(why_unusable() == "");
+  options.tls.name = "server";
+  BOOST_TEST(why_unusable().starts_with("the options tls and tls_context have different"));
+  options.tls = {.authority = certificates.authority("theirs")};
+  BOOST_TEST(why_unusable().starts_with("the options tls and tls_context have different"));
+}
+
 BOOST_AUTO_TEST_SUITE_END()
 
 }  // namespace kv::rpc

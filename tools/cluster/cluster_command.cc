@@ -21,6 +21,7 @@
 #include "tools/cluster/control/control_server.h"
 #include "tools/cluster/control/member_commands.h"
 #include "tools/cluster/control/role_calls.h"
+#include "tools/cluster/etcd_replica.h"
 #include "tools/cluster/faults/fault_player.h"
 #include "tools/cluster/narrator.h"
 #include "tools/cluster/own_folder.h"
@@ -312,6 +313,9 @@ void Run::on_ready(const std::vector<NodeId>& silent) {
   for (const NodeId node : silent) {
     warn(settings_, cluster::text_of(node) + " cannot serve yet; see " +
                         cluster::log_file(cluster_->plan(), node));
+  }
+  if (const std::string open = cluster::open_etcd_warning(cluster_->plan()); !open.empty()) {
+    warn(settings_, open);
   }
   std::string text;
   for (const NodeId node : cluster_->members()) {

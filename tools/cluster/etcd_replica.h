@@ -6,6 +6,8 @@
 // one in its own folder.
 #pragma once
 
+#include <string>
+
 #include "common/core/result.h"
 #include "tools/cluster/cluster_plan.h"
 #include "tools/cluster/faults/fault_proxy.h"
@@ -15,6 +17,9 @@ namespace kv::cluster {
 
 /// Fails if etcd or the gateway is missing, or a socket can't be opened. The data folders exist.
 Result<> connect_etcd_members(const Plan& plan, FaultProxy& proxy);
+
+/// Says that etcd's ports are open, if the gateways have a password or TLS. Otherwise it is empty.
+std::string open_etcd_warning(const Plan& plan);
 
 ReplicaProcess::Launch etcd_launch_of(const Plan& plan, NodeId node);
 

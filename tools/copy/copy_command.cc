@@ -23,8 +23,6 @@ constexpr Duration progress_interval = std::chrono::seconds{5};
 struct AccessFlags {
   std::string password_file;
   host::TlsFiles tls;
-
-  bool has_tls() const { return tls.wanted() || !tls.name.empty(); }
 };
 
 struct SideFlags {
@@ -82,7 +80,7 @@ std::string complete_side(SideFlags& side, const AccessFlags& both) {
     return side.argument + " names a user: give " + side.password_flag;
   }
   if (!side.url.has_tls) {
-    return access.has_tls() ? side.prefix + "tls-* needs rediss:// in " + side.argument : "";
+    return access.tls.wanted() ? side.prefix + "tls-* needs rediss:// in " + side.argument : "";
   }
   fill_if_empty(access.tls.authority, both.tls.authority);
   fill_if_empty(access.tls.certificate, both.tls.certificate);
@@ -99,7 +97,7 @@ std::string complete_side(SideFlags& side, const AccessFlags& both) {
 }
 
 std::string why_flags_conflict(const CopyFlags& given) {
-  if (given.both.has_tls() && !given.from.url.has_tls && !given.to.url.has_tls) {
+  if (given.both.tls.wanted() && !given.from.url.has_tls && !given.to.url.has_tls) {
     return "--tls-* needs rediss:// in FROM or TO";
   }
   if (given.to.url.database && !given.from.url.database) {

@@ -66,14 +66,16 @@ std::string settle_password(const GivenAccessFlags& given, ServerFlags& target) 
   return {};
 }
 
-std::string settle_tls(const GivenAccessFlags& given, ServerFlags& target) {
+std::string settle_tls(const Flags& flags, const GivenAccessFlags& given, ServerFlags& target) {
   TlsFiles& tls = target.security.tls;
   const bool has_all = !tls.certificate.empty() && !tls.key.empty() && !tls.authority.empty();
   std::string needs_all = "TLS needs all of --tls-cert, --tls-key and --tls-ca";
-  if (!has_all && (tls.wanted() || !tls.name.empty())) {
+  if (!has_all && tls.wanted()) {
     return needs_all;
   }
-  if (!has_all && (target.tls_ports.tcp || target.tls_ports.http)) {  // the others are the default
+  const TlsPorts& ports = target.tls_ports;
+  if (!has_all && flags.was_given("--tls-ports") &&
+      (ports.tcp || ports.http || ports.resp || ports.memcache)) {
     return "--tls-ports: " + needs_all;
   }
   if (!has_all && !given.client_certificates.empty()) {
@@ -93,7 +95,7 @@ void add_access_flags(Flags& flags, const std::shared_ptr<GivenAccessFlags>& giv
   flags.add("--requirepass-file", target.password_file,
             "clients of --resp and --memcache must give the password in this file", "FILE");
   flags.finally([given, &target] { return settle_password(*given, target); });
-  flags.finally([given, &target] { return settle_tls(*given, target); });
+  flags.finally([&flags, given, &target] { return settle_tls(flags, *given, target); });
   add_security_flags(flags, target.security);
   add_tls_ports_flag(flags, target.tls_ports);
   flags.add_value(
@@ -315,19 +317,25 @@ std::vector<std::string> open_port_warnings(const ServerFlags& flags) {
                         {"--resp", flags.resp.off, true, flags.tls_ports.resp},
                         {"--memcache", flags.memcache.off, true, flags.tls_ports.memcache}};
   const bool has_password = !flags.password_file.empty();
+  const bool has_tls = flags.security.tls.wanted();
+  const bool is_tls_unused = has_tls && !credential_files_of(flags).has_tls_port;
   std::vector<std::string> warnings;
   for (const Port& port : ports) {
-    if (port.is_off || flags.password_guards_all) {
+    if (port.is_off) {
       continue;
     }
-    if (has_password && !port.takes_requirepass) {
+    if (has_password && !flags.password_guards_all && !port.takes_requirepass) {
       warnings.push_back(port.flag +
                          " serves keys without the password of --requirepass-file. "
                          "--password-file guards every port");
-    } else if (!has_password && flags.security.tls.wanted() && !port.takes_tls) {
+    } else if (!has_password && has_tls && !port.takes_tls) {
       warnings.push_back(port.flag + " serves keys without TLS or a password: say " + port.flag +
                          " off, or give --password-file" +
                          (port.flag == "--udp" ? "" : ", or name it in --tls-ports"));
+    } else if (is_tls_unused) {
+      warnings.push_back(port.flag +
+                         " serves keys without TLS, and no port uses the certificate: name it in "
+                         "--tls-ports");
     }
   }
   return warnings;

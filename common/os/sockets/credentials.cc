@@ -17,11 +17,6 @@ bool is_read_once(const std::string& path) {
   return ::stat(path.c_str(), &file) == 0 && !S_ISREG(file.st_mode) && !S_ISDIR(file.st_mode);
 }
 
-bool share_a_value(ByteView one, ByteView other) {
-  const auto values = values_of_secret(one);
-  return std::ranges::find_first_of(values, values_of_secret(other)) != values.end();
-}
-
 /// A secret may have several lines, so a mistyped separator makes one value that no peer knows.
 bool adds_lines_to(const std::string& old, const std::string& fresh) {
   const auto is_part = [&fresh](ByteView value) { return fresh.find(value) != fresh.npos; };
@@ -197,7 +192,7 @@ Result<Credentials::Loaded> Credentials::load(const Values* before) const {
     }
     values.password = std::move(*password);
   }
-  if (files_.password_guards_all && share_a_value(values.password, values.secret)) {
+  if (guards_all_ports() && share_a_value(values.password, values.secret)) {
     return Error{
         "--password-file and --cluster-secret have the same text, so every client could act as a "
         "replica: give the cluster a secret of its own"};
@@ -271,7 +266,7 @@ std::string Credentials::password() const {
 
 std::string Credentials::peer_secret() const {
   const MutexLock lock{mutex_};
-  const bool stands_in = files_.has_peers && files_.password_guards_all && values_.secret.empty();
+  const bool stands_in = files_.has_peers && guards_all_ports() && values_.secret.empty();
   return stands_in ? values_.password : values_.secret;
 }
 

@@ -29,9 +29,9 @@ struct UpstreamTls {
 struct CredentialFiles {
   TlsFiles tls{};
   std::string password{};
-  /// True for --password-file. False for --requirepass-file: only Redis's and memcached's ports
-  /// ask.
-  bool password_guards_all = false;
+  /// As --password-file. False is --requirepass-file: only Redis's and memcached's ports ask, and
+  /// an RpcServer serves callers without the password.
+  bool password_guards_all = true;
   std::string secret{};
   bool has_peers = false;        // a replica, which also is a client of others
   bool has_tls_port = true;      // false: nobody sees the certificate
@@ -74,6 +74,8 @@ class Credentials {
   std::optional<CertificateEnd> certificate_end() const;
 
   std::string password() const;
+  /// Whether there is a password, and every port with keys asks for it.
+  bool guards_all_ports() const { return files_.password_guards_all && !files_.password.empty(); }
   /// What replicas prove to each other: the cluster's secret, else the password of all ports. So
   /// nobody without the password can act as a peer. Empty: no proof is needed.
   std::string peer_secret() const;

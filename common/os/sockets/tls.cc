@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include <array>
+#include <filesystem>
 #include <utility>
 
 #include <boost/asio/buffer.hpp>
@@ -45,6 +46,7 @@ struct TicketTerms {
 /// use. So a renewal names a successor, and all that point to the first context keep it. No renewal
 /// reads an earlier successor, which the last of its connections frees on another thread.
 struct ContextState {
+  TlsFiles files;
   bool checks_dialed_name = false;
   Mutex mutex;
   TicketTerms tickets QUINTET_GUARDED_BY(mutex);  // of the latest context
@@ -204,6 +206,21 @@ void set_up_server(ssl::context& context, const TlsFiles& files) {
   SSL_CTX_set_session_ticket_cb(server, nullptr, judge_ticket, nullptr);
 }
 
+bool is_unset_or_same_file(const std::string& path, const std::string& other) {
+  std::error_code is_missing;  // then it is another file
+  return path.empty() || path == other || std::filesystem::equivalent(path, other, is_missing);
+}
+
+/// Whether each setting of `files` that matters on this side holds in a context of `opened`.
+bool holds_in(const TlsFiles& files, const TlsFiles& opened, TlsSide side) {
+  return is_unset_or_same_file(files.certificate, opened.certificate) &&
+         is_unset_or_same_file(files.key, opened.key) &&
+         is_unset_or_same_file(files.authority, opened.authority) &&
+         (side == TlsSide::server
+              ? files.client_certificates_optional == opened.client_certificates_optional
+              : files.name.empty() || files.name == opened.name);
+}
+
 }  // namespace
 
 void add_security_flags(Flags& flags, Security& target) {
@@ -219,7 +236,7 @@ void add_security_flags(Flags& flags, Security& target) {
       "speaks with other machines without TLS or a password: others on the network can read and "
       "change everything");
   flags.finally([&tls] {
-    if ((tls.wanted() || !tls.name.empty()) && !is_complete(tls, TlsSide::client)) {
+    if (tls.wanted() && !is_complete(tls, TlsSide::client)) {
       return std::string{
           "TLS needs all of --tls-cert, --tls-key and --tls-ca; a client may have --tls-ca alone"};
     }
@@ -274,6 +291,7 @@ Result<std::shared_ptr<ssl::context>> open_tls(const TlsFiles& files, TlsSide si
                        error);
   auto* const state = new ContextState;
   check(SSL_CTX_set_ex_data(context->native_handle(), context_state_index(), state) == 1);
+  state->files = files;
   if (side == TlsSide::server) {
     set_up_server(*context, files);
   } else {
@@ -294,6 +312,23 @@ Result<std::shared_ptr<ssl::context>> open_tls(const TlsFiles& files, TlsSide si
     return Error{"TLS: '" + files.name + "' is no host name or address: --tls-name"};
   }
   return context;
+}
+
+Result<std::shared_ptr<ssl::context>> choose_tls(const TlsFiles& files, TlsSide side,
+                                                 std::shared_ptr<ssl::context> shared) {
+  if (!files.wanted()) {
+    return shared;
+  }
+  if (!shared) {
+    return open_tls(files, side);
+  }
+  const ContextState* const state = state_of_context(*shared);
+  if (state == nullptr || !holds_in(files, state->files, side)) {
+    return Error{std::string{"the options tls and "} +
+                 (side == TlsSide::server ? "credentials" : "tls_context") +
+                 " have different settings for TLS: give them in only one"};
+  }
+  return shared;
 }
 
 void renew_tls(ssl::context& context, std::shared_ptr<ssl::context> fresh) {

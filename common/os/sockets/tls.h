@@ -27,7 +27,12 @@ struct TlsFiles {
   std::string name = {};    // the host name or address in the other side's certificate; empty: any
   bool client_certificates_optional = false;  // for a server; it still checks one that is shown
 
-  bool wanted() const { return !certificate.empty() || !key.empty() || !authority.empty(); }
+  /// Whether any field is set. So an incomplete set fails in open_tls(), and never means plain
+  /// text.
+  bool wanted() const {
+    return !certificate.empty() || !key.empty() || !authority.empty() || !name.empty() ||
+           client_certificates_optional;
+  }
   /// For a server's log.
   std::string_view kind() const {
     return !wanted() ? "none" : client_certificates_optional ? "optional" : "mutual";
@@ -67,6 +72,12 @@ inline std::shared_ptr<boost::asio::ssl::context> open_tls(const TlsFiles& files
                                                            std::string& why) {
   return open_tls(files, side).value_or_why(why);
 }
+
+/// For options that can give TLS in two ways: by `files`, and by a `shared` context. Returns that
+/// context, or else opens the files. Null if neither asks for TLS. It also fails if the context
+/// was not opened with what `files` sets, because that setting would have no effect.
+Result<std::shared_ptr<boost::asio::ssl::context>> choose_tls(
+    const TlsFiles& files, TlsSide side, std::shared_ptr<boost::asio::ssl::context> shared);
 
 /// From now on, new connections of `context` use the files of `fresh`. Both are from open_tls(),
 /// for the same side, and `fresh` is not in use yet. Sessions still resume if the authority's file
