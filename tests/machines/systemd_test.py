@@ -10,6 +10,7 @@ import shutil
 import pytest
 from booted import SLOW_TIMEOUT_S, Machine
 
+from harness import resp
 from harness.clients import first_answer
 from harness.held_file import held
 from harness.logs import Log
@@ -59,6 +60,18 @@ class Service:
     def ask(self, line):
         command = f"exec 3<>/dev/tcp/127.0.0.1/1111; echo {line} >&3; head -1 <&3"
         return first_answer(lambda: self.machine.run(command, status=None).out.strip(), meanwhile=[""])
+
+    def call_all(self, requests):
+        """The lines of the answers at Redis's usual port."""
+        command = "exec 3<>/dev/tcp/127.0.0.1/6379; cat <&3 & cat >&3; wait"
+        pipeline = b"".join(resp.encode(*request) for request in [*requests, ["QUIT"]])
+        return self.machine.run(command, input=pipeline, timeout_s=SLOW_TIMEOUT_S).lines[:-1]
+
+    def process_file(self, name):
+        return self.machine.run(f"cat /proc/{self.show('MainPID')}/{name}").out
+
+    def memory_mib(self):
+        return int(re.search(r"RssAnon:\s*(\d+)", self.process_file("status"))[1]) / 1024
 
     def put(self, key):
         """Returns when the present log file has it."""
@@ -148,6 +161,47 @@ def test_a_reload_takes_new_files_or_fails_with_its_reason(machine, service):
     (machine / "etc/quintet/password").write_text("new")
     service.type("systemctl reload quintet@5")
     assert service.ask("AUTH new") == "OK"
+    service.rotate()
+    eventually(service.log.exists)
+    assert [os.stat(f"{service.log}{suffix}").st_mode & 0o777 for suffix in ("", ".1")] == [0o640, 0o640]
+
+
+@each_unit
+def test_a_large_store_survives_deletes_and_returns_their_memory(machine, service, phase):
+    service.set_flags("--resp 6379")
+    service.systemctl("start")
+    service.put("first")
+    sees_settings = machine.run(f"test -e /proc/{service.show('MainPID')}/root/proc/sys", status=None).status == 0
+    assert sees_settings == (phase != 1), "ProcSubset=pid works here"
+    for first in range(0, 100_000, 10_000):
+        assert service.call_all(("SET", key, b"x" * 4000) for key in range(first, first + 10_000)) == ["+OK"] * 10_000
+    deletes = [("DEL", *range(first, first + 1000, 2)) for first in range(0, 100_000, 1000)]
+    full_mib = service.memory_mib()
+    assert service.call_all(deletes) == [":500"] * 100
+    eventually(service.memory_mib, lambda mib: mib < full_mib - 170)
+    assert service.process_file("maps").count("\n") < 1000
+    assert service.call_all(("SET", f"new{key}", b"y" * 100_000) for key in range(200)) == ["+OK"] * 200
+    assert service.call_all([["DBSIZE"]]) == [":50201"] and service.show("NRestarts") == "0"
+
+
+@each_unit
+def test_a_server_needs_nothing_that_its_unit_forbids(machine, service):
+    """Here a forbidden system call kills the server. Under the unit itself, it would fail without a word."""
+    machine.edit(f"{service.unit}.service", "[Service]\nSystemCallErrorNumber=\n")
+    machine.run("quintet-certificates /etc/quintet node=localhost; chmod -R a+rX /etc/quintet")
+    tls = "--tls-ca /etc/quintet/ca.pem --tls-cert /etc/quintet/node.pem --tls-key /etc/quintet/node.key"
+    service.set_flags(f"--resp localhost:6379 {tls} --tls-ports tcp")
+    service.systemctl("start")
+    becomes(service.health, "ok\n")
+    machine.run(f"tcp_client 127.0.0.1 1111 --ping --log /dev/null {tls}")
+    assert service.call_all([["EVAL", "return redis.call('incr', KEYS[1])", 1, "count"]]) == [":1"]
+    assert re.search(r"used_memory_rss:[1-9]", "".join(service.call_all([["INFO"]])))
+    service.log.chmod(0o644)
+    service.systemctl("reload")
+    becomes(lambda: service.log.stat().st_mode & 0o777, 0o640)
+    assert service.show("NRestarts") == "0"
+    service.systemctl("stop")
+    assert service.show("Result") == "success"
 
 
 @each_unit
