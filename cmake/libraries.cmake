@@ -120,6 +120,7 @@ quintet_library(checks HAS tests/checks/ USES core)
 quintet_program(layout_check tests/checks/layout_check_main.cc USES checks os)
 quintet_program(trivial_sim tests/checks/trivial_sim_main.cc USES sim os)
 quintet_program(node_user tests/quintet/node_user_main.cc USES node)
+quintet_program(library_user tests/quintet/library_user_main.cc USES node)
 quintet_library(claims HAS tests/claims/ USES two_phase_sim paxos_sim raft_sim steps OPTIONAL)
 quintet_program(claims_sim tests/claims/claims_main.cc USES claims)
 

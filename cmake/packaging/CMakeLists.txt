@@ -4,7 +4,7 @@ include(CMakePackageConfigHelpers)
 get_property(libraries GLOBAL PROPERTY quintet_libraries)
 get_property(package_targets GLOBAL PROPERTY quintet_package_targets)
 get_property(programs GLOBAL PROPERTY quintet_programs)
-list(FILTER programs EXCLUDE REGEX "^bench_|^quintet_|layout_check|trivial_sim|claims_sim|node_user|phase4_search")
+list(FILTER programs EXCLUDE REGEX "^bench_|^quintet_|layout_check|trivial_sim|claims_sim|node_user|library_user|phase4_search")
 
 install(TARGETS ${programs})
 # A component of its own, so that the package does not depend on gRPC.

@@ -9,7 +9,7 @@ SIMULATORS = [f"phase{phase}_sim" for phase in (3, 4, 5)]
 REQUIRED = {"quintet", "tcp_client", "udp_client", "rpc_client", *SIMULATORS,
             *(f"phase{phase}_server" for phase in range(1, 6))}
 # `tests` has Boost.Test's own flags. A benchmark is a yardstick, and no promise.
-BUILT = {path.name for path in BIN.glob("*") if not re.fullmatch("tests|node_user|bench_.*", path.name)}
+BUILT = {path.name for path in BIN.glob("*") if not re.fullmatch("tests|node_user|library_user|bench_.*", path.name)}
 every_program = pytest.mark.parametrize("name", sorted(REQUIRED | BUILT))
 
 

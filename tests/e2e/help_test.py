@@ -11,7 +11,7 @@ SUBCOMMANDS = ["run", "lesson", "ctl", "compare", "trace", "check", "judge", "cl
 REQUIRED = {"quintet", "tcp_client", "udp_client", "rpc_client", *(f"phase{phase}_sim" for phase in (3, 4, 5)),
             *(f"phase{phase}_server" for phase in range(1, 6))}
 # `tests` has Boost.Test's own flags, and bench_store has none.
-BUILT = {path.name for path in BIN.glob("*") if path.name not in ("tests", "node_user", "bench_store")}
+BUILT = {path.name for path in BIN.glob("*") if path.name not in ("tests", "node_user", "library_user", "bench_store")}
 COMMANDS = sorted(REQUIRED | BUILT) + [f"quintet {name}" for name in SUBCOMMANDS]
 FLAGS_WITHOUT_TOPICS_MAX = 12  # with --help and --version
 # For each file or folder that declares flags: the commands that list them, together.
