@@ -285,13 +285,13 @@ def console_row(protocol):
 
 def tool_row(subcommand, *words):
     return Connector(subcommand, lambda box, address, flags: [
-        box.program("quintet"), subcommand, *flag_words(servers=address, **flags), *words])
+        box.program("quintet"), subcommand, *flag_words(servers=address, **flags), *words], is_deep=subcommand != "ctl")
 
 
 def bench_row(scheme, port, *more):
     return Connector("_".join(["bench", scheme, *more[1:]]), lambda box, address, flags: [
         box.program("quintet"), "bench", *flag_words(target=f"{scheme}://{address}", clients=1, keys=1, ops=2, **flags),
-        *more], CLIENT_COLUMNS, is_deep=bool(more), port=port)
+        *more], CLIENT_COLUMNS, is_deep=bool(more) or scheme != "line", port=port)
 
 
 def copy_row(side):
@@ -301,7 +301,7 @@ def copy_row(side):
         return [box.program("quintet"), "copy", *(urls if side == "from" else reversed(urls)),
                 *flag_words(**{f"{side}_{flag}": value for flag, value in flags.items()})]
 
-    return Connector(f"copy_{side}", words, CLIENT_COLUMNS, port="resp")
+    return Connector(f"copy_{side}", words, CLIENT_COLUMNS, is_deep=side == "to", port="resp")
 
 
 def peer_words(box, address, flags):
@@ -340,14 +340,15 @@ def listen(box):
 
 
 def trusts(box, listener, certificate):
-    """Whether the next caller completes a handshake with this certificate. It must not begin in plain text."""
+    """Whether the next caller sends a byte to a server with this certificate. It must not begin in plain text."""
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
     context.load_cert_chain(box / f"{certificate}.pem", box / f"{certificate}.key")
+    context.set_alpn_protocols(["h2"])  # for gRPC
     with listener.accept()[0] as link:
         link.settimeout(TIMEOUT_S)
         assert link.recv(2, socket.MSG_PEEK) == TLS_HANDSHAKE
-        with contextlib.suppress(ConnectionError, ssl.SSLError), context.wrap_socket(link, server_side=True):
-            return True
+        with contextlib.suppress(ConnectionError, ssl.SSLError), context.wrap_socket(link, server_side=True) as tls:
+            return bool(tls.recv(1))
     return False
 
 
@@ -357,8 +358,9 @@ def is_called(listener):
 
 @table(CONNECTORS, [cell for cell in CONNECTOR_CELLS if cell.bad_file or set(cell.settings) - {"password", "secret"}])
 def test_a_connector_with_tls_trusts_no_impostor_or_refuses_to_start(box, row, cell):
-    checks_name = "name" in cell or "tls_cert" not in cell.flags
-    for impostor in ["theirs/server", *["tls/client"] * checks_name]:  # another authority, and another name
+    """One impostor has another authority, and one another name."""
+    checks_name = "name" in cell or "tls_cert" not in cell.flags or row.name.startswith(("gateway", "copy"))
+    for certificate, is_trusted in {"theirs/server": False, "tls/client": not checks_name, "tls/server": True}.items():
         listener, address = listen(box)
         process = box.start(*row.words(box, address, cell.flags))
         eventually(lambda: is_called(listener) or not process.is_running)
@@ -366,7 +368,7 @@ def test_a_connector_with_tls_trusts_no_impostor_or_refuses_to_start(box, row, c
             assert not is_called(listener), "it has connected"
             return check_refusal(process, cause)
         assert is_called(listener), process.err.text
-        assert not trusts(box, listener, impostor), impostor
+        assert trusts(box, listener, certificate) == is_trusted, certificate
         process.kill()
         shutil.rmtree(box / "data", ignore_errors=True)  # a replica's next start has other addresses
 
