@@ -11,7 +11,6 @@
 #include <string>
 #include <utility>
 
-#include "common/core/check.h"
 #include "common/store/table/value_memory.h"
 
 /// The environment variable MALLOC_CONF overrides each of these.
@@ -51,12 +50,15 @@ bool has_valgrinds_library() {
   ::munmap(space, bytes);
 }
 
+/// Returns one of jemalloc's settings, and replaces it if `fresh` is given.
 template <typename Value>
-Value read_setting(const char* name) {
-  Value value{};
+Value exchange_setting(const std::string& name, Value* fresh = nullptr) {
+  Value old{};
   std::size_t bytes = sizeof(Value);
-  kv::check(mallctl(name, &value, &bytes, nullptr, 0) == 0);
-  return value;
+  if (mallctl(name.c_str(), &old, &bytes, fresh, fresh != nullptr ? bytes : 0) != 0) {
+    std::terminate();  // jemalloc lacks memory for its own tables
+  }
+  return old;
 }
 
 /// Returns true if it fails. jemalloc's own hook maps the pages anew, and so they lose `thp:never`.
@@ -65,9 +67,9 @@ bool commit_pages(extent_hooks_t*, void* extent, std::size_t, std::size_t offset
   return ::mprotect(static_cast<char*>(extent) + offset, bytes, PROT_READ | PROT_WRITE) != 0;
 }
 
-/// Allows every merge of neighbours. jemalloc's own hook must not be copied: in version 5.3.0 it
-/// sets up the thread's cache, under a lock that this needs too. So a thread whose first call is
-/// free() would wait for ever, and soon all others.
+/// Allows every merge of neighbours. Don't use jemalloc's own hook: in version 5.3.0 it allocates
+/// the thread's cache while the arena is locked. So a thread whose first call is free() would wait
+/// for itself, and all other threads would wait for it.
 bool merge_extents(extent_hooks_t*, void*, std::size_t, void*, std::size_t, bool, unsigned) {
   return false;
 }
@@ -77,18 +79,18 @@ bool merge_extents(extent_hooks_t*, void*, std::size_t, void*, std::size_t, bool
 /// 65,530 mappings, and at that limit allocations fail. Without the hooks that change mappings,
 /// jemalloc returns free pages by madvise(), as it does elsewhere.
 void keep_mappings_whole() {
-  static extent_hooks_t hooks = *read_setting<extent_hooks_t*>("arena.0.extent_hooks");
+  static extent_hooks_t hooks =
+      *static_cast<extent_hooks_t*>(exchange_setting<void*>("arena.0.extent_hooks"));
   hooks.dalloc = nullptr;
   hooks.decommit = nullptr;
   hooks.commit = commit_pages;
   hooks.merge = merge_extents;
-  // MALLOC_CONF may ask for more arenas. One more has the blocks from 8 MiB on, which are few.
-  for (unsigned arena = 0; arena < read_setting<unsigned>("opt.narenas"); ++arena) {
-    const std::string name = "arena." + std::to_string(arena) + ".extent_hooks";
-    extent_hooks_t* ours = &hooks;
-    if (mallctl(name.c_str(), nullptr, nullptr, &ours, sizeof(extent_hooks_t*)) != 0) {
-      std::terminate();  // there is no memory for this arena
-    }
+  // MALLOC_CONF may ask for more arenas. The special arena for blocks of 8 MiB or more keeps its
+  // hooks, because it has few gaps.
+  const auto arenas = exchange_setting<unsigned>("opt.narenas");
+  for (unsigned arena = 0; arena < arenas; ++arena) {
+    void* ours = &hooks;
+    exchange_setting("arena." + std::to_string(arena) + ".extent_hooks", &ours);
   }
 }
 
