@@ -11,7 +11,7 @@ from harness.programs import flag_words
 from harness.server import server_words, start_listening, start_server
 from harness.waiting import eventually
 
-pytestmark = pytest.mark.ci
+pytestmark = [pytest.mark.ci, pytest.mark.busy]
 
 # jemalloc reads the setting at its start. These mounts change only what the server sees.
 HIDDEN = "mount -t tmpfs none /proc/sys"  # as ProcSubset=pid

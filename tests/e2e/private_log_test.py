@@ -22,8 +22,9 @@ def mode_of(path):
     return eventually(lambda: path.stat().st_mode & 0o777, despite=FileNotFoundError)
 
 
-def start(box, phase=1, wrapper=with_umask(), **flags):
-    return start_server(box, phase, udp="off", password_file=box.write("password", "sesame"), wrapper=wrapper, **flags)
+def start(box, phase=1, wrapper=None, **flags):
+    return start_server(box, phase, udp="off", password_file=box.write("password", "sesame"),
+                        wrapper=wrapper or with_umask(), **flags)
 
 
 @pytest.mark.parametrize("phase", [1, 2, 5])

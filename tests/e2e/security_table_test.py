@@ -30,7 +30,7 @@ from harness.server import server_words, start_server
 from harness.terminal import client_words
 from harness.waiting import TIMEOUT_S, eventually
 
-pytestmark = pytest.mark.ci
+pytestmark = [pytest.mark.ci, pytest.mark.busy]
 
 KEY, VALUE = "cookie", "treasure"
 RPC_MEMBERS, RPC_GET = 11, 16
@@ -310,6 +310,7 @@ def peer_words(box, address, flags):
 
 
 def etcd_client_words(box, address, flags):
+    needs("etcd")  # it comes with the gateway
     return gateway_words(box, {"etcd": address, **{flag.replace("tls", "etcd"): path for flag, path in flags.items()}})
 
 

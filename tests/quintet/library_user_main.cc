@@ -77,7 +77,7 @@ void refuse_other_flags() {
   for (const auto& [flag, value] : given) {
     options.flags.insert(options.flags.end(), {flag, value});
   }
-  const auto node = value_of(quintet::Node::open(options));
+  [[maybe_unused]] const auto node = value_of(quintet::Node::open(options));
   serve(addresses);
 }
 
