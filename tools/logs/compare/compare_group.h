@@ -20,12 +20,12 @@
 #include "common/core/result.h"
 #include "tools/logs/client_log.h"
 #include "tools/logs/compare/judged_history.h"
-#include "tools/logs/compare/outcomes.h"
 #include "tools/logs/compare/server_totals.h"
 #include "tools/logs/compare_stats.h"
 #include "tools/logs/files/log_lines.h"
 #include "tools/logs/files/seen_lines.h"
 #include "tools/logs/model/run_log.h"
+#include "tools/logs/outcomes.h"
 #include "tools/logs/run_share.h"
 #include "tools/logs/slow_operations.h"
 

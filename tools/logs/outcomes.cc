@@ -1,4 +1,4 @@
-#include "tools/logs/compare/outcomes.h"
+#include "tools/logs/outcomes.h"
 
 #include "common/core/hash.h"
 #include "common/kv/names.h"
