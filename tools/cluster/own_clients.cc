@@ -23,8 +23,9 @@ std::string client_in(std::string_view op) {
            : wanted == 'x' ? std::isalnum(seen) != 0
                            : seen == '-';
   };
-  const auto run = std::ranges::find_end(op, run_pattern, fits);
-  return run.empty() ? "" : std::string{op.begin(), run.end()};
+  const auto* const run =
+      std::find_end(op.begin(), op.end(), run_pattern.begin(), run_pattern.end(), fits);
+  return run == op.end() ? "" : std::string{op.begin(), run + run_pattern.size()};
 }
 
 std::string name_in(const std::string& client) {
