@@ -10,6 +10,7 @@
 #include <cstring>
 #include <map>
 
+#include "common/core/text/capitals.h"
 #include "common/core/utf8.h"
 #include "common/os/clock.h"
 #include "common/os/process/standard_output.h"
@@ -37,14 +38,6 @@ FieldsByName fields_by_name(std::string_view line) {
   return fields;
 }
 
-std::string in_capitals(std::string_view word) {
-  std::string capitals{word};
-  for (char& letter : capitals) {
-    letter = letter >= 'a' && letter <= 'z' ? static_cast<char>(letter - 'a' + 'A') : letter;
-  }
-  return capitals;
-}
-
 /// Empty for a line about something else.
 std::string request_words(std::string_view line) {
   line.remove_prefix(std::min(line.find("event="), line.size()));
@@ -59,8 +52,11 @@ std::string request_words(std::string_view line) {
   }
   if (event == "event=answer") {
     FieldsByName fields = fields_by_name(line);
+    const bool has_value = fields["verb"] == "get" && fields["result"] == "ok";
     return fmt::format("answer    to {} over {}: {}", fields["to"],
-                       in_capitals(fields["transport"]), in_capitals(fields["result"]));
+                       in_capitals(fields["transport"]),
+                       has_value ? fmt::format("VALUE, {} bytes", fields["bytes"])
+                                 : in_capitals(fields["result"]));
   }
   if (event == "event=malformed") {
     FieldsByName fields = fields_by_name(line);

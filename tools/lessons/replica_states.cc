@@ -3,12 +3,12 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <cctype>
 #include <set>
 #include <utility>
 
 #include "common/checker/linearizability.h"
 #include "common/core/joined.h"
+#include "common/core/text/capitals.h"
 #include "common/core/text/wrapping.h"
 #include "common/core/transformed.h"
 #include "tools/logs/files/log_lines.h"
@@ -132,12 +132,6 @@ std::string two_stores(const LessonRun& run) {
     }
   }
   return {};
-}
-
-std::string in_capitals(std::string_view name) {
-  std::string text{name};
-  std::ranges::transform(text, text.begin(), ::toupper);
-  return text;
 }
 
 std::string answered_text(const sim::Operation& operation) {

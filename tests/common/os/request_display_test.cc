@@ -66,6 +66,7 @@ BOOST_AUTO_TEST_CASE(it_shows_requests_answers_and_malformed_requests_and_nothin
   piped.log("event=connected connection=1 from=a:1");
   piped.log("event=request op=c.1 from=a:1 transport=udp verb=put key=k bytes=4");
   piped.log("event=answer op=c.1 to=a:1 transport=udp verb=get result=not_found us=3");
+  piped.log("event=answer op=c.1 to=a:1 transport=udp verb=get result=ok bytes=4 us=3");
   piped.log("event=request op=c.2 from=a:1 transport=rpc method=server.health bytes=0");
   piped.log("event=malformed bytes=7 from=a:1 transport=tcp");
   piped.log("event=rpc_dropped from=a:1 why=reset");
@@ -73,6 +74,7 @@ BOOST_AUTO_TEST_CASE(it_shows_requests_answers_and_malformed_requests_and_nothin
   BOOST_TEST(piped.take() ==
              "19:49:05.876 request from a:1 over UDP: PUT k\n"
              "19:49:05.876 answer    to a:1 over UDP: NOT_FOUND\n"
+             "19:49:05.876 answer    to a:1 over UDP: VALUE, 4 bytes\n"
              "19:49:05.876 request from a:1 over RPC: server.health\n"
              "19:49:05.876 request from a:1 over TCP: malformed, 7 bytes\n"
              "19:49:05.876 request from a:1 over RPC: malformed\n");

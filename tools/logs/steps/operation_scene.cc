@@ -1,11 +1,12 @@
 #include "tools/logs/steps/operation_scene.h"
 
 #include <algorithm>
-#include <cctype>
 #include <set>
 #include <utility>
 #include <vector>
 
+#include "common/core/text/capitals.h"
+#include "common/core/utf8.h"
 #include "tools/logs/files/log_lines.h"
 #include "tools/logs/steps/protocol_claims.h"
 #include "tools/logs/steps/step_words.h"
@@ -14,13 +15,6 @@ namespace kv::logs {
 namespace {
 
 constexpr std::size_t value_bytes_max = 256;  // as in the logs of clients
-
-std::string in_capitals(std::string_view word) {
-  std::string text = as_typed(word);
-  std::ranges::transform(text, text.begin(),
-                         [](unsigned char each) { return static_cast<char>(std::toupper(each)); });
-  return word.empty() ? "" : text;
-}
 
 std::string_view verb_of(const Step& request) {
   return field_of(request, field_of(request, "verb").empty() ? "method" : "verb");
@@ -209,7 +203,7 @@ void OperationScene::add_answer(const Step& answer) {
   };
   Claim& claim = add(Fact::answer, answer);
   claim.to = 0;
-  claim.name = verb_ == "get" && result == "ok" ? "VALUE" : in_capitals(result);
+  claim.name = verb_ == "get" && result == "ok" ? "VALUE" : in_capitals(escaped(result));
   claim.fate = operation_.is_abandoned ? Fate::abandoned : Fate::untold;
   if (end_ != nullptr && type_of(*end_).kind == EventKind::message && has_result(end_) &&
       std::ranges::count_if(steps_.answers, has_result) == 1 && !operation_.was_answered) {
@@ -254,7 +248,7 @@ Scene OperationScene::make() && {
   if (!steps_.requests.empty()) {
     const Step& last = *steps_.requests.back();
     scene_.asked = last.node;
-    scene_.transport = in_capitals(field_of(last, "transport"));
+    scene_.transport = in_capitals(escaped(field_of(last, "transport")));
     const bool is_answered = !steps_.answers.empty() && steps_.answers.back() > &last;
     steps_.at_server = {steps_.requests.front()->at,
                         is_answered ? steps_.answers.back()->at : scene_.at};
@@ -298,7 +292,7 @@ bool is_stores_answer(const Step& answer) {
 
 std::string title_of(const Step& request) {
   const std::string_view verb = verb_of(request);
-  std::string title = in_capitals(verb);
+  std::string title = in_capitals(escaped(verb));
   for (const std::string_view name : {"key", "old", "value"}) {
     const auto field = find_field(request.rest, name);
     if (field && (name != "key" || *field != "\"\"")) {
