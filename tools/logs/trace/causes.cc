@@ -12,7 +12,6 @@
 
 #include "common/core/joined.h"
 #include "common/core/utf8.h"
-#include "tools/logs/trace/stalls.h"
 
 namespace kv::logs {
 namespace {

@@ -19,6 +19,14 @@
 
 namespace kv::logs {
 
+/// The times in which all running nodes stalled together, sorted and without overlaps. Replicas on
+/// one machine share its disk and its cores, so then the node that answers last is not the cause.
+///
+/// A node stalls while it waits long for its disk, or has a long queue. Its stall is shared if each
+/// other running node stalls for at least half of that time; there must be such a node.
+std::vector<Interval> shared_stalls(const Timeline& timeline, std::uint32_t nodes,
+                                    const std::vector<Wait>& waits);
+
 class Causes {
  public:
   struct Run {

@@ -1,11 +1,11 @@
-#include "tools/logs/trace/stalls.h"
-
+// Finds the stalls of all nodes, for Causes.
 #include <algorithm>
 #include <iterator>
 #include <map>
 #include <utility>
 
 #include "tools/logs/model/intervals.h"
+#include "tools/logs/trace/causes.h"
 
 namespace kv::logs {
 namespace {
