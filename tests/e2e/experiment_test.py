@@ -97,6 +97,23 @@ def test_a_server_that_is_stopped_and_started_by_hand_was_down(box):
     assert cells_of(box, run) == ("not tried", "no server", "lost, as expected")
 
 
+@pytest.mark.parametrize("another_run_answers, word", [(False, "no server"), (True, "not tried")])
+def test_a_client_that_only_ran_between_a_stop_and_a_start_belongs_to_that_server(box, another_run_answers, word):
+    run = Run(box, FOLDERS[1], 1)
+    run.start(0)
+    run.ask(1000)
+    run.server(DOWN_MS, "stopped")
+    lone = ['start name=d run=1 server="tcp 127.0.0.1:1"', "request op=d.1 verb=get key=k",
+            "not_sent op=d.1 result=unavailable us=1000"]
+    other = ["request op=e.1 verb=get key=k", "answer op=e.1 result=not_found us=1000"] * another_run_answers
+    for client, events in ("d", lone), ("e", other):
+        for ms, event in enumerate(events, 3000):
+            run.log("tcp_client.log", ms, f"client={client} event={event}")
+    run.files["tcp_client.log"] += run.files.pop("client.log")
+    run.start(RESTART_MS)
+    assert cells_of(box, run)[1] == word
+
+
 def test_a_cell_counts_different_outcomes_and_a_note_the_failures_at_other_times(box):
     run = crashed(box, 4)
     for ms, result in (3000, "ok"), (3100, "ok"), (3200, "unavailable"):
@@ -111,15 +128,15 @@ def test_a_cell_counts_different_outcomes_and_a_note_the_failures_at_other_times
 
 
 @pytest.mark.parametrize("phase, tried, steps", [
-    (1, [], "PUT a 1; quintet ctl kill 1; GET a; PUT b 2; quintet ctl restart 1; GET a"),
-    (5, [(3000, "get"), (6000, "get")], "quintet ctl kill 2; PUT b 2"),
-    (5, [(3000, "get"), (3100, "put"), (6000, "get")], None)])
+    (1, [], ["PUT a 1", "quintet ctl kill 1", "GET a", "PUT b 2", "quintet ctl restart 1", "GET a"]),
+    (5, [(3000, "get"), (6000, "get")], ["quintet ctl kill 2", "PUT b 2"]),
+    (5, [(3000, "get"), (3100, "put"), (6000, "get")], [])])
 def test_a_line_says_what_to_type_for_the_cells_that_were_not_tried(box, phase, tried, steps):
     run = crashed(box, phase)
     for ms, verb in tried:
         run.ask(ms, verb)
     text = report_of(box, run)[0]
-    assert re.findall(r"^ +(.*quintet ctl.*)", text, re.M) == [steps] * bool(steps)
+    assert re.findall("`(.*?)`", " ".join(text.split())) == steps
     assert not re.search("stood still|trust|average|per s", text), text
 
 

@@ -243,6 +243,12 @@ void ClientJoin::weigh_write(Micros at, Servers& servers, std::uint32_t node,
 // --- operations that no server logged ------------------------------------------------------------
 
 void ClientJoin::finish() {
+  for (const Operation& each : operations_) {
+    if (each.answered) {
+      answered_calls_.push_back(each.at);
+    }
+  }
+  std::ranges::sort(answered_calls_);
   for (Client& client : clients_) {
     place_all_of(client);
   }
@@ -313,6 +319,16 @@ std::optional<ClientJoin::Place> ClientJoin::beside(const Operation* neighbour,
   return served ? std::optional{Place{neighbour->servers, neighbour->store}} : std::nullopt;
 }
 
+/// Whether `at` lies between `life` and the next life of that server, which is before `end`. If a
+/// client got an answer meanwhile, another run had the address.
+bool ClientJoin::awaits_restart(Micros at, const ServerLife* life, const ServerLife* end) const {
+  const ServerLife* const next =
+      std::ranges::find(life + 1, end, life->writer, &ServerLife::writer);
+  const auto call = std::ranges::upper_bound(answered_calls_, life->when.end);
+  return next != end && Interval{life->when.end, next->when.begin}.has(at) &&
+         (call == answered_calls_.end() || *call >= next->when.begin - life_slack_us);
+}
+
 /// Of several servers, the one that started last has the address. A cluster whose servers log no
 /// addresses may have any.
 std::optional<ClientJoin::Place> ClientJoin::by_address(const Operation& operation) const {
@@ -324,7 +340,9 @@ std::optional<ClientJoin::Place> ClientJoin::by_address(const Operation& operati
       const auto tells_address = [&life](const ServerLife& each) {
         return each.store == life.store && !each.addresses.empty();
       };
-      if (!life.start_logged || !may_run_at(life, operation.at) ||
+      const bool has_address =
+          may_run_at(life, operation.at) || awaits_restart(operation.at, &life, &lives.back() + 1);
+      if (!life.start_logged || !has_address ||
           (!listens_to(life, clients_[operation.client]) &&
            (life.writer.first != 0 || std::ranges::any_of(lives, tells_address)))) {
         continue;

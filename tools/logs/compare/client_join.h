@@ -96,6 +96,7 @@ class ClientJoin {
   void place_all_of(Client& client);
   std::uint32_t store_of(const Operation& logged) const;
   std::optional<Place> beside(const Operation* neighbour, const Operation& operation) const;
+  bool awaits_restart(Micros at, const ServerLife* life, const ServerLife* end) const;
   std::optional<Place> by_address(const Operation& operation) const;
 
   std::vector<File> files_;
@@ -103,6 +104,7 @@ class ClientJoin {
   std::vector<Client> clients_;
   std::map<std::pair<std::uint32_t, std::string>, std::uint32_t> client_by_name_;  // in a folder
   std::vector<Operation> operations_;
+  std::vector<Micros> answered_calls_;  // sorted
   boost::unordered_flat_map<std::uint64_t, std::uint32_t> last_with_id_;
   // Hashes. Only lines with an ID count for histories.
   boost::unordered_flat_set<std::uint64_t> log_keys_;

@@ -155,24 +155,26 @@ std::string experiment_table(const std::vector<Row>& rows) {
                     lines, Side::left);
 }
 
-/// The steps of the experiment that fill the empty cells. Empty if there are none.
-std::string missing_steps_text(std::vector<Row> rows) {
-  std::erase_if(rows, [](const Row& row) { return row.experiment.is_complete(); });
+/// The steps of the experiment that fill the empty cells of clusters, or of lone servers.
+std::string missing_steps_text(std::vector<Row> rows, bool of_clusters) {
+  std::erase_if(rows, [of_clusters](const Row& row) {
+    return row.experiment.is_complete() || row.has_replicas != of_clusters;
+  });
   const auto unless_tried = [&rows](Experiment::Cell Experiment::*cell, const std::string& steps) {
     const auto lacks = [cell](const Row& row) { return (row.experiment.*cell).empty(); };
     return std::ranges::any_of(rows, lacks) ? steps : "";
   };
-  const auto clusters = std::ranges::count_if(rows, &Row::has_replicas);
-  const std::string victim = clusters > 0 ? "2" : "1";  // the student asks node 1
+  const std::string node = of_clusters ? " 2`" : " 1`";  // the student asks node 1
   const std::string steps =
-      unless_tried(&Experiment::earlier_writes, "PUT a 1; ") + "quintet ctl kill " + victim +
-      unless_tried(&Experiment::reads, "; GET a") + unless_tried(&Experiment::writes, "; PUT b 2") +
-      unless_tried(&Experiment::earlier_writes, "; quintet ctl restart " + victim + "; GET a");
-  const bool has_both = clusters > 0 && clusters < std::ssize(rows);
-  return rows.empty()
-             ? ""
-             : fmt::format("  not tried: to fill the cell, type this in its phase{}\n    {}\n",
-                           has_both ? " (a lone server is node 1)" : "", steps);
+      unless_tried(&Experiment::earlier_writes, "`PUT a 1`, then ") + "`quintet ctl kill" + node +
+      unless_tried(&Experiment::reads, ", then `GET a`") +
+      unless_tried(&Experiment::writes, ", then `PUT b 2`") +
+      unless_tried(&Experiment::earlier_writes,
+                   ",\n    then `quintet ctl restart" + node + ", then `GET a`");
+  const std::string head = "not tried: type these in " +
+                           joined(transformed(rows, &Row::name), ", ") +
+                           "; ctl in a shell, and the rest at a client:";
+  return rows.empty() ? "" : wrapped("  ", head, 4, comparison_columns) + "    " + steps + "\n";
 }
 
 bool has_forgotten_by_hand(const Row& row) {
@@ -188,7 +190,8 @@ std::string by_hand_text(const std::vector<Row>& rows) {
          legend("linear", "linearizable, so one order of the operations explains all answers") +
          legend("as expected", "phases 1 and 2 have no disk, so they forget in a crash") +
          legend("unknown", "the client cannot tell whether that write was done") +
-         legend("waited", "its answer came only after the restart") + missing_steps_text(rows);
+         legend("waited", "its answer came only after the restart") +
+         missing_steps_text(rows, false) + missing_steps_text(rows, true);
 }
 
 // --- runs under load -----------------------------------------------------------------------------
@@ -330,7 +333,7 @@ std::string to_text(const std::vector<Row>& rows, Details details) {
     text += (text.empty() ? "" : "\n") + load_table(loads) + legend_text(loads);
   }
   if (!std::ranges::all_of(rows, &Row::seen_by_clients)) {
-    text += "  *: without logs of clients; these are the servers' own counts.\n";
+    text += "  *: without logs of clients, so only what has reached a server counts.\n";
   }
   text += loads.empty() ? "\n" : "\n" + advice_text(loads, details) + "\n";
   if (std::ranges::any_of(loads, forgot_as_expected)) {
