@@ -30,6 +30,7 @@ class ToldCluster {
 
   FaultWords words;
   Micros now = 0;
+  std::string postscript;  // of the last fact
 
  private:
   std::string log(const std::string& fields) {
@@ -38,6 +39,7 @@ class ToldCluster {
     const std::vector<Change> changes = log_.see(step);
     for (const Scene& scene : words.tell(step, changes, log_)) {
       facts += scene.title + "; ";
+      postscript = scene.postscript;
     }
     return facts;
   }
@@ -146,6 +148,7 @@ BOOST_AUTO_TEST_CASE(acceptors_with_disks_come_back_and_too_many_without_do_not)
   durable.server(1, "role_died role=acceptor");
   BOOST_TEST(durable.server(2, "role_died role=acceptor") ==
              "node 2: its acceptor failed; writes stop: no majority, with 1 of 3 acceptors; ");
+  BOOST_TEST(durable.postscript == ": it lacks those of nodes 1 and 2");
 
   ToldCluster diskless{4, 3, "acceptor diskless"};
   diskless.server(1, "role_died role=acceptor");

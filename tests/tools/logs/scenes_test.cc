@@ -149,6 +149,16 @@ BOOST_AUTO_TEST_CASE(an_earlier_release_tells_that_it_adopts_but_not_what) {
   BOOST_TEST(times_in(text, "earlier ballots") == 1, text);
 }
 
+BOOST_AUTO_TEST_CASE(a_promise_stands_below_the_restart_of_its_acceptor) {
+  const std::string text =
+      narrated({"phase=4 node=2 event=role_died role=acceptor",
+                "phase=4 node=1 event=send msg=1 to=2 name=prepare ballot=3.1.1 from_slot=6",
+                "phase=4 node=2 event=role_born role=acceptor",
+                "phase=4 node=2 event=send msg=2 to=1 name=promise ballot=3.1.1 accepted=0"});
+  BOOST_TEST_REQUIRE(times_in(text, "promise") == 1, text);
+  BOOST_TEST(text.find("its acceptor restarted") < text.find("promise"), text);
+}
+
 BOOST_AUTO_TEST_CASE(a_key_cannot_control_the_terminal_or_reverse_its_text) {
   const std::string text = narrated(with_client(
       "", {R"(phase=2 event=request op=c.1 verb=get key="\u001b\u00ff\u00e2\u0080\u00ae")",

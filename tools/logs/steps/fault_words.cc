@@ -233,6 +233,12 @@ void FaultWords::tell_consequences(const RunLog& log, bool is_silent, std::vecto
     told_ = *now;
     out.push_back(scene_with(Scene::Kind::fault, sentence_about(told_)));
     out.back().availability = told_;
+    if (told_.kind == Availability::Kind::no_majority && told_.role == Role::acceptor) {
+      const NodeSet running = log.cluster().running_with(Role::acceptor);
+      NodeSet dead = log.cluster().members().now();
+      std::erase_if(dead, [&running](std::uint32_t node) { return running.contains(node); });
+      out.back().postscript = ": it lacks those of " + nodes_text(dead);
+    }
   }
 }
 

@@ -255,8 +255,8 @@ void SceneReader::tell_news(const Step& step) {
   const NodeSet leaders = is_quiet ? NodeSet{} : log_.cluster().leaders();
   const std::vector<Change> changes = log_.see(step);
   for (Scene& scene : is_quiet ? std::vector<Scene>{} : faults_.tell(step, changes, log_)) {
-    if (scene.kind ==
-        Scene::Kind::fault) {  // what follows is another scene; roles fail all the time
+    // What follows is another scene. Roles fail all the time, so only their restarts count.
+    if (scene.kind == Scene::Kind::fault || (scene.change && step.id == Event::role_born)) {
       take_side_scene(INT64_MAX);
       side_.forget();
     }
