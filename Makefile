@@ -32,11 +32,11 @@ $(BUILD)/bin/%: $(BUILD)/build.ninja FORCE
 # Each phase's target builds all that its README uses.
 PHASES := phase1_sockets phase2_rpc phase3_2pc phase4_paxos phase5_raft
 CLIENTS := tcp_client udp_client rpc_client
-phase1_sockets: PROGRAMS := phase1_server tcp_client udp_client ## builds phase 1 alone; also: make phase1, or make in its folder
-phase2_rpc: PROGRAMS := phase2_server $(CLIENTS) ## builds phase 2 alone; also: make phase2, or make in its folder
-phase3_2pc: PROGRAMS := phase3_server phase3_sim $(CLIENTS) ## builds phase 3 alone; also: make phase3, or make in its folder
-phase4_paxos: PROGRAMS := phase4_server phase4_sim phase4_search $(CLIENTS) ## builds phase 4 alone; also: make phase4, or make in its folder
-phase5_raft: PROGRAMS := phase5_server phase5_sim cs3700_replica $(CLIENTS) ## builds phase 5 alone; also: make phase5, or make in its folder
+phase1_sockets: PROGRAMS := phase1_server tcp_client udp_client ## builds phase 1 and quintet; also: make phase1, or make in its folder
+phase2_rpc: PROGRAMS := phase2_server $(CLIENTS) ## builds phase 2 and quintet; also: make phase2, or make in its folder
+phase3_2pc: PROGRAMS := phase3_server phase3_sim $(CLIENTS) ## builds phase 3 and quintet; also: make phase3, or make in its folder
+phase4_paxos: PROGRAMS := phase4_server phase4_sim phase4_search $(CLIENTS) ## builds phase 4 and quintet; also: make phase4, or make in its folder
+phase5_raft: PROGRAMS := phase5_server phase5_sim cs3700_replica $(CLIENTS) ## builds phase 5 and quintet; also: make phase5, or make in its folder
 $(PHASES): $(BUILD)/build.ninja
 	@$(build) $(PROGRAMS) quintet
 phase1: phase1_sockets
