@@ -7,6 +7,7 @@ import pytest
 from harness.programs import with_ulimit
 from harness.server import start_server
 from harness.waiting import TIMEOUT_S
+from harness.written_run import Run, report_of
 
 
 def rows(finished, pattern):
@@ -55,6 +56,17 @@ def test_a_log_that_is_larger_than_the_memory_is_compared(box):
         log.writelines(f"{answer} op=c.{number}\n" for number in range(1, 3_500_001))
     table = box.run(*with_ulimit("-v 300000"), box.program("quintet"), "compare", "large")
     assert rows(table, r"large \* *3500000")
+
+
+@pytest.mark.parametrize("writes, is_told", [(300, True), (3, False)], ids=["under load", "by hand"])
+def test_the_run_with_failing_acceptors_is_told_only_beside_a_run_under_load(box, writes, is_told):
+    run, lesson = Run(box, "phase4_paxos", 4), Run(box, "close_up/phase4_paxos_acceptors", 4)
+    for n in range(writes):
+        run.ask(10 * n)
+    lesson.served(10_000)
+    lesson.server(10_005, "role_died role=acceptor")
+    text, _ = report_of(box, run, lesson)
+    assert ("Acceptor threads failed once" in " ".join(text.split())) == is_told, text
 
 
 def test_a_client_that_never_reached_a_server_is_no_run_of_phase_1(box):

@@ -78,13 +78,14 @@ fs::path close_up_of(const logs::Group& group, std::string_view ending = "") {
          run.filename().concat(ending);
 }
 
-/// The demo's runs in which acceptors fail at random. They get no row, so that the comparison stays
-/// fair.
-std::vector<logs::Group> read_lessons(const std::vector<logs::Group>& groups) {
+/// The runs in which acceptors fail at random. They get no row, so that the comparison stays fair.
+/// Beside a run by hand, such a folder is left from the demo that the run has replaced.
+std::vector<logs::Group> read_lessons(const std::vector<logs::Group>& groups,
+                                      const std::vector<logs::Row>& rows) {
   std::vector<logs::Group> lessons;
-  for (const logs::Group& group : groups) {
-    const fs::path folder = close_up_of(group, "_acceptors");
-    if (std::error_code unknown; group.has_history() && fs::is_directory(folder, unknown)) {
+  for (std::size_t i = 0; i < groups.size(); ++i) {
+    const fs::path folder = close_up_of(groups[i], "_acceptors");
+    if (std::error_code unknown; !rows[i].is_by_hand && fs::is_directory(folder, unknown)) {
       std::ranges::move(groups_of(logs::find_runs({folder}).runs), std::back_inserter(lessons));
     }
   }
@@ -240,7 +241,7 @@ int compare_command(int argc, const char* const* argv) {
   for (const std::string& note : extras.notes) {
     std::printf("%s", logs::paragraph("note: " + note).c_str());
   }
-  const std::vector<logs::Group> lessons = read_lessons(groups);
+  const std::vector<logs::Group> lessons = read_lessons(groups, rows);
   for (const logs::Group& lesson : lessons) {
     extras.lessons.push_back(
         {.group = &lesson, .row = row_of(lesson), .slow = {}, .close_ups = {}});
