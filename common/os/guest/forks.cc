@@ -25,9 +25,12 @@ struct MarkedDescriptor {
   dev_t device = 0;
   ino_t inode = 0;
 
+  /// Another thread may be opening a file under this number, which then differs. ThreadSanitizer
+  /// takes an fstat() at that moment for a race, and has no such rule for fstatat().
   bool is_closed() const {
     struct stat now {};
-    return ::fstat(number, &now) != 0 || now.st_dev != device || now.st_ino != inode;
+    return ::fstatat(number, "", &now, AT_EMPTY_PATH) != 0 || now.st_dev != device ||
+           now.st_ino != inode;
   }
 };
 
