@@ -204,7 +204,7 @@ BOOST_AUTO_TEST_CASE(its_pages_tell_of_work_peers_and_the_protocol) {
   world.program.serving = [serves](const Replica&) { return serves->load(); };
   world.start(1);
   world.start(2);
-  // The write would also succeed before node 1 has connected: over the connection of node 2.
+  // A successful write doesn't prove that node 1 has connected: it can use node 2's connection.
   BOOST_REQUIRE(eventually([&] { return world.at(1).connected({2}); }));
   BOOST_TEST(world.ask(1, "PUT k v") == "OK");
   const std::string metrics = world.get_page(1, "/metrics");

@@ -25,8 +25,8 @@ struct MarkedDescriptor {
   dev_t device = 0;
   ino_t inode = 0;
 
-  /// Another thread may be opening a file under this number, which then differs. ThreadSanitizer
-  /// takes an fstat() at that moment for a race, and has no such rule for fstatat().
+  /// Another thread may reuse the number during this call. That is safe, because its file has
+  /// another inode. ThreadSanitizer would report fstat() as a race, so this calls fstatat().
   bool is_closed() const {
     struct stat now {};
     return ::fstatat(number, "", &now, AT_EMPTY_PATH) != 0 || now.st_dev != device ||

@@ -79,7 +79,7 @@ fs::path close_up_of(const logs::Group& group, std::string_view ending = "") {
 }
 
 /// The runs in which acceptors fail at random. They get no row, so that the comparison stays fair.
-/// Beside a run by hand, such a folder is left from the demo that the run has replaced.
+/// A run by hand has none: such a folder beside it belongs to an earlier demo.
 std::vector<logs::Group> read_lessons(const std::vector<logs::Group>& groups,
                                       const std::vector<logs::Row>& rows) {
   std::vector<logs::Group> lessons;
