@@ -57,7 +57,8 @@ def test_a_clone_with_autocrlf_has_the_same_bytes(origin, clone):
 
 def test_the_store_builds_in_a_folder_with_an_odd_name(clone):
     configure(clone, "build")
-    build(clone, "cmake", "--build", "build", "--target", "quintet_common_kv")
+    # ccache would give this folder's name to other clones as a dependency, and they would rebuild at each `make`.
+    build(clone, "cmake", "--build", "build", "--target", "quintet_common_kv", env={"CCACHE_READONLY": "1"})
     rules = build(clone, "ninja", "-C", "build", "-t", "commands", "man").out
     run("bash", "-n", input=rules)  # a shell can read the rules of the man pages
     assert "-Werror" not in (clone / "build/compile_commands.json").read_text(), "warnings are no errors for a user"
