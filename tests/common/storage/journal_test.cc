@@ -34,10 +34,7 @@ struct TemporaryDirectory {
 };
 
 void append_one_and_fail_to_sync_the_next(Opened& opened, MemoryDisk& disk) {
-  // So little of the segment is left that `free` means there is a spare one. So its creation causes
-  // no more syncs.
   opened.append_durably({std::string(19'000, 'a')});
-  opened.progress.wait_until([&] { return opened.journal->space() == Journal::Space::free; });
   disk.fail_next_sync();
   opened.append({"b"});
   opened.journal->close();

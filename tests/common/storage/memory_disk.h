@@ -37,7 +37,9 @@ class MemoryDisk final : public Disk {
   void set_read_only(bool read_only);   // writes fail
   void set_descriptors(bool there_are_some);
   std::uint64_t refused_opens() const;  // because there were no descriptors
-  void fail_next_sync();  // reported once, as by kernels: no later sync writes that data
+  /// The next sync of a segment fails. As with kernels, no later sync reports or writes that data.
+  /// Spares are left out, because another thread syncs them at any time.
+  void fail_next_sync();
   void hold_syncs();      // until release_syncs()
   void release_syncs();
   std::uint64_t syncs() const;

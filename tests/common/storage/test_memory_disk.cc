@@ -52,7 +52,11 @@ class MemoryFile final : public File {
   std::error_code sync() override {
     std::unique_lock lock{disk_.mutex_};
     disk_.released_.wait(lock, [&] { return !disk_.held_; });
-    if (std::exchange(disk_.failing_, false)) {
+    const auto names_segment = [this](const auto& entry) {
+      return entry.second == content_ && entry.first.find("/segment-") != std::string::npos;
+    };
+    if (disk_.failing_ && std::ranges::any_of(disk_.names_, names_segment)) {
+      disk_.failing_ = false;
       content_->pending.clear();  // like a kernel that forgets what it could not write
       return std::make_error_code(std::errc::io_error);
     }
@@ -171,9 +175,6 @@ std::error_code MemoryDisk::sync_directory(const std::string&) {
   const std::lock_guard lock{mutex_};
   if (const auto error = take_descriptor()) {
     return error;
-  }
-  if (std::exchange(failing_, false)) {
-    return std::make_error_code(std::errc::io_error);
   }
   names_since_sync_ = {names_};
   return {};
