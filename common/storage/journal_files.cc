@@ -13,16 +13,20 @@ namespace {
 
 using Names = std::vector<std::string>;
 
+constexpr std::string_view advice_on_damage =
+    "; acknowledged records may be lost, so this replica must not continue with its ID: move its "
+    "directory away and let it join again as a new member";
+
 Error damage(const std::string& path, std::uint64_t offset, std::string_view what) {
-  return {
-      fmt::format("journal: {} at offset {} {}; acknowledged records may be lost, so this "
-                  "replica must not continue with its ID: move its directory away and let it "
-                  "join again as a new member",
-                  path, offset, what)};
+  return {fmt::format("journal: {} at offset {} {}{}", path, offset, what, advice_on_damage)};
+}
+
+std::string without_advice(const Error& error) {
+  return error.message.substr(0, error.message.rfind(advice_on_damage));
 }
 
 /// Reads the segment's header and length.
-Result<SegmentFile> find_segment(const JournalDirectory& directory, const std::string& path) {
+Result<SegmentFile> read_header(const JournalDirectory& directory, const std::string& path) {
   std::unique_ptr<File> file;
   std::uint64_t bytes = 0;
   Bytes block;
@@ -33,8 +37,8 @@ Result<SegmentFile> find_segment(const JournalDirectory& directory, const std::s
     return journal_error("read", path, error);
   }
   const auto header = wire::decode_segment_header(block);
-  if (!header || directory.segment_path(header->start.block) != path) {
-    return damage(path, 0, header ? "belongs under another name" : header.error().message);
+  if (!header) {
+    return damage(path, 0, header.error().message);
   }
   return SegmentFile{.path = path,
                      .header = *header,
@@ -46,31 +50,6 @@ Bytes marker_at(const wire::JournalPlace& place) {
   Bytes marker(wire::journal_unit_bytes, '\0');
   wire::write_journal_turn(marker.data(), place);
   return marker;
-}
-
-/// Reads the headers of the segments among `names`, and removes the spares of earlier runs.
-Result<SegmentList> find_segments(const JournalDirectory& directory, const Names& names) {
-  SegmentList segments;
-  for (const std::string& name : names) {
-    const std::string path = directory.path_of(name);
-    if (is_name_of_spare(name)) {
-      if (const auto error = directory.disk().remove(path)) {
-        return journal_error("remove", path, error);
-      }
-    }
-    if (!name.starts_with(segment_prefix)) {
-      continue;
-    }
-    auto segment = find_segment(directory, path);
-    if (!segment) {
-      return segment.error();
-    }
-    if (!segments.empty() && segment->header.journal != segments.front().header.journal) {
-      return damage(path, 0, "belongs to another journal");
-    }
-    segments.add(std::move(*segment));
-  }
-  return segments;
 }
 
 /// A companion that is a word, such as `owner`, does not stand for `owners.txt` or `owner.txt`.
@@ -123,11 +102,11 @@ Result<JournalFiles> JournalFiles::open(const JournalDirectory& directory, const
   if (const auto error = disk.list(directory.path(), names)) {
     return journal_error("read", directory.path(), error);
   }
-  auto segments = find_segments(directory, names);
-  if (!segments) {
-    return segments.error();
+  auto found = find_segments(directory, names);
+  if (!found) {
+    return found.error();
   }
-  JournalFiles files{directory, options, std::move(*segments), std::move(lock)};
+  JournalFiles files{directory, options, std::move(*found), std::move(lock)};
   if (files.segments_.empty()) {
     const auto is_new = refuse_companions(directory, names, options.companions);
     if (const auto begun = is_new ? files.begin_first_segment() : is_new; !begun) {
@@ -137,13 +116,48 @@ Result<JournalFiles> JournalFiles::open(const JournalDirectory& directory, const
   return files;
 }
 
-JournalFiles::JournalFiles(const JournalDirectory& directory, const Options& options,
-                           SegmentList segments, std::unique_ptr<DirectoryLock> lock)
+/// Reads the headers of the segments among `names`. The journal begins after the last damaged one.
+Result<JournalFiles::Found> JournalFiles::find_segments(const JournalDirectory& directory,
+                                                        const Names& names) {
+  Found found;
+  SegmentList& segments = found.segments;
+  for (const std::string& name : names) {
+    if (!name.starts_with(segment_prefix)) {
+      continue;
+    }
+    const std::string path = directory.path_of(name);
+    auto segment = read_header(directory, path);
+    if (!segment && (may_pass(segment.error().code) || !is_numbered_name(name, segment_prefix))) {
+      return segment.error();
+    }
+    if (!segment) {
+      segments = {};
+      found.damage = segment.error();
+      continue;
+    }
+    if (directory.segment_path(segment->header.start.block) != path) {
+      return damage(path, 0, "belongs under another name");
+    }
+    if (found.id.value_or(segment->header.journal) != segment->header.journal) {
+      return damage(path, 0, "belongs to another journal");
+    }
+    found.id = segment->header.journal;
+    segments.add(std::move(*segment));
+  }
+  if (segments.empty() && found.damage) {
+    return *found.damage;
+  }
+  return found;
+}
+
+JournalFiles::JournalFiles(const JournalDirectory& directory, const Options& options, Found found,
+                           std::unique_ptr<DirectoryLock> lock)
     : directory_(directory),
       lock_(std::move(lock)),
-      id_(segments.empty() ? options.id : segments.front().header.journal),
+      id_(found.id.value_or(options.id)),
       sizes_(options.first_segment_bytes, options.segment_bytes),
-      segments_(std::move(segments)),
+      segments_(std::move(found.segments)),
+      damage_(std::move(found.damage)),
       writer_(directory, id_, options.first_record),
       spares_(directory, sizes_.bytes_max()) {}
 
@@ -167,50 +181,72 @@ void JournalFiles::close() {
 
 // --- recovery ------------------------------------------------------------------------------------
 
+/// It changes no file until it has read all that it needs. So a refused start destroys nothing.
 Result<JournalFiles::Recovery> JournalFiles::recover(std::uint64_t from,
                                                      const OnRecord& on_record) {
   if (from < segments_.first_record()) {
-    return Error{fmt::format(
+    return damage_.value_or(Error{fmt::format(
         "journal: {} begins at record {} but is needed from record {} on: the snapshot for the "
         "earlier records is missing or damaged; let this replica join again as a new member, or "
         "restore a backup",
-        directory_.path(), segments_.first_record(), from)};
+        directory_.path(), segments_.first_record(), from)});
   }
   Recovery recovery;
-  // A segment that ends just at `from` is read too, because it may lack its marker.
-  const std::vector<SegmentFile> needed =
-      segments_.from(from > segments_.first_record() ? from - 1 : from);
-  wire::JournalPlace place = needed.front().header.start;
-  for (const SegmentFile& segment : needed) {
-    if (segment.header.start != place) {
-      return damage(segment.path, 0,
-                    fmt::format("does not follow the segment before it, which ends at record {}",
-                                place.record));
-    }
-    const SegmentFile* const next = &segment == &needed.back() ? nullptr : &segment + 1;
-    const auto end = recover_segment(segment, next, from, on_record, recovery);
-    if (!end) {
-      return end.error();
-    }
-    place = end->place;  // the next segment begins there: a torn end was dropped earlier
+  auto open_ends = read_needed_segments(from, on_record, recovery);
+  if (!open_ends) {
+    return open_ends.error();
   }
-  if (place.record < from) {
+  if (const std::uint64_t end = open_ends->back().end.place.record; end < from) {
     return Error{
         fmt::format("journal: {} ends at record {}, before the snapshot at record {}: its "
                     "end is lost; let this replica join again as a new member",
-                    directory_.path(), place.record, from)};
+                    directory_.path(), end, from)};
   }
-  return recovery;
+  recovery.torn_bytes = open_ends->back().end.torn_bytes;
+  recovery.damage = damage_ ? without_advice(*damage_) : "";
+  Result<> done = remove_leftovers();  // first, because the repairs may need their space
+  done = done ? repair(*open_ends) : done;
+  return done ? Result<Recovery>{recovery} : done.error();
 }
 
-Result<wire::SegmentEnd> JournalFiles::recover_segment(const SegmentFile& segment,
-                                                       const SegmentFile* next, std::uint64_t from,
-                                                       const OnRecord& on_record,
-                                                       Recovery& recovery) {
+/// Returns the segments that end without a marker. The last segment is always one of them.
+Result<std::vector<JournalFiles::ReadSegment>> JournalFiles::read_needed_segments(
+    std::uint64_t from, const OnRecord& on_record, Recovery& recovery) {
+  // A segment that ends just at `from` is read too, because it may lack its marker.
+  const std::vector<SegmentFile> needed =
+      segments_.from(from > segments_.first_record() ? from - 1 : from);
+  std::vector<ReadSegment> open_ends;
+  for (const SegmentFile& segment : needed) {
+    const SegmentFile* const next = &segment == &needed.back() ? nullptr : &segment + 1;
+    bool is_spare_copy = next != nullptr && from > 0 && next->header.start.record == from;
+    const auto pass_on = [&](ByteView record) {
+      is_spare_copy = false;
+      on_record(record);
+    };
+    auto read = recover_segment(segment, next, from, pass_on, recovery);
+    if (!read && (!is_spare_copy || may_pass(read.error().code))) {
+      return read.error();
+    }
+    if (!read) {
+      damage_ = read.error();
+      segments_.take_before(from);
+      open_ends.clear();
+    } else if (!read->end.turns) {
+      open_ends.push_back(std::move(*read));
+    }
+  }
+  return open_ends;
+}
+
+Result<JournalFiles::ReadSegment> JournalFiles::recover_segment(const SegmentFile& segment,
+                                                                const SegmentFile* next,
+                                                                std::uint64_t from,
+                                                                const OnRecord& on_record,
+                                                                Recovery& recovery) {
   std::unique_ptr<File> file;
   std::uint64_t bytes = 0;
   Bytes content;
-  auto error = directory_.disk().open(segment.path, Disk::Open::write, file);
+  auto error = directory_.disk().open(segment.path, Disk::Open::read, file);
   error = error ? error : file->size(bytes);
   error = error ? error : file->read_at(0, static_cast<std::size_t>(bytes), content);
   if (error) {
@@ -239,28 +275,60 @@ Result<wire::SegmentEnd> JournalFiles::recover_segment(const SegmentFile& segmen
   if (last && end.turns) {
     return damage(segment.path, end.offset, "is not the last segment, but those after it are gone");
   }
+  if (!last && next->header.start != end.place) {  // a torn end was dropped before `next` began
+    return damage(next->path, 0,
+                  fmt::format("does not follow the segment before it, which ends at record {}",
+                              end.place.record));
+  }
   recovery.bytes += end.offset - begin.value_or(end.offset);
-  if (last) {
-    recovery.torn_bytes = end.torn_bytes;
-    error = make_end_durable(*file, segment, content, end);
-    writer_.resume(segment, std::move(file), end);
-  } else if (!end.turns) {  // a crash came before the marker, or an older release wrote none
-    error = mark_that_another_follows(directory_, *file, segment, end.place);
+  const auto batch_bytes = static_cast<std::size_t>(last ? end.offset - end.last_batch : 0);
+  return ReadSegment{segment, end,
+                     content.substr(static_cast<std::size_t>(end.last_batch), batch_bytes)};
+}
+
+/// Removes the spares of earlier runs, and the segments that damage has cut off from the journal.
+Result<> JournalFiles::remove_leftovers() const {
+  Names names;
+  if (const auto error = directory_.disk().list(directory_.path(), names)) {
+    return journal_error("read", directory_.path(), error);
   }
-  if (error) {
-    return journal_error("write", segment.path, error);
+  for (const std::string& name : names) {
+    const std::string path = directory_.path_of(name);
+    const bool is_cut_off = is_numbered_name(name, segment_prefix) && path < segments_.front().path;
+    if (!is_cut_off && !is_name_of_spare(name)) {
+      continue;
+    }
+    if (const auto error = directory_.disk().remove(path)) {
+      return journal_error("remove", path, error);
+    }
   }
-  return end;
+  return {};
+}
+
+/// The writer continues the last of them. The others lack their marker, because a crash came before
+/// it, or because an older release wrote none.
+Result<> JournalFiles::repair(const std::vector<ReadSegment>& open_ends) {
+  for (const ReadSegment& read : open_ends) {
+    std::unique_ptr<File> file;
+    auto error = directory_.disk().open(read.segment.path, Disk::Open::write, file);
+    if (!error && &read == &open_ends.back()) {
+      error = make_end_durable(*file, read);
+      writer_.resume(read.segment, std::move(file), read.end);
+    } else if (!error) {
+      error = mark_that_another_follows(directory_, *file, read.segment, read.end.place);
+    }
+    if (error) {
+      return journal_error("write", read.segment.path, error);
+    }
+  }
+  return {};
 }
 
 /// Makes sure that the end of the last segment is on the disk. The last batch may exist only in the
 /// page cache, if its sync failed before the restart. Then it was never acknowledged, and it is
 /// written again.
-std::error_code JournalFiles::make_end_durable(File& file, const SegmentFile& segment,
-                                               ByteView content,
-                                               const wire::SegmentEnd& end) const {
-  const ByteView batch = content.substr(static_cast<std::size_t>(end.last_batch),
-                                        static_cast<std::size_t>(end.offset - end.last_batch));
+std::error_code JournalFiles::make_end_durable(File& file, const ReadSegment& read) const {
+  const auto& [segment, end, batch] = read;
   std::error_code error;
   if (directory_.syncs() && !batch.empty()) {
     Bytes on_disk;

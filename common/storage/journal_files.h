@@ -8,6 +8,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -42,6 +43,7 @@ class JournalFiles {
   struct Recovery {
     std::uint64_t bytes = 0;       // the size on disk of the batches that were read
     std::uint64_t torn_bytes = 0;  // these were dropped, and never acknowledged
+    std::string damage{};          // of older segments, which were not needed and are removed
   };
   /// The records from `from` to before `until`, which end at `last_bytes` in the last segment.
   struct Range {
@@ -51,12 +53,12 @@ class JournalFiles {
   };
 
   /// Creates and locks the directory, and finds the journal or creates one. It fails if another
-  /// process has the directory, if a header is damaged, or if only the companions are there.
+  /// process has the directory, if the last header is damaged, or if only the companions are there.
   static Result<JournalFiles> open(const JournalDirectory& directory, const Options& options);
 
   /// Reads every record from number `from` on, in order, drops a torn end, and prepares writer().
-  /// Call it once. It fails if there is damage or `from` is not in the journal. Then don't use what
-  /// was read.
+  /// Call it once. It fails if a segment with such records is damaged, or `from` is not in the
+  /// journal. Then it has changed no file; don't use what was read.
   Result<Recovery> recover(std::uint64_t from, const OnRecord& on_record);
 
   /// Reads synced records again, on any thread. `segments` is segments() or a copy of it, and none
@@ -90,15 +92,32 @@ class JournalFiles {
  private:
   static constexpr std::uint64_t bookmarks_in_segment_max = 128;
 
-  JournalFiles(const JournalDirectory& directory, const Options& options, SegmentList segments,
+  struct Found {
+    std::optional<std::uint64_t> id;
+    SegmentList segments;
+    std::optional<Error> damage;  // of a segment before those
+  };
+  struct ReadSegment {
+    SegmentFile segment;
+    wire::SegmentEnd end;
+    Bytes last_batch;  // only of the last segment
+  };
+
+  static Result<Found> find_segments(const JournalDirectory& directory,
+                                     const std::vector<std::string>& names);
+  JournalFiles(const JournalDirectory& directory, const Options& options, Found found,
                std::unique_ptr<DirectoryLock> lock);
 
   Result<> begin_first_segment();
-  Result<wire::SegmentEnd> recover_segment(const SegmentFile& segment, const SegmentFile* next,
-                                           std::uint64_t from, const OnRecord& on_record,
-                                           Recovery& recovery);
-  std::error_code make_end_durable(File& file, const SegmentFile& segment, ByteView content,
-                                   const wire::SegmentEnd& end) const;
+  Result<std::vector<ReadSegment>> read_needed_segments(std::uint64_t from,
+                                                        const OnRecord& on_record,
+                                                        Recovery& recovery);
+  Result<ReadSegment> recover_segment(const SegmentFile& segment, const SegmentFile* next,
+                                      std::uint64_t from, const OnRecord& on_record,
+                                      Recovery& recovery);
+  Result<> remove_leftovers() const;
+  Result<> repair(const std::vector<ReadSegment>& open_ends);
+  std::error_code make_end_durable(File& file, const ReadSegment& read) const;
   Result<> read_segment(const SegmentFile& segment, Range range, const OnRecord& on_record) const;
 
   JournalDirectory directory_;
@@ -106,6 +125,7 @@ class JournalFiles {
   std::uint64_t id_;
   SegmentSizes sizes_;
   SegmentList segments_;
+  std::optional<Error> damage_;  // of a segment before those
   SegmentWriter writer_;
   SpareSegments spares_;
 };

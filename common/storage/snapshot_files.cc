@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <charconv>
+#include <utility>
 
 #include "common/core/check.h"
 #include "common/wire/checksum.h"
@@ -144,11 +145,7 @@ Result<> SnapshotFiles::find() {
   }
   for (const std::string& name : names) {
     const std::string path = directory_ + "/" + name;
-    if (name == unfinished_name) {
-      if (const auto error = disk_.remove(path)) {
-        return Error{"snapshot: cannot remove " + path + ": " + error.message(), error};
-      }
-    }
+    has_found_unfinished_ = has_found_unfinished_ || name == unfinished_name;
     if (!name.starts_with(prefix)) {
       continue;
     }
@@ -158,6 +155,14 @@ Result<> SnapshotFiles::find() {
     if (parsed.ec == std::errc{} && parsed.ptr == end && path_of(record) == path) {
       kept_.insert(kept_.begin(), {record, path, length_of(path)});
     }
+  }
+  return {};
+}
+
+Result<> SnapshotFiles::remove_unfinished() {
+  const bool exists = std::exchange(has_found_unfinished_, false);
+  if (const auto error = exists ? disk_.remove(unfinished_path()) : std::error_code{}) {
+    return Error{"snapshot: cannot remove " + unfinished_path() + ": " + error.message(), error};
   }
   return {};
 }
@@ -332,7 +337,7 @@ std::error_code SnapshotFiles::end_unless_good(std::error_code error) {
 void SnapshotFiles::abandon() {
   if (file_) {
     file_.reset();
-    // If the removal fails, the file only takes space. The next find() removes it, and begin()
+    // If the removal fails, the file only takes space. The next start removes it, and begin()
     // empties it.
     static_cast<void>(disk_.remove(unfinished_path()));
   }

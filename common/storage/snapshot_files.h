@@ -48,9 +48,12 @@ class SnapshotFiles {
   SnapshotFiles& operator=(const SnapshotFiles&) = delete;
   ~SnapshotFiles();  // drops an unfinished snapshot
 
-  /// Lists the snapshots, and removes unfinished ones of earlier runs.
+  /// Lists the snapshots.
   Result<> find();
   bool find(std::string& why) { return find().succeeded(why); }
+  /// Removes the unfinished snapshot of an earlier run. Call it only after the replica has
+  /// recovered without it: if the file system has lost a rename, it is the newest snapshot.
+  Result<> remove_unfinished();
 
   /// Passes on the chunks of the newest whole snapshot, and returns the first record that it does
   /// not cover: 0 if there is none. Each newer one is reported to `on_damage`, and forgotten.
@@ -118,6 +121,7 @@ class SnapshotFiles {
   std::vector<Kept> kept_;
   std::vector<std::string> unneeded_;  // paths; removed when the next snapshot is finished
   bool is_in_doubt_ = false;
+  bool has_found_unfinished_ = false;
 
   std::unique_ptr<File> file_;  // being written
   std::uint64_t record_ = 0;

@@ -134,6 +134,12 @@ class HostCore {
   Ailments ailments() const;
   std::size_t requests_open() const { return open_.size(); }
   std::size_t requests_waiting() const;
+  /// True while a snapshot is being written, or none can begin. Nothing frees the journal
+  /// meanwhile.
+  bool awaits_snapshot() const {
+    return !snapshots_.idle() || snapshots_.owes_snapshot() || !may_begin_snapshot() ||
+           is_distrusted();
+  }
   /// Returns how many turns have effects that wait for a sync.
   std::size_t batches_withheld() const { return withheld_.size(); }
 
@@ -201,6 +207,7 @@ class HostCore {
 
   // host_core_recovery.cc
   Result<std::uint64_t> restore_snapshot(const storage::JournalFiles::OnRecord& on_chunk);
+  void forget_spare_copy(const std::string& why);
   void restart_roles(Pace pace);
   bool may_restart_role() const;
   void restart_role(const std::string& role);

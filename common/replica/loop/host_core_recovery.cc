@@ -29,8 +29,14 @@ Result<HostCore::Recovery> HostCore::recover() {
     driver_.see_recovered(record);
     replica_.recover(record);
   });
-  if (!read) {
-    return read.error();
+  // The journal writes only after it has read everything. It may need that file's space to do so.
+  const bool is_whole = read || storage::is_full(read.error().code);
+  const Result<> removed = is_whole ? snapshot_files_.remove_unfinished() : Result<>{};
+  if (!read || !removed) {
+    return read ? removed.error() : read.error();
+  }
+  if (!read->damage.empty()) {
+    forget_spare_copy(read->damage);
   }
   if (keeper_ && !is_distrusted()) {  // a crash may have come before the journal was freed
     journal_.truncate_before(snapshot_files_.needed_from());
@@ -38,6 +44,19 @@ Result<HostCore::Recovery> HostCore::recover() {
   return Recovery{.snapshot_record = *from,
                   .records = journal_.next_record() - *from,
                   .torn_bytes = read->torn_bytes};
+}
+
+void HostCore::forget_spare_copy(const std::string& why) {
+  driver_.note(Level::error,
+               wire::LogFields{}
+                   .add("event", "spare_copy_damaged")
+                   .add("why", why + ". The replica starts without its older files: check the disk")
+                   .text());
+  for (const storage::SnapshotFiles::Kept& snapshot : std::vector{snapshot_files_.kept()}) {
+    if (snapshot.record < journal_.first_record()) {
+      snapshot_files_.forget(snapshot);
+    }
+  }
 }
 
 /// Falls back to an older snapshot if the newest one is damaged. The journal then checks that its

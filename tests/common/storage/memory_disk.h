@@ -40,7 +40,7 @@ class MemoryDisk final : public Disk {
   /// The next sync of a segment fails. As with kernels, no later sync reports or writes that data.
   /// Spares are left out, because another thread syncs them at any time.
   void fail_next_sync();
-  void hold_syncs();      // until release_syncs()
+  void hold_syncs();  // until release_syncs()
   void release_syncs();
   std::uint64_t syncs() const;
   std::uint64_t bytes_used() const;

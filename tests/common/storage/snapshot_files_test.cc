@@ -79,7 +79,8 @@ BOOST_AUTO_TEST_CASE(one_that_is_not_finished_is_never_found_and_leaves_nothing)
   BOOST_REQUIRE(!files.begin(100));
   BOOST_REQUIRE(!files.add("half"));
   const auto left = disk.after_kill();
-  BOOST_TEST(FoundSnapshot{*left}.kept().empty());
+  FoundSnapshot found{*left};
+  BOOST_TEST((found.kept().empty() && found.remove_unfinished()));
   BOOST_TEST(left->bytes_used() == 0U);
 }
 

@@ -76,6 +76,7 @@ EventRows events_of_all_servers() {
   declare(rows, local,
           "started not_started listening ready stopped recovered no_sync dropped_lines "
           "dropped_messages slow_queue disk_full disk_has_room no_snapshot snapshot_damaged "
+          "spare_copy_damaged "
           "disk_too_small spare_copy_dropped "
           "snapshot_dropped snapshot_kept data_disputed data_damaged dispute_ended mark_not_stored "
           "connected closed refused tls_refused unsendable descriptors_exhausted accept_failed "
