@@ -46,9 +46,9 @@ class File {
     const std::error_code error = sync();
     return error ? error : read_at(offset, count, out);
   }
-  /// Allocates the first `bytes` bytes of the file, and extends it with zeros. On file systems
-  /// that write to new blocks every time (zfs; btrfs and xfs after a reflink copy), later writes
-  /// can still run out of space.
+  /// Allocates the first `bytes` bytes of the file, and extends it with zeros. Later writes can
+  /// still run out of space on file systems that can't allocate (NFSv3, many shared folders), or
+  /// that write to new blocks every time (zfs; btrfs and xfs after a reflink copy).
   virtual std::error_code reserve(std::uint64_t bytes) = 0;
   virtual std::error_code size(std::uint64_t& bytes) const = 0;
   /// Cuts off the file's end, or appends zeros that take no space.

@@ -96,6 +96,18 @@ def test_with_ample_space_a_busy_replica_keeps_its_spare_copy_and_its_formula(bo
     assert not server.log.count("event=spare_copy_dropped")
 
 
+@pytest.mark.parametrize("phase", [5])
+def test_a_replica_without_fallocate_keeps_its_writes_across_kills(box, phase):
+    disks = TroubledDisks(box.folder)
+    disks.set("all", "plain")
+    for count in (3, 40, 7):
+        server = start_alone(box, phase, env=disks.environment("all"))
+        assert count == 3 or server.ask("GET 2") == f"VALUE {VALUES[2]}"
+        assert write(server, sets(count, 3)) == count
+        server.kill()
+    assert any(box.folder.glob("data/snapshot-*"))
+
+
 @pytest.mark.parametrize("phase", PHASES)
 def test_150_mb_fit_into_220_mib_and_leave_them_after_flushall(box, phase):
     SmallDisk(box, "data", mib=220).skip_unless_mounted()

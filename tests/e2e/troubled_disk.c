@@ -1,8 +1,10 @@
 /* A disk in trouble, for a server that is started with this in LD_PRELOAD: while the file that
    TROUBLE names begins with `hung` no sync ends; with `slow`, each takes 50 ms longer, and with
-   `very slow` 300 ms. A number in the file is that delay in ms. */
+   `very slow` 300 ms. A number in the file is that delay in ms. With `plain`, the file system has
+   no fallocate(), and the C library's slow imitation of it ends the server. */
 #define _GNU_SOURCE
 #include <dlfcn.h>
+#include <errno.h>
 #include <fcntl.h>
 #include <poll.h>
 #include <stdlib.h>
@@ -41,6 +43,21 @@ static int synced_late(const char* name, int file) {
     poll(NULL, 0, look_again_ms);
   }
   return sync_file(file);
+}
+
+int fallocate(int file, int mode, off_t offset, off_t bytes) {
+  if (trouble().text[0] == 'p') {
+    errno = EOPNOTSUPP;
+    return -1;
+  }
+  return ((int (*)(int, int, off_t, off_t))dlsym(RTLD_NEXT, "fallocate"))(file, mode, offset, bytes);
+}
+
+int posix_fallocate(int file, off_t offset, off_t bytes) {
+  if (trouble().text[0] == 'p') {
+    abort();
+  }
+  return ((int (*)(int, off_t, off_t))dlsym(RTLD_NEXT, "posix_fallocate"))(file, offset, bytes);
 }
 
 int fdatasync(int file) { return synced_late("fdatasync", file); }

@@ -88,10 +88,20 @@ class SystemFile final : public File {
     return read_at(offset, count, out);
   }
 
+  /// Where the file system can't allocate, posix_fallocate() would write a byte into each block.
   std::error_code reserve(std::uint64_t bytes) override {
     overwrite_in_place();
-    const int error = ::posix_fallocate(descriptor_.number(), 0, static_cast<off_t>(bytes));
-    return {error, std::generic_category()};
+    while (::fallocate(descriptor_.number(), 0, 0, static_cast<off_t>(bytes)) != 0) {
+      if (errno == EOPNOTSUPP || errno == ENOSYS) {
+        std::uint64_t length = 0;
+        const std::error_code error = size(length);
+        return error || length >= bytes ? error : resize(bytes);
+      }
+      if (errno != EINTR) {
+        return last_error();
+      }
+    }
+    return {};
   }
 
   std::error_code size(std::uint64_t& bytes) const override {
