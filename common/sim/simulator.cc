@@ -454,23 +454,35 @@ void Simulator::judge_volumes() {
     }
     return syncs;
   };
-  std::optional<Violation> wrong;
-  for (int rests = 1; rests <= rests_max; ++rests) {
+  // Returns whether a disk has worked meanwhile.
+  const auto rest = [&](Duration length) {
     const std::uint64_t syncs = count_syncs();
-    const Instant end = now() + volumes_rest;
+    const Instant end = now() + length;
     while (const std::optional<Event> event = goes_on() ? world_.next(end) : std::nullopt) {
       step(*event);
     }
+    return count_syncs() != syncs;
+  };
+  std::optional<Violation> wrong;
+  for (int rests = 1; rests <= rests_max; ++rests) {
+    const bool has_worked = rest(volumes_rest);
     wrong.reset();
     for (const auto& each : nodes_) {
       wrong = wrong ? wrong : each->judge_volume();
     }
-    if (!wrong || (rests > 1 && count_syncs() == syncs)) {
+    if (!wrong || (rests > 1 && !has_worked)) {
       break;
     }
   }
   if (wrong && goes_on()) {
     world_.fail(wrong->invariant, wrong->detail);
+  }
+  // Once no disk works anymore, a neighbour that shares the quota needs all the rest of it.
+  if (scenario_.disk.limit == SpaceLimit::quota && !rest(volumes_rest / 2)) {
+    for (const auto& each : nodes_) {
+      each->leave_rest_to_neighbour();
+    }
+    rest(volumes_rest / 2);
   }
 }
 

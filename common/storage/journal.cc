@@ -134,9 +134,11 @@ Journal::Space Journal::space() const {
   const std::uint64_t left = space_left_locked();
   const bool tight = left < std::min(limits_.segment_bytes / 4, plan_.reserve_bytes);
   const bool lacks_spare = no_spare_ || quota_denies_spare_locked();
-  const bool space_comes = plan_.space_comes && (!no_spare_ || is_full(no_spare_));
-  const bool is_stuck = lacks_spare && !space_comes;
-  if (no_write_ || (is_stuck && tight && writer_needs_spare_)) {
+  const auto will_end = [this](std::error_code error) {
+    return plan_.space_comes && (!error || is_full(error));
+  };
+  const bool is_stuck = lacks_spare && !will_end(no_spare_);
+  if ((no_write_ && !will_end(no_write_)) || (is_stuck && tight && writer_needs_spare_)) {
     return Space::none;
   }
   // When records become durable, some space looks free for a moment. So the disk counts as full
@@ -147,14 +149,25 @@ Journal::Space Journal::space() const {
   }
   // A small journal is always tight, so writes wait only below a quarter of a spare.
   awaits_spare_ = tight && (lacks_spare || left < spare_bytes_ / 4);
-  const bool is_behind = pending_bytes_ >= limits_.queue_bytes_max || is_paused_locked();
+  const bool is_behind =
+      pending_bytes_ >= limits_.queue_bytes_max || is_paused_locked() || no_write_;
   return awaits_spare_ || is_behind || plan_.trims ? Space::wait : Space::free;
 }
 
 bool Journal::lacks_space() const {
   const DiskDriver::Guard guard{driver_};
-  return is_paused_locked() ||
+  return is_paused_locked() || is_full(no_write_) ||
          ((was_full_ || awaits_spare_) && (no_spare_ || quota_denies_spare_locked()));
+}
+
+bool Journal::is_refused_space() const {
+  const DiskDriver::Guard guard{driver_};
+  return is_full(no_write_) || is_full(no_spare_);
+}
+
+bool Journal::is_stalled() const {
+  const DiskDriver::Guard guard{driver_};
+  return is_full(no_write_) || (is_full(no_spare_) && writer_needs_spare_);
 }
 
 void Journal::end_segment() {

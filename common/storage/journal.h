@@ -79,8 +79,6 @@ class Journal {
   void follow(JournalPlan plan);
   /// Has the volume's free space measured soon. Until then, usage() returns nothing.
   void measure();
-  /// Like measure(). It also tries whether the journal's files could take `capacity_bytes`.
-  void probe(std::uint64_t capacity_bytes);
   /// The next batch begins a new segment, if a spare is ready.
   void end_segment();
   /// Once bytes_written() exceeds `bytes`, only the plan's urgent records are written.
@@ -104,8 +102,12 @@ class Journal {
   /// How many other syncs the batches have waited for, to begin new segments.
   virtual std::uint64_t segment_syncs() const { return locked(segment_syncs_); }
   Space space() const;
-  /// True if writes wait because the journal is paused, or no further segment fits.
+  /// True if writes wait because the journal is paused, or the disk has no space for them.
   bool lacks_space() const;
+  /// True while the disk refuses space for a spare or a batch, whatever it calls free.
+  bool is_refused_space() const;
+  /// True if that refusal keeps the pending records from becoming durable.
+  bool is_stalled() const;
   /// Says why has_space() is false, for example `the disk is full`. Call it only then.
   std::string why_no_space() const;
   /// True if the queue for the disk is full. Then don't append anything.
@@ -221,8 +223,6 @@ class Journal {
   std::uint64_t next_segment_bytes_ = 0;  // the length of next_segment_
   std::uint64_t unlisted_bytes_ = 0;      // the files that files_.spares() keeps or makes
   std::uint64_t capacity_bytes_ = 0;
-  std::uint64_t probe_bytes_ = 0;  // for the next measurement
-  std::uint64_t granted_bytes_ = unlimited_bytes;
   std::uint64_t pauses_after_ = UINT64_MAX;
   std::uint64_t measurements_wanted_ = 0;
   std::uint64_t measurements_done_ = 0;

@@ -24,8 +24,6 @@ struct JournalUsage {
   /// The long segment can end as soon as one more record is appended: see JournalPlan.
   bool awaits_record = false;
   std::uint64_t pending_bytes = 0;  // records that are not durable yet
-  /// The capacity at which the last Journal::probe() was refused.
-  std::uint64_t granted_bytes = unlimited_bytes;
 };
 
 struct JournalPlan {

@@ -37,13 +37,8 @@ void Journal::follow(JournalPlan plan) {
 }
 
 void Journal::measure() {
-  probe(0);
-}
-
-void Journal::probe(std::uint64_t capacity_bytes) {
   {
     const DiskDriver::Guard guard{driver_};
-    probe_bytes_ = std::max(probe_bytes_, capacity_bytes);
     ++measurements_wanted_;
     if (!recovered_) {
       return;
@@ -69,8 +64,7 @@ std::optional<JournalUsage> Journal::usage(std::uint64_t record) const {
                       .is_complete = segments.first_record() == 0,
                       .is_refused_space = is_full(no_spare_) || is_full(no_write_),
                       .awaits_record = ends_segment_locked() && pending_bytes_ == 0,
-                      .pending_bytes = pending_bytes_,
-                      .granted_bytes = granted_bytes_};
+                      .pending_bytes = pending_bytes_};
 }
 
 std::uint64_t Journal::spare_files_bytes_locked() const {
@@ -156,7 +150,8 @@ Journal::Chore Journal::next_chore() {
   // A snapshot can free many segments. The spare comes first if it is ready, or if records wait for
   // it, unless it may need the disk space of those segments.
   const bool fits_beside = spare_files_bytes_locked() + plan_.segment_bytes <= quota && !no_spare_;
-  if (wants_spare && fits_beside && (writer_needs_spare_ || spares.has_reusable())) {
+  const bool reuses = spares.has_reusable() && (fits_beside || (no_spare_ && !spares.has_excess()));
+  if (wants_spare && (reuses || (fits_beside && writer_needs_spare_))) {
     return Chore::make_spare_first;
   }
   if (spares.has_excess()) {
@@ -196,24 +191,13 @@ Result<> Journal::carry_out(Chore chore) {
 }
 
 /// This job makes and removes the journal's files, so it sees them and the free space at one
-/// moment. A probe leaves half of the free space to other programs.
+/// moment.
 void Journal::measure_capacity() {
   const std::uint64_t number = locked(measurements_wanted_);
   const std::uint64_t free = files_.free_bytes();
-  std::uint64_t files = 0;
-  std::uint64_t wanted = 0;
-  {
-    const DiskDriver::Guard guard{driver_};
-    files = files_.segments().file_bytes() + next_segment_bytes_ + spare_files_bytes_locked();
-    wanted = std::exchange(probe_bytes_, 0);
-  }
-  const std::uint64_t tried = std::min(wanted - std::min(wanted, files), free / 2);
-  const std::uint64_t granted = tried > 0 ? files_.spares().probe(tried) : 0;
   const DiskDriver::Guard guard{driver_};
-  if (wanted > 0) {
-    granted_bytes_ = granted < tried ? files + granted : unlimited_bytes;
-  }
-  capacity_bytes_ = files + free;
+  capacity_bytes_ =
+      files_.segments().file_bytes() + next_segment_bytes_ + spare_files_bytes_locked() + free;
   measurements_done_ = number;
 }
 

@@ -43,6 +43,10 @@ void SnapshotWriter::finish() {
   enqueue({.kind = Task::Kind::finish});
 }
 
+void SnapshotWriter::abandon(std::error_code why) {
+  enqueue({.kind = Task::Kind::abandon, .why = why});
+}
+
 void SnapshotWriter::enqueue(Task task) {
   {
     const DiskDriver::Guard guard{driver_};
@@ -100,14 +104,13 @@ DiskStep SnapshotWriter::write() {
     task = std::move(tasks_.front());  // the task keeps its place until it is done
   }
   Result<> done = execute(task);
-  const bool finishes = task.kind == Task::Kind::finish;
-  if (done && finishes) {
+  if (done && task.kind == Task::Kind::finish) {
     journal_.truncate_before(files_.needed_from());
   }
   {
     const DiskDriver::Guard guard{driver_};
     tasks_.pop_front();
-    if (!done || finishes || task.kind == Task::Kind::drop) {
+    if (!done || (task.kind != Task::Kind::begin && task.kind != Task::Kind::chunk)) {
       tasks_.clear();
       writing_ = false;
       bytes_done_.reset();
@@ -129,6 +132,9 @@ Result<> SnapshotWriter::execute(const Task& task) {
       return outcome_of(files_.add(task.chunk, sync_bytes()));
     case Task::Kind::finish:
       return outcome_of(files_.finish());
+    case Task::Kind::abandon:
+      files_.abandon();
+      return outcome_of(task.why);
     case Task::Kind::drop:
       return drop_spare_copy();
   }

@@ -33,6 +33,8 @@ class SnapshotWriter {
   void add(Bytes chunk);
   /// Call it when all chunks are added, and all records before the snapshot are durable.
   void finish();
+  /// Removes the unfinished snapshot, and makes `why` the outcome.
+  void abandon(std::error_code why);
   /// Frees space, instead of writing a snapshot. It reads the newest snapshot back. If that is
   /// whole, all older files go. A damaged one goes if the older snapshot and the journal after it
   /// are whole. After a read error, nothing goes.
@@ -59,10 +61,11 @@ class SnapshotWriter {
 
  private:
   struct Task {
-    enum class Kind : std::uint8_t { begin, chunk, finish, drop } kind = Kind::begin;
+    enum class Kind : std::uint8_t { begin, chunk, finish, abandon, drop } kind = Kind::begin;
     std::uint64_t record = 0;
     std::uint64_t expected_bytes = 0;
     Bytes chunk;
+    std::error_code why;  // of `abandon`
   };
 
   void start(Task first);

@@ -44,26 +44,6 @@ Result<Spare> SpareSegments::make(std::uint64_t bytes, const std::function<bool(
   return spare;
 }
 
-/// Only a lack of space counts here. Other errors concern the real writes, which report them.
-std::uint64_t SpareSegments::probe(std::uint64_t bytes) {
-  std::unique_ptr<File> file;
-  if (const auto error = directory_.disk().open(next_path(), Disk::Open::create, file)) {
-    return is_full(error) ? 0 : bytes;
-  }
-  std::uint64_t granted = 0;
-  std::uint64_t refused = bytes;
-  for (std::uint64_t tried = bytes; tried > granted; tried = granted + (refused - granted) / 2) {
-    // Some file systems refuse only the write.
-    const bool is_refused = is_full(file->reserve(tried)) || is_full(file->write_at(0, "?"));
-    (is_refused ? refused : granted) = tried;
-  }
-  // An empty file is removed quickly. If it stays, make() takes it.
-  static_cast<void>(file->resize(0));
-  file.reset();
-  static_cast<void>(directory_.disk().remove(next_path()));
-  return granted;
-}
-
 /// Renames the segment first, durably, so that a crash leaves no gap in the sequence of segments.
 Result<> SpareSegments::free(SegmentFile& segment) {
   const std::string path = next_path();

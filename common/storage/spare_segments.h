@@ -32,8 +32,6 @@ class SpareSegments {
   /// Reuses a freed segment, or else makes a file of `bytes`. See fill_with_zeros() for `is_late`.
   Result<Spare> make(std::uint64_t bytes, const std::function<bool()>& is_late = {});
   Result<Spare> make() { return make(reused_bytes_); }
-  /// Returns how many of `bytes` a further file can get. That file exists only during the call.
-  std::uint64_t probe(std::uint64_t bytes);
   /// Keeps the file for a later make(), or removes it. Nobody may be reading it.
   Result<> free(SegmentFile& segment);
   /// The spare was not used. This call does no I/O.

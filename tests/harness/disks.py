@@ -23,7 +23,7 @@ class TroubledDisks:
         return {"LD_PRELOAD": str(self.library), "TROUBLE": str(self.folder / f"trouble.{node}")}
 
     def set(self, node, trouble):
-        """`slow`, `very slow`, `hung`, `no`, or the delay of each sync in ms."""
+        """`slow`, `very slow`, `hung`, `plain`, `no`, or the delay of each sync in ms."""
         (self.folder / f"trouble.{node}").write_text(str(trouble))
 
 

@@ -8,6 +8,9 @@ namespace {
 
 /// Other programs fill and free the volume too. A server measures it twice a second.
 constexpr int measurements_until_idle = 20;
+/// After a quota has refused space, the replica keeps within it for so many snapshots. Then it
+/// tries a spare copy again, because the quota may have grown.
+constexpr int snapshots_after_refusal = 16;
 /// If all writes have waited so long for space, the disk counts as full.
 constexpr Duration space_awaited_max = std::chrono::seconds{5};
 
@@ -27,9 +30,9 @@ Bytes DiskKeeper::advance(Instant now, Host host) {
   if (!taker_.idle()) {
     follow_taker();
     pace_journal();
+    give_way(host);
   } else if (taker_was_busy_) {
-    idle_snapshots_ += takes_snapshot_ && !taker_.owes_snapshot() ? 1 : 0;
-    journal_.pause_after(UINT64_MAX);
+    end_task();
   }
   watch_space(now);
   if (!taker_.idle()) {
@@ -38,7 +41,13 @@ Bytes DiskKeeper::advance(Instant now, Host host) {
   Bytes record;
   const bool has_new_files = std::exchange(taker_was_busy_, false) || !usage_version_;
   const std::uint64_t version = journal_.usage_version();
-  if (!has_new_files && (usage_version_ != version || host_ != host)) {
+  // A peer's snapshot has replaced the state, so the own one must not begin with the old plan.
+  const bool is_outdated =
+      taker_.is_deferred() && footprint_.state_bytes > state_bytes_ + rule_.journal_bytes_least;
+  if (is_outdated) {
+    taker_.want(false);
+  }
+  if (!has_new_files && (usage_version_ != version || host_ != host || is_outdated)) {
     if (const auto usage = journal_.usage(newest().record)) {
       is_measuring_ = false;
       host_ = host;
@@ -72,6 +81,18 @@ void DiskKeeper::suspend() {
   pass_plan_on();
 }
 
+/// Only lasting refusals show that a quota is too small. Its size is then about that of the files.
+VolumeNeed DiskKeeper::need() const {
+  // The file system and small files take a little of a volume that has the planned size.
+  const auto missing_in = [this](std::uint64_t bytes) {
+    const std::uint64_t missing = minus(decision_.needed_bytes, bytes);
+    return missing > rule_.journal_bytes_least ? missing : 0;
+  };
+  const bool lasts = taker_.refusals() > 1 || (quota_.refuses && has_given_up_);
+  const bool is_quota = lasts && missing_in(volume_bytes_) == 0;
+  return {decision_.needed_bytes, missing_in(is_quota ? held_bytes_ : volume_bytes_)};
+}
+
 Duration DiskKeeper::pause() const {
   return rule_.idle_after / measurements_until_idle;
 }
@@ -86,7 +107,10 @@ bool DiskKeeper::admit(Instant now, ByteView message) {
     }
     return true;
   }
-  if (!is_write()) {
+  // While a quota refuses the own snapshot, the chunks of peers' snapshots must not fill it either.
+  const bool is_too_long =
+      exceeds_quota_ && taker_.refusals() > 1 && message.size() > wire::journal_unit_bytes;
+  if (!is_write() && !is_too_long) {
     return true;
   }
   // A few pass, less and less often: a new leader may have to replicate more before it can commit.
@@ -105,6 +129,7 @@ void DiskKeeper::watch_replica(Instant now) {
     idle_snapshots_ = footprint->work == footprint_.work ? idle_snapshots_ : 0;
     footprint_ = *footprint;
     has_footprint_ = true;
+    written_at_footprint_ = journal_.bytes_written();
   }
   // With != on the optional itself, GCC compares its unset value first, and memcheck reports that.
   if (const std::uint64_t next = journal_.next_record(); next_record_.value_or(next + 1) != next) {
@@ -136,15 +161,25 @@ void DiskKeeper::follow_taker() {
   }
   exceeds_quota_ = false;
   written_before_ = journal_.bytes_written();
-  takes_snapshot_ = !taker_.drops();
+  takes_snapshot_ = taker_.takes_snapshot();
   if (takes_snapshot_) {
     state_bytes_before_ = footprint_.state_bytes;
     work_ = replays_ = deferred_write_bytes_ = 0;
   }
   storage::JournalPlan& plan = decision_.journal;
-  plan.quota_bytes = std::max(plan.quota_bytes, decision_.step_quota_bytes);
+  plan.quota_bytes = decision_.step_quota_bytes > 0 ? decision_.step_quota_bytes : plan.quota_bytes;
+  decision_.holds_writes = false;
   plan.urgent_records = takes_snapshot_ ? taker_.record() : 0;
   pass_plan_on();
+}
+
+void DiskKeeper::end_task() {
+  if (takes_snapshot_ && !taker_.owes_snapshot()) {
+    ++idle_snapshots_;
+    quota_.cautious_snapshots = std::max(quota_.cautious_snapshots - 1, 0);
+  }
+  quota_.proven_bytes = std::max(quota_.proven_bytes, held_bytes_ + taker_.completed_bytes());
+  journal_.pause_after(UINT64_MAX);
 }
 
 /// Spreads the journal's share over the taker's task, so that writes slow down and never stop. If
@@ -158,36 +193,36 @@ void DiskKeeper::pace_journal() {
       std::min(static_cast<double>(*done) / static_cast<double>(task_bytes_ + 1), 2.0);
   const auto share = static_cast<double>(decision_.paced_bytes);
   const std::uint64_t even = written_before_ + static_cast<std::uint64_t>(share * progress);
-  taker_.writer().hurry(journal_.bytes_written() >= (written_before_ + even) / 2);
+  taker_.writer().hurry(journal_.bytes_written() >= (written_before_ + even) / 2 ||
+                        journal_.is_refused_space() || !takes_snapshot_);
   journal_.pause_after(even + decision_.paced_bytes / 4);
 }
 
-/// A decision that counts on untried space waits for a probe.
-Bytes DiskKeeper::review(Instant now, storage::JournalUsage usage) {
-  const std::uint64_t snapshots = snapshot_bytes();
-  const bool has_probed = volume_.is_probing();
-  if (has_probed) {
-    volume_.end_probe(now, usage.granted_bytes + snapshots);
-  } else if (usage.is_refused_space || taker_.has_failed() || journal_.lacks_space()) {
-    volume_.doubt(pause());
+/// Under a quota, a snapshot may have taken the space that the journal needs. It is repeated after
+/// the spare copy has gone, or after the records that it waits for are durable.
+void DiskKeeper::give_way(Host host) {
+  if ((decision_.gives_way && journal_.is_refused_space()) ||
+      (taker_.awaits_records() && journal_.is_stalled())) {
+    taker_.abandon();
   }
-  usage.capacity_bytes = std::min(usage.capacity_bytes, minus(volume_.quota_bytes(), snapshots));
-  const DiskDecision decision = decide(rule_, facts(now, usage));
-  const std::uint64_t counted_on = decision.counted_on_bytes + usage.spare_bytes;
-  if (!has_probed && volume_.is_probe_due(now, counted_on)) {
-    journal_.probe(volume_.begin_probe(std::max(counted_on, decision.needed_bytes)) - snapshots);
-    is_measuring_ = true;
-    taker_.want(false);
-    return {};
+  if (host != Host::lacks_role) {
+    taker_.end_trial();  // a role's restart waits for it
   }
-  decision_ = decision;
-  // The journal sizes its last segments by the free space, which does not show a quota.
-  decision_.journal.quota_bytes =
-      std::min(decision.journal.quota_bytes,
-               minus(volume_.quota_bytes(), snapshots + rule_.journal_bytes_least / 64));
-  // The file system and small files take a little of a volume that has the planned size.
-  missing_bytes_ = minus(decision.needed_bytes, usage.capacity_bytes + snapshots);
-  missing_bytes_ = missing_bytes_ > rule_.journal_bytes_least ? missing_bytes_ : 0;
+}
+
+Bytes DiskKeeper::review(Instant now, const storage::JournalUsage& usage) {
+  state_bytes_ = footprint_.state_bytes;
+  volume_bytes_ = snapshot_bytes() + usage.capacity_bytes;
+  held_bytes_ = snapshot_bytes() + usage.segment_bytes;
+  quota_.refuses = usage.is_refused_space || taker_.refusals() > 0;
+  quota_.refuses_again = taker_.refusals() > 1;
+  quota_.proven_bytes = std::max(quota_.proven_bytes, held_bytes_);
+  decision_ = decide(rule_, facts(now, usage));
+  if (quota_.refuses && decision_.step == DiskDecision::Step::drop_snapshot) {
+    quota_.proven_bytes = held_bytes_;  // other programs may have taken the rest
+    const bool is_quota = volume_bytes_ > held_bytes_ + decision_.needed_bytes;
+    quota_.cautious_snapshots = is_quota ? snapshots_after_refusal : 0;
+  }
   return carry_out(now, usage);
 }
 
@@ -195,6 +230,9 @@ Bytes DiskKeeper::carry_out(Instant now, const storage::JournalUsage& usage) {
   using Step = DiskDecision::Step;
   storage::JournalPlan& plan = decision_.journal;
   const bool drops = decision_.step == Step::drop_snapshot;
+  const bool is_trial_due = decision_.step == Step::try_space;
+  const bool tries =
+      is_trial_due && !taker_.backs_off(now) && (!is_idle(now) || journal_.lacks_space());
   // If no snapshot can begin for a while, the peers' writes end at the quota too. Otherwise they
   // would take its space, and the disk would stay full.
   if (host_ == Host::lacks_role ||
@@ -202,13 +240,14 @@ Bytes DiskKeeper::carry_out(Instant now, const storage::JournalUsage& usage) {
     plan.urgent_records = 0;
     plan.trims = false;
   }
-  if (drops || (host_ == Host::ready && !taker_.backs_off(now) && !taker_.is_deferred())) {
+  if (drops || tries || (host_ == Host::ready && !taker_.backs_off(now) && !taker_.is_deferred())) {
     plan.quota_bytes = std::max(plan.quota_bytes, decision_.step_quota_bytes);  // it begins at once
     if (decision_.step == Step::snapshot && decision_.begins_segment) {
       journal_.end_segment();
     }
   }
-  plan.space_comes = plan.space_comes && (drops || host_ != Host::lacks_role);
+  plan.space_comes =
+      plan.space_comes && (drops || (is_trial_due && !quota_.refuses) || host_ != Host::lacks_role);
   pass_plan_on();
   exceeds_quota_ = usage.segment_bytes > plan.quota_bytes;
 
@@ -220,8 +259,8 @@ Bytes DiskKeeper::carry_out(Instant now, const storage::JournalUsage& usage) {
   taker_.expect(footprint_.state_bytes);
   task_bytes_ = drops || !has_footprint_ ? newest().bytes
                                          : footprint_.state_bytes + footprint_.unapplied_bytes;
-  if (drops) {
-    taker_.drop();
+  if (drops || tries) {
+    drops ? taker_.drop() : taker_.begin_trial(decision_.trial_bytes);
     follow_taker();
   }
   if (host_ != Host::ready) {
@@ -245,7 +284,10 @@ DiskFacts DiskKeeper::facts(Instant now, const storage::JournalUsage& usage) con
                   .snapshot_bytes = snapshot_bytes(),
                   .newest_snapshot_bytes = last.bytes,
                   .journal = usage,
-                  .is_idle = now - written_at_ >= staggered(rule_.idle_after, self_),
+                  .quota = quota_,
+                  .is_deferred = taker_.is_deferred() && host_ != Host::lacks_role,
+                  .lacks_role = host_ == Host::lacks_role,
+                  .is_idle = is_idle(now),
                   .owes_snapshot = taker_.owes_snapshot(),
                   .can_snapshot = has_record && idle_snapshots_ < idle_snapshots_max,
                   .can_drop = taker_.may_drop(now),
@@ -253,6 +295,7 @@ DiskFacts DiskKeeper::facts(Instant now, const storage::JournalUsage& usage) con
   // The role that applies entries is dead. When it returns, they may all wait behind a gap.
   if (host_ == Host::lacks_role && has_footprint_ && !replica_.footprint()) {
     facts.unapplied_bytes = growth.disk_bytes;
+    facts.missed_bytes = journal_.bytes_written() - written_at_footprint_;
   }
   if (has_footprint_ && state_bytes_before_) {
     facts.surplus_bytes = minus(growth.snapshot_bytes, *state_bytes_before_);

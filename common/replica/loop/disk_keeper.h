@@ -11,7 +11,6 @@
 #include "common/kv/replica.h"
 #include "common/replica/loop/snapshot_rule.h"
 #include "common/replica/loop/snapshot_taker.h"
-#include "common/replica/loop/volume_size.h"
 #include "common/storage/journal.h"
 #include "common/storage/snapshot_files.h"
 
@@ -44,8 +43,8 @@ class DiskKeeper {
   void count_replay() { ++replays_; }
   /// True if clients' writes must wait, so that the peers' writes need not be dropped.
   bool holds_writes() const {
-    return footprint_.unapplied_bytes + footprint_.waiting_bytes >
-           decision_.unapplied_bytes_max / 2;
+    return decision_.holds_writes || footprint_.unapplied_bytes + footprint_.waiting_bytes >
+                                         decision_.unapplied_bytes_max / 2;
   }
   /// False if the host must drop this message of a peer, as a network may. Writes must not take the
   /// next snapshot's space while they can't be applied, or while the Replica puts that snapshot
@@ -53,7 +52,7 @@ class DiskKeeper {
   bool admit(Instant now, ByteView message);
 
   /// It is 0 until the first decision.
-  VolumeNeed need() const { return {decision_.needed_bytes, missing_bytes_}; }
+  VolumeNeed need() const;
 
  private:
   /// With ample space, two snapshots free the journal. A third is needed if the first began before
@@ -64,13 +63,18 @@ class DiskKeeper {
   void watch_replica(Instant now);
   void watch_space(Instant now);
   void follow_taker();
+  void end_task();
   void pace_journal();
   void pass_plan_on();
-  Bytes review(Instant now, storage::JournalUsage usage);
+  void give_way(Host host);
+  Bytes review(Instant now, const storage::JournalUsage& usage);
   Bytes carry_out(Instant now, const storage::JournalUsage& usage);
   DiskFacts facts(Instant now, const storage::JournalUsage& usage) const;
   storage::SnapshotFiles::Kept newest() const;
   std::uint64_t snapshot_bytes() const;
+  bool is_idle(Instant now) const {
+    return now - written_at_ >= staggered(rule_.idle_after, self_);
+  }
   Bytes neutral_record();
 
   const SnapshotRule rule_;
@@ -82,15 +86,20 @@ class DiskKeeper {
 
   Footprint footprint_;  // the last one
   bool has_footprint_ = false;
+  std::uint64_t written_at_footprint_ = 0;  // by the journal
   DiskDecision decision_;
   Host host_ = Host::ready;                     // at that decision
   std::optional<std::uint64_t> usage_version_;  // after the last turn
   bool taker_was_busy_ = false;
-  bool takes_snapshot_ = false;  // its last task was no drop
+  bool takes_snapshot_ = false;  // its last task was no drop or trial
   bool is_measuring_ = false;    // no decision has followed the last Journal::measure()
   Instant measures_at_{};
-  VolumeSize volume_{rule_.journal_bytes_least, rule_.idle_after};
-  std::uint64_t missing_bytes_ = 0;
+  // At the last decision:
+  std::uint64_t state_bytes_ = 0;
+  std::uint64_t volume_bytes_ = 0;  // all files, and the free space
+  std::uint64_t held_bytes_ = 0;    // the snapshots and segments
+  QuotaFacts quota_;
+
   Instant gives_up_at_ = never;  // writes wait for space, and are refused from then on
   bool has_given_up_ = false;
 

@@ -17,20 +17,21 @@ class DiskDecider {
   DiskDecider(const SnapshotRule& rule, const DiskFacts& facts) : rule_(rule), facts_(facts) {}
 
   DiskDecision decide() const {
-    // Space is short if a peer's snapshot and the next own one might not fit.
-    const bool is_short = free_ < 2 * (next_ + least_);
-    if (is_short && facts_.can_drop && (spare_copy_ > 0 || facts_.has_old_files)) {
+    if (is_short() && facts_.can_drop && (spare_copy_ > 0 || facts_.has_old_files)) {
       return task(Step::drop_snapshot, minus(next_, spare_copy_));
     }
     if (free_ < applied_ + short_segment_ || needed_ + free_ < 2 * applied_ + least_) {
       return without_snapshots();
     }
+    if (facts_.lacks_role && fills_sure_share() && sure_share_ < room_ / 2) {
+      return trial();
+    }
     if (!facts_.can_snapshot || !(is_due() || holds_too_much() || fills_its_share())) {
       return decision_for(Step::none);
     }
     const std::uint64_t bytes = next_ + minus(journal_.pending_bytes, journal_.last_unused_bytes);
-    DiskDecision decision =
-        task(free_ >= bytes + journal_.spare_bytes ? Step::snapshot : Step::await_space, bytes);
+    DiskDecision decision = task(fits(bytes) ? Step::snapshot : Step::await_space, bytes);
+    decision.gives_way = spare_copy_ > 0 && facts_.can_drop;
     decision.begins_segment = fills_its_share();
     decision.journal.ends_long_segment = holds_too_much() || fills_its_share();
     return decision;
@@ -38,6 +39,20 @@ class DiskDecider {
 
  private:
   // --- when ---
+
+  /// Space is short if a peer's snapshot and the next own one might not fit.
+  bool is_short() const {
+    const std::uint64_t sure_free = minus(proven_, needed_ + spare_copy_);
+    const std::uint64_t free = quota_.cautious_snapshots > 0 ? std::min(free_, sure_free) : free_;
+    return quota_.refuses || free < 2 * (next_ + least_);
+  }
+
+  /// After a refusal, the freed segments must go first, and the journal must get its spare.
+  bool fits(std::uint64_t snapshot_bytes) const {
+    const std::uint64_t spares_max = journal_.is_refused_space ? 0 : sure_rest_ / 2;
+    return free_ >= snapshot_bytes + journal_.spare_bytes &&
+           (!quota_.refuses || journal_.spare_bytes <= spares_max);
+  }
 
   std::uint64_t usual_interval() const { return std::max(least_, 2 * state_); }
 
@@ -62,7 +77,12 @@ class DiskDecider {
   }
 
   /// The other two thirds of the room are for a peer's snapshot, and for the writes meanwhile.
-  bool fills_its_share() const { return tail_ > room_ / 3; }
+  bool fills_its_share() const {
+    const bool is_cramped = quota_.refuses && tail_ > journal_.last_segment_bytes;
+    return tail_ > room_ / 3 || fills_sure_share() || is_cramped;
+  }
+  /// The margin does not grow with the share, so an ample disk reaches the usual interval soon.
+  bool fills_sure_share() const { return tail_ + (sure_next_ + 5 * least_) / 4 > sure_share_; }
 
   /// The journal holds little but live data, and less than 256 MiB.
   bool only_fills() const {
@@ -70,27 +90,34 @@ class DiskDecider {
            journal_.written_bytes < std::min(state_ + state_ / 5, 32 * least_);
   }
 
+  /// A Replica that puts its snapshot off usually records a peer's snapshot. That may be far larger
+  /// than its own state, so the state says nothing about the planned size.
+  bool awaits_peer() const { return facts_.is_deferred && !quota_.refuses_again; }
+
   // --- how ---
 
   /// Short segments are freed sooner. Long ones waste less at their ends, and need fewer syncs.
   std::uint64_t segment_bytes() const {
     const std::uint64_t ample =
-        only_fills() ? 4 * least_ : std::clamp(state_ / 4, least_, 2 * least_);
+        only_fills() ? 4 * least_
+                     : std::clamp(std::min(state_ / 4, sure_share_ / 8), least_, 2 * least_);
     return std::bit_floor(std::clamp(room_ / 8, least_ / 8, ample));
   }
 
   DiskDecision decision_for(Step step) const {
     const std::uint64_t segment = segment_bytes();
-    const std::uint64_t reusable = interval() + 2 * segment;
-    const std::uint64_t quota = journal_.bytes_before + room_ / 2;
+    const std::uint64_t reusable = quota_.refuses ? segment : interval() + 2 * segment;
+    const std::uint64_t sure_room = minus(proven_, facts_.newest_snapshot_bytes + next_);
+    const std::uint64_t quota =
+        journal_.bytes_before + (awaits_peer() ? room_ / 2 : std::min(room_ / 2, sure_share_));
     return {.step = step,
             .journal = {.segment_bytes = segment,
                         .reserve_bytes = least_,
                         .reusable_bytes_max = facts_.is_idle ? 0 : reusable - reusable % segment,
                         .quota_bytes = std::min(quota, minus(journal_.capacity_bytes, next_)),
-                        .space_comes = true},
-            .unapplied_bytes_max = std::max(least_, minus(room_, state_) / 8),
-            .counted_on_bytes = needed_ + std::max(spare_copy_, tail_) + 2 * next_,
+                        .space_comes = !quota_.refuses_again || facts_.is_deferred},
+            .unapplied_bytes_max = std::max(least_, minus(std::min(room_, sure_room), state_) / 8),
+            .holds_writes = awaits_peer() && tail_ > sure_share_,
             .needed_bytes =
                 std::max(rule_.volume_bytes_enough(state_, 0), needed_ + next_ + 2 * least_)};
   }
@@ -98,11 +125,25 @@ class DiskDecider {
   /// A task needs `bytes` of the free space. Meanwhile the journal may take half of the rest.
   DiskDecision task(Step step, std::uint64_t bytes) const {
     DiskDecision decision = decision_for(step);
-    const std::uint64_t rest = minus(free_, bytes);
+    const std::uint64_t rest = std::min(minus(free_, bytes), sure_rest_);
     decision.step_quota_bytes = journal_.segment_bytes + rest / 2;
+    const std::uint64_t rest_before = awaits_peer() ? minus(free_, bytes) : rest;
     decision.journal.quota_bytes =
-        std::min(decision.journal.quota_bytes, decision.step_quota_bytes);
+        std::min(decision.journal.quota_bytes, journal_.segment_bytes + rest_before / 2);
     decision.paced_bytes = (rest + journal_.last_unused_bytes) / 3;
+    return decision;
+  }
+
+  /// While a role is dead, no snapshot frees the journal or proves more space. So the journal could
+  /// only stop on an ample disk, or fill a quota for good. A trial tells these two apart.
+  DiskDecision trial() const {
+    DiskDecision decision = decision_for(Step::try_space);
+    decision.trial_bytes = std::min(minus(sure_reserve_ + tail_, spare_copy_), free_ / 2);
+    decision.gives_way = true;
+    if (!quota_.refuses) {  // writes continue during the first trial
+      decision.step_quota_bytes =
+          journal_.segment_bytes + std::min(applied_ / 4 + 2 * least_, free_ / 4);
+    }
     return decision;
   }
 
@@ -129,6 +170,7 @@ class DiskDecider {
   const SnapshotRule& rule_;
   const DiskFacts& facts_;
   const storage::JournalUsage& journal_ = facts_.journal;
+  const QuotaFacts& quota_ = facts_.quota;
   const std::uint64_t least_ = rule_.journal_bytes_least;  // 8 MiB
   const std::uint64_t short_segment_ = least_ / 16;
   const std::uint64_t state_ = facts_.state_bytes;
@@ -143,6 +185,25 @@ class DiskDecider {
   const std::uint64_t free_ = minus(journal_.capacity_bytes, journal_.segment_bytes);
   /// What the newest snapshot and the next one leave of the volume.
   const std::uint64_t room_ = minus(tail_ + spare_copy_ + free_, next_);
+
+  // The sizes above come from the free space. The following ones are *sure*: they also hold under a
+  // quota that the free space does not show.
+
+  const std::uint64_t sure_next_ = applied_ + facts_.missed_bytes.value_or(facts_.unapplied_bytes);
+  /// A peer's snapshot and the next own one need this, with the unused ends of their segments.
+  const std::uint64_t sure_reserve_ = 2 * sure_next_ + 6 * least_;
+  const std::uint64_t proven_ = std::max(rule_.volume_bytes_enough(state_, 0), quota_.proven_bytes);
+  /// A large spare copy can be that reserve, because a refusal removes it. Then no limit is needed.
+  const bool spare_copy_is_reserve_ =
+      spare_copy_ > 5 * sure_next_ / 2 && !quota_.refuses && quota_.cautious_snapshots == 0;
+  const std::uint64_t sure_ = spare_copy_is_reserve_ ? storage::unlimited_bytes : proven_;
+  const std::uint64_t sure_left_ = minus(sure_, facts_.newest_snapshot_bytes);
+  /// The limit of the journal after the newest snapshot. It has at least what a volume would give
+  /// it.
+  const std::uint64_t sure_share_ =
+      std::max(minus(sure_left_, sure_reserve_), minus(sure_left_, sure_next_) / 2);
+  /// What is free while the next snapshot is written, once the spare copy has gone.
+  const std::uint64_t sure_rest_ = minus(sure_, needed_ + next_);
 };
 
 }  // namespace

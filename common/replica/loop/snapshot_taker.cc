@@ -19,8 +19,8 @@ void SnapshotTaker::advance(Instant now, bool may_begin) {
   if (stage_ == Stage::idle && may_begin && now >= not_before_ && wanted()) {
     return begin(now);
   }
-  if (stage_ == Stage::pulling && writer_.wants_chunk()) {
-    pull_chunk();
+  if (adds_chunk()) {
+    stage_ == Stage::pulling ? pull_chunk() : advance_trial();
   }
   // The snapshot waits for the records that it covers. Otherwise a crash could leave a journal that
   // ends before the snapshot.
@@ -28,16 +28,19 @@ void SnapshotTaker::advance(Instant now, bool may_begin) {
     writer_.finish();
     stage_ = Stage::finishing;
   }
-  if (const auto outcome = stage_ == Stage::finishing ? writer_.outcome() : std::nullopt) {
+  // The Replica must hand over all chunks, even if the writer has given up.
+  const auto outcome = idle() || stage_ == Stage::pulling ? std::nullopt : writer_.outcome();
+  if (outcome && takes_snapshot()) {
     end(now, *outcome);
-  }
-  if (const auto outcome = drops() ? writer_.outcome() : std::nullopt) {
+  } else if (outcome && stage_ == Stage::dropping) {
     end_drop(now, *outcome);
+  } else if (outcome) {
+    count_outcome(now, *outcome);
   }
 }
 
 Instant SnapshotTaker::due(Instant now, bool may_begin) const {
-  if (stage_ == Stage::pulling && writer_.wants_chunk()) {
+  if (adds_chunk()) {
     return now;
   }
   return stage_ == Stage::idle && may_begin && wanted() ? not_before_ : never;
@@ -91,16 +94,27 @@ void SnapshotTaker::pull_chunk() {
   writer_.add(std::move(chunk));
 }
 
-void SnapshotTaker::end(Instant now, const Result<>& outcome) {
+void SnapshotTaker::count_outcome(Instant now, const Result<>& outcome) {
   stage_ = Stage::idle;
   failed_ = !outcome;
+  refusals_ = failed_ && storage::is_full(outcome.error().code) ? refusals_ + 1 : 0;
   if (failed_) {
+    completed_bytes_ = 0;
     not_before_ = now + (options_.is_due ? options_.retry : lengthen(snapshot_pause_));
   } else {
     snapshot_pause_ = {};
+  }
+}
+
+void SnapshotTaker::end(Instant now, const Result<>& outcome) {
+  completed_bytes_ = snapshot_bytes_;
+  count_outcome(now, outcome);
+  if (!failed_) {
     driver_.see_snapshot(SnapshotEvent::taken);
   }
-  driver_.note(failed_ ? Level::error : Level::info,
+  // Under a quota, one refusal is usual: a DiskKeeper then frees space, and tries again.
+  const bool is_usual = refusals_ == 1 && !options_.is_due;
+  driver_.note(failed_ && !is_usual ? Level::error : Level::info,
                wire::LogFields{}
                    .add("event", failed_ ? "no_snapshot" : "snapshot")
                    .add("record", record_)
@@ -108,8 +122,29 @@ void SnapshotTaker::end(Instant now, const Result<>& outcome) {
                    .text());
 }
 
+void SnapshotTaker::begin_trial(std::uint64_t bytes) {
+  check(idle());
+  stage_ = Stage::trying;
+  trial_bytes_ = bytes;
+  completed_bytes_ = 0;
+  writer_.begin(0, bytes);
+}
+
+/// It writes the zeros, because some file systems reserve nothing for a file's length.
+void SnapshotTaker::advance_trial() {
+  if (completed_bytes_ >= trial_bytes_) {
+    stage_ = Stage::ending_trial;
+    return writer_.abandon({});
+  }
+  const std::uint64_t bytes =
+      std::min(trial_bytes_ - completed_bytes_, storage::SnapshotFiles::sync_bytes);
+  writer_.add(Bytes(static_cast<std::size_t>(bytes), '\0'));
+  completed_bytes_ += bytes;
+}
+
 void SnapshotTaker::drop() {
   check(idle());
+  completed_bytes_ = 0;
   stage_ = Stage::dropping;
   writer_.drop();
 }

@@ -55,7 +55,16 @@ class SnapshotTaker {
   storage::SnapshotWriter& writer() { return writer_; }
   /// See SnapshotWriter::drop(). Call it only while idle().
   void drop();
-  bool drops() const { return stage_ == Stage::dropping; }
+  /// Writes a file of zeros in the place of a snapshot, and removes it again. Call it only while
+  /// idle(). It stops early after end_trial().
+  void begin_trial(std::uint64_t bytes);
+  void end_trial() { trial_bytes_ = 0; }
+  /// Gives the open snapshot's space back, because the journal needs it.
+  void abandon() { writer_.abandon(std::make_error_code(std::errc::no_space_on_device)); }
+  bool takes_snapshot() const { return stage_ >= Stage::pulling && stage_ <= Stage::finishing; }
+  bool awaits_records() const { return stage_ == Stage::awaiting_records; }
+  /// The length of the file that the last snapshot or trial has completed; 0 after anything else.
+  std::uint64_t completed_bytes() const { return completed_bytes_; }
   bool may_drop(Instant now) const { return now >= drops_from_; }
   /// The first record that the open snapshot does not cover.
   std::uint64_t record() const { return record_; }
@@ -63,15 +72,27 @@ class SnapshotTaker {
   bool is_deferred() const { return deferred_since_.has_value(); }
   bool backs_off(Instant now) const { return failed_ && !is_deferred() && now < not_before_; }
   bool owes_snapshot() const { return failed_ || is_in_doubt_ || is_deferred(); }
-  bool has_failed() const { return failed_; }
+  /// How many of the last snapshots and trials in a row have found no space.
+  std::uint64_t refusals() const { return refusals_; }
 
   // Names of release 0.3.0.
   void count_piece(ByteView chunk) { count_chunk(chunk); }
   void go_on(Instant now, bool may_begin) { advance(now, may_begin); }
 
  private:
-  enum class Stage : std::uint8_t { idle, pulling, awaiting_records, finishing, dropping };
+  enum class Stage : std::uint8_t {
+    idle,
+    pulling,
+    awaiting_records,
+    finishing,
+    dropping,
+    trying,
+    ending_trial
+  };
 
+  bool adds_chunk() const {
+    return (stage_ == Stage::pulling || stage_ == Stage::trying) && writer_.wants_chunk();
+  }
   bool wanted() const {
     return options_.is_due ? failed_ || options_.is_due(growth()) : is_wanted_;
   }
@@ -79,6 +100,8 @@ class SnapshotTaker {
   void defer(Instant now);
   void pull_chunk();
   void end(Instant now, const Result<>& outcome);
+  void advance_trial();
+  void count_outcome(Instant now, const Result<>& outcome);
   void end_drop(Instant now, const Result<>& outcome);
   Duration lengthen(Duration& pause) const;
 
@@ -95,8 +118,11 @@ class SnapshotTaker {
   std::uint64_t snapshot_bytes_ = 0;
   bool is_wanted_ = false;
   bool failed_ = false;
+  std::uint64_t refusals_ = 0;
   bool is_in_doubt_ = false;  // the last drop found a snapshot damaged or unreadable
   std::uint64_t expected_bytes_ = 0;
+  std::uint64_t completed_bytes_ = 0;
+  std::uint64_t trial_bytes_ = 0;
   Duration snapshot_pause_{};  // after the last failure
   Duration drop_pause_{};
   Instant drops_from_{};

@@ -24,6 +24,13 @@ void Disk::write(const FileRef& file, std::size_t offset, ByteView bytes, std::s
   const Extent extent{offset, offset + bytes.size() + zeros};
   file->unsynced.push_back({extent, Bytes{file->seen.stored(extent)}, file->seen.length});
   file->seen.put(offset, bytes, zeros);
+  file->hole_begins = std::max(file->hole_begins, extent.end);
+}
+
+void Disk::append_hole(const FileRef& file, std::size_t bytes) {
+  const std::size_t allocated = allocated_bytes(file);
+  write(file, length(file), {}, bytes);
+  file->hole_begins = allocated;
 }
 
 void Disk::write(const std::string& name, std::size_t offset, ByteView bytes, std::size_t zeros) {
@@ -46,7 +53,7 @@ void Disk::resize(const FileRef& file, std::size_t length) {
 std::uint64_t Disk::used_bytes() const {
   std::uint64_t bytes = 0;
   for (const auto& [name, file] : folder_) {
-    bytes += length(file);
+    bytes += allocated_bytes(file);
   }
   return bytes;
 }

@@ -7,6 +7,7 @@
 // power fails during such a write, the whole unit may read as zeros or ones, synced data included.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <map>
 #include <memory>
@@ -36,6 +37,12 @@ class Disk {
   /// Up to `count` bytes: fewer only at the end of the file.
   static Bytes read(const FileRef& file, std::size_t offset, std::size_t count);
   static void write(const FileRef& file, std::size_t offset, ByteView bytes, std::size_t zeros);
+  /// Appends zeros that take no space until they are written.
+  static void append_hole(const FileRef& file, std::size_t bytes);
+  /// How much of the file takes space. Only its end can be a hole.
+  static std::size_t allocated_bytes(const FileRef& file) {
+    return std::min(file->seen.length, file->hole_begins);
+  }
   void sync(const FileRef& file);
   /// Syncs the file, and durably cuts off its end or appends zeros.
   void resize(const FileRef& file, std::size_t length);
@@ -51,7 +58,7 @@ class Disk {
   bool holds(const std::string& name) const { return folder_.contains(name); }
   ByteView read(const std::string& name);  // valid until the next write to it
   std::vector<std::string> names(std::string_view prefix = {}) const;  // sorted
-  std::uint64_t used_bytes() const;                                    // the lengths of all files
+  std::uint64_t used_bytes() const;  // the space that all files take
 
   /// The process or the machine ends: decides for each unsynced sector whether it was written.
   void crash(Random& random);
@@ -87,6 +94,7 @@ class Disk {
   struct File {
     Content seen;
     std::vector<Write> unsynced;
+    std::size_t hole_begins = SIZE_MAX;
 
     Content medium() const;
   };

@@ -1,8 +1,11 @@
 #include "common/sim/machine/disk_space.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 
 #include "common/sim/machine/volumes.h"
+#include "common/storage/segment_sizes.h"
 
 namespace kv::sim {
 namespace {
@@ -30,6 +33,7 @@ std::uint64_t bytes_written_by(const Command& command) {
 
 DiskSpace::DiskSpace(const DiskSpec& spec, PeakSizes& peaks, Disk& disk, MountedDisk& mounted)
     : spec_(spec), peaks_(peaks), disk_(disk), mounted_(mounted) {
+  mounted_.set_allocates(spec.reserves == Reserves::space);
   apply_limit();
 }
 
@@ -39,8 +43,10 @@ void DiskSpace::see_request(const Command& command) {
 }
 
 void DiskSpace::see_replica(const Replica& replica) {
-  if (spec_.planned > Share{}) {
-    see_state(replica.footprint().value_or(Footprint{}).state_bytes);
+  if (spec_.snapshot_least > 0) {
+    const Footprint footprint = replica.footprint().value_or(Footprint{});
+    unapplied_bytes_max_ = std::max(unapplied_bytes_max_, footprint.unapplied_bytes);
+    see_state(footprint.state_bytes);
   }
 }
 
@@ -63,6 +69,44 @@ void DiskSpace::return_space(std::uint32_t number) {
   small_sizes_.erase(number);
   neighbour_bytes_.erase(number);
   apply_limit();
+}
+
+void DiskSpace::see_journal(std::uint64_t written_bytes, bool awaits_snapshot) {
+  const std::uint64_t more = written_bytes - std::min(written_bytes, journal_bytes_);
+  journal_bytes_ = written_bytes;
+  awaits_snapshot_ = awaits_snapshot_ || awaits_snapshot;
+  late_bytes_ += awaits_snapshot_ ? more : 0;
+  late_bytes_max_ = std::max(late_bytes_max_, late_bytes_);
+}
+
+void DiskSpace::see_snapshot() {
+  awaits_snapshot_ = false;
+  late_bytes_ = 0;
+}
+
+std::optional<Violation> DiskSpace::judge_files(bool is_new) {
+  const std::uint64_t peak = mounted_.take_peak_bytes();
+  const std::optional<host::SnapshotRule> rule = snapshot_rule_of(spec_);
+  if (peak == 0 || !rule) {
+    return std::nullopt;
+  }
+  if (has_neighbour_) {
+    return Violation{"an_idle_node_leaves_the_quota_to_its_neighbour",
+                     fmt::format("its files grow to {} bytes", peak)};
+  }
+  const storage::SegmentSizes sizes{
+      spec_.first_segment_bytes == 0 ? spec_.segment_bytes : spec_.first_segment_bytes,
+      spec_.segment_bytes};
+  const std::uint64_t allowed =
+      is_new ? sizes.first_bytes() + sizes.bytes_after(sizes.first_bytes())
+             : rule->busy_bytes_max(peaks_.state_bytes + unapplied_bytes_max_, peaks_.write_bytes,
+                                    late_bytes_max_);
+  if (peak > allowed) {
+    return Violation{
+        "the_files_stay_within_the_manual",
+        fmt::format("its files grow to {} bytes, and the manual allows {}", peak, allowed)};
+  }
+  return std::nullopt;
 }
 
 std::uint64_t DiskSpace::limit_bytes() const {

@@ -24,16 +24,19 @@ std::error_code MountedDisk::with_power(Change change, std::uint64_t new_bytes) 
   if (lost_power()) {
     return std::make_error_code(std::errc::io_error);
   }
+  const std::uint64_t wanted_bytes = new_bytes > 0 ? disk_.used_bytes() + new_bytes : 0;
+  peak_bytes_ = std::max(peak_bytes_, wanted_bytes);
   if (read_only_ || (new_bytes > 0 && new_bytes > free_bytes({}).value_or(UINT64_MAX))) {
     return std::make_error_code(read_only_ ? std::errc::read_only_file_system
                                            : std::errc::no_space_on_device);
   }
-  if (new_bytes > 0 && quota_bytes_ > 0 && disk_.used_bytes() + new_bytes > quota_bytes_) {
+  if (quota_bytes_ > 0 && wanted_bytes > quota_bytes_) {
     return {EDQUOT, std::generic_category()};
   }
   if (changes_left_) {
     --*changes_left_;
   }
+  ++changes_;
   change();
   return {};
 }
@@ -48,8 +51,8 @@ class MountedDisk::OpenFile final : public storage::File {
       sim::Disk::write(file_, static_cast<std::size_t>(offset), bytes.substr(zeros), zeros);
       owner_.written_bytes_ += bytes.size();
     };
-    const std::uint64_t length = sim::Disk::length(file_);
-    return owner_.with_power(write, std::max(length, offset + bytes.size()) - length);
+    const std::uint64_t allocated = sim::Disk::allocated_bytes(file_);
+    return owner_.with_power(write, std::max(allocated, offset + bytes.size()) - allocated);
   }
 
   std::error_code read_at(std::uint64_t offset, std::size_t count, Bytes& out) override {
@@ -67,6 +70,9 @@ class MountedDisk::OpenFile final : public storage::File {
   std::error_code reserve(std::uint64_t bytes) override {
     const std::size_t length = sim::Disk::length(file_);
     const std::size_t more = bytes > length ? static_cast<std::size_t>(bytes) - length : 0;
+    if (!owner_.allocates_) {
+      return owner_.with_power([&] { sim::Disk::append_hole(file_, more); });
+    }
     return owner_.with_power([&] { sim::Disk::write(file_, length, {}, more); }, more);
   }
 

@@ -9,6 +9,7 @@
 #include <optional>
 #include <string>
 #include <system_error>
+#include <utility>
 #include <vector>
 
 #include "common/core/disk.h"
@@ -27,7 +28,9 @@ class MountedDisk final : public storage::Disk {
   bool lost_power() const { return changes_left_ == 0; }
   /// No file can grow. Space that a file has stays usable.
   void set_full(bool full) { full_ = full; }
-  /// Limits the lengths of all files together; 0: no limit.
+  /// Without it, File::reserve() only gives a file its length.
+  void set_allocates(bool allocates) { allocates_ = allocates; }
+  /// Limits the space of all files together; 0: no limit.
   void set_volume_bytes(std::uint64_t bytes) { volume_bytes_ = bytes; }
   /// The same, but free_bytes() does not show this limit, and the error is EDQUOT.
   void set_quota_bytes(std::uint64_t bytes) { quota_bytes_ = bytes; }
@@ -39,6 +42,10 @@ class MountedDisk final : public storage::Disk {
   /// How many syncs of files and of the directory have succeeded.
   std::uint64_t syncs() const { return syncs_; }
   std::uint64_t written_bytes() const { return written_bytes_; }
+  /// How many writes, syncs and changes of names have succeeded.
+  std::uint64_t changes() const { return changes_; }
+  /// The most that the files have grown to, or asked for in vain, since the last call.
+  std::uint64_t take_peak_bytes() { return std::exchange(peak_bytes_, 0); }
 
   std::error_code open(const std::string& path, Open how,
                        std::unique_ptr<storage::File>& file) override;
@@ -62,6 +69,9 @@ class MountedDisk final : public storage::Disk {
   std::uint64_t quota_bytes_ = 0;
   std::uint64_t syncs_ = 0;
   std::uint64_t written_bytes_ = 0;
+  std::uint64_t changes_ = 0;
+  std::uint64_t peak_bytes_ = 0;
+  bool allocates_ = true;
   bool full_ = false;
   bool read_only_ = false;
   bool unreadable_ = false;

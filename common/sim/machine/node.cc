@@ -236,7 +236,7 @@ void Node::finish_event() {
     dies_at(CrashPoint::after_send);
   }
   if (!process.struck) {
-    space_.see_replica(*process.replica);
+    watch_files();
     write_records();
   }
   if (const std::optional<Armed> struck = process.struck) {
@@ -432,6 +432,9 @@ void Node::see_effects(const Effects& effects) {
 
 void Node::see_snapshot(host::SnapshotEvent event) {
   world_.counts.snapshots += event == host::SnapshotEvent::taken ? 1 : 0;
+  if (event == host::SnapshotEvent::taken) {
+    space_.see_snapshot();
+  }
   world_.counts.snapshots_put_off += event == host::SnapshotEvent::deferred ? 1 : 0;
   if (event == host::SnapshotEvent::taken && verdict() >= DataVerdict::disputed) {
     world_.fail("a_distrusted_replica_takes_no_snapshot", "node " + std::to_string(self_.value));

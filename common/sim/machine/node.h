@@ -90,6 +90,7 @@ class Node final : private host::HostDriver, private storage::DiskDriver {
   bool plays(std::string_view role) const;
   /// Call it after a rest: see volumes.h.
   std::optional<Violation> judge_volume() const;
+  void leave_rest_to_neighbour() { space_.leave_rest_to_neighbour(); }
   std::uint64_t disk_syncs() const { return mounted_.syncs(); }
   /// True while its store has the value that damage() made.
   bool is_damaged() const;
@@ -206,6 +207,7 @@ class Node final : private host::HostDriver, private storage::DiskDriver {
   void sync_records();
   void write_snapshot();
   void note_writes() const;
+  void watch_files();
 
   // node_ailments.cc: costly reads and damaged memory.
   const Store* store() const;

@@ -58,6 +58,15 @@ std::optional<Violation> Node::judge_volume() const {
   return std::nullopt;
 }
 
+void Node::watch_files() {
+  const storage::Journal& journal = *process_->journal;
+  space_.see_replica(*process_->replica);
+  space_.see_journal(journal.bytes_written(), process_->core->awaits_snapshot());
+  if (const std::optional<Violation> wrong = space_.judge_files(journal.next_record() == 0)) {
+    world_.fail(wrong->invariant, fmt::format("node {}: {}", self_.value, wrong->detail));
+  }
+}
+
 /// A batch is written as soon as the turn has ended. The other steps take a drawn time.
 void Node::wake(DiskJob job) {
   if (job == DiskJob::records) {

@@ -105,7 +105,11 @@ void Node::start() {
         }
       });
   plan_power_loss(CrashPoint::during_recovery, 0, 12);
+  const std::uint64_t changes_before = mounted_.changes();
   const auto recovery = recover();
+  if (!recovery && !recovery.error().code && mounted_.changes() != changes_before) {
+    world_.fail("a_refused_start_changes_no_file", recovery.error().message);
+  }
   if (!recovery && !(recovery.error().code && mounted_.lost_power())) {
     return refuse(recovery.error());
   }
@@ -209,6 +213,9 @@ void Node::refuse(const Error& error) {
   } else if (refused_ && rotten.size() == 1 && is_snapshot_file(*rotten.begin()) &&
              !lost_only_copy_) {
     world_.fail("one_damaged_snapshot_costs_nothing", error.message);
+  } else if (refused_ && rotten.size() == 1 && disk_.holds(*rotten.begin()) &&
+             is_spare_segment(disk_, data_directory, *rotten.begin())) {
+    world_.fail("a_damaged_spare_copy_costs_nothing", error.message);
   }
   end_process();
   disk_.crash(random_);

@@ -10,14 +10,17 @@
 namespace kv::sim {
 namespace {
 
-/// Returns the highest number if the journal's beginning can't be read.
-std::uint64_t first_record_in(const Disk& disk, const std::string& directory) {
+/// The record at which the first segment after the file `after` begins. It is the highest number if
+/// there is none, or its header can't be read.
+std::uint64_t first_record_in(const Disk& disk, const std::string& directory,
+                              const std::string& after = {}) {
   const auto segments = disk.names(directory + '/' + std::string{storage::segment_prefix});
-  if (segments.empty()) {
+  const auto first = std::ranges::upper_bound(segments, after);
+  if (first == segments.end()) {
     return UINT64_MAX;
   }
-  const auto header = wire::decode_segment_header(
-      Disk::read(disk.open(segments.front()), 0, wire::journal_block_bytes));
+  const auto header =
+      wire::decode_segment_header(Disk::read(disk.open(*first), 0, wire::journal_block_bytes));
   return header ? header->start.record : UINT64_MAX;
 }
 
@@ -31,6 +34,15 @@ bool is_only_copy(const Disk& disk, const std::string& directory, const std::str
   };
   return file.starts_with(prefix) && first_record > 0 &&
          std::ranges::none_of(disk.names(prefix), replaces);
+}
+
+bool is_spare_segment(const Disk& disk, const std::string& directory, const std::string& file) {
+  const std::string prefix = directory + '/' + std::string{storage::SnapshotFiles::prefix};
+  const std::vector<std::string> snapshots = disk.names(prefix);
+  return file.starts_with(directory + '/' + std::string{storage::segment_prefix}) &&
+         !snapshots.empty() &&
+         first_record_in(disk, directory, file) <=
+             std::stoull(snapshots.back().substr(prefix.size()), nullptr, 16);
 }
 
 }  // namespace kv::sim

@@ -11,4 +11,7 @@ namespace kv::sim {
 /// another snapshot, nor to record 0.
 bool is_only_copy(const Disk& disk, const std::string& directory, const std::string& file);
 
+/// True if `file` is a segment whose records the newest snapshot covers.
+bool is_spare_segment(const Disk& disk, const std::string& directory, const std::string& file);
+
 }  // namespace kv::sim

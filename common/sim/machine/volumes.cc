@@ -199,6 +199,9 @@ Scenario with_snapshot_rule(Scenario scenario) {
 Scenario on_volumes(Scenario scenario, const ProtocolTraits& protocol, std::uint64_t seed,
                     VolumeLoad load) {
   VolumeDraws{protocol, seed, scenario}.draw(load);
+  if (Random{wire::checksum("reserves", seed)}.chance(0.3)) {
+    scenario.disk.reserves = Reserves::length;
+  }
   return with_snapshot_rule(std::move(scenario));
 }
 

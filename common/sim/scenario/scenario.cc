@@ -81,6 +81,11 @@ std::string_view name_of(SpaceLimit limit) {
   return pick(names, limit);
 }
 
+std::string_view name_of(Reserves reserves) {
+  static constexpr std::array<std::string_view, 2> names{"space", "length"};
+  return pick(names, reserves);
+}
+
 std::string_view name_of(TimedSyncs syncs) {
   static constexpr std::array<std::string_view, 2> names{"records", "all"};
   return pick(names, syncs);

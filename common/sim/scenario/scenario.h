@@ -116,6 +116,13 @@ constexpr TimedSyncs last_of(TimedSyncs) {
   return TimedSyncs::all;
 }
 
+/// What reserving space does to a file. Without fallocate(), the file only gets its length, and
+/// each write takes its space.
+enum class Reserves : std::uint8_t { space, length };
+constexpr Reserves last_of(Reserves) {
+  return Reserves::length;
+}
+
 struct DiskSpec {
   Span sync{std::chrono::microseconds{50}, std::chrono::microseconds{500}};
   std::uint32_t segment_bytes = 64 * 1024;    // of the journal
@@ -130,6 +137,7 @@ struct DiskSpec {
   Share planned{};
   SpaceLimit limit = SpaceLimit::volume;
   TimedSyncs timed_syncs = TimedSyncs::records;
+  Reserves reserves = Reserves::space;
 
   bool operator==(const DiskSpec&) const = default;
   static void fields(auto& self, auto& visit) {
@@ -143,6 +151,7 @@ struct DiskSpec {
     visit("planned", self.planned);
     visit("limit", self.limit);
     visit("timed_syncs", self.timed_syncs);
+    visit("reserves", self.reserves);
   }
 };
 
@@ -359,6 +368,7 @@ std::string_view name_of(DiskState state);
 std::string_view name_of(Shape shape);
 std::string_view name_of(SpaceLimit limit);
 std::string_view name_of(TimedSyncs syncs);
+std::string_view name_of(Reserves reserves);
 
 // Its name in release 0.2.0.
 using Weather = NetworkConfig;

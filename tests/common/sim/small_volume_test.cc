@@ -67,7 +67,7 @@ struct Host final : host::HostDriver, storage::DiskDriver {
   void tell_progress(bool /*at_rest*/) override {}
 
   /// Cuts the power first.
-  void restart() {
+  Result<host::HostCore::Recovery> try_restart() {
     mounted.lose_power_after(0);
     process.reset();
     mounted.restore_power();
@@ -84,7 +84,10 @@ struct Host final : host::HostDriver, storage::DiskDriver {
       options.snapshots.is_due = [](const host::JournalGrowth&) { return false; };
     }
     process = std::make_unique<Process>(*this, std::move(*files), options);
-    const auto recovery = process->core.recover();
+    return process->core.recover();
+  }
+  void restart() {
+    const auto recovery = try_restart();
     BOOST_REQUIRE_MESSAGE(recovery.has_value(), (recovery ? "" : recovery.error().message));
     replayed = recovery->records;
     process->core.start();
@@ -223,17 +226,95 @@ BOOST_AUTO_TEST_CASE(
   BOOST_TEST(broken() == "");
 }
 
-BOOST_AUTO_TEST_CASE(no_write_is_refused_on_a_volume_or_quota_of_the_least_size_in_the_manual) {
-  for (const bool by_quota : {false, true}) {
-    for (const int keys : {1, 10, 100}) {
+BOOST_AUTO_TEST_CASE(no_write_is_refused_on_a_volume_of_the_least_size_in_the_manual) {
+  for (const int keys : {1, 10, 100}) {
+    Host host{0};
+    host.limit(static_cast<std::uint64_t>(keys) * long_value * 5 / 2 + 32 * scaled_mib, false);
+    for (int starts = 0; starts < 2; ++starts) {
+      BOOST_TEST(host.write(300, keys) == 300, keys << " keys: " << host.refusal);
+      host.restart();
+    }
+    BOOST_TEST(host.has_all());
+  }
+}
+
+BOOST_AUTO_TEST_CASE(no_write_is_refused_under_a_quota_of_the_planned_size_wherever_it_restarts) {
+  for (const bool allocates : {true, false}) {
+    for (const int keys : {1, 20, 80, 400}) {
       Host host{0};
-      host.limit(static_cast<std::uint64_t>(keys) * long_value * 5 / 2 + 32 * scaled_mib, by_quota);
-      for (int starts = 0; starts < 2; ++starts) {
-        BOOST_TEST(host.write(300, keys) == 300, keys << " keys: " << host.refusal);
+      host.mounted.set_allocates(allocates);
+      host.limit(planned_bytes(keys), true);
+      for (int starts = 0; starts < 8; ++starts) {
+        const int count = keys + 40 + keys * starts / 4;
+        BOOST_REQUIRE_MESSAGE(host.write(count, keys) == count, keys << " keys: " << host.refusal);
         host.restart();
       }
-      BOOST_TEST(host.has_all());
+      BOOST_TEST((host.has_all() && !host.logged("event=disk_too_small")));
     }
+  }
+}
+
+BOOST_AUTO_TEST_CASE(a_busy_replica_rarely_reaches_its_quota_and_an_idle_one_never) {
+  Host host{0};
+  host.limit(planned_bytes(100), true);
+  int refused_rounds = 0;
+  for (int round = 0; round < 10; ++round) {
+    BOOST_REQUIRE(host.write(100, 100) == 100);
+    refused_rounds += host.mounted.take_peak_bytes() > planned_bytes(100) ? 1 : 0;
+  }
+  BOOST_TEST(refused_rounds == 1);
+  host.restart();
+  host.rest();
+  host.mounted.take_peak_bytes();
+  host.rest();
+  BOOST_TEST(host.mounted.take_peak_bytes() == 0U);
+}
+
+BOOST_AUTO_TEST_CASE(the_spare_copy_returns_after_a_quota_has_grown) {
+  Host host{0};
+  host.limit(planned_bytes(60), true);
+  BOOST_REQUIRE(host.write(400, 60) == 400);
+  BOOST_REQUIRE(host.logged("event=spare_copy_dropped"));
+  host.limit(10 * planned_bytes(60), true);
+  BOOST_REQUIRE(host.write(1800, 60) == 1800);
+  host.log.clear();
+  BOOST_REQUIRE(host.write(400, 60) == 400);
+  BOOST_TEST(!host.logged("event=spare_copy_dropped"));
+}
+
+BOOST_AUTO_TEST_CASE(a_new_replica_asks_only_for_its_first_two_segments) {
+  Host host{2000};
+  host.rest();
+  BOOST_TEST(host.mounted.take_peak_bytes() == host.disk.used_bytes());
+  BOOST_TEST(host.disk.names().size() == 2U);
+}
+
+BOOST_AUTO_TEST_CASE(with_ample_space_a_large_store_soon_has_the_usual_interval) {
+  constexpr int keys = 600;
+  Host host{20'000};
+  BOOST_REQUIRE(host.write(16 * keys, keys) == 16 * keys);
+  BOOST_TEST(host.snapshots <= 9);  // 7 at the usual interval, and 20 at that of the planned size
+}
+
+BOOST_AUTO_TEST_CASE(without_fallocate_every_write_survives_wherever_the_power_fails) {
+  for (std::uint64_t changes = 0; changes < 250; ++changes) {
+    Host host{2000};
+    host.mounted.set_allocates(false);
+    host.random = Random{changes};
+    host.mounted.lose_power_after(changes);
+    for (int key = 0; !host.mounted.lost_power(); ++key) {
+      const Command put{
+          .verb = Verb::put, .key = std::to_string(key), .value = Bytes(long_value, 'v')};
+      const std::uint64_t id = host.submit(put);
+      while (!host.replies.contains(id) && !host.mounted.lost_power()) {
+        host.step();
+      }
+      if (host.replies.contains(id) && host.replies.at(id).status == Status::ok) {
+        host.acknowledged[put.key] = put.value;
+      }
+    }
+    host.restart();
+    BOOST_TEST((host.has_all() && !has_short_segment(host)), changes);
   }
 }
 
@@ -254,15 +335,21 @@ BOOST_AUTO_TEST_CASE(a_volume_or_quota_that_grows_in_steps_recovers_at_the_plann
   }
 }
 
-BOOST_AUTO_TEST_CASE(a_volume_or_quota_is_called_too_small_long_before_it_is_full) {
-  for (const bool by_quota : {false, true}) {
-    Host host{0};
-    host.limit(planned_bytes(30), by_quota);
-    BOOST_REQUIRE(host.write(200, 30) == 200);
-    BOOST_TEST(!host.logged("event=disk_too_small"));
-    BOOST_REQUIRE(host.write(40, 40) == 40);
-    BOOST_TEST((host.logged("event=disk_too_small") && !host.logged("event=disk_full")));
-  }
+BOOST_AUTO_TEST_CASE(a_volume_is_called_too_small_long_before_it_is_full) {
+  Host host{0};
+  host.limit(planned_bytes(30), false);
+  BOOST_REQUIRE(host.write(200, 30) == 200);
+  BOOST_TEST(!host.logged("event=disk_too_small"));
+  BOOST_REQUIRE(host.write(40, 40) == 40);
+  BOOST_TEST((host.logged("event=disk_too_small") && !host.logged("event=disk_full")));
+}
+
+BOOST_AUTO_TEST_CASE(a_quota_is_called_too_small_when_it_refuses_writes) {
+  Host host{0};
+  host.limit(planned_bytes(30), true);
+  BOOST_REQUIRE(host.write(300, 300) < 300);
+  BOOST_TEST(host.logged("event=disk_too_small"));
+  BOOST_TEST(host.refusal.starts_with("the disk is full: this replica needs"), host.refusal);
 }
 
 BOOST_AUTO_TEST_CASE(writes_slow_down_beside_a_slow_snapshot_and_none_is_refused) {
@@ -378,6 +465,76 @@ BOOST_AUTO_TEST_CASE(a_damaged_snapshot_goes_only_if_the_spare_copy_is_whole) {
     host.restart();
     BOOST_TEST(host.has_all());
   }
+}
+
+BOOST_AUTO_TEST_CASE(a_start_survives_a_damaged_header_in_the_spare_copy) {
+  for (const std::size_t segment : {0U, 2U}) {
+    Host host{2000};
+    BOOST_REQUIRE(host.write(200, 40) == 200);
+    const std::string damaged = host.disk.names("d/segment-").at(segment);
+    host.damage(damaged, 0);
+    host.restart();
+    BOOST_TEST(host.logged(("event=spare_copy_damaged why=\"journal: " + damaged).c_str()),
+               host.log);
+    BOOST_TEST((host.has_all() && !host.disk.holds(damaged) && !host.logged("must not continue")));
+
+    BOOST_REQUIRE(host.write(100, 40) == 100);  // it has a spare copy again
+    host.damage(host.disk.names("d/snapshot-").back(), 50);
+    host.restart();
+    BOOST_TEST(host.has_all());
+  }
+}
+
+BOOST_AUTO_TEST_CASE(a_start_survives_damage_to_the_segment_that_ends_at_the_snapshot) {
+  Host host{2000};
+  while (host.snapshots < 2) {
+    BOOST_REQUIRE(host.write(1, 1) == 1);
+  }
+  host.process->journal.end_segment();
+  const std::string damaged = host.disk.names("d/segment-").back();
+  host.process->writer.begin(host.process->journal.next_record());
+  BOOST_REQUIRE(host.process->replica.begin_snapshot());
+  for (Bytes chunk; !(chunk = host.process->replica.next_snapshot_piece()).empty();) {
+    host.process->writer.add(chunk);
+  }
+  host.process->writer.finish();
+  while (host.process->writer.write() == DiskStep::done) {
+  }
+  BOOST_REQUIRE(host.write(1, 1) == 1);
+  BOOST_REQUIRE(host.disk.names("d/segment-").back() != damaged);
+  host.damage(damaged, 5000);
+  host.restart();
+  BOOST_TEST((host.logged("event=spare_copy_damaged") && host.has_all()));
+}
+
+BOOST_AUTO_TEST_CASE(a_refused_start_changes_no_file) {
+  for (const std::string lost : {"segment's name", "snapshot's name", "header and snapshot"}) {
+    Host host{2000};
+    run_short(host);
+    const std::vector<std::string> segments = host.disk.names("d/segment-");
+    const std::vector<std::string> snapshots = host.disk.names("d/snapshot-");
+    if (lost == "segment's name") {
+      host.disk.rename(segments.back(), "d/spare-99");
+    } else if (lost == "snapshot's name") {
+      host.disk.remove(snapshots.front());  // as when space runs short
+      host.disk.rename(snapshots.back(), "d/unfinished-snapshot");
+    } else {
+      host.damage(segments.at(2), 0);
+      host.damage(snapshots.back(), 50);
+    }
+    host.disk.sync_folder();
+    const std::uint64_t changes = host.mounted.changes();
+    BOOST_TEST(!host.try_restart().has_value(), lost);
+    BOOST_TEST(host.mounted.changes() == changes, lost);
+  }
+}
+
+BOOST_AUTO_TEST_CASE(a_start_removes_an_unfinished_snapshot) {
+  Host host{2000};
+  host.disk.write("d/unfinished-snapshot", 0, "its beginning");
+  host.disk.sync_folder();
+  host.restart();
+  BOOST_TEST(!host.disk.holds("d/unfinished-snapshot"));
 }
 
 BOOST_AUTO_TEST_CASE(after_a_read_error_no_file_goes_even_if_a_new_snapshot_fits) {

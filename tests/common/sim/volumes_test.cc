@@ -69,6 +69,30 @@ BOOST_AUTO_TEST_CASE(a_quota_refuses_growth_and_does_not_show_in_the_free_space)
   BOOST_TEST(node.free_bytes() > 1'000'000'000U);
 }
 
+BOOST_AUTO_TEST_CASE(without_fallocate_a_file_takes_its_space_when_it_is_written) {
+  LimitedDisk node{{.volume_bytes = 1000, .reserves = Reserves::length}};
+  BOOST_TEST(!node.file->reserve(2000));
+  BOOST_TEST(node.free_bytes() == 1000U);
+  BOOST_TEST(!node.file->write_at(0, Bytes(600, 'x')));
+  BOOST_TEST(node.free_bytes() == 400U);
+  BOOST_TEST(node.file->write_at(600, Bytes(600, 'x')).value() == ENOSPC);
+}
+
+BOOST_AUTO_TEST_CASE(files_may_grow_only_as_the_manual_says) {
+  LimitedDisk node{{.segment_bytes = 65536, .snapshot_least = 65536}};
+  const auto broken_by = [&node](std::uint64_t bytes, bool is_new) {
+    BOOST_REQUIRE(!node.file->reserve(bytes));
+    BOOST_REQUIRE(!node.file->resize(0));
+    return node.space.judge_files(is_new).value_or(Violation{}).invariant;
+  };
+  BOOST_TEST(broken_by(2 * 65536, true) == "");
+  BOOST_TEST(broken_by(3 * 65536, true) == "the_files_stay_within_the_manual");
+  BOOST_TEST(broken_by(12 * 65536, false) == "");
+  BOOST_TEST(broken_by(13 * 65536, false) == "the_files_stay_within_the_manual");
+  node.space.leave_rest_to_neighbour();
+  BOOST_TEST(broken_by(1, false) == "an_idle_node_leaves_the_quota_to_its_neighbour");
+}
+
 BOOST_AUTO_TEST_CASE(a_volume_grows_as_its_small_sizes_end) {
   LimitedDisk node{{.volume_bytes = 1000}};
   node.space.take_space(0, {.state = DiskState::small, .size = percent(0)});
@@ -131,7 +155,8 @@ BOOST_AUTO_TEST_CASE(a_scaled_snapshot_syncs_as_often_as_the_one_that_it_stands_
 BOOST_AUTO_TEST_CASE(every_kind_of_volume_is_drawn_and_can_be_written_as_text) {
   ProtocolTraits traits = JournalingProtocol::traits();
   traits.survives_delays = true;
-  std::set<std::string> missing{"limit=quota", " small ", " crowded ", "expect successes"};
+  std::set<std::string> missing{"limit=quota", "reserves=length", " small ", " crowded ",
+                                "expect successes"};
   for (std::uint64_t seed = 1; seed <= 100; ++seed) {
     const Scenario drawn = draw_scenario(traits, seed);
     const Scenario scenario = on_volumes(drawn, traits, seed);
