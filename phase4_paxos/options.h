@@ -59,7 +59,8 @@ struct PaxosOptions {
   /// How long to wait for a chosen value before asking for it.
   Duration learn_after = std::chrono::milliseconds{15};
   /// After so long without a leader, commands are given up. It is shorter than the host's timeout,
-  /// because the host knows less about what is certain.
+  /// because the host knows less about what is certain. A write gets this time again when it is
+  /// sent.
   Duration command_patience = std::chrono::seconds{4};
   /// How often a node that wants to become a member sends its request, and asks for chosen values.
   Duration knock_every = std::chrono::milliseconds{250};

@@ -217,7 +217,7 @@ void ClientFrontend::forward_batches(Instant now, RoleOutput& output) {
   output.send_before_sync({leader_.node}, message);
   open_.push_back({.message = std::move(message),
                    .requests = std::move(next.requests),
-                   .since = next.since,
+                   .since = now,
                    .sent_at = now,
                    .took_effect = next.took_effect});
   gathered_.pop_front();

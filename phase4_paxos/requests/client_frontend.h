@@ -98,6 +98,8 @@ class ClientFrontend {
   struct Open {  // a batch that was sent
     Bytes message;
     std::vector<RequestId> requests;  // empty: all are answered
+    /// When it was first sent. Its timeout begins anew then: a batch that is given up frees its
+    /// byte budget, but stays in the leader's queue.
     Instant since;
     Instant sent_at;
     bool took_effect = false;  // as in Gathered
