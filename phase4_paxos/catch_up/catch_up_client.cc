@@ -140,6 +140,13 @@ bool CatchUpClient::on_chunk(Instant now, const SnapshotChunk& chunk, ByteView b
   return true;
 }
 
+void CatchUpClient::drop_if_restarted(const SnapshotChunk& chunk) {
+  if (snapshot_ && snapshot_->id != 0 && snapshot_->from.value == chunk.from && chunk.chunk == 0 &&
+      chunk.snapshot != snapshot_->id) {
+    snapshot_.reset();
+  }
+}
+
 void CatchUpClient::recover(const SnapshotChunk& chunk, ByteView body, Slot applied,
                             DivergenceCheck& divergence) {
   if (!snapshot_) {

@@ -210,6 +210,10 @@ void Learner::on_learned(Instant now, NodeId from, const Learned& learned, ByteV
 
 void Learner::on_snapshot_chunk(Instant now, const SnapshotChunk& chunk, ByteView body,
                                 ByteView record, RoleOutput& output) {
+  // Each transfer stays in the journal until the own snapshot, and the volume has space for one.
+  if (own_snapshot_.waits) {
+    client_.drop_if_restarted(chunk);
+  }
   if (!client_.on_chunk(now, chunk, body, applied(), divergence_, output)) {
     return;
   }
