@@ -72,7 +72,9 @@ Instant DiskKeeper::due() const {
 }
 
 void DiskKeeper::suspend() {
-  decision_ = {.journal = {.segment_bytes = decision_.journal.segment_bytes,
+  // After a start, no decision has limited the segments yet.
+  decision_ = {.journal = {.segment_bytes =
+                               std::min(decision_.journal.segment_bytes, rule_.journal_bytes_least),
                            .reusable_bytes_max = storage::unlimited_bytes},
                .needed_bytes = decision_.needed_bytes};
   exceeds_quota_ = false;
