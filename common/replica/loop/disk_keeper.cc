@@ -103,7 +103,7 @@ bool DiskKeeper::admit(Instant now, ByteView message) {
   const auto is_write = [&] { return replica_.label_of(message).purpose == MessagePurpose::write; };
   const std::uint64_t bytes = std::max(footprint_.unapplied_bytes, deferred_write_bytes_);
   if (!exceeds_quota_ && bytes <= decision_.unapplied_bytes_max) {
-    drops_since_.reset();
+    drop_interval_ = {};
     if (taker_.is_deferred() && is_write()) {
       deferred_write_bytes_ += wire::journal_unit_bytes + message.size();  // its batch is padded
     }
@@ -116,10 +116,13 @@ bool DiskKeeper::admit(Instant now, ByteView message) {
     return true;
   }
   // A few pass, less and less often: a new leader may have to replicate more before it can commit.
-  const bool passes = drops_since_ && now >= admits_one_at_;
-  if (passes || !drops_since_) {
-    drops_since_ = drops_since_.value_or(now);
-    admits_one_at_ = now + 2 * pause() + (now - *drops_since_);
+  // Only a write that passes takes space, so only that doubles the interval, unless it has helped.
+  const bool begins = drop_interval_ == Duration{};
+  const bool passes = !begins && now >= admits_one_at_;
+  if (passes || begins) {
+    const bool has_shrunk = bytes < std::exchange(bytes_at_last_pass_, bytes);
+    drop_interval_ = 2 * (begins || has_shrunk ? pause() : drop_interval_);
+    admits_one_at_ = now + drop_interval_;
   }
   return passes;
 }

@@ -109,7 +109,8 @@ class DiskKeeper {
 
   // For admit():
   bool exceeds_quota_ = false;  // and no snapshot has begun
-  std::optional<Instant> drops_since_;
+  Duration drop_interval_{};    // between two writes that pass; 0: all pass
+  std::uint64_t bytes_at_last_pass_ = 0;
   Instant admits_one_at_{};
 
   std::optional<std::uint64_t> next_record_;  // after the last turn
