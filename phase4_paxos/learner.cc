@@ -18,7 +18,8 @@ namespace kv::paxos {
 /// The acceptor beside this learner has accepted a proposal. The same message says which earlier
 /// slots are chosen.
 void Learner::on_accept(Instant now, const Accept& accept, const Value& value, RoleOutput& output) {
-  if (admit_accept(accept, *value)) {  // extension
+  divergence_.compare(accept, *value, log_, output);  // extension
+  if (admit_accept(accept, *value)) {                 // extension
     store(accept.slot, accept.ballot, value);
   }
   on_chosen(accept.ballot, accept.chosen);

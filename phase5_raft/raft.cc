@@ -114,12 +114,16 @@ void Raft::become_follower(Instant now, Term term, Effects& out) {
 /// recognizes the leader as legitimate.
 void Raft::follow(Instant now, Term term, NodeId leader, Effects& out) {
   const Role was = role_;
+  const NodeId known = term == term_ ? leader_ : NodeId{};
   become_follower(now, term, out);
   // 0 stands for no server, so this sender can't be the leader.
   if (leader.value == 0) {
     return;
   }
-  check(leader_.value == 0 || leader_ == leader);  // Election Safety: a term has one leader.
+  // Election Safety: a term has one leader, unless a voter's disk has forgotten its vote.
+  if (known.value != 0 && known != leader) {
+    return track_contradiction(leader, out);
+  }
   track_leader(now, leader, was, out);
   leader_ = leader;
   // Raft 5.2: a server remains a follower as long as it receives valid RPCs from a leader.

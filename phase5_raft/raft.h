@@ -229,6 +229,9 @@ class Raft {
   Membership completed_membership() const { return disks_.complete(membership()); }
   /// A leader has shown that this disk lost entries that it had acknowledged. So it is an old copy.
   bool lost_entries() const { return disks_.lost_entries(); }
+  /// A leader has contradicted a committed entry, or a term has had two leaders. So another disk
+  /// has forgotten its promises. This member takes no more entries, and its owner must halt.
+  bool is_contradicted() const { return is_contradicted_; }
 
   // Snapshots on their way:
 
@@ -394,6 +397,9 @@ class Raft {
   // roles/follower_input.cc:
   static bool well_formed(ByteView entries);
   bool admit(Instant now, const AppendEntries& append, Effects& out);
+  bool admit_leaders_entry(Index index, Term term, Effects& out);
+  bool admit_leaders_entries(const AppendEntries& append, Effects& out);
+  void track_contradiction(NodeId leader, Effects& out);
 
   // roles/snapshot_pacing.cc:
   bool admit(Instant now, const InstallSnapshot& install);
@@ -446,6 +452,7 @@ class Raft {
   std::uint64_t round_seen_ = 0;
   bool reply_pending_ = false;
   bool is_stopping_ = false;
+  bool is_contradicted_ = false;
   bool awaits_election_ = false;  // a candidate may be waiting for disks
   ElectionBackoff backoff_;
   ReorderBuffer early_;

@@ -83,6 +83,9 @@ void Raft::on(Instant now, NodeId from, const InstallSnapshot& install, Effects&
   }
   // Raft 7: each chunk is a sign of life, so the follower resets its election timer.
   follow(now, install.term, from, out);
+  if (!admit_leaders_entry(install.last_index, install.last_term, out)) {
+    return;
+  }
   Installed reply{.term = term_, .snapshot = install.snapshot};
   if (install.last_index <= commit_) {
     // Raft 7: a retransmitted snapshot describes a prefix of the log, and brings nothing new.

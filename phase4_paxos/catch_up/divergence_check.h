@@ -1,7 +1,8 @@
 // Stops a learner whose state differs from the others', or soon would.
 //
 // Two replicas that applied the same slots have the same checksum, or one of them is broken. A
-// program that lacks the cluster's feature level would apply commands differently.
+// program that lacks the cluster's feature level would apply commands differently. A slot gets a
+// second value only if an acceptor's disk has forgotten what it accepted.
 #pragma once
 
 #include <cstdint>
@@ -11,6 +12,7 @@
 #include "common/replica/members/audited.h"
 #include "phase4_paxos/ballot.h"
 #include "phase4_paxos/members/configuration.h"
+#include "phase4_paxos/messages.h"
 #include "phase4_paxos/roles/role_output.h"
 #include "phase4_paxos/slot_log.h"
 
@@ -26,6 +28,10 @@ class DivergenceCheck {
   void compare(Slot at, std::uint64_t checksum, const SlotLog& log, RoleOutput& output);
   /// Call it after applying.
   void compare_deferred(const SlotLog& log, RoleOutput& output);
+  /// Stops the learner if it knows another value as chosen in this slot, by no greater ballot.
+  void compare(const Accept& accept, ByteView value, const SlotLog& log, RoleOutput& output);
+  /// Stops the learner if it knows another value as chosen in one of these slots.
+  void compare(NodeId from, const Learned& learned, const SlotLog& log, RoleOutput& output);
   /// Returns false if the learner must stop because of these configurations' feature level.
   bool check_feature_level(const Configurations& configurations);
 
@@ -46,6 +52,8 @@ class DivergenceCheck {
     Slot at;
     std::uint64_t checksum = 0;
   };
+
+  void stop_contradicted(NodeId from, Slot slot, RoleOutput& output);
 
   FeatureLevel supported_;
   FeatureLevel feature_level_ = first_feature_level;

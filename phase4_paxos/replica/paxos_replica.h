@@ -75,6 +75,7 @@ class PaxosReplica : public Replica, public Roles, public Members, public Audite
   void set_address(const std::string& address) { disk_.identity().set_address(address); }
 
   std::vector<DataDigest> digests() const override { return digests_.all(); }
+  bool has_halted() const override { return diverged_; }
   void see_verdict(Instant now, DataVerdict verdict, Effects& out) override;
 
   /// Passes on the snapshot with which a founder of a restored cluster starts.

@@ -190,7 +190,9 @@ void Learner::store_chosen(const Learned& learned) {
 
 void Learner::on_learned(Instant now, NodeId from, const Learned& learned, ByteView record,
                          RoleOutput& output) {
-  if (!client_.on_learned(now, from, learned, applied(), !own_snapshot_.waits, output)) {
+  divergence_.compare(from, learned, log_, output);
+  if (diverged() ||
+      !client_.on_learned(now, from, learned, applied(), !own_snapshot_.waits, output)) {
     return;
   }
   output.record(Bytes{record});

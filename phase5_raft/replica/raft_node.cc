@@ -5,6 +5,7 @@
 #include "common/core/check.h"
 #include "common/kv/command_group.h"
 #include "common/replica/links/link_monitor.h"
+#include "common/replica/members/contradiction.h"
 #include "common/replica/members/introduction.h"
 #include "common/wire/hop_fields.h"
 #include "common/wire/text/line.h"
@@ -290,6 +291,11 @@ void RaftNode::receive(Instant now, NodeId from, ByteView message, Effects& out)
         }
       },
       *decoded);
+  if (raft_.is_contradicted()) {
+    diverged_ = true;
+    ++members_version_;
+    return;
+  }
   if (raft_.lost_entries()) {
     check_disk_identity(now, out);
   }
@@ -441,6 +447,8 @@ void RaftNode::answer(RequestId id, Status status, const char* why, Effects& out
 void RaftNode::refuse_as_diverged(RequestId id, Effects& out) {
   const std::string why = identity_.has_too_new_data()
                               ? why_too_old(identity_.feature_level(), options_.feature_level_max)
+                          : raft_.is_contradicted()
+                              ? std::string{why_contradicted}
                               : "this replica's state differs from the others'";
   answer(id, Status::unavailable, why.c_str(), out);
 }

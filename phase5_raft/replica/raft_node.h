@@ -76,8 +76,8 @@ class RaftNode final : private StateSnapshots {
   Raft& raft() { return raft_; }
   Index applied() const { return applied_; }
   const DiskIdentity& identity() const { return identity_; }
-  /// Returns whether this replica has halted, because its state differs from the others' or its
-  /// log is too new for this program.
+  /// Returns whether this replica has halted, because its state or its log differs from the
+  /// others', or its log is too new for this program.
   bool diverged() const { return diverged_; }
   std::uint64_t checksum() const { return machine_->checksum(); }
   const StateMachine& machine() const { return *machine_; }

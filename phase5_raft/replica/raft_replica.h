@@ -55,6 +55,7 @@ class RaftReplica : public Replica, public Roles, public Members, public Audited
   void set_address(const std::string& address);
 
   std::vector<DataDigest> digests() const override;
+  bool has_halted() const override { return node_ && node_->raft().is_contradicted(); }
   void see_verdict(Instant now, DataVerdict verdict, Effects& out) override;
 
   /// Returns null while the role is down.

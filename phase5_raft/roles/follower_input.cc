@@ -1,8 +1,11 @@
 // Screens the leader's AppendEntries before the rules of figure 2 see them. A follower drops
-// malformed entries, and keeps messages that overtook others.
+// malformed entries, and keeps messages that overtook others. It halts if the leader contradicts a
+// committed entry.
 #include <algorithm>
 #include <optional>
+#include <utility>
 
+#include "common/replica/members/contradiction.h"
 #include "common/wire/fields.h"
 #include "phase5_raft/raft.h"
 
@@ -43,7 +46,48 @@ bool Raft::admit(Instant now, const AppendEntries& append, Effects& out) {
     note_bad_message("malformed", out);
     return false;
   }
-  return true;
+  return admit_leaders_entries(append, out);
+}
+
+/// Leader Completeness: a leader has all committed entries. Terms never decrease in a log, so the
+/// leader's entry at `index` can also contradict a committed entry at another index.
+bool Raft::admit_leaders_entry(Index index, Term term, Effects& out) {
+  const Index nearest = std::clamp(index, log_.base(), commit_);
+  const Term own = *log_.term_at(nearest);
+  if ((index <= nearest && term > own) || (index >= nearest && term < own)) {
+    track_contradiction(leader_, out);
+  }
+  return !is_contradicted_;
+}
+
+/// Checks the previous entry, and the new ones up to the first that is not committed here.
+bool Raft::admit_leaders_entries(const AppendEntries& append, Effects& out) {
+  // Term 0 stands for an entry that the leader has discarded.
+  if (append.previous_term != Term{}) {
+    admit_leaders_entry(append.previous, append.previous_term, out);
+  }
+  ByteView rest = append.entries;
+  for (Index previous = append.previous; previous <= commit_; ++previous) {
+    const std::optional<EntryView> entry = take_entry(rest);
+    if (!entry || !admit_leaders_entry(previous + 1, entry->term, out)) {
+      break;
+    }
+  }
+  return !is_contradicted_;
+}
+
+/// The record stores the commit index, so that the last entries are also safe after a restart.
+void Raft::track_contradiction(NodeId leader, Effects& out) {
+  if (std::exchange(is_contradicted_, true)) {
+    return;
+  }
+  out.records.push_back(encode_record({.previous = log_.last(), .commit = commit_}, ByteView{}));
+  note(out, Level::error,
+       wire::LogFields{}
+           .add("event", contradicted_event)
+           .add("from", leader.value)
+           .add("index", commit_.value)
+           .add("why", why_contradicted));
 }
 
 }  // namespace kv::raft

@@ -71,7 +71,7 @@ EDITS = {
     "duel": ("back_off_.on_lost_ballot(now + links_.phase1_syncs(), random_);", "", UNTRUE),
     "no-disk": ("entry(accept.slot) = {accept.ballot, value};", "", "Damage:"),
     "short-log": ("request.last_index >= log_.last()", "true", "Damage:"),
-    "figure-8": ("log_.term_at(counted) != term_", "false", "check failed"),
+    "figure-8": ("log_.term_at(counted) != term_", "false", "`leader_completeness` has failed"),
 }
 
 # A text with such a word needs one of these facts below it.

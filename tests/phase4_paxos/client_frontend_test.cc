@@ -90,6 +90,19 @@ BOOST_AUTO_TEST_CASE(a_batch_follows_the_open_one_before_it_until_that_is_given_
   BOOST_TEST((open.said.effects.answers.at(1).reply.status == Status::ok));
 }
 
+BOOST_AUTO_TEST_CASE(a_batch_that_has_waited_here_holds_its_budget_for_a_whole_timeout) {
+  Open open;
+  open.options.handed_in_bytes_max = 1;
+  open.forward_batches(42, put("first", ""));
+  open.forward_batches(43, put("second", ""));
+  open.frontend.on_replied(replied(boot, 1, open.batch()), open.said.output);
+  open.frontend.tick(at(3900), open.said.output);
+  open.frontend.tick(at(100) + open.options.command_patience, open.said.output);
+  BOOST_TEST(open.said.effects.answers.size() == 1U);
+  open.frontend.tick(at(3900) + open.options.command_patience, open.said.output);
+  BOOST_TEST((open.said.effects.answers.at(1).reply.status == Status::unknown));
+}
+
 BOOST_AUTO_TEST_CASE(another_command_with_the_id_of_a_waiting_one_does_not_get_its_answer) {
   Open open;
   open.forward_batches(42, put("v"));
@@ -235,6 +248,49 @@ BOOST_AUTO_TEST_CASE(a_replica_that_learns_of_its_earlier_boots_goes_on) {
   process.learn_batch_of(1);
   BOOST_TEST(!process.replica.refuses());
   BOOST_TEST(process.notes == "");
+}
+
+namespace {
+
+Bytes value_of_batch(std::uint64_t number) {
+  Bytes value = begin_value({});
+  append_batch(value, begin_batch({two, 1, number}));
+  return value;
+}
+
+/// Replica 1 has applied slot 1, which ballot 5 has chosen.
+struct WithChosenValue : Third {
+  WithChosenValue() : Third{records_of_first_boot()} {
+    hear(two, pack(Accept{ballot(5, 2), {1}, {}}, value_of_batch(1)));
+    hear(two, pack(Heartbeat{.ballot = ballot(5, 2), .chosen = {1}}));
+  }
+  bool is_contradicted() const {
+    return replica.refuses() && replica.has_halted() &&
+           notes.find("event=contradicted") != std::string::npos;
+  }
+};
+
+}  // namespace
+
+BOOST_AUTO_TEST_CASE(another_value_of_a_greater_ballot_in_a_chosen_slot_halts_the_replica) {
+  WithChosenValue process;
+  process.hear(three, pack(Accept{ballot(4, 3), {1}, {}}, value_of_batch(2)));
+  process.hear(three, pack(Accept{ballot(6, 3), {1}, {}}, value_of_batch(1)));
+  BOOST_TEST(!process.replica.refuses());
+  process.hear(three, pack(Accept{ballot(7, 3), {1}, {}}, value_of_batch(2)));
+  BOOST_TEST(process.is_contradicted());
+  const Third restarted{process.records};
+  BOOST_TEST(*restarted.replica.learner()->value_at({1}) == value_of_batch(1));
+}
+
+BOOST_AUTO_TEST_CASE(another_chosen_value_from_a_learner_halts_the_replica) {
+  WithChosenValue process;
+  Learned learned{.first = {1}, .values = {value_of_batch(1)}, .kept_from = {1}, .applied = {1}};
+  process.hear(three, pack(learned));
+  BOOST_TEST(!process.replica.refuses());
+  learned.values = {value_of_batch(2)};
+  process.hear(three, pack(learned));
+  BOOST_TEST(process.is_contradicted());
 }
 
 BOOST_AUTO_TEST_SUITE_END()

@@ -267,6 +267,94 @@ BOOST_AUTO_TEST_CASE(an_older_copy_of_a_disk_is_found_out_by_the_leader_that_hea
   BOOST_TEST(noted(group, 2, "event=refused") >= 1);
 }
 
+namespace {
+
+/// Nodes 1 and 2 acknowledge a write while node 3 is cut off. Then node 1's disk forgets it, and
+/// node 3 wins the next term. Node 2 has heard nothing since the write.
+void lose_a_write_of_node_2(RaftGroup& group) {
+  BOOST_REQUIRE(group.make_leader(1));
+  group.run(seconds{1});
+  group.cut(3);
+  const std::vector<Bytes> copy = group.records(1);
+  const RequestId put = group.put(1, "k", "acknowledged");
+  group.run(std::chrono::milliseconds{100});
+  BOOST_REQUIRE(group.is(put, Status::ok));
+  group.heal();
+  group.cut(2);
+  group.restore(1, copy);
+  group.start(1);
+  group.settle();
+  BOOST_REQUIRE(group.make_leader(3));
+}
+
+void expect_halt_of_node_2(RaftGroup& group) {
+  BOOST_TEST(noted(group, 2, "event=contradicted") == 1);
+  const Reply* const reply = group.answer(group.get(2, "k"));
+  BOOST_REQUIRE(reply != nullptr);
+  BOOST_TEST((reply->status == Status::unavailable));
+  BOOST_TEST(reply->why.find("Keep this replica's directory") != std::string::npos);
+  BOOST_TEST(group.replica(2).has_halted());
+  BOOST_TEST(!group.replica(2).begin_snapshot());
+}
+
+}  // namespace
+
+BOOST_AUTO_TEST_CASE(a_follower_whose_committed_entry_is_contradicted_halts_and_keeps_it) {
+  RaftGroup group{3};
+  lose_a_write_of_node_2(group);
+  const std::string terms = group.terms(2);
+  for (int start = 0; start < 2; ++start) {
+    group.notes().clear();
+    group.heal();
+    group.run(seconds{1});
+    expect_halt_of_node_2(group);
+    BOOST_TEST(group.terms(2) == terms);
+    group.restart(2);
+  }
+}
+
+BOOST_AUTO_TEST_CASE(a_leader_can_contradict_entries_that_the_follower_has_discarded) {
+  RaftReplicaOptions options;
+  options.log_bytes_kept = options.log_bytes_worth = 0;
+  RaftGroup group{3, options};
+  BOOST_REQUIRE(group.make_leader(1));
+  group.put(1, "k", "v");
+  group.run(seconds{1});
+  BOOST_REQUIRE(group.snapshot(2));
+  group.restart(2);
+  group.drop_mail();
+  const Index base = group.raft(2).log().base();
+  group.post(3, 2, AppendEntries{.term = {2}, .previous = base - 1, .previous_term = {2}});
+  group.run(seconds{1});
+  expect_halt_of_node_2(group);
+}
+
+BOOST_AUTO_TEST_CASE(a_snapshot_can_contradict_a_committed_entry) {
+  RaftGroup group{3};
+  lose_a_write_of_node_2(group);
+  group.heal();
+  group.drop_mail();
+  const Term term = group.raft(3).term();
+  group.post(3, 2,
+             InstallSnapshot{.term = term,
+                             .snapshot = 1,
+                             .last_index = group.raft(2).commit(),
+                             .last_term = term,
+                             .membership = group.raft(3).membership()});
+  group.deliver_one();
+  expect_halt_of_node_2(group);
+}
+
+BOOST_AUTO_TEST_CASE(a_second_leader_in_a_term_halts_a_follower_or_the_first_leader) {
+  for (const std::uint32_t first : {1, 2}) {
+    RaftGroup group{3};
+    BOOST_REQUIRE(group.make_leader(first));
+    group.post(3, 2, AppendEntries{.term = group.raft(2).term()});
+    group.settle();
+    expect_halt_of_node_2(group);
+  }
+}
+
 BOOST_AUTO_TEST_SUITE_END()
 
 }  // namespace kv::raft

@@ -110,6 +110,11 @@ Result<> HostCore::recover_audit() {
 }
 
 void HostCore::audit_data() {
+  // A contradicted replica differs from the majority, but may be right. A mark would hide its
+  // reason, and `quintet backup` would refuse its directory.
+  if (audit_ && audited_->has_halted() && !is_distrusted()) {
+    audit_.reset();
+  }
   if (!audit_) {
     return;
   }

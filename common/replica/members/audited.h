@@ -57,6 +57,9 @@ class Audited {
   virtual std::vector<DataDigest> digests() const = 0;
   /// Returns the last one. The host calls this in each turn.
   virtual Suspicion suspicion() const { return {}; }
+  /// True if the protocol has stopped serving for good. Unless the host distrusts the data already,
+  /// it then compares no more until its restart. The host calls this in each turn.
+  virtual bool has_halted() const { return false; }
   /// The host calls this when it begins to compare, and when its verdict changes. From the first
   /// call on, the protocol must not halt only because it differs from its leader.
   virtual void see_verdict(Instant now, DataVerdict verdict, Effects& out) = 0;

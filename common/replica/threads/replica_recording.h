@@ -103,6 +103,7 @@ class RecordingReplica final : public Replica, public Roles, public Members, pub
 
   std::vector<DataDigest> digests() const override;
   Suspicion suspicion() const override;
+  bool has_halted() const override { return audited_ != nullptr && audited_->has_halted(); }
   void see_verdict(Instant now, DataVerdict verdict, Effects& out) override;
 
  private:

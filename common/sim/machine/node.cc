@@ -5,6 +5,7 @@
 #include "common/core/check.h"
 #include "common/kv/command_group.h"
 #include "common/replica/loop/traffic.h"
+#include "common/replica/members/contradiction.h"
 #include "common/replica/members/introduction.h"
 #include "common/sim/machine/connections.h"
 #include "common/wire/frame.h"
@@ -352,6 +353,10 @@ void Node::fail(const std::string& why) {
 void Node::note(Level level, std::string_view fields) {
   if (!process_->struck) {
     world_.note(self_, level, fields);
+  }
+  // Only lost disks excuse this event, and such a run has ended before it.
+  if (level == Level::error && fields.find(why_contradicted) != std::string_view::npos) {
+    world_.fail("no_replica_is_contradicted", "node " + std::to_string(self_.value));
   }
 }
 

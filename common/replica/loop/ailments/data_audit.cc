@@ -232,7 +232,8 @@ void DataAudit::send_reports(const std::vector<DataDigest>& own, Effects& out) c
 std::string DataAudit::explain_marks() const {
   if (marks_.is_damaged) {
     return fmt::format(
-        "{}: its data differs from the majority's. Start it on an empty "
+        "{}: its data differs from the majority's. Keep its directory: if another replica has "
+        "lost acknowledged writes, it may have their only copy. Start it on an empty "
         "directory with --join, and run `quintet ctl replace {}`",
         why_damaged, self_.value);
   }

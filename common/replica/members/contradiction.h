@@ -1,0 +1,16 @@
+// What a replica logs when a peer contradicts what it has committed. Paxos and Raft rule that out,
+// unless a disk has forgotten what it acknowledged. The replica then halts until its restart.
+#pragma once
+
+#include <string_view>
+
+namespace kv {
+
+inline constexpr std::string_view contradicted_event = "contradicted";
+
+inline constexpr std::string_view why_contradicted =
+    "this replica has stopped serving, because a peer contradicts what it has committed. Probably "
+    "another replica was started from an older copy of its directory, or its volume lost "
+    "acknowledged writes. Keep this replica's directory: it may have the only copy of those writes";
+
+}  // namespace kv
