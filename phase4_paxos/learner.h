@@ -101,6 +101,8 @@ class Learner final : public Role {
   /// Freezes the state for this replica's own snapshot. False while a peer's snapshot is being
   /// received. After that, no other transfer begins before the own snapshot.
   bool begin_snapshot();
+  /// Gives up the peer's snapshot that is being received. The learner asks again later.
+  void drop_incoming_snapshot() { client_.drop_snapshot(); }
   /// The replica can't take its own snapshot now, so the next transfer must not wait for one.
   void forgo_snapshot() { own_snapshot_.waits = false; }
   Bytes next_snapshot_piece();

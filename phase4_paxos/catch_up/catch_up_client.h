@@ -66,6 +66,7 @@ class CatchUpClient {
   /// Returns whether the chunk is valid and the next one. If so, the client asks for more.
   bool on_chunk(Instant now, const SnapshotChunk& chunk, ByteView body, Slot applied,
                 DivergenceCheck& divergence, RoleOutput& output);
+  void drop_snapshot() { snapshot_.reset(); }
   /// Ends the transfer if this chunk would begin it anew, because the sender has given it up.
   void drop_if_restarted(const SnapshotChunk& chunk);
   /// Takes a chunk from the records, after a restart.

@@ -43,6 +43,7 @@ class PaxosReplica : public Replica, public Roles, public Members, public Audite
   void receive(Instant now, NodeId from, ByteView message, Effects& out) override;
   void request(Instant now, RequestId id, const Command& command, Effects& out) override;
   void tick(Instant now, Effects& out) override;
+  void see_room(bool has_room) override { has_disk_space_ = has_room; }
   Instant wake_at() const override;
   bool begin_snapshot() override;
   Bytes next_snapshot_piece() override;
@@ -220,6 +221,7 @@ class PaxosReplica : public Replica, public Roles, public Members, public Audite
   Recovering recovering_;                       // roles; before start() all of them
   Slot applied_;                                // as the learner last reported
   bool diverged_ = false;
+  bool has_disk_space_ = true;
   std::optional<Footprint> footprint_;  // as last reported by the learner
   DigestLadder digests_;                // the same
   std::optional<DataVerdict> verdict_;

@@ -348,6 +348,10 @@ bool PaxosReplica::begin_snapshot() {
     learner_->forgo_snapshot();
     return false;
   }
+  // On a full disk, the rest of a peer's snapshot would take the space of this one.
+  if (learner_ && !has_disk_space_) {
+    learner_->drop_incoming_snapshot();
+  }
   if (!learner_ || diverged_ || !learner_->begin_snapshot()) {
     return false;
   }

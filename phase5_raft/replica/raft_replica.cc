@@ -53,6 +53,10 @@ void RaftReplica::tick(Instant now, Effects& out) {
 }
 
 bool RaftReplica::begin_snapshot() {
+  // On a full disk, the rest of a leader's snapshot would take the space of this one.
+  if (node_ && !has_disk_space_) {
+    node_->raft().drop_incoming_snapshot();
+  }
   return node_ && !snapshot_ && node_->begin_snapshot();
 }
 

@@ -24,6 +24,7 @@ class RaftReplica : public Replica, public Roles, public Members, public Audited
   void receive(Instant now, NodeId from, ByteView message, Effects& out) override;
   void request(Instant now, RequestId id, const Command& command, Effects& out) override;
   void tick(Instant now, Effects& out) override;
+  void see_room(bool has_room) override { has_disk_space_ = has_room; }
   Instant wake_at() const override { return node_ ? node_->wake_at() : never; }
   bool begin_snapshot() override;
   Bytes next_snapshot_piece() override;
@@ -74,6 +75,7 @@ class RaftReplica : public Replica, public Roles, public Members, public Audited
   Random seeds_;  // for the nodes
   std::unique_ptr<RaftNode> node_;
   std::uint64_t restarts_ = 0;
+  bool has_disk_space_ = true;
   std::optional<DataVerdict> verdict_;    // it outlasts the role
   MemberList last_members_;               // while the role is down
   std::unique_ptr<RaftNode> recovering_;  // being recovered
