@@ -34,6 +34,7 @@ class DiskDecider {
     decision.gives_way = spare_copy_ > 0 && facts_.can_drop;
     decision.begins_segment = fills_its_share();
     decision.journal.ends_long_segment = holds_too_much() || fills_its_share();
+    decision.journal.urgent_records = must_await_planned_size() ? 0 : UINT64_MAX;
     return decision;
   }
 
@@ -93,6 +94,14 @@ class DiskDecider {
   /// A Replica that puts its snapshot off usually records a peer's snapshot. That may be far larger
   /// than its own state, so the state says nothing about the planned size.
   bool awaits_peer() const { return facts_.is_deferred && !quota_.refuses_again; }
+
+  /// The volume is too small, and with more records even the planned size might not hold the next
+  /// snapshot. So none may exceed the quota before that snapshot has begun.
+  bool must_await_planned_size() const {
+    const std::uint64_t planned = rule_.volume_bytes_enough(state_, 0);
+    return needed_ + spare_copy_ + free_ + least_ / 8 < planned &&
+           needed_ + next_ + 7 * least_ > planned;
+  }
 
   // --- how ---
 
