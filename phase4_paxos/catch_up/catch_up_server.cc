@@ -49,6 +49,9 @@ void CatchUpServer::send_chunks(Instant now, NodeId to, const SnapshotAsk& ask, 
   if (snapshot_ && !sends_snapshot_to(to)) {
     return;  // only one snapshot is sent at a time; the peer will ask again
   }
+  if (ask.snapshot != 0 && ask.snapshot == delivered_id_) {
+    return;  // a late request; a new snapshot for it would keep the other learners waiting
+  }
   const bool same = snapshot_ && snapshot_->id() == ask.snapshot;
   // A peer that asks for another snapshot while the first chunk is on its way gets it again.
   // Otherwise two requests under way would end each other's snapshots for ever.
@@ -83,6 +86,7 @@ void CatchUpServer::send_chunks(Instant now, NodeId to, const SnapshotAsk& ask, 
 
 void CatchUpServer::on_position(NodeId from, Slot next) {
   if (sends_snapshot_to(from) && next > snapshot_->applied()) {
+    delivered_id_ = snapshot_->id();
     snapshot_.reset();
   }
 }

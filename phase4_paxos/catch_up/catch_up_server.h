@@ -64,6 +64,7 @@ class CatchUpServer {
   std::size_t learned_bytes_max_;
   std::map<NodeId, Reader> readers_;
   std::unique_ptr<OutgoingSnapshot> snapshot_;
+  std::uint64_t delivered_id_ = 0;  // the last snapshot whose receiver has passed it
 };
 
 }  // namespace kv::paxos
