@@ -109,10 +109,7 @@ bool DiskKeeper::admit(Instant now, ByteView message) {
     }
     return true;
   }
-  // While a quota refuses the own snapshot, the chunks of peers' snapshots must not fill it either.
-  const bool is_too_long =
-      exceeds_quota_ && taker_.refusals() > 1 && message.size() > wire::journal_unit_bytes;
-  if (!is_write() && !is_too_long) {
+  if (!is_write()) {
     return true;
   }
   // A few pass, less and less often: a new leader may have to replicate more before it can commit.

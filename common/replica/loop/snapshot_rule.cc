@@ -124,7 +124,7 @@ class DiskDecider {
                         .reserve_bytes = least_,
                         .reusable_bytes_max = facts_.is_idle ? 0 : reusable - reusable % segment,
                         .quota_bytes = std::min(quota, minus(journal_.capacity_bytes, next_)),
-                        .space_comes = !quota_.refuses_again || facts_.is_deferred},
+                        .space_comes = !quota_.refuses_again},
             .unapplied_bytes_max = std::max(least_, minus(std::min(room_, sure_room), state_) / 8),
             .holds_writes = awaits_peer() && tail_ > sure_share_,
             .needed_bytes =
