@@ -161,7 +161,7 @@ void DiskKeeper::follow_taker() {
   if (std::exchange(taker_was_busy_, true)) {
     return;
   }
-  exceeds_quota_ = false;
+  exceeds_quota_ = exceeds_quota_ && quota_.refuses_again;
   written_before_ = journal_.bytes_written();
   takes_snapshot_ = taker_.takes_snapshot();
   if (takes_snapshot_) {

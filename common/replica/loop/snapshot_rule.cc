@@ -134,7 +134,10 @@ class DiskDecider {
   /// A task needs `bytes` of the free space. Meanwhile the journal may take half of the rest.
   DiskDecision task(Step step, std::uint64_t bytes) const {
     DiskDecision decision = decision_for(step);
-    const std::uint64_t rest = std::min(minus(free_, bytes), sure_rest_);
+    // Otherwise each snapshot that a quota refuses would leave less space for the next one.
+    const std::uint64_t sure_rest =
+        quota_.refuses_again ? std::min(sure_rest_, minus(sure_share_, tail_)) : sure_rest_;
+    const std::uint64_t rest = std::min(minus(free_, bytes), sure_rest);
     decision.step_quota_bytes = journal_.segment_bytes + rest / 2;
     const std::uint64_t rest_before = awaits_peer() ? minus(free_, bytes) : rest;
     decision.journal.quota_bytes =
@@ -203,8 +206,8 @@ class DiskDecider {
   const std::uint64_t sure_reserve_ = 2 * sure_next_ + 6 * least_;
   const std::uint64_t proven_ = std::max(rule_.volume_bytes_enough(state_, 0), quota_.proven_bytes);
   /// A large spare copy can be that reserve, because a refusal removes it. Then no limit is needed.
-  const bool spare_copy_is_reserve_ =
-      spare_copy_ > 5 * sure_next_ / 2 && !quota_.refuses && quota_.cautious_snapshots == 0;
+  const bool spare_copy_is_reserve_ = spare_copy_ > 5 * sure_next_ / 2 + 2 * least_ &&
+                                      !quota_.refuses && quota_.cautious_snapshots == 0;
   const std::uint64_t sure_ = spare_copy_is_reserve_ ? storage::unlimited_bytes : proven_;
   const std::uint64_t sure_left_ = minus(sure_, facts_.newest_snapshot_bytes);
   /// The limit of the journal after the newest snapshot. It has at least what a volume would give

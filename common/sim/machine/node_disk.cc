@@ -60,9 +60,10 @@ std::optional<Violation> Node::judge_volume() const {
 
 void Node::watch_files() {
   const storage::Journal& journal = *process_->journal;
+  const bool is_new = boot_ == 0 && journal.next_record() == 0;
   space_.see_replica(*process_->replica);
   space_.see_journal(journal.bytes_written(), process_->core->awaits_snapshot());
-  if (const std::optional<Violation> wrong = space_.judge_files(journal.next_record() == 0)) {
+  if (const std::optional<Violation> wrong = space_.judge_files(is_new)) {
     world_.fail(wrong->invariant, fmt::format("node {}: {}", self_.value, wrong->detail));
   }
 }
