@@ -97,10 +97,11 @@ std::optional<Violation> DiskSpace::judge_files(bool is_new) {
   const storage::SegmentSizes sizes{
       spec_.first_segment_bytes == 0 ? spec_.segment_bytes : spec_.first_segment_bytes,
       spec_.segment_bytes};
+  const std::uint64_t busy = rule->busy_bytes_max(peaks_.state_bytes + unapplied_bytes_max_,
+                                                  peaks_.write_bytes, late_bytes_max_);
+  const std::uint64_t trial = had_dead_role_ ? 6 * rule->journal_bytes_least : 0;
   const std::uint64_t allowed =
-      is_new ? sizes.first_bytes() + sizes.bytes_after(sizes.first_bytes())
-             : rule->busy_bytes_max(peaks_.state_bytes + unapplied_bytes_max_, peaks_.write_bytes,
-                                    late_bytes_max_);
+      is_new ? sizes.first_bytes() + sizes.bytes_after(sizes.first_bytes()) : busy + trial;
   if (peak > allowed) {
     return Violation{
         "the_files_stay_within_the_manual",

@@ -29,6 +29,7 @@ class DiskSpace {
   /// see_snapshot().
   void see_journal(std::uint64_t written_bytes, bool awaits_snapshot);
   void see_snapshot();
+  void see_dead_role() { had_dead_role_ = true; }
 
   /// From now on, a neighbour needs all the space that the files leave.
   void leave_rest_to_neighbour() { has_neighbour_ = true; }
@@ -58,6 +59,7 @@ class DiskSpace {
   bool awaits_snapshot_ = false;
   std::uint64_t late_bytes_ = 0;  // the journal has grown so much meanwhile
   std::uint64_t late_bytes_max_ = 0;
+  bool had_dead_role_ = false;
   bool has_neighbour_ = false;
 };
 

@@ -367,6 +367,7 @@ bool Node::kill_role(const std::string& role) {
     return false;
   }
   process_->core->kill_role(role);
+  space_.see_dead_role();
   plan_wake();
   return true;
 }

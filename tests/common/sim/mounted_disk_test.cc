@@ -157,6 +157,16 @@ struct Machine final : storage::DiskDriver {
   std::string broken_promise;
 };
 
+/// In version 1, the marker shares its unit with the last batches, so a loss of power can wipe
+/// them. Only the next segment shows that.
+bool has_lost_batches_of_version_1(Disk& disk, const std::vector<std::string>& segments) {
+  wire::SegmentReader first{disk.read(segments.at(0))};
+  while (first.next()) {
+  }
+  const wire::SegmentReader second{disk.read(segments.at(1))};
+  return first.header()->version == 1 && first.end().place.record < second.header()->start.record;
+}
+
 }  // namespace
 
 BOOST_AUTO_TEST_SUITE(sim_mounted_disk)
@@ -223,6 +233,10 @@ BOOST_AUTO_TEST_CASE(a_missing_segment_is_refused_unless_it_had_no_needed_record
     const std::vector<std::string> segments = machine.disk.names("data/segment-");
     if (segments.size() < 2) {
       continue;  // without any, the disk looks empty: see DiskIdentity
+    }
+    if (has_lost_batches_of_version_1(machine.disk, segments)) {
+      BOOST_TEST(!machine.open().has_value());
+      continue;
     }
     machine.disk.remove(random.chance(0.7) ? segments.back()
                                            : segments[random.below(segments.size())]);

@@ -1,179 +1,14 @@
-// The snapshot rule on volumes that are too small for the simulator's random runs, and on volumes
-// that a fixed interval has filled. All sizes are a server's, divided by 64.
-#include <algorithm>
-#include <chrono>
-#include <cstdint>
-#include <map>
-#include <memory>
-#include <optional>
+// The snapshot rule on volumes and quotas that are too small for the simulator's random runs, and
+// on volumes that a fixed interval has filled.
+#include "tests/common/sim/small_volume.h"
+
 #include <set>
-#include <string>
-#include <vector>
 
-#include <boost/test/unit_test.hpp>
-
-#include "common/replica/loop/host_core.h"
 #include "common/sim/journaling_protocol.h"
-#include "common/sim/journaling_replica.h"
-#include "common/sim/machine/mounted_disk.h"
 #include "common/sim/simulator.h"
 
 namespace kv::small_volume {
 namespace {
-
-using storage::DiskStep;
-
-constexpr std::uint64_t scaled_mib = 16 * 1024;
-constexpr std::size_t long_value = 15'000;  // its batch has one scaled MiB
-constexpr host::SnapshotRule scaled_rule{.journal_bytes_least = 8 * scaled_mib};
-
-/// One replica on a simulated volume. It takes the steps of its disk in turns.
-struct Host final : host::HostDriver, storage::DiskDriver {
-  struct Process {
-    Process(Host& host, storage::JournalFiles opened, const host::HostCore::Options& options)
-        : journal(std::move(opened), {32 * scaled_mib, 16 * scaled_mib}, host),
-          files(host.mounted, "d", journal.id()),
-          writer(files, journal, host, 1),
-          core(replica, journal, writer, host, options) {}
-
-    sim::JournalingReplica replica;
-    storage::Journal journal;
-    storage::SnapshotFiles files;
-    storage::SnapshotWriter writer;
-    host::HostCore core;
-  };
-
-  /// Without a rule it takes no snapshot.
-  explicit Host(std::uint64_t volume_mib,
-                std::optional<host::SnapshotRule> first_rule = scaled_rule)
-      : rule(first_rule) {
-    mounted.set_volume_bytes(volume_mib * scaled_mib);
-    restart();
-  }
-
-  Instant now() const override { return time; }
-  void note(Level /*level*/, std::string_view fields) override { log.append(fields) += '\n'; }
-  void send(std::vector<Send>& /*sends*/) override {}
-  void answer(RequestId id, const Reply& reply, const Service::Done& /*done*/) override {
-    replies[id.value] = reply;
-  }
-  bool may_be_in_outage() const override { return false; }
-  host::Outage outage() override { return {}; }
-  void fail(const std::string& why) override { BOOST_TEST(mounted.lost_power(), why); }
-  void see_snapshot(host::SnapshotEvent event) override {
-    snapshots += event == host::SnapshotEvent::taken ? 1 : 0;
-  }
-  void wake(storage::DiskJob /*job*/) override {}
-  void tell_progress(bool /*at_rest*/) override {}
-
-  /// Cuts the power first.
-  Result<host::HostCore::Recovery> try_restart() {
-    mounted.lose_power_after(0);
-    process.reset();
-    mounted.restore_power();
-    disk.crash(random);
-    auto files =
-        storage::JournalFiles::open({mounted, "d", storage::Sync::always},
-                                    {.segment_bytes = 32 * scaled_mib, .first_segment_bytes = 0});
-    BOOST_REQUIRE(files.has_value());
-    host::HostCore::Options options{.self = {1},
-                                    .request_timeout = std::chrono::seconds{5},
-                                    .snapshots = {.retry = std::chrono::seconds{10}},
-                                    .snapshot_rule = rule};
-    if (!rule) {
-      options.snapshots.is_due = [](const host::JournalGrowth&) { return false; };
-    }
-    process = std::make_unique<Process>(*this, std::move(*files), options);
-    return process->core.recover();
-  }
-  void restart() {
-    const auto recovery = try_restart();
-    BOOST_REQUIRE_MESSAGE(recovery.has_value(), (recovery ? "" : recovery.error().message));
-    replayed = recovery->records;
-    process->core.start();
-  }
-
-  void step(Duration length = std::chrono::milliseconds{1}) {
-    time += length;
-    process->core.turn(input, host::HostCore::Pace::any);
-    input = {};
-    if (process->journal.write() == DiskStep::done) {
-      process->journal.sync();
-    }
-    if (makes_segments) {
-      process->journal.prepare_segments();
-    }
-    if (time >= snapshot_steps_at && process->writer.write() == DiskStep::done) {
-      snapshot_steps_at = time + snapshot_step;
-    }
-  }
-  /// 30 s pass.
-  void rest() {
-    for (int steps = 0; steps < 600 && !mounted.lost_power(); ++steps) {
-      step(std::chrono::milliseconds{50});
-    }
-  }
-  std::uint64_t submit(Command command) {
-    input.requests.push_back(
-        {.command = std::move(command), .submitted = time, .id = {++requests}});
-    return requests;
-  }
-  Reply ask(Command command) {
-    const std::uint64_t id = submit(std::move(command));
-    while (!replies.contains(id)) {
-      step();
-    }
-    return replies.extract(id).mapped();
-  }
-  /// Writes the keys in turns. Returns how many writes succeed before the first refusal.
-  int write(int count, int keys, std::size_t bytes = long_value) {
-    for (int done = 0; done < count; ++done) {
-      const Command put{.verb = Verb::put,
-                        .key = std::to_string(done % keys),
-                        .value = Bytes(bytes, static_cast<char>('a' + requests % 26))};
-      if (const Reply reply = ask(put); reply.status != Status::ok) {
-        refusal = reply.why;
-        return done;
-      }
-      acknowledged[put.key] = put.value;
-    }
-    return count;
-  }
-  bool has_all() {
-    return std::ranges::all_of(acknowledged, [this](const auto& item) {
-      return ask({.verb = Verb::get, .key = item.first}).value == item.second;
-    });
-  }
-  void damage(const std::string& file, std::size_t offset) {
-    disk.write(file, offset, "damage");
-    disk.sync(file);
-  }
-  /// Another program takes all free space but so much.
-  void leave_free(std::uint64_t bytes) { mounted.set_volume_bytes(disk.used_bytes() + bytes); }
-  void limit(std::uint64_t bytes, bool by_quota) {
-    mounted.set_volume_bytes(by_quota ? 0 : bytes);
-    mounted.set_quota_bytes(by_quota ? bytes : 0);
-  }
-  bool logged(const char* text) const { return log.find(text) != std::string::npos; }
-
-  std::optional<host::SnapshotRule> rule;
-  Random random{1};
-  sim::Disk disk;
-  sim::MountedDisk mounted{disk};
-  Instant time = Instant{} + std::chrono::hours{1};
-  host::TurnInput input;
-  std::uint64_t requests = 0;
-  std::map<std::uint64_t, Reply> replies;
-  std::map<std::string, Bytes> acknowledged;
-  std::string log;
-  int snapshots = 0;
-  std::uint64_t replayed = 0;
-  bool makes_segments = true;
-  Duration snapshot_step{};
-  Instant snapshot_steps_at{};
-  std::string refusal;  // the last one of write()
-  std::unique_ptr<Process> process;
-};
 
 /// No snapshot of its one key fits into the free space.
 void fill_as_release_0_4(Host& host) {
@@ -181,26 +16,6 @@ void fill_as_release_0_4(Host& host) {
   host.leave_free(3 * wire::journal_unit_bytes);
   host.rule = scaled_rule;
   host.restart();
-}
-
-std::uint64_t planned_bytes(int keys) {
-  return scaled_rule.volume_bytes_enough(static_cast<std::uint64_t>(keys) * (long_value + 32), 0);
-}
-
-/// It has two snapshots. Then another program takes nearly all free space.
-void run_short(Host& host) {
-  BOOST_REQUIRE(host.write(200, 40) == 200);
-  BOOST_REQUIRE(host.snapshots == 2);
-  host.restart();  // which removes the spares
-  host.leave_free(scaled_mib);
-}
-
-bool has_short_segment(Host& host) {
-  return std::ranges::any_of(host.disk.names("d/segment-"), [&host](const std::string& name) {
-    const ByteView content = host.disk.read(name);
-    return wire::decode_segment_header(content.substr(0, wire::journal_block_bytes))->bytes !=
-           content.size();
-  });
 }
 
 }  // namespace
@@ -294,28 +109,6 @@ BOOST_AUTO_TEST_CASE(with_ample_space_a_large_store_soon_has_the_usual_interval)
   Host host{20'000};
   BOOST_REQUIRE(host.write(16 * keys, keys) == 16 * keys);
   BOOST_TEST(host.snapshots <= 9);  // 7 at the usual interval, and 20 at that of the planned size
-}
-
-BOOST_AUTO_TEST_CASE(without_fallocate_every_write_survives_wherever_the_power_fails) {
-  for (std::uint64_t changes = 0; changes < 250; ++changes) {
-    Host host{2000};
-    host.mounted.set_allocates(false);
-    host.random = Random{changes};
-    host.mounted.lose_power_after(changes);
-    for (int key = 0; !host.mounted.lost_power(); ++key) {
-      const Command put{
-          .verb = Verb::put, .key = std::to_string(key), .value = Bytes(long_value, 'v')};
-      const std::uint64_t id = host.submit(put);
-      while (!host.replies.contains(id) && !host.mounted.lost_power()) {
-        host.step();
-      }
-      if (host.replies.contains(id) && host.replies.at(id).status == Status::ok) {
-        host.acknowledged[put.key] = put.value;
-      }
-    }
-    host.restart();
-    BOOST_TEST((host.has_all() && !has_short_segment(host)), changes);
-  }
 }
 
 BOOST_AUTO_TEST_CASE(a_volume_or_quota_that_grows_in_steps_recovers_at_the_planned_size) {
@@ -465,76 +258,6 @@ BOOST_AUTO_TEST_CASE(a_damaged_snapshot_goes_only_if_the_spare_copy_is_whole) {
     host.restart();
     BOOST_TEST(host.has_all());
   }
-}
-
-BOOST_AUTO_TEST_CASE(a_start_survives_a_damaged_header_in_the_spare_copy) {
-  for (const std::size_t segment : {0U, 2U}) {
-    Host host{2000};
-    BOOST_REQUIRE(host.write(200, 40) == 200);
-    const std::string damaged = host.disk.names("d/segment-").at(segment);
-    host.damage(damaged, 0);
-    host.restart();
-    BOOST_TEST(host.logged(("event=spare_copy_damaged why=\"journal: " + damaged).c_str()),
-               host.log);
-    BOOST_TEST((host.has_all() && !host.disk.holds(damaged) && !host.logged("must not continue")));
-
-    BOOST_REQUIRE(host.write(100, 40) == 100);  // it has a spare copy again
-    host.damage(host.disk.names("d/snapshot-").back(), 50);
-    host.restart();
-    BOOST_TEST(host.has_all());
-  }
-}
-
-BOOST_AUTO_TEST_CASE(a_start_survives_damage_to_the_segment_that_ends_at_the_snapshot) {
-  Host host{2000};
-  while (host.snapshots < 2) {
-    BOOST_REQUIRE(host.write(1, 1) == 1);
-  }
-  host.process->journal.end_segment();
-  const std::string damaged = host.disk.names("d/segment-").back();
-  host.process->writer.begin(host.process->journal.next_record());
-  BOOST_REQUIRE(host.process->replica.begin_snapshot());
-  for (Bytes chunk; !(chunk = host.process->replica.next_snapshot_piece()).empty();) {
-    host.process->writer.add(chunk);
-  }
-  host.process->writer.finish();
-  while (host.process->writer.write() == DiskStep::done) {
-  }
-  BOOST_REQUIRE(host.write(1, 1) == 1);
-  BOOST_REQUIRE(host.disk.names("d/segment-").back() != damaged);
-  host.damage(damaged, 5000);
-  host.restart();
-  BOOST_TEST((host.logged("event=spare_copy_damaged") && host.has_all()));
-}
-
-BOOST_AUTO_TEST_CASE(a_refused_start_changes_no_file) {
-  for (const std::string lost : {"segment's name", "snapshot's name", "header and snapshot"}) {
-    Host host{2000};
-    run_short(host);
-    const std::vector<std::string> segments = host.disk.names("d/segment-");
-    const std::vector<std::string> snapshots = host.disk.names("d/snapshot-");
-    if (lost == "segment's name") {
-      host.disk.rename(segments.back(), "d/spare-99");
-    } else if (lost == "snapshot's name") {
-      host.disk.remove(snapshots.front());  // as when space runs short
-      host.disk.rename(snapshots.back(), "d/unfinished-snapshot");
-    } else {
-      host.damage(segments.at(2), 0);
-      host.damage(snapshots.back(), 50);
-    }
-    host.disk.sync_folder();
-    const std::uint64_t changes = host.mounted.changes();
-    BOOST_TEST(!host.try_restart().has_value(), lost);
-    BOOST_TEST(host.mounted.changes() == changes, lost);
-  }
-}
-
-BOOST_AUTO_TEST_CASE(a_start_removes_an_unfinished_snapshot) {
-  Host host{2000};
-  host.disk.write("d/unfinished-snapshot", 0, "its beginning");
-  host.disk.sync_folder();
-  host.restart();
-  BOOST_TEST(!host.disk.holds("d/unfinished-snapshot"));
 }
 
 BOOST_AUTO_TEST_CASE(after_a_read_error_no_file_goes_even_if_a_new_snapshot_fits) {

@@ -1,0 +1,196 @@
+// One replica with the snapshot rule on a simulated volume. All sizes are a server's, divided
+// by 64.
+#pragma once
+
+#include <algorithm>
+#include <chrono>
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include <boost/test/unit_test.hpp>
+
+#include "common/replica/loop/host_core.h"
+#include "common/sim/journaling_replica.h"
+#include "common/sim/machine/mounted_disk.h"
+
+namespace kv::small_volume {
+
+using storage::DiskStep;
+
+inline constexpr std::uint64_t scaled_mib = 16 * 1024;
+inline constexpr std::size_t long_value = 15'000;  // its batch has one scaled MiB
+inline constexpr host::SnapshotRule scaled_rule{.journal_bytes_least = 8 * scaled_mib};
+
+/// One replica on a simulated volume. It takes the steps of its disk in turns.
+struct Host final : host::HostDriver, storage::DiskDriver {
+  struct Process {
+    Process(Host& host, storage::JournalFiles opened, const host::HostCore::Options& options)
+        : journal(std::move(opened), {32 * scaled_mib, 16 * scaled_mib}, host),
+          files(host.mounted, "d", journal.id()),
+          writer(files, journal, host, 1),
+          core(replica, journal, writer, host, options) {}
+
+    sim::JournalingReplica replica;
+    storage::Journal journal;
+    storage::SnapshotFiles files;
+    storage::SnapshotWriter writer;
+    host::HostCore core;
+  };
+
+  /// Without a rule it takes no snapshot.
+  explicit Host(std::uint64_t volume_mib,
+                std::optional<host::SnapshotRule> first_rule = scaled_rule)
+      : rule(first_rule) {
+    mounted.set_volume_bytes(volume_mib * scaled_mib);
+    restart();
+  }
+
+  Instant now() const override { return time; }
+  void note(Level /*level*/, std::string_view fields) override { log.append(fields) += '\n'; }
+  void send(std::vector<Send>& /*sends*/) override {}
+  void answer(RequestId id, const Reply& reply, const Service::Done& /*done*/) override {
+    replies[id.value] = reply;
+  }
+  bool may_be_in_outage() const override { return false; }
+  host::Outage outage() override { return {}; }
+  void fail(const std::string& why) override { BOOST_TEST(mounted.lost_power(), why); }
+  void see_snapshot(host::SnapshotEvent event) override {
+    snapshots += event == host::SnapshotEvent::taken ? 1 : 0;
+  }
+  void wake(storage::DiskJob /*job*/) override {}
+  void tell_progress(bool /*at_rest*/) override {}
+
+  /// Cuts the power first.
+  Result<host::HostCore::Recovery> try_restart() {
+    mounted.lose_power_after(0);
+    process.reset();
+    mounted.restore_power();
+    disk.crash(random);
+    auto files =
+        storage::JournalFiles::open({mounted, "d", storage::Sync::always},
+                                    {.segment_bytes = 32 * scaled_mib, .first_segment_bytes = 0});
+    BOOST_REQUIRE(files.has_value());
+    host::HostCore::Options options{.self = {1},
+                                    .request_timeout = std::chrono::seconds{5},
+                                    .snapshots = {.retry = std::chrono::seconds{10}},
+                                    .snapshot_rule = rule};
+    if (!rule) {
+      options.snapshots.is_due = [](const host::JournalGrowth&) { return false; };
+    }
+    process = std::make_unique<Process>(*this, std::move(*files), options);
+    return process->core.recover();
+  }
+  void restart() {
+    const auto recovery = try_restart();
+    BOOST_REQUIRE_MESSAGE(recovery.has_value(), (recovery ? "" : recovery.error().message));
+    replayed = recovery->records;
+    process->core.start();
+  }
+
+  void step(Duration length = std::chrono::milliseconds{1}) {
+    time += length;
+    process->core.turn(input, host::HostCore::Pace::any);
+    input = {};
+    if (process->journal.write() == DiskStep::done) {
+      process->journal.sync();
+    }
+    if (makes_segments) {
+      process->journal.prepare_segments();
+    }
+    if (time >= snapshot_steps_at && process->writer.write() == DiskStep::done) {
+      snapshot_steps_at = time + snapshot_step;
+    }
+  }
+  /// 30 s pass.
+  void rest() {
+    for (int steps = 0; steps < 600 && !mounted.lost_power(); ++steps) {
+      step(std::chrono::milliseconds{50});
+    }
+  }
+  std::uint64_t submit(Command command) {
+    input.requests.push_back(
+        {.command = std::move(command), .submitted = time, .id = {++requests}});
+    return requests;
+  }
+  Reply ask(Command command) {
+    const std::uint64_t id = submit(std::move(command));
+    while (!replies.contains(id)) {
+      step();
+    }
+    return replies.extract(id).mapped();
+  }
+  /// Writes the keys in turns. Returns how many writes succeed before the first refusal.
+  int write(int count, int keys, std::size_t bytes = long_value) {
+    for (int done = 0; done < count; ++done) {
+      const Command put{.verb = Verb::put,
+                        .key = std::to_string(done % keys),
+                        .value = Bytes(bytes, static_cast<char>('a' + requests % 26))};
+      if (const Reply reply = ask(put); reply.status != Status::ok) {
+        refusal = reply.why;
+        return done;
+      }
+      acknowledged[put.key] = put.value;
+    }
+    return count;
+  }
+  bool has_all() {
+    return std::ranges::all_of(acknowledged, [this](const auto& item) {
+      return ask({.verb = Verb::get, .key = item.first}).value == item.second;
+    });
+  }
+  void damage(const std::string& file, std::size_t offset) {
+    disk.write(file, offset, "damage");
+    disk.sync(file);
+  }
+  /// Another program takes all free space but so much.
+  void leave_free(std::uint64_t bytes) { mounted.set_volume_bytes(disk.used_bytes() + bytes); }
+  void limit(std::uint64_t bytes, bool by_quota) {
+    mounted.set_volume_bytes(by_quota ? 0 : bytes);
+    mounted.set_quota_bytes(by_quota ? bytes : 0);
+  }
+  bool logged(const char* text) const { return log.find(text) != std::string::npos; }
+
+  std::optional<host::SnapshotRule> rule;
+  Random random{1};
+  sim::Disk disk;
+  sim::MountedDisk mounted{disk};
+  Instant time = Instant{} + std::chrono::hours{1};
+  host::TurnInput input;
+  std::uint64_t requests = 0;
+  std::map<std::uint64_t, Reply> replies;
+  std::map<std::string, Bytes> acknowledged;
+  std::string log;
+  int snapshots = 0;
+  std::uint64_t replayed = 0;
+  bool makes_segments = true;
+  Duration snapshot_step{};
+  Instant snapshot_steps_at{};
+  std::string refusal;  // the last one of write()
+  std::unique_ptr<Process> process;
+};
+
+inline std::uint64_t planned_bytes(int keys) {
+  return scaled_rule.volume_bytes_enough(static_cast<std::uint64_t>(keys) * (long_value + 32), 0);
+}
+
+/// It has two snapshots. Then another program takes nearly all free space.
+inline void run_short(Host& host) {
+  BOOST_REQUIRE(host.write(200, 40) == 200);
+  BOOST_REQUIRE(host.snapshots >= 2);
+  host.restart();  // which removes the spares
+  host.leave_free(scaled_mib);
+}
+
+inline bool has_short_segment(Host& host) {
+  return std::ranges::any_of(host.disk.names("d/segment-"), [&host](const std::string& name) {
+    const ByteView content = host.disk.read(name);
+    return wire::decode_segment_header(content.substr(0, wire::journal_block_bytes))->bytes !=
+           content.size();
+  });
+}
+
+}  // namespace kv::small_volume
