@@ -23,7 +23,7 @@ class DiskDecider {
     if (free_ < applied_ + short_segment_ || needed_ + free_ < 2 * applied_ + least_) {
       return without_snapshots();
     }
-    if (facts_.lacks_role && fills_sure_share() && sure_share_ < room_ / 2) {
+    if (facts_.lacks_role && fills_sure_share() && trial_may_help()) {
       return trial();
     }
     if (!facts_.can_snapshot || !(is_due() || holds_too_much() || fills_its_share())) {
@@ -150,13 +150,21 @@ class DiskDecider {
   /// only stop on an ample disk, or fill a quota for good. A trial tells these two apart.
   DiskDecision trial() const {
     DiskDecision decision = decision_for(Step::try_space);
-    decision.trial_bytes = std::min(minus(sure_reserve_ + tail_, spare_copy_), free_ / 2);
+    decision.trial_bytes = trial_bytes();
     decision.gives_way = true;
     if (!quota_.refuses) {  // writes continue during the first trial
-      decision.step_quota_bytes =
-          journal_.segment_bytes + std::min(applied_ / 4 + 2 * least_, free_ / 4);
+      decision.step_quota_bytes = std::min(journal_.segment_bytes + applied_ / 4 + 2 * least_,
+                                           journal_.bytes_before + room_ / 2);
     }
     return decision;
+  }
+
+  /// It doubles the journal's sure share, but leaves half of the free space to other programs.
+  std::uint64_t trial_bytes() const {
+    return std::min(minus(sure_reserve_ + tail_, spare_copy_), free_ / 2);
+  }
+  bool trial_may_help() const {
+    return sure_share_ < room_ / 2 && needed_ + spare_copy_ + trial_bytes() > proven_;
   }
 
   /// The journal may fill the volume, but only so far that the planned size can free it again.
