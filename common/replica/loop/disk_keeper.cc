@@ -112,9 +112,14 @@ bool DiskKeeper::admit(Instant now, ByteView message) {
   if (!is_write()) {
     return true;
   }
-  // A few pass, less and less often: a new leader may have to replicate more before it can commit.
-  // Only a write that passes takes space, so only that doubles the interval, unless it has helped.
+  // A new leader repeats entries that this replica holds already. Those make no snapshot longer.
   const bool begins = drop_interval_ == Duration{};
+  const bool has_journal_space = !exceeds_quota_ && deferred_write_bytes_ == 0;
+  if (!begins && has_journal_space && bytes <= bytes_at_last_pass_) {
+    return true;
+  }
+  // A few more pass, less and less often: that leader may also need new entries before it commits.
+  // Only a write that passes takes space, so only that doubles the interval, unless it has helped.
   const bool passes = !begins && now >= admits_one_at_;
   if (passes || begins) {
     const bool has_shrunk = bytes < std::exchange(bytes_at_last_pass_, bytes);
