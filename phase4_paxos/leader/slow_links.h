@@ -13,6 +13,7 @@
 #include "common/core/ids.h"
 #include "common/core/time.h"
 #include "common/replica/links/link_monitor.h"
+#include "phase4_paxos/messages/leadership.h"
 
 namespace kv::paxos {
 
@@ -43,6 +44,17 @@ class SlowLinks {
     is_contested_ = false;
     are_slow_ = false;
   }
+  /// A heartbeat of another proposer, which this one follows. A new leader that has adopted long
+  /// values begins with round 0, and works only when it gets a slot chosen. Its heartbeats alone
+  /// prove nothing: a greater ballot may have won while they waited behind those values.
+  void on_heartbeat(const Heartbeat& heartbeat, bool is_new_leader) {
+    if (is_new_leader) {
+      must_choose_ = heartbeat.round == 0 ? heartbeat.chosen + 1 : Slot{};
+    }
+    if (heartbeat.round > 0 && heartbeat.chosen >= must_choose_) {
+      on_working_leader();
+    }
+  }
   Duration stretched(Duration timeout) const {
     const std::uint32_t unusual = std::max(failures_, failures_usual) - failures_usual;
     return timeout * (1 << std::min(unusual, doublings_max));
@@ -67,6 +79,7 @@ class SlowLinks {
   bool are_slow_ = false;           // seen since the last failed ballot or working leader
   std::uint32_t failures_ = 0;      // ballots that failed on slow links, since a leader worked
   bool is_contested_ = false;       // any ballot has failed since then
+  Slot must_choose_;                // the leader counts as working once this slot is chosen
   Duration disk_delay_{};
 };
 

@@ -53,9 +53,10 @@ void Proposer::receive(Instant now, NodeId from, ByteView message, RoleOutput& o
     on_progress(now, *progress);
     answer_offer(output);
   } else if (const auto heartbeat = unpack<Heartbeat>(message)) {
+    const bool is_new_leader = heartbeat->ballot > leader_;
     on_leader(now, heartbeat->ballot, heartbeat->chosen, output);
-    if (heartbeat->round > 0 && heartbeat->ballot == leader_ && from != self_) {
-      links_.on_working_leader();  // heartbeats come through, behind the values that it adopted
+    if (heartbeat->ballot == leader_ && from != self_) {
+      links_.on_heartbeat(*heartbeat, is_new_leader);
     }
   } else if (const auto promise = unpack<Promise>(message)) {
     on_promise(now, from, *promise, output);
