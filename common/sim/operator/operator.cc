@@ -266,6 +266,10 @@ void Operator::ask(MemberVerb verb, NodeId node) {
     known(node).unfinished = verb;
     ++known(node).failures;
   }
+  // A leader that lags may list a removed node, so a repair can add it again, on its old directory.
+  if (verb == MemberVerb::add && std::exchange(known(node).is_removed, false)) {
+    known(node).has_old_directory = true;
+  }
   for (Known& each : known_) {
     each.has_written = each.has_read = false;
   }
