@@ -135,6 +135,7 @@ saved_run(3 burst_behind_a_lock 1256 --commands --conflict wait-die)
 saved_run(3 founder_hears_a_foreign_list 1798328377 --operated)
 saved_run(4 deposed_leaders_on_narrow_links 25072 --apart)
 saved_run(4 removed_node_returns_and_leads 26987 --operated --apart)
+saved_run(5 slow_disks_after_an_old_backup 24326 --commands)
 saved_run(3 removed_disk_restarts 931595 --operated)
 
 # It builds the simulators with a second compiler.

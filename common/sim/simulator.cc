@@ -142,6 +142,15 @@ void Simulator::restore(const RestoredState* backup) {
       std::ranges::any_of(scenario_.faults, harms_disk)) {
     return;
   }
+  // The cluster would keep the backup's feature level. Below level 3, replicas don't report slow
+  // disks, so no election is promised until the disks are fast again.
+  const auto stays_slow = [](const Fault& fault) {
+    return fault.kind == FaultKind::disk && fault.state == DiskState::slow && !fault.lasts;
+  };
+  if (backup->feature_level < third_feature_level && scenario_.has_default_timeouts &&
+      std::ranges::any_of(scenario_.faults, stays_slow)) {
+    return;
+  }
   std::vector<Bytes> pieces;
   protocol_.write_first_snapshot(*backup, [&pieces](ByteView each) { pieces.emplace_back(each); });
   for (std::size_t i = 0; i < nodes_.size() && !pieces.empty(); ++i) {
