@@ -266,8 +266,11 @@ Bytes DiskKeeper::carry_out(Instant now, const storage::JournalUsage& usage) {
   taker_.expect(footprint_.state_bytes);
   task_bytes_ = drops || !has_footprint_ ? newest().bytes
                                          : footprint_.state_bytes + footprint_.unapplied_bytes;
-  if (drops || tries) {
-    drops ? taker_.drop() : taker_.begin_trial(decision_.trial_bytes);
+  if (drops) {
+    taker_.drop();
+    follow_taker();
+  } else if (tries) {
+    taker_.begin_trial(decision_.trial_bytes);
     follow_taker();
   }
   if (host_ != Host::ready) {

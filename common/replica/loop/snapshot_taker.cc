@@ -19,8 +19,10 @@ void SnapshotTaker::advance(Instant now, bool may_begin) {
   if (stage_ == Stage::idle && may_begin && now >= not_before_ && wanted()) {
     return begin(now);
   }
-  if (adds_chunk()) {
-    stage_ == Stage::pulling ? pull_chunk() : advance_trial();
+  if (adds_chunk() && stage_ == Stage::pulling) {
+    pull_chunk();
+  } else if (adds_chunk()) {
+    advance_trial();
   }
   // The snapshot waits for the records that it covers. Otherwise a crash could leave a journal that
   // ends before the snapshot.
