@@ -346,7 +346,7 @@ BOOST_AUTO_TEST_CASE(a_snapshot_can_contradict_a_committed_entry) {
 }
 
 BOOST_AUTO_TEST_CASE(a_second_leader_in_a_term_halts_a_follower_or_the_first_leader) {
-  for (const std::uint32_t first : {1, 2}) {
+  for (const std::uint32_t first : {1U, 2U}) {
     RaftGroup group{3};
     BOOST_REQUIRE(group.make_leader(first));
     group.post(3, 2, AppendEntries{.term = group.raft(2).term()});
