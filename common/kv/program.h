@@ -7,7 +7,7 @@
 //
 // A guarded program can lose to faster writers again and again. So it may ask for its turn: when it
 // fails, it marks its keys for turn_ms. Younger programs that would write them fail meanwhile, and
-// hosts hold back other writes (common/replica/loop/blocked_writes.h).
+// hosts hold back other writes (common/replica/loop/requests/key_reservations.h).
 //
 // docs/PROTOCOL.md has the bytes.
 #pragma once

@@ -3,7 +3,7 @@
 #include "common/replica/loop/host_core.h"
 
 #include <algorithm>
-#include <iterator>
+#include <functional>
 #include <utility>
 
 #include "common/core/check.h"
@@ -15,10 +15,9 @@
 namespace kv::host {
 namespace {
 
-/// Commands wait for the first member list, because it may raise the feature level. During an
-/// outage they don't wait, so that the host can refuse them at once.
-bool awaits_feature_level(const Members* members, const OpenRequests& open) {
-  return members != nullptr && members->awaits_feature_level() && !open.refuses();
+Members* changeable_members_of(Replica& replica) {
+  auto* const members = dynamic_cast<Members*>(&replica);
+  return members != nullptr && members->may_change() ? members : nullptr;
 }
 
 void log_dropped(HostDriver& driver, std::uint64_t messages, const char* why) {
@@ -31,67 +30,64 @@ void log_dropped(HostDriver& driver, std::uint64_t messages, const char* why) {
   }
 }
 
-bool needs_disk(const WaitingRequest& request) {
-  return request.change ? request.change->verb != MemberVerb::resign
-                        : changes_something(request.command.verb);
-}
-
 }  // namespace
 
 HostCore::HostCore(Replica& replica, storage::Journal& journal, storage::SnapshotWriter& snapshots,
                    HostDriver& driver, const Options& options)
     : replica_(replica),
       journal_(journal),
-      snapshot_files_(snapshots.files()),
       driver_(driver),
       options_(options),
-      answers_need_records_(replica.answers_need_records()),
-      replica_takes_groups_(replica.takes_groups()),
-      replica_orders_writes_(replica.orders_writes()),
-      members_(dynamic_cast<Members*>(&replica)),
+      members_(changeable_members_of(replica)),
       roles_(dynamic_cast<Roles*>(&replica)),
-      audited_(dynamic_cast<Audited*>(&replica)),
-      open_(driver, options.request_timeout),
-      snapshots_(replica, journal, snapshots, driver, options.snapshots) {
+      open_(driver, options.request_timeout,
+            [this](RequestId id, Command&& command) {
+              waiting_.resubmit(id, std::move(command), now_);
+            }),
+      waiting_(open_, {.timeout = options.request_timeout,
+                       .turn_requests_max = options.turn_requests_max,
+                       .turn_bytes_max = options.turn_bytes_max}),
+      snapshots_(replica, journal, snapshots, driver, options.snapshots),
+      disk_(replica, journal, driver),
+      auditor_(members_ != nullptr ? dynamic_cast<Audited*>(&replica) : nullptr, driver,
+               options_.audit) {
   check(options.self != NodeId{});
-  if (members_ != nullptr && !members_->may_change()) {
-    members_ = nullptr;
-  }
   if (options.subscribers != nullptr) {
     subscribers_.emplace(*options.subscribers, options.self, options.first_stream);
   }
   if (options.snapshot_rule) {
     check(!options.snapshots.is_due);
-    keeper_.emplace(*options.snapshot_rule, options.self, replica, journal, snapshot_files_,
+    keeper_.emplace(*options.snapshot_rule, options.self, replica, journal, snapshots.files(),
                     snapshots_);
   }
 }
 
 void HostCore::start() {
   now_ = driver_.now();
+  waiting_.start_until(now_ + options_.outage_known_after);
   replica_.start(now_, effects_);
   driver_.see_call();
   report_members();
-  audit_data();
+  auditor_.advance(now_, effects_);
 }
 
 InputUsed HostCore::turn(TurnInput& input, Pace pace) {
   now_ = driver_.now();
-  take_input(input);
+  std::size_t message_bytes = take_input(input);
 
   // 1. See what the disk has done, and send what earlier turns withheld for it.
   release_durable();
-  check_disk_space();
+  disk_.update(volume_need());
   restart_roles(pace);
 
   // 2. Deliver the input. The Replica collects its effects in effects_.
   signal_new_segment();
   deliver_busy_signals();
-  deliver_messages();
-  audit_data();
-  open_.check_outage(audit_refusal());
-  resubmit_requests();
-  deliver_requests();
+  message_bytes += deliver_messages();
+  auditor_.advance(now_, effects_);
+  open_.check_outage(auditor_.refusal());
+  end_start();
+  serve_requests();
   deliver_tick();
   announce_watchers();
   watch_syncs();
@@ -101,90 +97,73 @@ InputUsed HostCore::turn(TurnInput& input, Pace pace) {
 
   // 4. Do the background work: subscribers, timeouts, and one step of a snapshot.
   exchange_subscribers();
-  used_.request_bytes += open_.expire_deferred(now_);
   open_.expire(now_);
-  forget_expired_writes();
   keep_disk();
   if (options_.link_signals) {
     busy_signals_.end_turn(driver_.now() - now_);
   }
 
-  used_.answered = open_.take_answered();
-  return std::exchange(used_, {});
+  return {.answered = open_.take_answered(),
+          .request_bytes = waiting_.take_released_bytes(),
+          .message_bytes = message_bytes};
 }
 
 /// If a turn reached its limits and left input behind, the next turn is due at once.
 Instant HostCore::due() const {
-  if ((has_input() && !input_paused()) || may_restart_role() || drained()) {
+  const bool has_messages = !own_messages_.empty() || !messages_.empty() || busy_signals_.are_due();
+  if ((has_messages && !input_paused()) || may_restart_role() || drained()) {
     return now_;
   }
   const bool awaits_outage = !open_.empty() && driver_.may_be_in_outage();
-  return std::min({stop_by_, open_.due(), disk_work_due(), slow_disks_.due(),
-                   audit_ ? audit_->due() : never, input_paused() ? never : replica_.wake_at(),
-                   takes_writes() ? blocked_writes_.due() : never,
+  return std::min({stop_by_, open_.due(), waiting_.empty() ? never : waiting_.due(now_, facts()),
+                   disk_work_due(), slow_disks_.due(), auditor_.due(),
+                   input_paused() ? never : replica_.wake_at(),
                    subscribers_ ? subscribers_->due() : never,
                    awaits_outage ? now_ + options_.outage_ask_again : never});
-}
-
-bool HostCore::has_input() const {
-  return !own_messages_.empty() || !messages_.empty() || busy_signals_.are_due() ||
-         ((open_.has_resubmissions() || !requests_.empty()) && !audit_holds_requests()) ||
-         (!writes_awaiting_disk_.empty() && takes_writes()) ||
-         (open_.has_deferred() && takes_writes() && !awaits_feature_level(members_, open_));
 }
 
 bool HostCore::drained() const {
   return stopping() && ((open_.empty() && withheld_.empty()) || now_ >= stop_by_);
 }
 
-std::size_t HostCore::requests_waiting() const {
-  std::size_t commands = 0;
-  for (const auto* const queue : {&writes_awaiting_disk_, &requests_}) {
-    for (const WaitingRequest& request : *queue) {
-      commands += commands_in(request.command);
-    }
-  }
-  return commands;
-}
-
 // --- input ---------------------------------------------------------------------------------------
 
-void HostCore::take_input(TurnInput& input) {
+/// Returns the bytes of the messages that were for the host itself.
+std::size_t HostCore::take_input(TurnInput& input) {
   if (input.stopping && !stopping()) {
     stop_by_ = now_ + options_.drain_timeout;
   }
   log_dropped(driver_, input.messages_dropped, "this replica is behind");
+  std::size_t used_bytes = 0;
   for (PeerMessage& message : input.messages) {
     busy_signals_.on_message(message);
     if (take_host_message(message)) {
       driver_.see_message(message);
-      used_.message_bytes += message.bytes.size();
+      used_bytes += message.bytes.size();
     } else {
       messages_.push_back(std::move(message));
     }
   }
   for (WaitingRequest& request : input.requests) {
-    open_.add(request);
-    if (request.change && request.change->verb == MemberVerb::resign) {
-      resignation_ = request.id;
-    }
-    requests_.push_back(std::move(request));
+    waiting_.add(std::move(request));
   }
-  if (stopping() && resignation_) {  // the server has stopped waiting for a successor
-    open_.answer(*std::exchange(resignation_, std::nullopt),
-                 {.status = Status::unknown, .why = "this replica is stopping"});
+  if (stopping()) {
+    open_.abandon_resignation();
   }
+  return used_bytes;
 }
 
-void HostCore::deliver_messages() {
+/// Returns the bytes of the peers' messages that it has delivered or dropped.
+std::size_t HostCore::deliver_messages() {
   if (input_paused()) {
-    return;
+    return 0;
   }
   for (; !own_messages_.empty(); own_messages_.pop_front()) {
     replica_.receive(now_, options_.self, own_messages_.front(), effects_);
     driver_.see_call();
   }
   std::uint64_t dropped = 0;
+  std::size_t used_bytes = 0;
   for (std::size_t bytes = 0; !messages_.empty() && bytes < options_.turn_bytes_max;) {
     const PeerMessage& message = messages_.front();
     if (!keeper_ || keeper_->admit(now_, message.bytes)) {
@@ -194,158 +173,63 @@ void HostCore::deliver_messages() {
     } else {
       ++dropped;
     }
-    used_.message_bytes += message.bytes.size();
+    used_bytes += message.bytes.size();
     bytes += message.bytes.size() + 1;
     messages_.pop_front();
   }
   log_dropped(driver_, dropped, "the disk runs short, and a snapshot must come first");
+  return used_bytes;
 }
 
-Stamp HostCore::stamp_now() {
+/// Writes stop waiting for the start as soon as the host knows whether it can serve them. A replica
+/// that is not a member refuses writes by itself.
+void HostCore::end_start() {
+  const auto is_no_member = [this] {
+    return members_ != nullptr &&
+           members_->members().introduction.standing == DiskStanding::waiting;
+  };
+  if (waiting_.is_starting(now_) && (!driver_.may_be_in_outage() || stopping() || is_no_member() ||
+                                     !driver_.outage().why.empty())) {
+    waiting_.start_until(now_);
+  }
+}
+
+HostFacts HostCore::facts() const {
+  return {.is_paused = input_paused() || auditor_.holds_requests(),
+          .is_starting = waiting_.is_starting(now_) && driver_.may_be_in_outage(),
+          .awaits_founders = members_ != nullptr && members_->awaits_feature_level(),
+          .space = disk_.space(),
+          .disk_holds_writes = keeper_ && keeper_->holds_writes(),
+          .is_in_outage = open_.refuses(),
+          .takes_groups = takes_groups()};
+}
+
+/// Delivers or refuses the requests that need not wait. requests/admission.cc has the rules.
+void HostCore::serve_requests() {
+  if (waiting_.empty()) {
+    return;
+  }
   Stamp stamp = driver_.stamp();
   stamp.feature_level = feature_level();
-  return stamp;
-}
-
-/// With no space at all, requests don't wait, because they are refused.
-bool HostCore::takes_requests() const {
-  return disk_space_ == Space::none || (!input_paused() && !audit_holds_requests());
-}
-
-bool HostCore::takes_writes() const {
-  const bool is_held =
-      disk_space_ == Space::free && keeper_ && keeper_->holds_writes() && !open_.refuses();
-  return takes_requests() && disk_space_ != Space::wait && !is_held;
-}
-
-/// Delivers the waiting requests in order, up to the limits of one turn.
-void HostCore::deliver_requests() {
-  const bool writes_wait = !takes_writes();
-  for (; !writes_wait && !writes_awaiting_disk_.empty(); writes_awaiting_disk_.pop_back()) {
-    requests_.push_front(std::move(writes_awaiting_disk_.back()));
-  }
-  if (!writes_wait && open_.has_deferred() && !awaits_feature_level(members_, open_)) {
-    open_.release_deferred(requests_);
-  }
-  const bool has_requests = !requests_.empty() || blocked_writes_.due() <= now_;
-  if (!has_requests || !takes_requests()) {
-    return;
-  }
-  if (!requests_.empty()) {
-    log_if_slow("slow_queue", requests_.front().submitted);  // the first request has waited longest
-  }
-  const Stamp stamp = stamp_now();
+  HostFacts host = facts();
+  host.knows_time = stamp.now_ms != Stamp::time_unknown;
   // Only a stamp can carry the feature level, so commands without a stamp need not wait for it.
-  const bool defers = stamp.now_ms != 0 && awaits_feature_level(members_, open_);
-  std::size_t bytes = 0;
-  for (std::size_t count = 0; count < options_.turn_requests_max && bytes < options_.turn_bytes_max;
-       ++count) {
-    // A write that waited for a script arrived earlier, so it goes first.
-    if (auto write = writes_wait ? std::nullopt : blocked_writes_.release(now_)) {
-      bytes += write->bytes();
-      deliver_request(*write, stamp);
-      continue;
+  host.awaits_founders = host.awaits_founders && stamp.now_ms != 0;
+  bool is_first = true;
+  const auto on_leave = [&](WaitingRequest& request, Admission admission) {
+    if (admission.action == Admission::Action::refuse) {
+      return refuse_request(request, admission.reason);
     }
-    if (requests_.empty()) {
-      break;
+    if (std::exchange(is_first, false)) {
+      log_if_slow("slow_queue", request.submitted);  // the first request has waited longest
     }
-    WaitingRequest& request = requests_.front();
-    if (writes_wait && needs_disk(request)) {
-      writes_awaiting_disk_.push_back(std::move(request));
-      requests_.pop_front();
-      continue;
-    }
-    if (is_group(request.command.verb) && (defers || !may_stay_grouped(request.command, stamp))) {
-      split_first_request();
-      continue;
-    }
-    count += commands_in(request.command) - 1;
-    if (defers && !request.change && request.command.verb != Verb::ping) {
-      open_.defer(std::move(request));
-    } else if (!blocked_writes_.hold(request, now_)) {
-      bytes += request.bytes();
-      deliver_request(request, stamp);
-    }
-    requests_.pop_front();
-  }
-  used_.request_bytes += bytes;
-}
-
-/// They are answered, and must not keep the input's byte budget from the reads.
-void HostCore::forget_expired_writes() {
-  while (!writes_awaiting_disk_.empty() && !open_.has(writes_awaiting_disk_.front().id)) {
-    used_.request_bytes += writes_awaiting_disk_.front().bytes();
-    writes_awaiting_disk_.pop_front();
-  }
-}
-
-/// A group stays together only if the host would treat all its commands alike.
-bool HostCore::may_stay_grouped(const Command& group, const Stamp& stamp) const {
-  // The protocol does not take groups, or the feature level does not allow them.
-  if (!takes_groups()) {
-    return false;
-  }
-  // Some of the commands may need the cluster's time, and others not.
-  if (stamp.now_ms == Stamp::time_unknown) {
-    return false;
-  }
-  // A script may have reserved some of the keys.
-  if (group.verb == Verb::write_group && blocked_writes_.may_hold()) {
-    return false;
-  }
-  // In an outage, each command's refusal depends on whether the protocol has seen it before.
-  if (open_.refuses()) {
-    return false;
-  }
-  // A retry goes alone. The protocol then lets further retries wait for it, outside the log.
-  return !open_.has_retry(group);
-}
-
-void HostCore::split_first_request() {
-  check(is_group(requests_.front().command.verb));
-  std::vector<WaitingRequest> singles = open_.split(requests_.front());
-  used_.request_bytes += singles.empty() ? requests_.front().bytes() : 0;
-  requests_.pop_front();
-  requests_.insert(requests_.begin(), std::make_move_iterator(singles.begin()),
-                   std::make_move_iterator(singles.end()));
-}
-
-/// Delivers the commands that the Replica has returned because they need the cluster's time. A
-/// command that had no time gets a new stamp. A read that found an expired item becomes a write,
-/// which erases the item before the client learns that it is gone.
-void HostCore::resubmit_requests() {
-  if (!open_.has_resubmissions() || input_paused() || audit_holds_requests()) {
-    return;
-  }
-  const Stamp stamp = stamp_now();
-  for (auto& [id, command] : open_.take_resubmissions()) {
-    if (stamp.now_ms == Stamp::time_unknown) {
-      open_.answer(id, {.status = Status::unavailable, .why = why_time_is_needed});
-      continue;
-    }
-    if (command.stamp.now_ms != Stamp::time_unknown) {
-      command.verb = command.verb == Verb::get ? Verb::expire : Verb::update;
-      command.origin.client.clear();
-    }
-    WaitingRequest request{.command = std::move(command), .submitted = now_, .id = id};
     deliver_request(request, stamp);
-  }
+  };
+  waiting_.serve(now_, host, std::ref(on_leave));  // with std::ref, nothing is allocated
 }
 
-/// Passes one request to the Replica, unless the host must refuse it.
 void HostCore::deliver_request(WaitingRequest& request, const Stamp& stamp) {
-  // A full disk refuses writes. Once the reserve is used up too, it refuses everything.
-  if (disk_space_ == Space::none || (disk_space_ == Space::full && needs_disk(request))) {
-    return open_.answer(request.id, {.status = Status::unavailable, .why = why_no_space()});
-  }
-  // Nobody waits for a read after its deadline. The end of this turn answers it.
-  if (request.submitted + options_.request_timeout <= now_ && !needs_disk(request)) {
-    return;
-  }
-  // The request may have timed out already, or an outage may refuse it.
-  if (!open_.admit(request)) {
-    return;
-  }
+  open_.mark_delivered(request);
   if (stamp.now_ms != 0) {
     request.command.stamp = stamp;
   }
@@ -359,12 +243,30 @@ void HostCore::deliver_request(WaitingRequest& request, const Stamp& stamp) {
     members_->change_members(now_, request.id, *request.change, effects_);
   } else {
     if (stamp.now_ms == Stamp::time_unknown && order() == Service::Order::of_writes) {
-      blocked_writes_.wait_behind(request, open_);
+      waiting_.block_writes_behind(request);
     }
     replica_.request(now_, request.id, request.command, effects_);
     open_.keep_for_resubmission(request.id, std::move(request.command));
   }
   driver_.see_call();
+}
+
+void HostCore::refuse_request(const WaitingRequest& request, Admission::Reason reason) {
+  const auto refuse = [&](std::string why) {
+    open_.answer(request.id, {.status = Status::unavailable, .why = std::move(why)});
+  };
+  switch (reason) {
+    case Admission::Reason::outage:
+      return open_.refuse_in_outage(request);
+    case Admission::Reason::disk_is_full:
+      return refuse(disk_.why_no_space(volume_need()));
+    case Admission::Reason::time_is_unknown:
+      return refuse(why_time_is_needed);
+    case Admission::Reason::founders_have_not_agreed:
+      return refuse("the founders have not agreed yet");
+    default:
+      return refuse(why_too_busy);
+  }
 }
 
 void HostCore::tick_if_due() {
@@ -389,7 +291,7 @@ void HostCore::apply_effects() {
   for (const LogEvent& note : effects_.notes) {
     driver_.note(note.level, note.fields);
   }
-  blocked_writes_.take_reservations(effects_.changes, now_);
+  waiting_.take_reservations(effects_.changes, now_);
   driver_.see_effects(effects_);
   for (const Bytes& record : effects_.records) {
     snapshots_.count_record(record);
@@ -408,7 +310,7 @@ void HostCore::apply_effects() {
     return waits;
   });
   send_messages(effects_.sends);
-  if (!answers_need_records_) {
+  if (!replica_.answers_need_records()) {
     release_answers(effects_.changes, effects_.answers);
     effects_.changes.clear();
     effects_.answers.clear();
@@ -434,9 +336,7 @@ void HostCore::report_members() {
     if (subscribers_) {
       subscribers_->meet(list);
     }
-    if (audit_) {
-      audit_->meet(list);
-    }
+    auditor_.meet(list);
   }
 }
 
@@ -459,14 +359,14 @@ void HostCore::send_to_peers(const Bytes& signal) {
   }
 }
 
+/// Subscriber counts bypass the Replica and its effects.
 void HostCore::exchange_subscribers() {
-  if (subscribers_) {
-    subscribers_->tick(now_, subscriber_sends_);
+  if (!subscribers_) {
+    return;
   }
-  if (!subscriber_sends_.empty()) {
-    driver_.send(subscriber_sends_);
-    subscriber_sends_.clear();
-  }
+  std::vector<Send> sends;
+  subscribers_->tick(now_, sends);
+  send_messages(sends);
 }
 
 void HostCore::release_durable() {

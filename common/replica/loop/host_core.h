@@ -28,14 +28,15 @@
 #include "common/core/time.h"
 #include "common/kv/replica.h"
 #include "common/kv/roles.h"
-#include "common/replica/loop/ailments/data_audit.h"
+#include "common/replica/loop/ailments/auditor.h"
+#include "common/replica/loop/ailments/disk_watch.h"
 #include "common/replica/loop/ailments/slow_disks.h"
-#include "common/replica/loop/blocked_writes.h"
 #include "common/replica/loop/busy_time.h"
 #include "common/replica/loop/disk_keeper.h"
 #include "common/replica/loop/host_driver.h"
 #include "common/replica/loop/input_queue.h"
 #include "common/replica/loop/open_requests.h"
+#include "common/replica/loop/requests/request_queue.h"
 #include "common/replica/loop/snapshot_taker.h"
 #include "common/replica/loop/subscriber_exchange.h"
 #include "common/replica/members/members.h"
@@ -66,13 +67,9 @@ class HostCore {
     std::uint64_t first_stream = 0;               // see SubscriberExchange
     std::optional<SnapshotRule> snapshot_rule{};  // set either this or `snapshots.is_due`
     bool watches_syncs = false;                   // see SlowDisks; it needs `link_signals`
-    /// For a Replica that is Audited: see DataAudit.
-    struct Audit {
-      storage::Disk* disk = nullptr;  // null: nothing is compared. It must outlive the core
-      std::string directory{};        // for the marks
-      Duration interval = audit_interval;
-    };
-    Audit audit{};
+    using Audit = Auditor::Options;
+    Audit audit{};                  // for a Replica that is Audited
+    Duration outage_known_after{};  // see ReplicaHost::Options
   };
   struct Recovery {
     std::uint64_t snapshot_record = 0;  // the first record that the snapshot does not cover
@@ -120,25 +117,25 @@ class HostCore {
   }
   /// True if the InputQueue should combine commands into groups.
   bool takes_groups() const {
-    return replica_takes_groups_ && feature_level() > first_feature_level;
+    return replica_.takes_groups() && feature_level() > first_feature_level;
   }
   Service::Order order() const {
-    const bool orders = replica_orders_writes_ && feature_level() >= third_feature_level;
+    const bool orders = replica_.orders_writes() && feature_level() >= third_feature_level;
     return orders ? Service::Order::of_writes : Service::Order::none;
   }
 
   /// members() is null if the Replica's members can't change. roles() is null if it has no roles.
   Members* members() const { return members_; }
   Roles* roles() const { return roles_; }
-  DataVerdict verdict() const { return audit_ ? audit_->verdict() : DataVerdict::sound; }
+  DataVerdict verdict() const { return auditor_.verdict(); }
   Ailments ailments() const;
   std::size_t requests_open() const { return open_.size(); }
-  std::size_t requests_waiting() const;
+  std::size_t requests_waiting() const { return waiting_.size(); }
   /// True while a snapshot is being written, or none can begin. Nothing frees the journal
   /// meanwhile.
   bool awaits_snapshot() const {
     return !snapshots_.idle() || snapshots_.owes_snapshot() || !may_begin_snapshot() ||
-           is_distrusted();
+           auditor_.distrusts_data();
   }
   /// Returns how many turns have effects that wait for a sync.
   std::size_t batches_withheld() const { return withheld_.size(); }
@@ -147,7 +144,6 @@ class HostCore {
   void refuse_rest() { expire_all_requests(); }
 
  private:
-  using Space = storage::Journal::Space;
   /// The effects of one turn that wait for a sync.
   struct WithheldEffects {
     std::uint64_t records;  // they leave when this many records are durable
@@ -156,20 +152,20 @@ class HostCore {
     std::vector<ChangeBatch> changes;
     Instant since;
   };
+  struct DownRoles {
+    std::map<std::string, int> dead;   // counts each role's kills that still last
+    std::vector<std::string> revived;  // these restart when the disk is idle
+    bool pause_input = false;          // until one has restarted
+  };
 
   // host_core.cc
-  bool has_input() const;
-  void take_input(TurnInput& input);
-  void deliver_messages();
-  Stamp stamp_now();
-  bool takes_requests() const;
-  bool takes_writes() const;
-  void deliver_requests();
-  void forget_expired_writes();
-  bool may_stay_grouped(const Command& group, const Stamp& stamp) const;
-  void split_first_request();
+  std::size_t take_input(TurnInput& input);
+  std::size_t deliver_messages();
+  void end_start();
+  HostFacts facts() const;
+  void serve_requests();
   void deliver_request(WaitingRequest& request, const Stamp& stamp);
-  void resubmit_requests();
+  void refuse_request(const WaitingRequest& request, Admission::Reason reason);
   void deliver_tick();
   void report_members();
   void announce_watchers();
@@ -180,32 +176,22 @@ class HostCore {
   void release_answers(std::vector<ChangeBatch>& changes, const std::vector<Answer>& answers);
   void log_if_slow(std::string_view event, Instant since);
   /// The Replica gets no input while the journal's queue is full, or while a role waits to restart.
-  bool input_paused() const { return backlogged_ || awaits_role_restart_; }
+  bool input_paused() const { return disk_.is_backlogged() || down_roles_.pause_input; }
   bool may_begin_snapshot() const {
-    return !stopping() && dead_roles_.empty() && roles_to_restart_.empty();
+    return !stopping() && down_roles_.dead.empty() && down_roles_.revived.empty();
   }
-
-  // host_core_disk.cc
-  VolumeNeed volume_need() const { return keeper_ ? keeper_->need() : VolumeNeed{}; }
-  std::string why_no_space() const;
-  void warn_of_small_volume();
-  void check_disk_space();
-  void keep_disk();
-  Instant disk_work_due() const;
 
   // host_core_ailments.cc
   bool take_host_message(const PeerMessage& message);
   void deliver_busy_signals();
   void signal_new_segment();
   void watch_syncs();
-  Result<> recover_audit();
-  void audit_data();
-  void store_audit(const AuditMarks& marks);
-  bool is_distrusted() const { return verdict() >= DataVerdict::disputed; }
-  bool audit_holds_requests() const { return audit_ && audit_->holds_requests(); }
-  std::string_view audit_refusal() const { return audit_ ? audit_->refusal() : std::string_view{}; }
+  VolumeNeed volume_need() const { return keeper_ ? keeper_->need() : VolumeNeed{}; }
+  void keep_disk();
+  Instant disk_work_due() const;
 
   // host_core_recovery.cc
+  storage::SnapshotFiles& snapshot_files() { return snapshots_.writer().files(); }
   Result<std::uint64_t> restore_snapshot(const storage::JournalFiles::OnRecord& on_chunk);
   void forget_spare_copy(const std::string& why);
   void restart_roles(Pace pace);
@@ -214,49 +200,29 @@ class HostCore {
 
   Replica& replica_;
   storage::Journal& journal_;
-  storage::SnapshotFiles& snapshot_files_;
   HostDriver& driver_;
   const Options options_;
-  const bool answers_need_records_;
-  const bool replica_takes_groups_;
-  const bool replica_orders_writes_;
-  Members* members_;
-  std::optional<RequestId> resignation_;  // the request to resign; a stop does not wait for it
-  Roles* roles_;
-  Audited* audited_;
+  Members* const members_;
+  Roles* const roles_;
   OpenRequests open_;
+  RequestQueue waiting_;
   SnapshotTaker snapshots_;
   std::optional<DiskKeeper> keeper_;
-  LocalBusySignals busy_signals_{options_.self};
+  DiskWatch disk_;
   SlowDisks slow_disks_;
-  std::optional<DataAudit> audit_;
-  std::optional<DataVerdict> told_verdict_;  // the Replica has it
-  AuditMarks stored_marks_;
-  bool marks_have_failed_ = false;
+  LocalBusySignals busy_signals_{options_.self};
+  Auditor auditor_;
   std::optional<SubscriberExchange> subscribers_;
-  /// Subscriber counts bypass the Replica and its effects.
-  std::vector<Send> subscriber_sends_;
+  DownRoles down_roles_;
 
   Instant now_{};  // the time of this turn
   Instant stop_by_ = never;
   Instant announces_watchers_at_{};
-  std::deque<Bytes> own_messages_;  // the Replica sent these to itself
+  std::optional<std::uint64_t> reported_members_version_;  // the driver has this version
+  std::deque<Bytes> own_messages_;                         // the Replica sent these to itself
   std::deque<PeerMessage> messages_;
-  std::deque<WaitingRequest> requests_;
-  std::deque<WaitingRequest> writes_awaiting_disk_;  // they arrived before requests_
-  BlockedWrites blocked_writes_;
-  InputUsed used_;
   Effects effects_;
   std::deque<WithheldEffects> withheld_;
-  Space disk_space_ = Space::free;
-  bool backlogged_ = false;
-  std::uint64_t warned_need_bytes_ = 0;
-  std::uint64_t segment_syncs_seen_ = 0;
-  Instant signalled_disk_at_{};
-  std::optional<std::uint64_t> reported_members_version_;  // the driver has this version
-  std::map<std::string, int> dead_roles_;      // counts each role's kills that still last
-  std::vector<std::string> roles_to_restart_;  // these wait until the disk is idle
-  bool awaits_role_restart_ = false;
 };
 
 }  // namespace kv::host

@@ -1,4 +1,5 @@
-// Deals with a replica that is busy, has a slow disk, or has other data than its peers.
+// Deals with a replica that is busy, or whose disk is slow or small.
+#include <algorithm>
 #include <utility>
 
 #include "common/replica/loop/host_core.h"
@@ -8,7 +9,7 @@
 namespace kv::host {
 
 Ailments HostCore::ailments() const {
-  return {.why_distrusted = std::string{audit_refusal()},
+  return {.why_distrusted = std::string{auditor_.refusal()},
           .usual_sync = slow_disks_.usual_sync(),
           .disk_delay = slow_disks_.delay(),
           .writes_fail = open_.failed_writes() > 1,
@@ -22,9 +23,7 @@ bool HostCore::take_host_message(const PeerMessage& message) {
     return false;
   }
   if (auto report = wire::digest_report_in(message.bytes)) {
-    if (audit_) {
-      audit_->on_report(now_, message.from, std::move(*report));
-    }
+    auditor_.on_report(now_, message.from, std::move(*report));
     return true;
   }
   const auto signal = wire::link_signal_in(message.bytes);
@@ -32,8 +31,11 @@ bool HostCore::take_host_message(const PeerMessage& message) {
     slow_disks_.on_report(now_, message.from, *delay);
     return true;
   }
-  return subscribers_ &&
-         subscribers_->receive(now_, message.from, message.bytes, subscriber_sends_);
+  std::vector<Send> replies;
+  const bool is_taken =
+      subscribers_ && subscribers_->receive(now_, message.from, message.bytes, replies);
+  send_messages(replies);
+  return is_taken;
 }
 
 // --- long turns and slow disks -------------------------------------------------------------------
@@ -58,16 +60,11 @@ void HostCore::signal_new_segment() {
   if (withheld_.empty() || !options_.link_signals || input_paused()) {
     return;
   }
-  const std::uint64_t syncs = journal_.segment_syncs();
-  const Duration waited = now_ - withheld_.front().since;
-  const bool awaits_snapshot = keeper_ && disk_space_ == Space::wait &&
-                               now_ >= signalled_disk_at_ + busy_after && journal_.lacks_space();
-  const bool has_synced = std::exchange(segment_syncs_seen_, syncs) != syncs;
-  if (!(has_synced || awaits_snapshot) || waited < busy_after) {
+  const Instant since = withheld_.front().since;
+  if (!disk_.take_sign_of_life(now_, since, keeper_.has_value())) {
     return;
   }
-  signalled_disk_at_ = now_;
-  const Bytes signal = wire::encode_link_signal(wire::LinkSignal::busy(waited));
+  const Bytes signal = wire::encode_link_signal(wire::LinkSignal::busy(now_ - since));
   send_to_peers(signal);
   own_messages_.push_back(signal);
 }
@@ -90,62 +87,31 @@ void HostCore::watch_syncs() {
   }
 }
 
-// --- different data ------------------------------------------------------------------------------
+// --- disk space ----------------------------------------------------------------------------------
 
-Result<> HostCore::recover_audit() {
-  const Options::Audit& options = options_.audit;
-  if (options.disk == nullptr || audited_ == nullptr || members_ == nullptr) {
-    return {};
+/// A distrusted replica keeps its files, because they may be older than the damage. A snapshot that
+/// has begun stays unfinished meanwhile.
+void HostCore::keep_disk() {
+  if (auditor_.distrusts_data()) {
+    return keeper_ ? keeper_->suspend() : void();
   }
-  Result<AuditMarks> marks = read_marks(*options.disk, options.directory);
-  if (!marks) {
-    return marks.error();
+  using Host = DiskKeeper::Host;
+  const Host host = may_begin_snapshot()                         ? Host::ready
+                    : stopping() || !down_roles_.revived.empty() ? Host::awaits_records
+                                                                 : Host::lacks_role;
+  if (Bytes record = keeper_ ? keeper_->advance(now_, host) : Bytes{}; !record.empty()) {
+    effects_.records.push_back(std::move(record));
+    apply_effects();
   }
-  stored_marks_ = std::move(*marks);
-  audit_.emplace(options_.self, options.interval, stored_marks_);
-  if (keeper_ && is_distrusted()) {
-    keeper_->suspend();
-  }
-  return {};
+  disk_.warn_of_small_volume(volume_need());
+  snapshots_.advance(now_, may_begin_snapshot());
 }
 
-void HostCore::audit_data() {
-  // A contradicted replica differs from the majority, but may be right. A mark would hide its
-  // reason, and `quintet backup` would refuse its directory.
-  if (audit_ && audited_->has_halted() && !is_distrusted()) {
-    audit_.reset();
+Instant HostCore::disk_work_due() const {
+  if (auditor_.distrusts_data()) {
+    return never;
   }
-  if (!audit_) {
-    return;
-  }
-  audit_->on_suspicion(audited_->suspicion());
-  if (now_ >= audit_->due()) {
-    audit_->compare(now_, audited_->digests(), effects_);
-    store_audit(audit_->marks());
-  }
-  if (told_verdict_ != verdict() && (audit_->is_active() || is_distrusted())) {
-    told_verdict_ = verdict();
-    audited_->see_verdict(now_, verdict(), effects_);
-    driver_.see_call();
-  }
-}
-
-/// The turn waits for the disk here, so the mark is durable before anybody learns of it. After a
-/// failure, the next comparison tries again.
-void HostCore::store_audit(const AuditMarks& marks) {
-  if (marks == stored_marks_) {
-    return;
-  }
-  const Result<> stored = store_marks(*options_.audit.disk, options_.audit.directory, marks);
-  if (stored) {
-    stored_marks_ = marks;
-  } else if (!marks_have_failed_) {
-    driver_.note(Level::error, wire::LogFields{}
-                                   .add("event", "mark_not_stored")
-                                   .add("why", stored.error().message)
-                                   .text());
-  }
-  marks_have_failed_ = !stored;
+  return std::min(snapshots_.due(now_, may_begin_snapshot()), keeper_ ? keeper_->due() : never);
 }
 
 }  // namespace kv::host

@@ -11,10 +11,13 @@
 namespace kv::host {
 
 Result<HostCore::Recovery> HostCore::recover() {
-  if (const Result<> marks = recover_audit(); !marks) {
+  if (const Result<> marks = auditor_.recover(options_.self); !marks) {
     return marks.error();
   }
-  if (const Result<> found = snapshot_files_.find(); !found) {
+  if (keeper_ && auditor_.distrusts_data()) {
+    keeper_->suspend();
+  }
+  if (const Result<> found = snapshot_files().find(); !found) {
     return found.error();
   }
   const auto from = restore_snapshot([this](ByteView chunk) {
@@ -31,15 +34,16 @@ Result<HostCore::Recovery> HostCore::recover() {
   });
   // The journal writes only after it has read everything. It may need that file's space to do so.
   const bool is_whole = read || storage::is_full(read.error().code);
-  const Result<> removed = is_whole ? snapshot_files_.remove_unfinished() : Result<>{};
+  const Result<> removed = is_whole ? snapshot_files().remove_unfinished() : Result<>{};
   if (!read || !removed) {
     return read ? removed.error() : read.error();
   }
   if (!read->damage.empty()) {
     forget_spare_copy(read->damage);
   }
-  if (keeper_ && !is_distrusted()) {  // a crash may have come before the journal was freed
-    journal_.truncate_before(snapshot_files_.needed_from());
+  if (keeper_ &&
+      !auditor_.distrusts_data()) {  // a crash may have come before the journal was freed
+    journal_.truncate_before(snapshot_files().needed_from());
   }
   return Recovery{.snapshot_record = *from,
                   .records = journal_.next_record() - *from,
@@ -52,9 +56,9 @@ void HostCore::forget_spare_copy(const std::string& why) {
                    .add("event", "spare_copy_damaged")
                    .add("why", why + ". The replica starts without its older files: check the disk")
                    .text());
-  for (const storage::SnapshotFiles::Kept& snapshot : std::vector{snapshot_files_.kept()}) {
+  for (const storage::SnapshotFiles::Kept& snapshot : std::vector{snapshot_files().kept()}) {
     if (snapshot.record < journal_.first_record()) {
-      snapshot_files_.forget(snapshot);
+      snapshot_files().forget(snapshot);
     }
   }
 }
@@ -62,7 +66,7 @@ void HostCore::forget_spare_copy(const std::string& why) {
 /// Falls back to an older snapshot if the newest one is damaged. The journal then checks that its
 /// records reach back far enough.
 Result<std::uint64_t> HostCore::restore_snapshot(const storage::JournalFiles::OnRecord& on_chunk) {
-  return snapshot_files_.restore(on_chunk, [this](const std::string& why) {
+  return snapshot_files().restore(on_chunk, [this](const std::string& why) {
     driver_.note(Level::error,
                  wire::LogFields{}.add("event", "snapshot_damaged").add("why", why).text());
     driver_.see_snapshot(SnapshotEvent::damaged);
@@ -71,7 +75,7 @@ Result<std::uint64_t> HostCore::restore_snapshot(const storage::JournalFiles::On
 
 void HostCore::kill_role(const std::string& role, bool by_chance) {
   check(roles_ != nullptr);
-  if (dead_roles_[role]++ > 0 || std::erase(roles_to_restart_, role) > 0) {
+  if (down_roles_.dead[role]++ > 0 || std::erase(down_roles_.revived, role) > 0) {
     return;  // the role is down already
   }
   roles_->kill_role(role);
@@ -81,29 +85,29 @@ void HostCore::kill_role(const std::string& role, bool by_chance) {
 }
 
 void HostCore::revive_role(const std::string& role) {
-  const auto dead = dead_roles_.find(role);
-  if (dead != dead_roles_.end() && --dead->second == 0) {
-    dead_roles_.erase(dead);
-    roles_to_restart_.push_back(role);
+  const auto dead = down_roles_.dead.find(role);
+  if (dead != down_roles_.dead.end() && --dead->second == 0) {
+    down_roles_.dead.erase(dead);
+    down_roles_.revived.push_back(role);
   }
 }
 
 /// Restarts at most one revived role. Until the disk is idle enough for that, the input pauses.
 void HostCore::restart_roles(Pace pace) {
-  if (!roles_to_restart_.empty() && !effects_.empty()) {
+  if (!down_roles_.revived.empty() && !effects_.empty()) {
     apply_effects();  // the restarted role must find these records in the journal
   }
   if (pace == Pace::any && may_restart_role()) {
-    const std::string role = std::move(roles_to_restart_.front());
-    roles_to_restart_.erase(roles_to_restart_.begin());
+    const std::string role = std::move(down_roles_.revived.front());
+    down_roles_.revived.erase(down_roles_.revived.begin());
     restart_role(role);
     apply_effects();
   }
-  awaits_role_restart_ = !roles_to_restart_.empty() && snapshots_.idle();
+  down_roles_.pause_input = !down_roles_.revived.empty() && snapshots_.idle();
 }
 
 bool HostCore::may_restart_role() const {
-  return !roles_to_restart_.empty() && snapshots_.idle() &&
+  return !down_roles_.revived.empty() && snapshots_.idle() &&
          journal_.durable_records() == journal_.next_record();
 }
 

@@ -1,7 +1,6 @@
 #include "common/replica/loop/open_requests.h"
 
 #include <algorithm>
-#include <iterator>
 
 #include "common/core/check.h"
 #include "common/kv/command_group.h"
@@ -40,14 +39,15 @@ void OpenRequests::add(WaitingRequest& request) {
   open.deadline = request.submitted + timeout_;
   deadlines_.emplace_back(open.deadline, request.id);
   size_ += commands_in(request.command);
+  if (request.change && request.change->verb == MemberVerb::resign) {
+    resignation_ = request.id;
+  }
 }
 
 std::vector<WaitingRequest> OpenRequests::split(const WaitingRequest& group) {
   std::vector<WaitingRequest> requests;
   auto open = open_.extract(group.id);
-  if (open.empty()) {
-    return requests;
-  }
+  check(!open.empty());
   for_each_command(group.command, [&](const Command& command) {
     Requester& requester = open.mapped().requesters.at(requests.size());
     open_single(open.mapped(), requester);
@@ -81,27 +81,24 @@ OpenRequests::Open& OpenRequests::open_single(const Open& group, Requester& requ
   return place->second;
 }
 
-bool OpenRequests::admit(const WaitingRequest& request) {
+void OpenRequests::refuse_in_outage(const WaitingRequest& request) {
   const auto found = open_.find(request.id);
-  if (found == open_.end()) {
-    return false;  // the request has timed out
-  }
-  Open& open = found->second;
-  const Origin& origin = request.command.origin;
-  if (outage_.refuses && open.kind != Kind::other) {
-    // If the protocol received an earlier attempt of this write, that attempt may take effect.
-    const bool may_be_done = open.kind == Kind::write && delivered_writes_.may_have(origin);
-    finish(found,
-           {.status = may_be_done ? Status::unknown : Status::unavailable, .why = outage_.why});
-    return false;
-  }
-  if (open.kind == Kind::write && !origin.client.empty()) {
+  check(found != open_.end());
+  // If the protocol received an earlier attempt of this write, that attempt may take effect.
+  const bool may_be_done =
+      found->second.kind == Kind::write && delivered_writes_.may_have(request.command.origin);
+  finish(found,
+         {.status = may_be_done ? Status::unknown : Status::unavailable, .why = outage_.why});
+}
+
+void OpenRequests::mark_delivered(const WaitingRequest& request) {
+  Open& open = open_.at(request.id);
+  if (open.kind == Kind::write && !request.command.origin.client.empty()) {
     for_each_command(request.command,
                      [this](const Command& each) { delivered_writes_.add(each.origin); });
   }
   open.delivered = true;
   open.began_in_outage = !outage_.why.empty();
-  return true;
 }
 
 void OpenRequests::keep_for_resubmission(RequestId id, Command&& command) {
@@ -123,8 +120,7 @@ void OpenRequests::answer(RequestId id, const Reply& reply) {
   if (needs_time(reply) && open.command && open.requesters.empty()) {
     // Another attempt of a write with an ID may still be in flight.
     open.is_repeated = open.kind == Kind::read || !open.command->origin.client.empty();
-    resubmissions_.emplace_back(id, *std::exchange(open.command, std::nullopt));
-    return;
+    return on_return_(id, *std::exchange(open.command, std::nullopt));
   }
   std::optional<Reply> changed = with_outage_reason(open, reply);
   if (reply.status >= Status::aborted && (open.is_repeated || needs_time(reply))) [[unlikely]] {
@@ -197,20 +193,11 @@ std::optional<Reply> OpenRequests::with_outage_reason(const Open& request,
                .why = reply.why + "; " + outage.why};
 }
 
-void OpenRequests::release_deferred(std::deque<WaitingRequest>& waiting) {
-  std::ranges::move(waiting, std::back_inserter(deferred_));
-  waiting = std::exchange(deferred_, {});
-}
-
-std::size_t OpenRequests::expire_deferred(Instant now) {
-  std::size_t bytes = 0;
-  for (; !deferred_.empty() && deferred_.front().submitted + timeout_ <= now;
-       deferred_.pop_front()) {
-    bytes += deferred_.front().bytes();
-    answer(deferred_.front().id,
-           {.status = Status::unavailable, .why = "the founders have not agreed yet"});
+void OpenRequests::abandon_resignation() {
+  if (resignation_) {
+    answer(*std::exchange(resignation_, std::nullopt),
+           {.status = Status::unknown, .why = "this replica is stopping"});
   }
-  return bytes;
 }
 
 void OpenRequests::check_outage(std::string_view refusal) {
@@ -242,7 +229,7 @@ void OpenRequests::expire(Instant now) {
     }
     const bool delivered = found->second.delivered;
     answer(id, {.status = delivered ? Status::unknown : Status::unavailable,
-                .why = delivered ? "no answer in time" : "this replica is too busy"});
+                .why = delivered ? "no answer in time" : why_too_busy});
   }
 }
 

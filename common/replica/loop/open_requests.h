@@ -8,6 +8,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <deque>
+#include <functional>
 #include <optional>
 #include <span>
 #include <string_view>
@@ -23,14 +24,22 @@
 
 namespace kv::host {
 
+/// The reason for a request whose time ended before the Replica received it.
+inline constexpr const char* why_too_busy = "this replica is too busy";
+
 class OpenRequests {
  public:
-  /// `timeout` counts from a request's submission. `driver` must outlive it.
-  OpenRequests(HostDriver& driver, Duration timeout) : driver_(driver), timeout_(timeout) {}
+  /// Gets a command that the Replica has returned because it needs the cluster's time. Its request
+  /// stays open. The Replica can return a read twice.
+  using OnReturn = std::function<void(RequestId, Command&&)>;
+
+  /// `timeout` counts from a request's submission. `driver` must outlive this object.
+  OpenRequests(HostDriver& driver, Duration timeout, OnReturn on_return)
+      : driver_(driver), timeout_(timeout), on_return_(std::move(on_return)) {}
 
   /// Opens a request. It takes `request.done`, or the requesters of a group.
   void add(WaitingRequest& request);
-  /// Turns each command of a group into its own request. Returns none if the group is answered.
+  /// Turns each command of a group into its own request. The group must be open.
   std::vector<WaitingRequest> split(const WaitingRequest& group);
   /// True if a write of the group repeats one that was delivered to the Replica recently.
   bool has_retry(const Command& group) const;
@@ -38,33 +47,24 @@ class OpenRequests {
   std::span<const Requester> requesters_of(RequestId group) const {
     return open_.at(group).requesters;
   }
-  /// True if the request may be delivered to the Replica. Otherwise it has been answered.
-  bool admit(const WaitingRequest& request);
+  /// Call it just before the Replica receives the request, which must be open.
+  void mark_delivered(const WaitingRequest& request);
+  /// Answers a single request with the reason of the outage.
+  void refuse_in_outage(const WaitingRequest& request);
   /// Call it after delivery. It keeps the command if the Replica may return it for lack of the
   /// cluster's time: see why_time_is_needed.
   void keep_for_resubmission(RequestId id, Command&& command);
-  /// Takes the requests that the Replica has returned. The Replica can return a read twice.
-  std::vector<std::pair<RequestId, Command>> take_resubmissions() {
-    return std::exchange(resubmissions_, {});
-  }
-  bool has_resubmissions() const { return !resubmissions_.empty(); }
   /// Answers a request. Later answers to the same request are ignored.
   void answer(RequestId id, const Reply& reply);
 
-  /// Defers a command until the first member list exists: see Members::awaits_feature_level().
-  void defer(WaitingRequest&& request) { deferred_.push_back(std::move(request)); }
-  bool has_deferred() const { return !deferred_.empty(); }
-  /// Moves all deferred requests to the front of `waiting`.
-  void release_deferred(std::deque<WaitingRequest>& waiting);
-  /// Answers the deferred requests that timed out, and returns their bytes. Call it before
-  /// expire().
-  std::size_t expire_deferred(Instant now);
+  /// Answers the last request to resign, because a host that stops does not wait for a successor.
+  void abandon_resignation();
 
   /// Fails the open requests at once during an outage. The protocol would keep them for seconds,
-  /// and clients would give up before they learn the reason. Call it once a turn, before admit().
+  /// and clients would give up before they learn the reason. Call it once a turn.
   /// If the host has its own reason to serve nobody, `refusal` counts as an outage.
   void check_outage(std::string_view refusal = {});
-  /// True if admit() refuses all reads and writes in this turn.
+  /// True if an outage refuses all reads and writes in this turn.
   bool refuses() const { return outage_.refuses; }
   /// Answers the requests that have timed out at `now`.
   void expire(Instant now);
@@ -83,8 +83,6 @@ class OpenRequests {
 
   // Names of release 0.3.0.
   void keep(RequestId id, Command&& command) { keep_for_resubmission(id, std::move(command)); }
-  std::vector<std::pair<RequestId, Command>> take_returned() { return take_resubmissions(); }
-  bool has_returned() const { return has_resubmissions(); }
   void look_at_outage() { check_outage(); }
 
  private:
@@ -110,10 +108,10 @@ class OpenRequests {
 
   HostDriver& driver_;
   const Duration timeout_;
+  const OnReturn on_return_;
   Table open_;
   std::deque<std::pair<Instant, RequestId>> deadlines_;
-  std::vector<std::pair<RequestId, Command>> resubmissions_;
-  std::deque<WaitingRequest> deferred_;
+  std::optional<RequestId> resignation_;
   DeliveredWrites delivered_writes_;
   Outage outage_;  // the result of this turn's check_outage()
   std::size_t size_ = 0;

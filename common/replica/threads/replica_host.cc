@@ -94,33 +94,8 @@ ReplicaHost::Driver::Driver(std::unique_ptr<Replica> replica, PeerTransport& tra
       inbox_({options_.requests_max, options_.request_bytes_max, options_.message_bytes_max}),
       snapshot_thread_({.on_progress = [this] { inbox_.request_turn(); },
                         .fatal = std::bind_front(&Driver::fail, this)}),
-      gauges_(options_.gauges.size()),
-      writer_(log) {
-  for (const std::string& role : options_.roles) {
-    role_states_.push_back({.name = role});
-  }
-}
-
-Result<> ReplicaHost::Driver::prepare_failures() {
-  if (options_.failures.empty()) {
-    return {};
-  }
-  const auto* const roles = dynamic_cast<const Roles*>(replica_.get());
-  std::vector<std::string> wanted = options_.roles;
-  for (const RoleFailure& failure : options_.failures) {
-    if (failure.role != RoleFailures::all_roles) {
-      wanted.push_back(failure.role);
-    }
-  }
-  for (const std::string& role : wanted) {
-    if (roles == nullptr || !roles->has_role(role)) {
-      return Error{"this replica has no role " + role + " that could fail"};
-    }
-  }
-  failures_.emplace(options_.failures, options_.failure_seed, run_now());
-  next_failure_ = failures_->next();
-  return {};
-}
+      published_(options_.gauges.size()),
+      metrics_(*replica_, log) {}
 
 Result<> ReplicaHost::Driver::open_directory(Disk& disk) {
   auto opened = Journal::open(disk, {.directory = options_.directory,
@@ -138,6 +113,7 @@ Result<> ReplicaHost::Driver::open_directory(Disk& disk) {
     return locks ? opened.error() : locks.error();
   }
   journal_ = std::move(*opened);
+  metrics_.watch(*journal_, options_.sync);
   if (auto claimed = claim_directory(disk, options_.directory, options_.claims); !claimed) {
     return claimed;
   }
@@ -170,7 +146,8 @@ HostCore::Options ReplicaHost::Driver::core_options(Disk& disk) {
           .first_stream = static_cast<std::uint64_t>(wall_now().time_since_epoch().count()),
           .snapshot_rule = options_.snapshot_rule,
           .watches_syncs = true,
-          .audit = {.disk = &disk, .directory = options_.directory}};
+          .audit = {.disk = &disk, .directory = options_.directory},
+          .outage_known_after = options_.outage_known_after};
 }
 
 Result<> ReplicaHost::Driver::recover(Disk& disk) {
@@ -206,7 +183,6 @@ void ReplicaHost::Driver::start() {
   // Message numbers begin at the wall clock's microseconds. So they differ between runs, unless a
   // run sends more than one message a microsecond.
   next_msg_ = static_cast<std::uint64_t>(wall_now().time_since_epoch().count());
-  holds_writes_until_ = run_now() + options_.outage_known_after;
   // The core starts before the transport, because a connection begins with both clusters' IDs.
   core_->start();
   thread_ = std::thread{[this] {
@@ -219,10 +195,7 @@ void ReplicaHost::Driver::start() {
     transport_.start([this](std::vector<PeerMessage>& messages) { inbox_.add(messages); });
   }
   if (transport_.carries_link_signals()) {
-    busy_thread_ = std::thread{[this] {
-      name_this_thread("busy");
-      monitor_turns();
-    }};
+    busy_monitor_.start(transport_, threaded_);
   }
 }
 
@@ -249,14 +222,7 @@ void ReplicaHost::Driver::stop() {
   if (was_running) {
     thread_.join();
   }
-  if (busy_thread_.joinable()) {
-    {
-      const MutexLock lock{busy_mutex_};
-      busy_thread_ends_ = true;
-    }
-    busy_thread_wakes_.notify_one();
-    busy_thread_.join();
-  }
+  busy_monitor_.stop();
   if (was_running) {
     transport_.stop();
   }
@@ -283,7 +249,8 @@ void ReplicaHost::Driver::add(const Command& command, Done done, ReplicaInbox::W
                   {.status = Status::bad_request, .why = "only a replica's host groups commands"});
   }
   Requester requester{.id = {}, .done = std::move(done)};
-  if (!makes_groups_.load(std::memory_order_relaxed) || !inbox_.join(command, requester, wake)) {
+  if (!published_.makes_groups.load(std::memory_order_relaxed) ||
+      !inbox_.join(command, requester, wake)) {
     add({command, std::move(requester.done), run_now(), nullptr}, wake);
   }
 }
@@ -293,9 +260,19 @@ void ReplicaHost::Driver::add(WaitingRequest request, ReplicaInbox::Wake wake) {
     return refuse(request.done, {.status = Status::bad_request, .why = "the command is too long"});
   }
   if (const char* const why = inbox_.add(request, wake)) {
-    counts_.refused.fetch_add(1, std::memory_order_relaxed);
+    metrics_.counts().refused.fetch_add(1, std::memory_order_relaxed);
     refuse(request.done, {.status = Status::unavailable, .why = why});
   }
+}
+
+void ReplicaHost::Driver::add(const RoleControl::Request& request) {
+  if (refuse_if_forked(request.done)) {
+    return;
+  }
+  if (const char* const why = roles_.add(request)) {
+    return refuse(request.done, {.status = Status::unavailable, .why = why});
+  }
+  inbox_.request_turn();
 }
 
 /// During the program's own call, which gets what `done` throws.
@@ -340,13 +317,9 @@ void ReplicaHost::Driver::change_members(const MemberChange& change, Done done) 
   add(std::move(request), ReplicaInbox::Wake::now);
 }
 
-MemberList ReplicaHost::Driver::members() const {
-  const MutexLock lock{member_list_mutex_};
-  return member_list_;
-}
-
 bool ReplicaHost::Driver::healthy() const {
-  return home_.is_this() && serving_ && !inbox_.stopping() && Journal::has_space(journal_->space());
+  return home_.is_this() && published_.serving && !inbox_.stopping() &&
+         Journal::has_space(journal_->space());
 }
 
 ReplicaHost::DiskState ReplicaHost::Driver::disk_state() const {
@@ -359,11 +332,6 @@ ReplicaHost::DiskState ReplicaHost::Driver::disk_state() const {
           .durable_records = durable,
           .records_wait = durable < appended && !awaits_snapshot,
           .segment_syncs = journal_->segment_syncs()};
-}
-
-Ailments ReplicaHost::Driver::ailments() const {
-  const MutexLock lock{ailments_mutex_};
-  return ailments_;
 }
 
 }  // namespace kv::host

@@ -1,4 +1,4 @@
-#include "common/replica/loop/blocked_writes.h"
+#include "common/replica/loop/requests/key_reservations.h"
 
 #include <algorithm>
 #include <utility>
@@ -7,16 +7,8 @@
 #include "common/kv/program.h"
 
 namespace kv::host {
-namespace {
 
-bool is_plain_write(const WaitingRequest& request) {
-  const Verb verb = request.command.verb;
-  return !request.change && changes_something(verb) && verb != Verb::update;
-}
-
-}  // namespace
-
-void BlockedWrites::take_reservations(std::vector<ChangeBatch>& batches, Instant now) {
+void KeyReservations::take_from(std::vector<ChangeBatch>& batches, Instant now) {
   bool has_reservations = false;
   for (ChangeBatch& batch : batches) {
     for (TurnChange& change : std::exchange(batch.turns, {})) {
@@ -36,35 +28,7 @@ void BlockedWrites::take_reservations(std::vector<ChangeBatch>& batches, Instant
   }
 }
 
-void BlockedWrites::wait_behind(const WaitingRequest& request, const OpenRequests& open) {
-  if (is_plain_write(request)) {
-    open_ = &open;
-    awaited_ = request.id;
-  }
-}
-
-bool BlockedWrites::hold(WaitingRequest& request, Instant now) {
-  if (!may_hold() || !is_plain_write(request)) {
-    return false;
-  }
-  // A write whose keys are free may pass, unless it would overtake a blocked write.
-  if (writes_.empty() && !is_paused() && free_at(request) <= now) {
-    return false;
-  }
-  writes_.push_back(std::move(request));
-  return true;
-}
-
-std::optional<WaitingRequest> BlockedWrites::release(Instant now) {
-  if (due() > now) {
-    return std::nullopt;
-  }
-  WaitingRequest write = std::move(writes_.front());
-  writes_.pop_front();
-  return write;
-}
-
-Instant BlockedWrites::free_at(const WaitingRequest& write) const {
+Instant KeyReservations::free_at(const WaitingRequest& write) const {
   Instant until{};
   const auto wait_for = [&](ByteView key) {
     const auto reservation = reservations_.find(key);

@@ -1,0 +1,73 @@
+#include "common/replica/loop/ailments/auditor.h"
+
+#include <utility>
+
+#include "common/wire/logfmt.h"
+
+namespace kv::host {
+
+Result<> Auditor::recover(NodeId self) {
+  if (options_.disk == nullptr || audited_ == nullptr) {
+    return {};
+  }
+  Result<AuditMarks> marks = read_marks(*options_.disk, options_.directory);
+  if (!marks) {
+    return marks.error();
+  }
+  stored_marks_ = std::move(*marks);
+  audit_.emplace(self, options_.interval, stored_marks_);
+  return {};
+}
+
+void Auditor::meet(const MemberList& members) {
+  if (audit_) {
+    audit_->meet(members);
+  }
+}
+
+void Auditor::on_report(Instant now, NodeId from, wire::DigestReport report) {
+  if (audit_) {
+    audit_->on_report(now, from, std::move(report));
+  }
+}
+
+void Auditor::advance(Instant now, Effects& out) {
+  // A contradicted replica differs from the majority, but may be right. A mark would hide its
+  // reason, and `quintet backup` would refuse its directory.
+  if (audit_ && audited_->has_halted() && !distrusts_data()) {
+    audit_.reset();
+  }
+  if (!audit_) {
+    return;
+  }
+  audit_->on_suspicion(audited_->suspicion());
+  if (now >= audit_->due()) {
+    audit_->compare(now, audited_->digests(), out);
+    store(audit_->marks());
+  }
+  if (told_verdict_ != verdict() && (audit_->is_active() || distrusts_data())) {
+    told_verdict_ = verdict();
+    audited_->see_verdict(now, verdict(), out);
+    driver_.see_call();
+  }
+}
+
+/// The turn waits for the disk here, so the mark is durable before anybody learns of it. After a
+/// failure, the next comparison tries again.
+void Auditor::store(const AuditMarks& marks) {
+  if (marks == stored_marks_) {
+    return;
+  }
+  const Result<> stored = store_marks(*options_.disk, options_.directory, marks);
+  if (stored) {
+    stored_marks_ = marks;
+  } else if (!marks_have_failed_) {
+    driver_.note(Level::error, wire::LogFields{}
+                                   .add("event", "mark_not_stored")
+                                   .add("why", stored.error().message)
+                                   .text());
+  }
+  marks_have_failed_ = !stored;
+}
+
+}  // namespace kv::host

@@ -1,0 +1,58 @@
+// Runs the comparison of digests for a host. DataAudit has the rules. This class gives it the
+// Replica's digests, stores its marks on the disk, and tells the Replica the verdict.
+//
+// The auditor does nothing for a Replica that is not Audited, or whose members are fixed. The
+// verdict is then always `sound`. Use it from one thread at a time.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "common/core/result.h"
+#include "common/kv/replica.h"
+#include "common/replica/loop/ailments/data_audit.h"
+#include "common/replica/loop/host_driver.h"
+
+namespace kv::host {
+
+class Auditor {
+ public:
+  struct Options {
+    storage::Disk* disk = nullptr;  // null: nothing is compared. It must outlive the auditor
+    std::string directory{};        // for the marks
+    Duration interval = audit_interval;
+  };
+
+  /// `audited` may be null. All arguments must outlive the auditor.
+  Auditor(Audited* audited, HostDriver& driver, const Options& options)
+      : audited_(audited), driver_(driver), options_(options) {}
+  Auditor(Audited*, HostDriver&, Options&&) = delete;
+
+  /// Reads the marks of earlier runs. Call it first.
+  Result<> recover(NodeId self);
+  void meet(const MemberList& members);
+  void on_report(Instant now, NodeId from, wire::DigestReport report);
+  /// Compares the digests if that is due. Call it in each turn.
+  void advance(Instant now, Effects& out);
+  Instant due() const { return audit_ ? audit_->due() : never; }
+
+  // See DataAudit for these.
+  DataVerdict verdict() const { return audit_ ? audit_->verdict() : DataVerdict::sound; }
+  bool distrusts_data() const { return verdict() >= DataVerdict::disputed; }
+  bool holds_requests() const { return audit_ && audit_->holds_requests(); }
+  std::string_view refusal() const { return audit_ ? audit_->refusal() : std::string_view{}; }
+
+ private:
+  void store(const AuditMarks& marks);
+
+  Audited* const audited_;
+  HostDriver& driver_;
+  const Options& options_;
+  std::optional<DataAudit> audit_;
+  std::optional<DataVerdict> told_verdict_;  // the Replica has it
+  AuditMarks stored_marks_;
+  bool marks_have_failed_ = false;
+};
+
+}  // namespace kv::host

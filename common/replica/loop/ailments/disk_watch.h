@@ -1,0 +1,51 @@
+// Reads the state of the journal's disk once a turn, and logs when the disk is too small or full.
+#pragma once
+
+#include <cstdint>
+#include <string>
+
+#include "common/core/time.h"
+#include "common/kv/replica.h"
+#include "common/replica/loop/host_driver.h"
+#include "common/storage/journal.h"
+
+namespace kv::host {
+
+/// Use it from one thread at a time.
+class DiskWatch {
+ public:
+  using Space = storage::Journal::Space;
+
+  /// All arguments must outlive this object.
+  DiskWatch(Replica& replica, storage::Journal& journal, HostDriver& driver)
+      : replica_(replica), journal_(journal), driver_(driver) {}
+
+  /// Tells the Replica and the log when the disk becomes full, and when it has space again.
+  void update(const VolumeNeed& need);
+  /// Warns when the volume becomes too small, and again when the need has grown by a quarter.
+  void warn_of_small_volume(const VolumeNeed& need);
+  /// Returns true if the disk should be reported as working, although records have waited for it
+  /// since `since`. That is the case after each of the syncs that a new segment needs. If
+  /// `snapshots_free_space`, it is also the case while the records wait for a snapshot.
+  bool take_sign_of_life(Instant now, Instant since, bool snapshots_free_space);
+
+  // The state at the last update().
+  Space space() const { return space_; }
+  bool is_backlogged() const { return is_backlogged_; }
+
+  std::string why_no_space(const VolumeNeed& need) const {
+    return need.added_to(journal_.why_no_space());
+  }
+
+ private:
+  Replica& replica_;
+  storage::Journal& journal_;
+  HostDriver& driver_;
+  Space space_ = Space::free;
+  bool is_backlogged_ = false;
+  std::uint64_t warned_need_bytes_ = 0;
+  std::uint64_t segment_syncs_seen_ = 0;
+  Instant last_sign_of_life_{};
+};
+
+}  // namespace kv::host

@@ -1,0 +1,104 @@
+#include "common/replica/loop/requests/admission.h"
+
+namespace kv::host {
+namespace {
+
+using Action = Admission::Action;
+using Reason = Admission::Reason;
+using Kind = RequestFacts::Kind;
+using Space = storage::Journal::Space;
+
+bool is_command(const RequestFacts& request) {
+  return request.kind == Kind::read || request.kind == Kind::write;
+}
+
+bool needs_disk(const RequestFacts& request) {
+  return request.kind == Kind::write || request.kind == Kind::member_change;
+}
+
+/// Requests don't wait for a state in which the host refuses them anyway.
+Reason reason_to_wait(const RequestFacts& request, const HostFacts& host) {
+  // With no space at all, every request is refused.
+  if (host.is_paused && host.space != Space::none) {
+    return Reason::host_is_paused;
+  }
+  // A resubmitted request has passed the other checks before, and later writes may wait for it.
+  if (request.is_resubmitted) {
+    return Reason::none;
+  }
+  // The host can't know of an outage yet. A write that it keeps can still fail as `unavailable`.
+  if (host.is_starting && request.kind == Kind::write) {
+    return Reason::host_is_starting;
+  }
+  // The first member list may raise the feature level, which a command's stamp must carry.
+  if (host.awaits_founders && is_command(request) && !host.is_in_outage) {
+    return Reason::founders_have_not_agreed;
+  }
+  // The journal waits for its next segment, or a snapshot must come first. Reads pass meanwhile.
+  const bool is_held = host.space == Space::free && host.disk_holds_writes && !host.is_in_outage;
+  if (needs_disk(request) && (host.space == Space::wait || is_held)) {
+    return Reason::disk_is_behind;
+  }
+  if (host.turn_is_full) {
+    return Reason::turn_is_full;
+  }
+  return request.is_blocked && !request.is_group ? Reason::key_is_blocked : Reason::none;
+}
+
+/// A group stays together only if the host treats all its commands alike.
+Reason reason_to_split(const RequestFacts& group, const HostFacts& host) {
+  // The protocol does not take groups, or the feature level does not allow them.
+  if (!host.takes_groups) {
+    return Reason::groups_are_not_taken;
+  }
+  // Some of the commands may need the cluster's time, and others not.
+  if (!host.knows_time) {
+    return Reason::time_is_unknown;
+  }
+  // A script may have reserved some of the keys.
+  if (group.kind == Kind::write && host.may_block_writes) {
+    return Reason::key_is_blocked;
+  }
+  // In an outage, each command's refusal depends on whether the protocol has seen it before.
+  if (host.is_in_outage) {
+    return Reason::outage;
+  }
+  // A retry goes alone. The protocol then lets further retries wait for it, outside the log.
+  return group.has_retry ? Reason::group_has_retry : Reason::none;
+}
+
+Reason reason_to_refuse(const RequestFacts& request, const HostFacts& host) {
+  // The protocol would only return the request again.
+  if (request.is_resubmitted && !host.knows_time) {
+    return Reason::time_is_unknown;
+  }
+  // A full disk refuses writes. Once the reserve is used up too, it refuses everything.
+  if (host.space == Space::none || (host.space == Space::full && needs_disk(request))) {
+    return Reason::disk_is_full;
+  }
+  // Nobody waits for a read after its deadline.
+  if (request.is_late && !needs_disk(request)) {
+    return Reason::time_is_over;
+  }
+  // The protocol answers pings and changes of members itself, even in an outage.
+  return host.is_in_outage && is_command(request) ? Reason::outage : Reason::none;
+}
+
+}  // namespace
+
+Admission decide_admission(const RequestFacts& request, const HostFacts& host) {
+  if (request.is_answered) {
+    return {Action::refuse, Reason::time_is_over};
+  }
+  if (const Reason wait = reason_to_wait(request, host); wait != Reason::none) {
+    return {request.is_late ? Action::refuse : Action::wait, wait};
+  }
+  if (const Reason split = request.is_group ? reason_to_split(request, host) : Reason::none;
+      split != Reason::none) {
+    return {Action::split, split};
+  }
+  const Reason refusal = reason_to_refuse(request, host);
+  return {refusal == Reason::none ? Action::deliver : Action::refuse, refusal};
+}
+
+}  // namespace kv::host

@@ -1,0 +1,79 @@
+// Decides what happens to a request that the protocol has not received yet. The decision is a pure
+// function of two sets of facts. RequestQueue gathers the facts, and acts on the decision.
+#pragma once
+
+#include <cstdint>
+
+#include "common/storage/journal.h"
+
+namespace kv::host {
+
+struct RequestFacts {
+  enum class Kind : std::uint8_t {
+    ping,
+    read,
+    write,
+    member_change,
+    resignation,  // a change of members that needs no disk
+  };
+
+  Kind kind = Kind::read;
+  bool is_group = false;
+  bool is_answered = false;     // it has timed out, or the host stops
+  bool is_late = false;         // its time is over in this turn
+  bool is_resubmitted = false;  // the protocol has returned it for lack of the cluster's time
+  bool has_retry = false;       // this group repeats a write that the protocol has received
+  bool is_blocked = false;      // this write must let a script or an earlier write go first
+};
+
+struct HostFacts {
+  bool is_paused = false;  // the protocol takes no requests for a moment
+  bool is_starting = false;
+  bool awaits_founders = false;
+  storage::Journal::Space space = storage::Journal::Space::free;
+  bool disk_holds_writes = false;  // see DiskKeeper::holds_writes()
+  bool is_in_outage = false;       // an outage refuses all reads and writes
+  bool takes_groups = true;
+  bool knows_time = true;
+  bool may_block_writes = false;  // some writes may be RequestFacts::is_blocked
+  bool turn_is_full = false;
+};
+
+struct Admission {
+  enum class Action : std::uint8_t { deliver, wait, split, refuse };
+  /// A request whose time ends while it waits is refused with the reason of its wait.
+  enum class Reason : std::uint8_t {
+    none,
+
+    // Reasons to wait, in the order in which a request meets them.
+    host_is_paused,
+    host_is_starting,
+    founders_have_not_agreed,
+    disk_is_behind,
+    turn_is_full,
+    key_is_blocked,
+
+    // Reasons to split a group.
+    groups_are_not_taken,
+    group_has_retry,
+
+    // Reasons to refuse. The first two also split a group, and so does `key_is_blocked`.
+    time_is_unknown,
+    outage,
+    disk_is_full,
+    time_is_over,
+  };
+
+  Action action = Action::deliver;
+  Reason reason = Reason::none;
+
+  bool operator==(const Admission&) const = default;
+};
+
+constexpr Admission::Reason last_of(Admission::Reason) {
+  return Admission::Reason::time_is_over;
+}
+
+Admission decide_admission(const RequestFacts& request, const HostFacts& host);
+
+}  // namespace kv::host

@@ -1,0 +1,93 @@
+// Owns every request that a host has accepted and that the protocol has not received.
+//
+// The queue has a *lane* for each reason to wait. decide_admission() judges the first request of a
+// lane. If that request must wait for a later reason, it moves to the end of that reason's lane.
+// So reads pass writes that wait, and requests that wait for the same reason keep their order. The
+// lanes nearest to the protocol are served first, so a write never overtakes an earlier write. Only
+// a script's commit passes the writes that wait for a reserved key.
+#pragma once
+
+#include <array>
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <functional>
+#include <utility>
+#include <vector>
+
+#include "common/core/ids.h"
+#include "common/core/time.h"
+#include "common/replica/loop/input_queue.h"
+#include "common/replica/loop/open_requests.h"
+#include "common/replica/loop/requests/admission.h"
+#include "common/replica/loop/requests/key_reservations.h"
+
+namespace kv::host {
+
+/// Use it from one thread at a time.
+class RequestQueue {
+ public:
+  struct Options {
+    Duration timeout{};  // counts from a request's submission
+    /// serve() stops delivering when it has reached one of these limits.
+    std::size_t turn_requests_max = 0;
+    std::size_t turn_bytes_max = 0;
+  };
+  /// Delivers or refuses a request that leaves the queue. It may move the command out.
+  using OnLeave = std::function<void(WaitingRequest&, Admission)>;
+
+  /// `open` must outlive the queue.
+  RequestQueue(OpenRequests& open, const Options& options) : open_(open), options_(options) {}
+
+  /// Opens the request, and appends it.
+  void add(WaitingRequest&& request);
+  /// Takes a command that the protocol has returned because it needs the cluster's time.
+  void resubmit(RequestId id, Command&& command, Instant now);
+
+  /// Passes on each request that need not wait, in order. The queue knows the facts
+  /// `may_block_writes` and `turn_is_full` itself.
+  void serve(Instant now, HostFacts host, const OnLeave& on_leave);
+  /// Returns when serve() has work if the facts stay as they are. That time may be in the past.
+  Instant due(Instant now, HostFacts host) const;
+
+  /// The host starts until `end` at most. It starts for a shorter time if a write waits, so that
+  /// the protocol has half of that write's timeout.
+  void start_until(Instant end) { starts_until_ = end; }
+  bool is_starting(Instant now) const { return now < starts_until_; }
+  /// See KeyReservations::take_from().
+  void take_reservations(std::vector<ChangeBatch>& batches, Instant now) {
+    reservations_.take_from(batches, now);
+  }
+  /// If `request` is a plain write, later ones wait until it is answered. Call it for a write whose
+  /// stamp lacks the time: the store may return that write, and no later one must overtake it.
+  void block_writes_behind(const WaitingRequest& request);
+
+  bool empty() const { return commands_ == 0; }
+  /// Returns the number of waiting requests. Each command of a group counts as one.
+  std::size_t size() const { return commands_; }
+  /// Returns the bytes that have left since the last call: see InputUsed::request_bytes.
+  std::size_t take_released_bytes() { return std::exchange(released_bytes_, 0); }
+
+ private:
+  /// In the order of service. A request only moves to a lane that is served earlier.
+  enum Lane : std::uint8_t { resubmitted, blocked, disk, founders, start, arrived, lane_count };
+
+  static Lane lane_after(Lane lane, Admission::Reason wait);
+  RequestFacts facts_of_first(Lane lane, Instant now) const;
+  bool is_blocked(const WaitingRequest& request, Lane lane, Instant now) const;
+  bool awaits_earlier_write() const { return awaited_ != RequestId{} && open_.has(awaited_); }
+  bool may_block_writes() const;
+  void split_first(Lane lane);
+  WaitingRequest take_first(Lane lane);
+
+  OpenRequests& open_;
+  const Options options_;
+  std::array<std::deque<WaitingRequest>, lane_count> lanes_;
+  KeyReservations reservations_;
+  RequestId awaited_{};  // the argument of the last block_writes_behind()
+  Instant starts_until_{};
+  std::size_t commands_ = 0;
+  std::size_t released_bytes_ = 0;
+};
+
+}  // namespace kv::host

@@ -1,0 +1,74 @@
+// Counts the requests, messages, records and syncs of a ReplicaHost, and writes the log lines about
+// them: the totals once a second, and each message and sync at level debug.
+#pragma once
+
+#include <algorithm>
+#include <cstdint>
+#include <span>
+#include <string_view>
+
+#include "common/kv/replica.h"
+#include "common/os/log.h"
+#include "common/replica/loop/input_queue.h"
+#include "common/replica/loop/traffic.h"
+#include "common/replica/threads/journal.h"
+#include "common/replica/threads/replica_counts.h"
+
+namespace kv::host {
+
+/// Any thread may read counts(). Only the worker (see ReplicaInbox) calls the rest.
+class HostMetrics {
+ public:
+  /// Both arguments must outlive this object.
+  HostMetrics(const Replica& replica, Log& log) : replica_(replica), writer_(log) {}
+  /// Call it before the first turn. `journal` must live as long as turns run.
+  void watch(const Journal& journal, Journal::Sync sync);
+
+  ReplicaCounts& counts() { return counts_; }
+  const ReplicaCounts& counts() const { return counts_; }
+  void note(Level level, std::string_view fields) { writer_.write(level, fields); }
+
+  /// Counts the input of a turn, and numbers its requests.
+  void begin_turn(TurnInput& input);
+  void end_turn(Instant now);
+  /// Returns when end_turn() has a line to write.
+  Instant due() const { return std::min(flush_due_, totals_due_); }
+  /// Writes the last totals and the line `event=stopped`.
+  void log_stop();
+
+  /// Counts messages that will leave with the numbers from `first_msg` on.
+  void on_sends(std::span<const Send> sends, std::uint64_t first_msg);
+  /// Returns the bits that the numbers of the messages since the last call must carry.
+  std::uint64_t take_message_mark();
+
+  // See HostDriver for these.
+  void on_call();
+  void on_message(const PeerMessage& message);
+  void on_request(const WaitingRequest& request);
+  void on_group(const Command& group, std::span<const Requester> requesters);
+  void on_effects(const Effects& effects);
+  void on_answer(RequestId id, const Reply& reply);
+
+ private:
+  bool logs(const Traffic::Message& message) const;
+  void count_syncs();
+  void log_totals(Instant now);
+  void flush_log(Instant now);
+
+  const Replica& replica_;
+  const Journal* journal_ = nullptr;
+  bool journal_syncs_ = false;
+  ReplicaCounts counts_;
+  LogWriter writer_;
+  Traffic traffic_;
+  Instant flush_due_ = never;
+  Instant totals_due_ = never;
+  std::uint64_t activity_logged_ = 0;
+  bool has_sent_clients_read_ = false;
+  bool write_awaits_records_ = false;    // a write has arrived since the last records
+  std::uint64_t write_records_end_ = 0;  // the records of writes end here
+  std::uint64_t durable_seen_ = 0;
+  std::uint64_t syncs_seen_ = 0;
+};
+
+}  // namespace kv::host

@@ -1,0 +1,69 @@
+// Ends and restarts single roles of a Replica: at random by --fail, and at an operator's request.
+#pragma once
+
+#include <atomic>
+#include <cstddef>
+#include <functional>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "common/core/mutex.h"
+#include "common/replica/loop/host_core.h"
+#include "common/replica/threads/replica_host.h"
+#include "common/replica/threads/replica_host_inbox.h"
+#include "common/replica/threads/role_failures.h"
+
+namespace kv::host {
+
+/// Any thread may call add(), has_requests() and states(). Only the host's own thread may pass the
+/// core, because a borrowed thread may belong to the role that must stop.
+class RoleControl {
+ public:
+  struct Request {
+    std::string role;
+    bool kills = false;              // false: it restarts the role
+    std::optional<Duration> down{};  // of ReplicaHost::fail_role()
+    Service::Done done;
+  };
+  using Answer = std::function<void(const Service::Done&, const Reply&)>;
+
+  /// Both arguments must outlive this object.
+  RoleControl(const ReplicaHost::Options& options, const ReplicaInbox& inbox);
+
+  /// Draws the schedule of Options::failures. Fails if they name a role that `replica` lacks.
+  Result<> plan_failures(const Replica& replica);
+  void inject_failures(HostCore& core);
+  /// Returns when inject_failures() is due. Only the worker calls it.
+  Instant failures_due() const;
+
+  /// Returns null if it accepts the request, or else why not. Call serve_requests() once more after
+  /// the inbox has stopped, so that every accepted request gets an answer.
+  const char* add(const Request& request);
+  bool has_requests() const { return has_requests_; }
+  void serve_requests(HostCore& core, const Answer& answer);
+
+  std::vector<ReplicaHost::RoleState> states() const;
+
+ private:
+  static constexpr std::size_t requests_max = 64;
+
+  void apply_failure(HostCore& core, const RoleFailures::Event& event);
+  void count_failure(const std::string& role, bool begins);
+  std::vector<Request> take_requests();
+  Result<> serve(HostCore& core, const Request& request);
+  Result<> begin_single_failure(HostCore& core, const std::string& role, Duration down);
+  Result<std::vector<std::string>> mark_roles(const Request& request);
+
+  const ReplicaHost::Options& options_;
+  const ReplicaInbox& inbox_;
+  mutable Mutex mutex_;
+  std::vector<ReplicaHost::RoleState> states_ QUINTET_GUARDED_BY(mutex_);
+  std::vector<Request> requests_ QUINTET_GUARDED_BY(mutex_);
+  std::atomic<bool> has_requests_{false};
+  std::optional<RoleFailures> failures_;
+  std::optional<RoleFailures::Event> next_failure_;
+  std::optional<RoleFailures::Event> single_failure_end_;  // of ReplicaHost::fail_role()
+};
+
+}  // namespace kv::host
