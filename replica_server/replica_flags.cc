@@ -79,7 +79,8 @@ void declare(host::Flags& flags, const ReplicaProgram& program, ReplicaFlags& ta
   declare_snapshots(flags, target);
   flags.topic("Limits and timeouts");
   flags.add("--answer-timeout", target.answer_patience,
-            "until a request that is not answered gets UNKNOWN or UNAVAILABLE");
+            "until a request that is not answered gets UNKNOWN or UNAVAILABLE. Under overload, a "
+            "write may first wait as long");
   flags.add("--drain-timeout", target.drain_patience,
             "after SIGTERM: to answer what has arrived and send it");
   flags.topic("Debugging");

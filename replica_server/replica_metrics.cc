@@ -48,6 +48,8 @@ void add_work(const host::ReplicaHost& host, std::vector<Metric>& page) {
       counts.requests_open.read());
   add(page, Kind::gauge, "requests_waiting", "Of these, not yet given to the protocol",
       counts.requests_waiting.read());
+  add(page, Kind::counter, "writes_overloaded_total",
+      "Writes refused because the cluster was overloaded", counts.writes_overloaded.read());
   add(page, Kind::gauge, "batches_withheld", "Batches of effects that wait for their records",
       counts.batches_withheld.read());
 }

@@ -173,6 +173,9 @@ class Replica {
   /// If this is true, ordered writes take effect in the order of their request() calls: see
   /// is_ordered(). Only a write that is answered `unknown` may take effect later.
   virtual bool orders_writes() const { return false; }
+  /// For how many syncs in a row a write may wait on busy disks. Usually it waits for the running
+  /// sync, and then for its own. With slow disks, the host sizes its window of writes by this.
+  virtual int syncs_per_write() const { return 2; }
 
   // These serve logs and metrics. They depend only on `message`, which may be any bytes from a
   // peer.

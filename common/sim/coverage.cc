@@ -9,6 +9,7 @@ namespace kv::sim {
 std::vector<RareBranch> with_common_branches(std::vector<RareBranch> own) {
   own.insert(own.end(), {{"host_requests_max", "too many requests wait for an answer"},
                          {"host_request_bytes_max", "too many bytes of requests wait"},
+                         {"overloaded", "the cluster is overloaded"},
                          {"host_timeout", "no answer in time"},
                          {"dropped_messages", "event=dropped_messages;"},
                          {"disk_full", "event=disk_full;"},

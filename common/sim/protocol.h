@@ -59,6 +59,8 @@ class Protocol {
 
   /// Replicas that are made from now on must have a server's timeouts, and keep as much of the log.
   virtual void use_default_timeouts() {}
+  /// The scenario has a `flood`. Those replicas must move as many bytes at once as a server does.
+  virtual void use_default_limits() {}
   /// Reads take virtual time. A turn of those replicas has time for this much work: see TurnBudget.
   virtual void limit_turn_work(std::uint64_t /*work*/) {}
   /// For the faults `burst` and `damage`. They are skipped if this returns null.

@@ -24,8 +24,9 @@ void add_machine_flags(auto& flags, RunnerOptions& options) {
   flags.add_switch(
       "--volumes", options.volumes,
       "the store grows, churns and shrinks on small volumes, with the servers' rule for snapshots");
-  flags.add_switch("--ailing", options.ailing,
-                   "slow disks, bursts of costly reads, and a replica whose memory is damaged");
+  flags.add_switch(
+      "--ailing", options.ailing,
+      "slow disks, overload, bursts of costly reads, and a replica whose memory is damaged");
   flags.finally([&options]() -> std::string {
     if (options.ailing && !options.scenario.empty()) {
       return "--ailing: it draws its own faults and disks, so it takes no --scenario";

@@ -10,6 +10,7 @@
 #include "common/replica/members/introduction.h"
 #include "common/replica/members/members.h"
 #include "common/sim/machine/ailments.h"
+#include "common/sim/machine/flood.h"
 #include "common/sim/machine/volumes.h"
 #include "common/sim/operator/operator_driver.h"
 #include "common/sim/scenario/scenario_values.h"
@@ -75,6 +76,7 @@ void check_playable(const Fault& fault, const Scenario& scenario, Instant now) {
   check_time(fault.at, now);
   check_argument(!fault.lasts || is_in_reach(*fault.lasts),
                  "`lasts` is out of reach: leave it empty for a fault without end");
+  check_argument(fault.kind != FaultKind::flood || is_playable_flood(fault), why_flood_is_wrong);
 }
 
 /// A program can build a scenario that parse_scenario() would refuse.
@@ -123,6 +125,9 @@ Simulator::~Simulator() = default;
 void Simulator::prepare_ailments() {
   if (scenario_.has_default_timeouts) {
     protocol_.use_default_timeouts();
+  }
+  if (std::ranges::count(scenario_.faults, FaultKind::flood, &Fault::kind) > 0) {
+    protocol_.use_default_limits();
   }
   if (const Duration read_kib = scenario_.host.read_kib; read_kib > Duration{}) {
     constexpr Duration turn = std::chrono::milliseconds{6};  // as turn_work_default
@@ -287,7 +292,8 @@ bool Simulator::run_until(Instant end) {
     if (progress_ != nullptr) {
       *progress_ = {.now = now(), .steps = world_.counts.steps};
     }
-    ended_ = (clients_.done() && (!protocol_.guests || protocol_.guests->wind_down())) ||
+    ended_ = (clients_.done() && (!flood_ || flood_->is_over()) &&
+              (!protocol_.guests || protocol_.guests->wind_down())) ||
              world_.violation().has_value() || is_void();
   }
   return false;
@@ -296,6 +302,9 @@ bool Simulator::run_until(Instant end) {
 void Simulator::step(const Event& event) {
   if (event.target == guest_client) {
     return protocol_.guests->handle(event);
+  }
+  if (event.target == flood_client) {
+    return flood_->handle(event);
   }
   if (event.target == ailing_client) {
     return event.kind == EventKind::issue ? expose_damage() : world_.tells.give(event.item);

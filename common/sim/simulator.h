@@ -22,6 +22,7 @@
 
 namespace kv::sim {
 
+class Flood;
 class OperatorDriver;
 
 struct Outcome {
@@ -112,6 +113,7 @@ class Simulator {
   void step_node(const Event& event);
   void begin_fault(std::uint32_t index);
   void begin_node_fault(std::uint32_t index, Active& active);
+  bool begin_flood(const Fault& fault, NodeId first);
   void skip_unless(bool has_struck, const Fault& fault, Active& active);
   DiskDamage damage_of(const Fault& fault, NodeId node) const;
   void find_links(const Fault& fault, Active& active);
@@ -160,6 +162,7 @@ class Simulator {
   /// Protocol::check() does not apply.
   std::unique_ptr<OperatorDriver> ended_drill_;
   std::unique_ptr<OperatorDriver> operated_;  // null without an operator
+  std::unique_ptr<Flood> flood_;
   std::vector<const Replica*> replicas_;
   std::vector<Active> active_;
   std::vector<Healing> healing_;

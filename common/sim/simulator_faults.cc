@@ -4,6 +4,7 @@
 
 #include "common/core/check.h"
 #include "common/core/check_argument.h"
+#include "common/sim/machine/flood.h"
 #include "common/sim/operator/operator_driver.h"
 #include "common/sim/scenario/fault_fields.h"
 #include "common/sim/scenario/scenario_values.h"
@@ -39,6 +40,7 @@ void Simulator::begin_fault(std::uint32_t index) {
     case FaultKind::busy:
     case FaultKind::burst:
     case FaultKind::damage:
+    case FaultKind::flood:
       begin_node_fault(index, active);
       return check_cluster(active.node);
     case FaultKind::cut:
@@ -75,9 +77,21 @@ void Simulator::begin_node_fault(std::uint32_t index, Active& active) {
       return skip_unless(victim.begin_burst(fault.reads), fault, active);
     case FaultKind::damage:
       return skip_unless(begin_damage(victim), fault, active);
+    case FaultKind::flood:
+      return skip_unless(begin_flood(fault, active.node), fault, active);
     default:
       check(false);
   }
+}
+
+/// A run has one flood at most.
+bool Simulator::begin_flood(const Fault& fault, NodeId first) {
+  if (flood_) {
+    return false;
+  }
+  const bool has_leader = resolve("leader") != NodeId{};
+  flood_ = std::make_unique<Flood>(world_, fault, first, scenario_.nodes, has_leader);
+  return true;
 }
 
 void Simulator::skip_unless(bool has_struck, const Fault& fault, Active& active) {
@@ -144,6 +158,7 @@ void Simulator::end_fault(std::uint32_t index) {
     case FaultKind::busy:
     case FaultKind::burst:
     case FaultKind::damage:
+    case FaultKind::flood:
       end_node_fault(index, active);
       return check_cluster(active.node);
     case FaultKind::cut:
@@ -184,6 +199,7 @@ void Simulator::end_node_fault(std::uint32_t index, const Active& active) {
     case FaultKind::kill:
       return victim.start_role(fault.role);
     case FaultKind::burst:
+    case FaultKind::flood:
       return;
     case FaultKind::damage:
       return judge_damage();

@@ -196,6 +196,7 @@ void Swarm::draw_host() {
   if (random.chance(0.5)) {
     host.timeout = random.between(milliseconds{100}, milliseconds{1000});
   }
+  maybe(host.window_bytes, 1, 200);
 }
 
 void Swarm::draw_kinds() {
@@ -262,6 +263,7 @@ Fault Swarm::draw_fault() {
     case FaultKind::busy:
     case FaultKind::burst:
     case FaultKind::damage:
+    case FaultKind::flood:
       check(false);  // draw_delays() and with_ailments() draw these
   }
   return fault;

@@ -13,16 +13,27 @@ std::vector<host::Metric> with_common_metrics(std::vector<host::Metric> metrics)
   const auto lacks = [&metrics](std::string_view name) {
     return std::ranges::find(metrics, name, &host::Metric::name) == metrics.end();
   };
-  for (const std::string_view name : {"applied_entries",    "certificate_end_seconds",
-                                      "clock_skew_seconds", "disk_bytes",
-                                      "disk_free_bytes",    "disk_missing_bytes",
-                                      "disk_needed_bytes",  "disk_refused",
-                                      "evicted_total",      "feature_level",
-                                      "feature_level_max",  "full_disks",
-                                      "in_doubt",           "in_doubt_oldest_seconds",
-                                      "lag_entries",        "paxos_round",
-                                      "plays_leader",       "raft_term",
-                                      "silent_replicas",    "slow_sync_seconds"}) {
+  for (const std::string_view name : {"applied_entries",
+                                      "certificate_end_seconds",
+                                      "clock_skew_seconds",
+                                      "disk_bytes",
+                                      "disk_free_bytes",
+                                      "disk_missing_bytes",
+                                      "disk_needed_bytes",
+                                      "disk_refused",
+                                      "evicted_total",
+                                      "feature_level",
+                                      "feature_level_max",
+                                      "full_disks",
+                                      "in_doubt",
+                                      "in_doubt_oldest_seconds",
+                                      "lag_entries",
+                                      "paxos_round",
+                                      "plays_leader",
+                                      "raft_term",
+                                      "silent_replicas",
+                                      "slow_sync_seconds",
+                                      "writes_overloaded_total"}) {
     if (lacks(name)) {
       metrics.push_back(
           {name.ends_with("_total") ? Kind::counter : Kind::gauge, std::string{name}, help, {}, 0});

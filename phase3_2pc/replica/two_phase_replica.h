@@ -63,6 +63,8 @@ class TwoPhaseReplica : public Replica, public Roles, public Members, public Aud
   Bytes next_snapshot_piece() override;
   std::optional<Footprint> footprint() const override;
   Bytes neutral_record() const override;
+  /// The votes, the decision and the answer wait for two syncs each.
+  int syncs_per_write() const override { return 6; }
   void check_invariants() const override;
   MessageLabel label_of(ByteView message) const override;
   static MessageLabel label_of_message(ByteView message);

@@ -64,6 +64,7 @@ class TwoPhaseSimulation final : public sim::OperatedProtocol, public Witness {
     });
   }
 
+  void use_default_limits() override { options_.open_bytes_max = TwoPhaseOptions{}.open_bytes_max; }
   void limit_turn_work(std::uint64_t work) override { options_.turn_work_max = work; }
   const Store* store_of(const Replica& replica) const override {
     return &static_cast<const TwoPhaseReplica&>(replica).participant().state().store();

@@ -134,6 +134,7 @@ class RaftSimulation final : public sim::OperatedProtocol {
     options_ = RaftReplicaOptions();
     options_.disks.mark_after = servers_mark_after;
   }
+  void use_default_limits() override { append_bytes_max_ = RaftOptions{}.append_bytes_max; }
   void limit_turn_work(std::uint64_t work) override { options_.turn_work_max = work; }
   const Store* store_of(const Replica& replica) const override {
     const RaftNode* const raft_node = static_cast<const RaftReplica&>(replica).raft_node();

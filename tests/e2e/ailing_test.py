@@ -60,6 +60,22 @@ def test_slow_disks_make_a_cluster_slow_and_status_names_them(box, replicas, syn
 
 
 @pytest.mark.real_time
+@pytest.mark.parametrize("phase", [4, 5])
+def test_an_overloaded_cluster_completes_writes_and_says_that_it_refuses_the_others(box, replicas):
+    start_on_troubled_disks(box, replicas).set("all", 200)
+    value = "v" * 1_000_000
+    with ThreadPoolExecutor(100) as pool:
+        writes = [pool.submit(replicas[1].call, "SET", f"k{number}", value) for number in range(100)]
+        eventually(lambda: replicas[1].metrics()["requests_waiting"] > 0)
+        expect("NOT_FOUND", replicas[1].ask("GET other"))
+    answers = [str(write.result()) for write in writes]
+    refused = [number for number, answer in enumerate(answers) if answer.endswith("not done: the cluster is overloaded")]
+    undisturbed(answers.count("OK") >= 10 and answers.count("OK") + len(refused) == 100, f"the answers: {set(answers)}")
+    assert refused and replicas[1].metrics()["writes_overloaded_total"] == len(refused)
+    assert replicas[1].call("EXISTS", *(f"k{number}" for number in refused)) == 0
+
+
+@pytest.mark.real_time
 @pytest.mark.parametrize("phase", [4])
 def test_proposers_without_a_leader_give_each_other_the_time_for_slow_syncs(box, replicas):
     replicas.flags["leader"] = "none"

@@ -40,7 +40,7 @@ HostCore::HostCore(Replica& replica, storage::Journal& journal, storage::Snapsho
       options_(options),
       members_(changeable_members_of(replica)),
       roles_(dynamic_cast<Roles*>(&replica)),
-      open_(driver, options.request_timeout,
+      open_(driver, options.request_timeout, options.window_bytes_least,
             [this](RequestId id, Command&& command) {
               waiting_.resubmit(id, std::move(command), now_);
             }),
@@ -73,6 +73,7 @@ void HostCore::start() {
 
 InputUsed HostCore::turn(TurnInput& input, Pace pace) {
   now_ = driver_.now();
+  open_.window().advance(now_, replica_.syncs_per_write() * slow_disks_.delay());
   std::size_t message_bytes = take_input(input);
 
   // 1. See what the disk has done, and send what earlier turns withheld for it.
@@ -134,6 +135,9 @@ std::size_t HostCore::take_input(TurnInput& input) {
     stop_by_ = now_ + options_.drain_timeout;
   }
   log_dropped(driver_, input.messages_dropped, "this replica is behind");
+  if (input.has_refused_requests) {
+    open_.window().begin_short_waits();  // waiting writes must leave places for reads
+  }
   std::size_t used_bytes = 0;
   for (PeerMessage& message : input.messages) {
     busy_signals_.on_message(message);
@@ -229,7 +233,7 @@ void HostCore::serve_requests() {
 }
 
 void HostCore::deliver_request(WaitingRequest& request, const Stamp& stamp) {
-  open_.mark_delivered(request);
+  open_.mark_delivered(request, now_);
   if (stamp.now_ms != 0) {
     request.command.stamp = stamp;
   }
@@ -264,8 +268,11 @@ void HostCore::refuse_request(const WaitingRequest& request, Admission::Reason r
       return refuse(why_time_is_needed);
     case Admission::Reason::founders_have_not_agreed:
       return refuse("the founders have not agreed yet");
-    default:
+    case Admission::Reason::time_is_over:  // it may be answered already
       return refuse(why_too_busy);
+    default:  // its time has ended while it waited
+      return request.has_waited_for_capacity ? open_.refuse_for_overload(request)
+                                             : refuse(why_too_busy);
   }
 }
 

@@ -9,7 +9,8 @@
 // batch. So a single command is never delayed, and many commands share one sync. A message from the
 // Replica to itself is input for the next turn.
 //
-// While the journal waits for its next segment, clients' writes wait too, and reads pass them.
+// Requests wait in a RequestQueue. Clients' writes stay there while the protocol has enough of them
+// (see WriteWindow), or the journal waits for its next segment. Reads pass them.
 // When the disk is full, the host refuses writes, and everything else continues. If messages from
 // peers then use up the journal's reserve, the host refuses all requests.
 #pragma once
@@ -70,6 +71,7 @@ class HostCore {
     using Audit = Auditor::Options;
     Audit audit{};                  // for a Replica that is Audited
     Duration outage_known_after{};  // see ReplicaHost::Options
+    std::size_t window_bytes_least = WriteWindow::bytes_least_default;
   };
   struct Recovery {
     std::uint64_t snapshot_record = 0;  // the first record that the snapshot does not cover
@@ -131,6 +133,7 @@ class HostCore {
   Ailments ailments() const;
   std::size_t requests_open() const { return open_.size(); }
   std::size_t requests_waiting() const { return waiting_.size(); }
+  std::uint64_t writes_overloaded() const { return open_.writes_overloaded(); }
   /// True while a snapshot is being written, or none can begin. Nothing frees the journal
   /// meanwhile.
   bool awaits_snapshot() const {

@@ -43,6 +43,7 @@ const char* InputQueue::refusal(std::size_t bytes, bool is_change) const {
 const char* InputQueue::add(WaitingRequest& request) {
   const std::size_t bytes = bytes_of(request.command);
   if (const char* const why = refusal(bytes, request.change != nullptr)) {
+    waiting_.has_refused_requests = !waiting_.stopping;
     return why;
   }
   ++requests_open_;
@@ -95,6 +96,7 @@ void InputQueue::take(TurnInput& input) {
   std::swap(input, waiting_);
   waiting_.stopping = input.stopping;
   waiting_.messages_dropped = 0;
+  waiting_.has_refused_requests = false;
   last_read_.reset();
   last_write_.reset();
 }

@@ -40,7 +40,8 @@ struct WaitingRequest {
 
   // A group has the time and the ID of its first command, and no `done`.
   std::vector<Requester> requesters{};
-  std::size_t grouped_bytes = 0;  // the sum of its commands' bytes before grouping
+  std::size_t grouped_bytes = 0;         // the sum of its commands' bytes before grouping
+  bool has_waited_for_capacity = false;  // see awaits_capacity() in requests/admission.h
 
   /// Returns how much the request counts against InputQueue::Limits::request_bytes_max.
   std::size_t bytes() const;
@@ -52,6 +53,7 @@ struct TurnInput {
   std::vector<PeerMessage> messages;
   std::uint64_t messages_dropped = 0;
   bool stopping = false;
+  bool has_refused_requests = false;  // for its limits, since the last turn
 };
 
 /// What a turn has consumed: the requests that it answered, and the bytes that it delivered to the

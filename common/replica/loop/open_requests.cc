@@ -51,7 +51,10 @@ std::vector<WaitingRequest> OpenRequests::split(const WaitingRequest& group) {
   for_each_command(group.command, [&](const Command& command) {
     Requester& requester = open.mapped().requesters.at(requests.size());
     open_single(open.mapped(), requester);
-    requests.push_back({.command = command, .submitted = group.submitted, .id = requester.id});
+    requests.push_back({.command = command,
+                        .submitted = group.submitted,
+                        .id = requester.id,
+                        .has_waited_for_capacity = group.has_waited_for_capacity});
   });
   return requests;
 }
@@ -81,18 +84,41 @@ OpenRequests::Open& OpenRequests::open_single(const Open& group, Requester& requ
   return place->second;
 }
 
-void OpenRequests::refuse_in_outage(const WaitingRequest& request) {
-  const auto found = open_.find(request.id);
-  check(found != open_.end());
-  // If the protocol received an earlier attempt of this write, that attempt may take effect.
-  const bool may_be_done =
-      found->second.kind == Kind::write && delivered_writes_.may_have(request.command.origin);
-  finish(found,
-         {.status = may_be_done ? Status::unknown : Status::unavailable, .why = outage_.why});
+void OpenRequests::refuse_for_overload(const WaitingRequest& write) {
+  if (window_.is_stalled()) {
+    const Outage outage = driver_.outage();
+    return refuse(write, outage.why.empty() ? why_too_busy : outage.why);
+  }
+  const std::size_t failed_before = failed_writes_;
+  refuse(write, why_overloaded);
+  failed_writes_ = failed_before;  // other writes succeed, so the replica stays healthy
+  writes_overloaded_ += commands_in(write.command);
+  window_.begin_short_waits();
 }
 
-void OpenRequests::mark_delivered(const WaitingRequest& request) {
+void OpenRequests::refuse(const WaitingRequest& request, const std::string& why) {
+  const Origin& origin = request.command.origin;
+  if (is_group(request.command.verb) && !origin.client.empty()) {  // their answers may differ
+    for (const WaitingRequest& single : split(request)) {
+      refuse(single, why);
+    }
+    return;
+  }
+  const auto found = open_.find(request.id);
+  check(found != open_.end());
+  const bool may_be_done = found->second.kind == Kind::write && delivered_writes_.may_have(origin);
+  finish(found, {.status = may_be_done ? Status::unknown : Status::unavailable, .why = why});
+}
+
+void OpenRequests::mark_delivered(const WaitingRequest& request, Instant now) {
   Open& open = open_.at(request.id);
+  if (open.kind == Kind::write && !open.delivered) {
+    open.in_window = window_.enter(request);
+  }
+  if (request.has_waited_for_capacity) {
+    open.deadline = now + timeout_;
+    deadlines_.emplace_back(open.deadline, request.id);
+  }
   if (open.kind == Kind::write && !request.command.origin.client.empty()) {
     for_each_command(request.command,
                      [this](const Command& each) { delivered_writes_.add(each.origin); });
@@ -134,6 +160,7 @@ void OpenRequests::answer(RequestId id, const Reply& reply) {
 void OpenRequests::finish(Table::iterator request, const Reply& reply) {
   auto open = open_.extract(request);
   if (open.mapped().kind == Kind::write) {
+    window_.leave(open.mapped().in_window, reply.status < Status::aborted);
     failed_writes_ = reply.status >= Status::aborted ? failed_writes_ + 1 : 0;
   }
   if (open.mapped().requesters.empty()) {
@@ -221,7 +248,7 @@ void OpenRequests::expire(Instant now) {
   for (; !deadlines_.empty(); deadlines_.pop_front()) {
     const auto& [deadline, id] = deadlines_.front();
     const auto found = open_.find(id);
-    if (found == open_.end()) {
+    if (found == open_.end() || found->second.deadline > deadline) {  // answered, or renewed
       continue;
     }
     if (deadline > now) {

@@ -11,6 +11,7 @@
 #include <functional>
 #include <optional>
 #include <span>
+#include <string>
 #include <string_view>
 #include <unordered_map>
 #include <utility>
@@ -21,11 +22,14 @@
 #include "common/replica/loop/delivered_writes.h"
 #include "common/replica/loop/host_driver.h"
 #include "common/replica/loop/input_queue.h"
+#include "common/replica/loop/requests/write_window.h"
 
 namespace kv::host {
 
 /// The reason for a request whose time ended before the Replica received it.
 inline constexpr const char* why_too_busy = "this replica is too busy";
+/// The reason for a write whose time ended while it waited for capacity.
+inline constexpr const char* why_overloaded = "the cluster is overloaded";
 
 class OpenRequests {
  public:
@@ -34,8 +38,12 @@ class OpenRequests {
   using OnReturn = std::function<void(RequestId, Command&&)>;
 
   /// `timeout` counts from a request's submission. `driver` must outlive this object.
-  OpenRequests(HostDriver& driver, Duration timeout, OnReturn on_return)
-      : driver_(driver), timeout_(timeout), on_return_(std::move(on_return)) {}
+  OpenRequests(HostDriver& driver, Duration timeout, std::size_t window_bytes_least,
+               OnReturn on_return)
+      : driver_(driver),
+        timeout_(timeout),
+        on_return_(std::move(on_return)),
+        window_(timeout, window_bytes_least) {}
 
   /// Opens a request. It takes `request.done`, or the requesters of a group.
   void add(WaitingRequest& request);
@@ -47,10 +55,14 @@ class OpenRequests {
   std::span<const Requester> requesters_of(RequestId group) const {
     return open_.at(group).requesters;
   }
-  /// Call it just before the Replica receives the request, which must be open.
-  void mark_delivered(const WaitingRequest& request);
-  /// Answers a single request with the reason of the outage.
-  void refuse_in_outage(const WaitingRequest& request);
+  /// Call it just before the Replica receives the request, which must be open. A write that has
+  /// waited for capacity gets its whole timeout anew. Otherwise, under overload, every write would
+  /// enter the protocol just before it times out.
+  void mark_delivered(const WaitingRequest& request, Instant now);
+  // These two answer an open request that waits. A write gets `unknown` if the Replica has received
+  // an earlier attempt of it, because that attempt may take effect.
+  void refuse_in_outage(const WaitingRequest& request) { refuse(request, outage_.why); }
+  void refuse_for_overload(const WaitingRequest& write);
   /// Call it after delivery. It keeps the command if the Replica may return it for lack of the
   /// cluster's time: see why_time_is_needed.
   void keep_for_resubmission(RequestId id, Command&& command);
@@ -77,7 +89,12 @@ class OpenRequests {
   bool has(RequestId id) const { return open_.contains(id); }
   /// Returns how many requests were answered since the last call.
   std::size_t take_answered() { return std::exchange(answered_, 0); }
-  /// Returns how many writes in a row have failed. A group counts as one.
+  /// Counts the delivered writes that are open.
+  WriteWindow& window() { return window_; }
+  const WriteWindow& window() const { return window_; }
+  /// Returns how many writes were refused as overload since the start.
+  std::uint64_t writes_overloaded() const { return writes_overloaded_; }
+  /// Returns how many writes in a row have failed, except by overload. A group counts as one.
   std::size_t failed_writes() const { return failed_writes_; }
   void forget_failed_writes() { failed_writes_ = 0; }
 
@@ -97,9 +114,11 @@ class OpenRequests {
     std::optional<Command> command{};
     std::vector<Requester> requesters{};  // a group has these instead of `done`
     Instant deadline{};
+    WriteWindow::Entry in_window{};  // from its delivery on
   };
   using Table = std::unordered_map<RequestId, Open>;
 
+  void refuse(const WaitingRequest& request, const std::string& why);
   void finish(Table::iterator request, const Reply& reply);
   void finish_group(Open& group, const Reply& reply);
   void send_answer(RequestId id, const Reply& reply, const Service::Done& done);
@@ -112,11 +131,13 @@ class OpenRequests {
   Table open_;
   std::deque<std::pair<Instant, RequestId>> deadlines_;
   std::optional<RequestId> resignation_;
+  WriteWindow window_;
   DeliveredWrites delivered_writes_;
   Outage outage_;  // the result of this turn's check_outage()
   std::size_t size_ = 0;
   std::size_t answered_ = 0;
   std::size_t failed_writes_ = 0;
+  std::uint64_t writes_overloaded_ = 0;
   Reply grouped_reply_;  // reused, to avoid allocations
 };
 

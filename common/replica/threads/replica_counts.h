@@ -46,6 +46,8 @@ struct ReplicaCounts {
   Counter requests_waiting;  // of these, not yet passed to the Replica
   Counter batches_withheld;  // turns whose sends and answers wait for their records
 
+  Counter writes_overloaded;  // writes that waited in vain, because the cluster was overloaded
+
   /// Entry 0 is for all nodes from nodes_max on.
   Peer& peer(NodeId node) { return peers[node.value < nodes_max ? node.value : 0]; }
   std::uint64_t answered() const;

@@ -6,7 +6,8 @@
 // timers cause, and those that may take long.
 //
 // The host refuses a command at once if it can't accept it, and gives the reason. It answers every
-// accepted command within the request timeout, Options::patience. A command that times out gets
+// accepted command within the request timeout, Options::patience. Only a write that has waited
+// because the cluster is overloaded gets that time twice. A command that times out gets
 // `unknown` if the Replica has received it, and `unavailable` otherwise. During an Outage, requests
 // fail at once, with `unknown` if the Replica ever received that write.
 // common/replica/loop/host_core.h describes what happens when the disk is full.
@@ -68,7 +69,7 @@ class ReplicaHost : public Service {
     Duration patience = std::chrono::seconds{5};        // a request's timeout, from submit() on
     Duration drain_patience = std::chrono::seconds{5};  // the timeout of stop()
     std::size_t requests_max = 64 * 1024;               // requests accepted and not answered
-    std::size_t request_bytes_max = 64 * 1024 * 1024;   // bytes that wait for the Replica
+    std::size_t request_bytes_max = 128 * 1024 * 1024;  // bytes that wait for the Replica
     /// The same limit for peers' messages. The host drops the excess.
     std::size_t message_bytes_max = 64 * 1024 * 1024;
     std::uint64_t snapshot_every_bytes = 256 * 1024 * 1024;  // bytes of journal between snapshots

@@ -232,6 +232,7 @@ void ReplicaHost::Driver::publish_state(Instant now) {
   ReplicaCounts& counts = metrics_.counts();
   counts.requests_open.set(core_->requests_open());
   counts.requests_waiting.set(core_->requests_waiting());
+  counts.writes_overloaded.set(core_->writes_overloaded());
   counts.batches_withheld.set(core_->batches_withheld());
   const Ailments ailments = core_->ailments();
   published_.set_ailments(ailments);

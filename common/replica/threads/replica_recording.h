@@ -82,6 +82,7 @@ class RecordingReplica final : public Replica, public Roles, public Members, pub
   bool answers_need_records() const override { return inner_->answers_need_records(); }
   bool takes_groups() const override { return inner_->takes_groups(); }
   bool orders_writes() const override { return inner_->orders_writes(); }
+  int syncs_per_write() const override { return inner_->syncs_per_write(); }
   MessageLabel label_of(ByteView message) const override { return inner_->label_of(message); }
   std::string log_fields_of(ByteView message) const override {
     return inner_->log_fields_of(message);

@@ -128,6 +128,13 @@ DrawnRun draw_run(const DrawOptions& options, std::uint64_t seed) {
   Features features = draw_features(options, seed);
   const ProtocolTraits traits = traits_of_run(options, features);
   Scenario scenario = draw_load_and_faults(traits, features, seed);
+  if ((features & workloads) == Features{Feature::ailing} && features.has(Feature::defaults)) {
+    if (std::optional<Scenario> overload = draw_overload(scenario, traits, seed)) {
+      features.set(Feature::network_faults, false);
+      features.set(Feature::disk_faults, true);
+      return {features, std::move(*overload)};
+    }
+  }
   if (features.has(Feature::ailing)) {
     scenario = with_an_ailment(scenario, traits, seed);
   }

@@ -14,7 +14,7 @@ enum class Feature : std::uint8_t {
   operated,  // an operator changes the members
   restores,  // an operator restores the cluster from a backup
   volumes,   // disks of a limited size
-  ailing,    // slow disks, a burst of reads, or damaged memory
+  ailing,    // slow disks, overload, a burst of reads, or damaged memory
   apart,     // a replica's roles run as on separate threads
   defaults,  // the servers' snapshot rule and digests
   network_faults,

@@ -5,6 +5,7 @@
 
 #include "common/core/random.h"
 #include "common/replica/loop/ailments/data_audit.h"
+#include "common/replica/loop/snapshot_rule.h"
 #include "common/storage/segment_sizes.h"
 #include "common/wire/checksum.h"
 
@@ -13,6 +14,9 @@ namespace {
 
 using std::chrono::milliseconds;
 using std::chrono::seconds;
+
+/// Such a run moves a server's bytes, so it takes as long as dozens of others.
+constexpr double overload_chance = 0.04;
 
 class AilmentDraws {
  public:
@@ -52,6 +56,36 @@ class AilmentDraws {
     add_burst();
     scenario_.load.gets = 0;
     scenario_.load.keys = elects_ ? 5 : 100'000;
+    scenario_.expect.successes_after = begins;
+    if (elects_) {
+      scenario_.expect.same_leader_after = begins;
+    }
+    return scenario_;
+  }
+
+  /// Slow disks limit the capacity, and the flood judges the writes. The other clients only read.
+  Scenario overload() {
+    constexpr Duration lasts = seconds{40};
+    scenario_.nodes = std::min(scenario_.nodes, 5U);
+    scenario_.disk = {
+        .sync = {random_.between(Duration{900}, Duration{1000}), milliseconds{1}},
+        .segment_bytes = storage::SegmentSizes::bytes_max_default,
+        .first_segment_bytes = storage::SegmentSizes::first_bytes_default,
+        .snapshot_least = static_cast<std::uint32_t>(host::SnapshotRule{}.journal_bytes_least)};
+    // Messages keep their order, as over TCP. Otherwise their repetitions would limit the capacity.
+    const Duration delay = random_.between(Duration{50}, Duration{1000});
+    scenario_.weather.delay = {delay, delay};
+    const auto factor =
+        static_cast<std::uint32_t>(elects_ ? random_.between(150, 250) : random_.between(300, 400));
+    for (std::uint32_t node = 1; node <= scenario_.nodes; ++node) {
+      add(FaultKind::disk, std::to_string(node), begins, lasts + seconds{5}).factor = factor;
+    }
+    Fault& flood = add(FaultKind::flood, victim(), begins, lasts);
+    flood.times = random_.chance(0.5) ? 2 : 10;
+    flood.bytes = random_.chance(0.5) ? 1'000'000 : 4000U << random_.below(8);
+    flood.nodes = random_.chance(0.5) ? 1 : scenario_.nodes;
+    Load& load = scenario_.load;
+    load.puts = load.deletes = load.swaps = 0;
     scenario_.expect.successes_after = begins;
     if (elects_) {
       scenario_.expect.same_leader_after = begins;
@@ -206,6 +240,15 @@ Scenario with_an_ailment(const Scenario& scenario, const ProtocolTraits& protoco
   return with_audit(percentile >= 45 && percentile < 80 && can_compare
                         ? draws.damage()
                         : draws.among_faults(scenario));
+}
+
+std::optional<Scenario> draw_overload(const Scenario& scenario, const ProtocolTraits& protocol,
+                                      std::uint64_t seed) {
+  Random random{wire::checksum("overload", seed)};
+  if (!protocol.survives_delays || !random.chance(overload_chance)) {
+    return std::nullopt;
+  }
+  return with_audit(AilmentDraws{scenario, protocol, random}.overload());
 }
 
 }  // namespace kv::sim

@@ -1,8 +1,10 @@
 // Runs in which replicas ail instead of dying: their disks are slow, a burst of reads swamps one,
-// or its memory is damaged. The others must keep serving. node_ailments.cc has the faults.
+// writes overload them, or memory is damaged. The others must keep serving. node_ailments.cc has
+// the faults.
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string_view>
 
 #include "common/sim/protocol.h"
@@ -25,5 +27,10 @@ Scenario with_ailments(const Scenario& scenario, const ProtocolTraits& protocol,
 /// Every seed gets an ailment, alone or among the scenario's faults, and with_audit().
 Scenario with_an_ailment(const Scenario& scenario, const ProtocolTraits& protocol,
                          std::uint64_t seed);
+
+/// A few seeds get more writes than slow disks can take: see flood.h. Such a scenario has a
+/// server's sizes and timeouts, so it takes no other faults or workloads.
+std::optional<Scenario> draw_overload(const Scenario& scenario, const ProtocolTraits& protocol,
+                                      std::uint64_t seed);
 
 }  // namespace kv::sim

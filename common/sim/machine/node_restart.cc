@@ -199,7 +199,9 @@ host::HostCore::Options Node::core_options() {
           .watches_syncs = compares_every > Duration{} || may_have_slow_syncs(scenario_),
           .audit = {.disk = compares_every > Duration{} ? &mounted_ : nullptr,
                     .directory = data_directory,
-                    .interval = compares_every}};
+                    .interval = compares_every},
+          .outage_known_after = may_be_in_outage() ? milliseconds{200} : Duration{},
+          .window_bytes_least = scenario_.host.window_bytes};
 }
 
 void Node::refuse(const Error& error) {

@@ -193,6 +193,7 @@ Scenario with_snapshot_rule(Scenario scenario) {
   HostSpec& limits = scenario.host;
   limits.journal_bytes = std::min(limits.journal_bytes, scaled(HostSpec{}.journal_bytes));
   limits.turn_bytes = std::min(limits.turn_bytes, scaled(HostSpec{}.turn_bytes));
+  limits.window_bytes = std::min(limits.window_bytes, scaled(HostSpec{}.window_bytes));
   return scenario;
 }
 

@@ -23,6 +23,15 @@ bool takes_space(const Fault& fault) {
          (fault.state == DiskState::small || fault.state == DiskState::crowded);
 }
 
+bool is_playable_flood(const Fault& fault) {
+  const auto is_in = [](auto value, auto least, auto most) {
+    return value >= least && value <= most;
+  };
+  return fault.lasts && is_in(*fault.lasts, std::chrono::seconds{1}, std::chrono::minutes{10}) &&
+         is_in(fault.times, 1U, 100U) && is_in(fault.bytes, 1000U, 1'000'000U) &&
+         is_in(fault.nodes, 1U, nodes_max);
+}
+
 Duration calm_after(const Scenario& scenario) {
   Duration calm{};
   for (const Fault& fault : scenario.faults) {
@@ -45,9 +54,9 @@ bool has_triggers(const Scenario& scenario) {
 }
 
 std::string_view name_of(FaultKind kind) {
-  static constexpr std::array<std::string_view, 12> names{"crash",     "pause", "clock", "cut",
-                                                          "partition", "slow",  "storm", "disk",
-                                                          "kill",      "busy",  "burst", "damage"};
+  static constexpr std::array<std::string_view, 13> names{
+      "crash", "pause", "clock", "cut",   "partition", "slow", "storm",
+      "disk",  "kill",  "busy",  "burst", "damage",    "flood"};
   return pick(names, kind);
 }
 

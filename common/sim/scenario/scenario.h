@@ -168,6 +168,7 @@ struct HostSpec {
   Duration reads_every{};
   Duration compares_every{};  // how often it compares its data with the others'; 0: never
   Duration read_kib{};        // how long a turn takes for each KiB that its reads return
+  std::uint32_t window_bytes = 1024 * 1024;  // of writes that may always be in its protocol
 
   bool operator==(const HostSpec&) const = default;
   static void fields(auto& self, auto& visit) {
@@ -181,6 +182,7 @@ struct HostSpec {
     visit("reads_every", self.reads_every);
     visit("compares_every", self.compares_every);
     visit("read_kib", self.read_kib);
+    visit("window_bytes", self.window_bytes);
   }
 };
 
@@ -197,9 +199,10 @@ enum class FaultKind : std::uint8_t {
   busy,       // the node's next turn lasts until the fault ends: long commands, or a hung thread
   burst,      // many clients send the node one read of a long value each, and hang up
   damage,     // a bit of a value flips in its memory, and the next write depends on that value
+  flood,      // clients send the node more writes than the cluster can take
 };
 constexpr FaultKind last_of(FaultKind) {
-  return FaultKind::damage;
+  return FaultKind::flood;
 }
 
 /// Where in its work a process dies. Except for `now`, it continues until the node reaches that
@@ -296,6 +299,9 @@ struct Fault {
   Duration command{};         // busy: how long each command of the turn takes; 0: there is only one
   std::uint32_t reads = 600;  // burst
   Share size = percent(50);   // disk small, disk crowded: that share
+  std::uint32_t times = 2;    // flood: the load, as a multiple of the capacity
+  std::uint32_t bytes = 1'000'000;  // flood: of each value
+  std::uint32_t nodes = 1;          // flood: how many nodes share the writes
 
   bool operator==(const Fault&) const = default;
 };
@@ -354,6 +360,12 @@ bool has_volumes(const DiskSpec& disk);
 
 /// Whether the fault takes a part of such a limit away. It leaves other faults of the disk alone.
 bool takes_space(const Fault& fault);
+
+/// Whether a `flood` has settings that the simulator can play.
+bool is_playable_flood(const Fault& fault);
+inline constexpr const char* why_flood_is_wrong =
+    "a flood must last 1s to 10min, with times from 1 to 100, bytes from 1000 to 1000000, and "
+    "nodes from 1 to 9";
 
 /// When the last fault with an end has ended, and all its links are healed.
 Duration calm_after(const Scenario& scenario);

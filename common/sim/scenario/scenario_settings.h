@@ -99,6 +99,11 @@ struct FaultSettings {
       case FaultKind::burst:
         visit("reads", fault.reads);
         return;
+      case FaultKind::flood:
+        visit("times", fault.times);
+        visit("bytes", fault.bytes);
+        visit("nodes", fault.nodes);
+        return;
       case FaultKind::damage:
       case FaultKind::pause:
       case FaultKind::kill:

@@ -178,7 +178,7 @@ void Parser::parse_host() {
   HostSpec& host = scenario_.host;
   parse_settings<HostSpec>(host);
   if (std::min({host.requests, host.input_bytes, host.journal_bytes, host.turn_requests,
-                host.turn_bytes}) == 0 ||
+                host.turn_bytes, host.window_bytes}) == 0 ||
       host.timeout == Duration{}) {
     fail("the limits of a host are above 0");
   } else if (host.outages > percent(100)) {
@@ -280,7 +280,7 @@ void Parser::parse_fault(Fault fault) {
   if (!failed() && !read(kind, fault.kind)) {
     return fail("'" + std::string{kind} +
                 "' is no fault; there are crash, pause, clock, cut, partition, slow, storm, disk, "
-                "kill, busy, burst, damage");
+                "kill, busy, burst, damage, flood");
   }
   parse_fault_words(fault);
   parse_settings<FaultSettings>(fault);
@@ -296,6 +296,7 @@ void Parser::parse_fault_words(Fault& fault) {
     case FaultKind::busy:
     case FaultKind::burst:
     case FaultKind::damage:
+    case FaultKind::flood:
       fault.who = take("a node");
       return;
     case FaultKind::cut:
@@ -446,6 +447,8 @@ void Parser::check_fault(const Fault& fault) {
     fail("a disk's factor is 1 to 100000");
   } else if (fault.reads > asked_max) {
     fail("reads: up to " + std::to_string(asked_max));
+  } else if (fault.kind == FaultKind::flood && !is_playable_flood(fault)) {
+    fail(why_flood_is_wrong);
   } else if (fault.refusals > percent(100)) {
     fail("refusals: at most 100%");
   } else if (fault.size > percent(100)) {

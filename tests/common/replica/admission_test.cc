@@ -31,6 +31,7 @@ constexpr RequestFacts writes{.kind = Kind::write, .is_group = true};
 constexpr RequestFacts late_read{.kind = Kind::read, .is_late = true};
 constexpr RequestFacts late_write{.kind = Kind::write, .is_late = true};
 constexpr RequestFacts resubmitted{.kind = Kind::write, .is_resubmitted = true};
+constexpr RequestFacts surplus_write{.kind = Kind::write, .window_is_full = true};
 constexpr Admission delivered{};
 
 constexpr Row rows[] = {
@@ -102,6 +103,37 @@ constexpr Row rows[] = {
      {.is_paused = true, .space = Space::none},
      {Action::refuse, Reason::disk_is_full}},
 
+    {"a write beyond the window", surplus_write, {}, {Action::wait, Reason::window_is_full}},
+    {"a write that has waited long for the window",
+     {.kind = Kind::write, .has_waited_long = true, .window_is_full = true},
+     {},
+     {Action::refuse, Reason::window_is_full}},
+    {"a write that has waited long for the disk",
+     {.kind = Kind::write, .has_waited_long = true},
+     {.space = Space::wait},
+     {Action::refuse, Reason::disk_is_behind}},
+    {"a change that has waited long for the disk",
+     {.kind = Kind::member_change, .has_waited_long = true},
+     {.space = Space::wait},
+     {Action::wait, Reason::disk_is_behind}},
+    {"a read beyond the window", {.kind = Kind::read, .window_is_full = true}, {}, delivered},
+    {"a change beyond the window",
+     {.kind = Kind::member_change, .window_is_full = true},
+     {},
+     delivered},
+    {"a resubmission beyond the window",
+     {.kind = Kind::write, .is_resubmitted = true, .window_is_full = true},
+     {},
+     delivered},
+    {"an outage beyond the window",
+     surplus_write,
+     {.is_in_outage = true},
+     {Action::refuse, Reason::outage}},
+    {"a full disk beyond the window",
+     surplus_write,
+     {.space = Space::full},
+     {Action::refuse, Reason::disk_is_full}},
+
     {"a blocked write",
      {.kind = Kind::write, .is_blocked = true},
      {},
@@ -130,7 +162,7 @@ constexpr Row rows[] = {
      {.knows_time = false},
      {Action::refuse, Reason::time_is_unknown}},
 
-    {"a group in an outage", writes, {.is_in_outage = true}, {Action::split, Reason::outage}},
+    {"a group in an outage", writes, {.is_in_outage = true}, {Action::refuse, Reason::outage}},
     {"a read in an outage", a_read, {.is_in_outage = true}, {Action::refuse, Reason::outage}},
     {"a ping in an outage", a_ping, {.is_in_outage = true}, delivered},
     {"a change in an outage", a_change, {.is_in_outage = true}, delivered},

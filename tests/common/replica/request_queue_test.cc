@@ -5,6 +5,8 @@
 
 #include <boost/test/unit_test.hpp>
 
+#include "common/kv/command_group.h"
+
 namespace kv::host {
 BOOST_AUTO_TEST_SUITE(host_request_queue)
 
@@ -15,9 +17,20 @@ using std::chrono::seconds;
 using Space = storage::Journal::Space;
 
 constexpr Duration timeout = seconds{5};
+constexpr std::size_t window_bytes = 10'000;
 
 Command put(const std::string& key) {
   return {.verb = Verb::put, .key = key};
+}
+
+/// One such write fills the window.
+Command long_put(const std::string& key) {
+  return {.verb = Verb::put, .key = key, .value = Bytes(window_bytes, 'v')};
+}
+
+Command numbered(Command write, std::uint64_t sequence) {
+  write.origin = {.client = "c", .sequence = sequence};
+  return write;
 }
 
 Command get(const std::string& key) {
@@ -41,13 +54,16 @@ struct World final : HostDriver {
   /// Returns the keys of the delivered requests. A refused request shows as `-`.
   std::string serve() {
     std::string keys;
+    open.window().advance(time, {});
     queue.serve(time, host, [&](WaitingRequest& request, Admission admission) {
       if (admission.action == Admission::Action::refuse) {
         keys += '-';
-        return open.answer(request.id, {.status = Status::unavailable});
+        return request.has_waited_for_capacity
+                   ? open.refuse_for_overload(request)
+                   : open.answer(request.id, {.status = Status::unavailable});
       }
       keys += request.command.key;
-      open.mark_delivered(request);
+      open.mark_delivered(request, time);
       if (!host.knows_time) {
         queue.block_writes_behind(request);
       }
@@ -59,6 +75,17 @@ struct World final : HostDriver {
     add(std::move(command));
     serve();
     return queue.size() > waiting;
+  }
+  /// Returns a write that fills the window.
+  RequestId fill_window() {
+    const RequestId id = add(numbered(long_put("l"), 7));
+    BOOST_TEST(serve() == "l");
+    return id;
+  }
+  /// Lets a short write succeed now, so that the window shows overload and no stall.
+  void succeed_once(RequestId delivered) {
+    serve();
+    open.answer(delivered, {});
   }
   Instant due() const { return queue.due(time, host); }
 
@@ -76,7 +103,7 @@ struct World final : HostDriver {
   std::uint64_t last_id = 0;
   HostFacts host;
   std::map<RequestId, Reply> replies;
-  OpenRequests open{*this, timeout, nullptr};
+  OpenRequests open{*this, timeout, window_bytes, nullptr};
   RequestQueue queue{open,
                      {.timeout = timeout, .turn_requests_max = 4, .turn_bytes_max = SIZE_MAX}};
 };
@@ -120,6 +147,100 @@ BOOST_AUTO_TEST_CASE(a_request_that_times_out_in_the_queue_releases_its_bytes) {
   world.time += timeout;
   BOOST_TEST(world.serve() == "-");
   BOOST_TEST(world.queue.take_released_bytes() > 1000U);
+}
+
+BOOST_AUTO_TEST_CASE(a_short_write_does_not_overtake_a_long_one_that_waits_for_the_window) {
+  World world;
+  const RequestId first = world.fill_window();
+  BOOST_TEST(!world.holds(put("a")));
+  BOOST_TEST(world.holds(long_put("b")));
+  BOOST_TEST(world.holds(put("c")));
+  BOOST_TEST(!world.holds(get("r")));
+  world.open.answer(first, {});
+  BOOST_TEST(world.serve() == "bc");
+}
+
+BOOST_AUTO_TEST_CASE(a_long_write_does_not_overtake_short_ones_that_wait_for_the_next_turn) {
+  World world;
+  const RequestId first = world.fill_window();
+  world.host.space = Space::wait;
+  for (const char* const key : {"a", "b", "c", "d", "e"}) {
+    BOOST_TEST(world.holds(put(key)));
+  }
+  world.host = {};
+  world.add(long_put("f"));
+  BOOST_TEST(world.serve() == "abcd");
+  world.open.answer(first, {});
+  BOOST_TEST(world.serve() == "ef");
+}
+
+BOOST_AUTO_TEST_CASE(only_a_write_that_has_waited_for_capacity_gets_its_time_anew) {
+  World world;
+  const RequestId first = world.fill_window();
+  const RequestId waited = world.add(long_put("a"));
+  world.serve();
+  world.host.is_paused = true;
+  const RequestId paused = world.add(put("b"));
+  world.serve();
+
+  world.time += seconds{4};
+  world.host = {};
+  world.open.answer(first, {});
+  BOOST_TEST(world.serve() == "ab");
+  world.open.expire(world.time + seconds{2});
+  BOOST_TEST(world.open.has(waited));
+  BOOST_TEST(!world.open.has(paused));
+  world.open.expire(world.time + timeout);
+  BOOST_TEST((world.replies.at(waited).status == Status::unknown));
+}
+
+BOOST_AUTO_TEST_CASE(a_write_that_waits_in_vain_is_not_executed_unless_it_is_a_retry) {
+  World world;
+  const RequestId short_write = world.add(put("s"));
+  world.serve();
+  world.fill_window();
+  const RequestId fresh = world.add(numbered(long_put("a"), 8));
+  const RequestId retry = world.add(numbered(long_put("l"), 7));
+  world.time += seconds{1};
+  world.succeed_once(short_write);
+  world.time += seconds{4};
+  BOOST_TEST(world.serve() == "--");
+  BOOST_TEST(
+      (world.replies.at(fresh) == Reply{.status = Status::unavailable, .why = why_overloaded}));
+  BOOST_TEST((world.replies.at(retry) == Reply{.status = Status::unknown, .why = why_overloaded}));
+  BOOST_TEST(world.open.writes_overloaded() == 2U);
+  BOOST_TEST(world.open.failed_writes() == 0U);
+
+  const Instant submitted = world.time;
+  BOOST_TEST(world.holds(long_put("b")));
+  BOOST_TEST((world.due() == submitted + WriteWindow::short_wait));
+}
+
+BOOST_AUTO_TEST_CASE(each_write_of_a_refused_group_gets_its_own_status) {
+  World world;
+  world.fill_window();
+  world.host.space = Space::wait;
+  Command group = begin_group(numbered(put("l"), 7));
+  add_to_group(group, numbered(put("a"), 8));
+  world.queue.add({.command = group,
+                   .submitted = world.time,
+                   .id = {10},
+                   .requesters = {{{10}, {}}, {{11}, {}}}});
+  world.time += timeout;
+  BOOST_TEST(world.serve() == "-");
+  BOOST_TEST((world.replies.at({10}).status == Status::unknown));
+  BOOST_TEST((world.replies.at({11}).status == Status::unavailable));
+}
+
+BOOST_AUTO_TEST_CASE(a_protocol_that_completes_nothing_is_not_called_overloaded) {
+  World world;
+  world.fill_window();
+  const RequestId write = world.add(long_put("a"));
+  world.time += timeout;
+  BOOST_TEST(world.serve() == "-");
+  BOOST_TEST(world.replies.at(write).why == why_too_busy);
+  BOOST_TEST(world.open.writes_overloaded() == 0U);
+  BOOST_TEST((world.open.window().wait_max() == timeout));
 }
 
 BOOST_AUTO_TEST_CASE(the_start_ends_when_a_waiting_write_has_used_half_of_its_time) {

@@ -21,7 +21,8 @@ Result<> possible_for_processes(const Fault& fault, bool can_repeat) {
   if (fault.kind == FaultKind::clock) {
     return Error{"the clock of a real process is the machine's"};
   }
-  if (fault.kind == FaultKind::busy || fault.kind == FaultKind::burst) {
+  if (fault.kind == FaultKind::busy || fault.kind == FaultKind::burst ||
+      fault.kind == FaultKind::flood) {
     return Error{"only its commands make a real process busy"};
   }
   if (fault.kind == FaultKind::damage) {

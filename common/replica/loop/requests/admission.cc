@@ -39,8 +39,16 @@ Reason reason_to_wait(const RequestFacts& request, const HostFacts& host) {
   if (needs_disk(request) && (host.space == Space::wait || is_held)) {
     return Reason::disk_is_behind;
   }
+  // The reasons so far hold for all writes alike, and the next two don't. So a full turn must stop
+  // a write here. Otherwise it could move ahead of an earlier write that only waits for the turn.
   if (host.turn_is_full) {
     return Reason::turn_is_full;
+  }
+  // A write enters the protocol only while the protocol keeps up. Changes of members pass, because
+  // they may end the overload.
+  const bool is_refused = host.space != Space::free || host.is_in_outage;
+  if (request.kind == Kind::write && request.window_is_full && !is_refused) {
+    return Reason::window_is_full;
   }
   return request.is_blocked && !request.is_group ? Reason::key_is_blocked : Reason::none;
 }
@@ -58,10 +66,6 @@ Reason reason_to_split(const RequestFacts& group, const HostFacts& host) {
   // A script may have reserved some of the keys.
   if (group.kind == Kind::write && host.may_block_writes) {
     return Reason::key_is_blocked;
-  }
-  // In an outage, each command's refusal depends on whether the protocol has seen it before.
-  if (host.is_in_outage) {
-    return Reason::outage;
   }
   // A retry goes alone. The protocol then lets further retries wait for it, outside the log.
   return group.has_retry ? Reason::group_has_retry : Reason::none;
@@ -91,7 +95,9 @@ Admission decide_admission(const RequestFacts& request, const HostFacts& host) {
     return {Action::refuse, Reason::time_is_over};
   }
   if (const Reason wait = reason_to_wait(request, host); wait != Reason::none) {
-    return {request.is_late ? Action::refuse : Action::wait, wait};
+    const bool must_end =
+        awaits_capacity(request.kind, wait) ? request.has_waited_long : request.is_late;
+    return {must_end ? Action::refuse : Action::wait, wait};
   }
   if (const Reason split = request.is_group ? reason_to_split(request, host) : Reason::none;
       split != Reason::none) {

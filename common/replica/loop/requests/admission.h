@@ -19,11 +19,13 @@ struct RequestFacts {
 
   Kind kind = Kind::read;
   bool is_group = false;
-  bool is_answered = false;     // it has timed out, or the host stops
-  bool is_late = false;         // its time is over in this turn
-  bool is_resubmitted = false;  // the protocol has returned it for lack of the cluster's time
-  bool has_retry = false;       // this group repeats a write that the protocol has received
-  bool is_blocked = false;      // this write must let a script or an earlier write go first
+  bool is_answered = false;      // it has timed out, or the host stops
+  bool is_late = false;          // its time is over in this turn
+  bool has_waited_long = false;  // for WriteWindow::wait_max()
+  bool is_resubmitted = false;   // the protocol has returned it for lack of the cluster's time
+  bool has_retry = false;        // this group repeats a write that the protocol has received
+  bool window_is_full = false;   // for this write, or for an earlier one: see WriteWindow
+  bool is_blocked = false;       // this write must let a script or an earlier write go first
 };
 
 struct HostFacts {
@@ -51,13 +53,14 @@ struct Admission {
     founders_have_not_agreed,
     disk_is_behind,
     turn_is_full,
+    window_is_full,
     key_is_blocked,
 
     // Reasons to split a group.
     groups_are_not_taken,
     group_has_retry,
 
-    // Reasons to refuse. The first two also split a group, and so does `key_is_blocked`.
+    // Reasons to refuse. The first one also splits a group, and so does `key_is_blocked`.
     time_is_unknown,
     outage,
     disk_is_full,
@@ -72,6 +75,13 @@ struct Admission {
 
 constexpr Admission::Reason last_of(Admission::Reason) {
   return Admission::Reason::time_is_over;
+}
+
+/// True if a write waits for this reason because the cluster has more work than it can do. Such a
+/// write waits for WriteWindow::wait_max(), and gets a new timeout when it is delivered.
+constexpr bool awaits_capacity(RequestFacts::Kind kind, Admission::Reason reason) {
+  return kind == RequestFacts::Kind::write && (reason == Admission::Reason::disk_is_behind ||
+                                               reason == Admission::Reason::window_is_full);
 }
 
 Admission decide_admission(const RequestFacts& request, const HostFacts& host);

@@ -65,7 +65,9 @@ void RequestQueue::serve(Instant now, HostFacts host, const OnLeave& on_leave) {
     }
     host.may_block_writes = may_block_writes();
     host.turn_is_full = commands >= options_.turn_requests_max || bytes >= options_.turn_bytes_max;
-    const Admission admission = decide_admission(facts_of_first(lane, now), host);
+    const RequestFacts facts = facts_of_first(lane, now);
+    const Admission admission = decide_admission(facts, host);
+    lanes_[lane].front().has_waited_for_capacity |= awaits_capacity(facts.kind, admission.reason);
     if (admission.action == Action::split) {
       split_first(lane);
     } else if (admission.action != Action::wait) {
@@ -91,12 +93,15 @@ Instant RequestQueue::due(Instant now, HostFacts host) const {
     if (lanes_[lane].empty()) {
       continue;
     }
-    const auto [action, reason] = decide_admission(facts_of_first(lane, now), host);
+    const RequestFacts facts = facts_of_first(lane, now);
+    const auto [action, reason] = decide_admission(facts, host);
     if (action != Action::wait || lane_after(lane, reason) != lane) {
       return now;
     }
     if (reason == Reason::host_is_starting) {
       due = std::min(due, starts_until_);
+    } else if (awaits_capacity(facts.kind, reason)) {
+      due = std::min(due, lanes_[lane].front().submitted + open_.window().wait_max());
     } else if (reason == Reason::key_is_blocked && !awaits_earlier_write()) {
       due = std::min(due, reservations_.free_at(lanes_[lane].front()));
     }
@@ -113,6 +118,8 @@ RequestQueue::Lane RequestQueue::lane_after(Lane lane, Reason wait) {
       return std::min(lane, founders);
     case Reason::disk_is_behind:
       return std::min(lane, disk);
+    case Reason::window_is_full:
+      return std::min(lane, window);
     case Reason::key_is_blocked:
       return std::min(lane, blocked);
     default:  // the other reasons stop all requests alike
@@ -126,8 +133,11 @@ RequestFacts RequestQueue::facts_of_first(Lane lane, Instant now) const {
           .is_group = is_group(request.command.verb),
           .is_answered = !open_.has(request.id),
           .is_late = request.submitted + options_.timeout <= now,
+          .has_waited_long = request.submitted + open_.window().wait_max() <= now,
           .is_resubmitted = lane == resubmitted,
           .has_retry = open_.has_retry(request.command),
+          .window_is_full =
+              (lane > window && !lanes_[window].empty()) || open_.window().is_full_for(request),
           .is_blocked = is_blocked(request, lane, now)};
 }
 

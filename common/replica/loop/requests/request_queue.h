@@ -70,7 +70,16 @@ class RequestQueue {
 
  private:
   /// In the order of service. A request only moves to a lane that is served earlier.
-  enum Lane : std::uint8_t { resubmitted, blocked, disk, founders, start, arrived, lane_count };
+  enum Lane : std::uint8_t {
+    resubmitted,
+    blocked,
+    window,
+    disk,
+    founders,
+    start,
+    arrived,
+    lane_count
+  };
 
   static Lane lane_after(Lane lane, Admission::Reason wait);
   RequestFacts facts_of_first(Lane lane, Instant now) const;

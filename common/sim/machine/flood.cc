@@ -1,0 +1,142 @@
+#include "common/sim/machine/flood.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <string>
+
+namespace kv::sim {
+namespace {
+
+using std::chrono::milliseconds;
+using std::chrono::seconds;
+
+/// The clients that measure the capacity have about so many bytes open.
+constexpr std::uint32_t measuring_bytes = 8 * 1024 * 1024;
+/// A key is used again only after so many bytes, when its locks are certainly free.
+constexpr std::uint32_t key_space_bytes = 3 * measuring_bytes;
+constexpr Duration probe_pause = milliseconds{100};
+
+struct Promise {
+  double capacity_kept;
+  double unknown_max;
+  Duration recovery_max;
+};
+constexpr Promise with_leader{
+    .capacity_kept = 0.8, .unknown_max = 0.01, .recovery_max = seconds{3}};
+/// Phase 3 usually recovers within 4 s. With long values, a few seeds take up to 5 s.
+constexpr Promise without_leader{
+    .capacity_kept = 0.6, .unknown_max = 0.02, .recovery_max = seconds{6}};
+
+double per_second(std::uint64_t count, Duration time) {
+  return static_cast<double>(count) / std::chrono::duration<double>{time}.count();
+}
+
+}  // namespace
+
+Flood::Flood(World& world, const Fault& fault, NodeId first, std::uint32_t nodes, bool has_leader)
+    : world_(world),
+      fault_(fault),
+      first_(first),
+      nodes_(nodes),
+      has_leader_(has_leader),
+      begins_(world.now()),
+      overload_begins_(begins_ + fault.lasts.value() / 4),
+      ends_(begins_ + fault.lasts.value()),
+      write_{.verb = Verb::put, .value = Bytes(fault.bytes, '.')} {
+  for (; keys_ < key_space_bytes / fault.bytes; ++keys_) {
+    free_keys_.push_back(keys_);
+  }
+  for (std::uint32_t i = 0; i < measuring_bytes / fault.bytes; ++i) {
+    send_write();
+  }
+  world_.after(overload_begins_ - begins_, {.kind = EventKind::issue, .target = flood_client});
+}
+
+void Flood::handle(const Event& event) {
+  if (event.kind == EventKind::answer) {
+    on_answer(world_.tells[event.item]);
+    return world_.tells.give(event.item);
+  }
+  if (measured_ == 0) {
+    return fail("a_few_clients_are_served", "no write succeeded");
+  }
+  if (world_.now() >= ends_) {
+    write_.value = "probe";
+    send_write();
+    probe_ = open_.rbegin()->first;
+    return;
+  }
+  send_write();
+  ++offered_;
+  const Duration pause = (overload_begins_ - begins_) / (measured_ * fault_.times);
+  world_.after(std::clamp(ends_ - world_.now(), Duration{1}, std::max(pause, Duration{1})),
+               {.kind = EventKind::issue, .target = flood_client});
+}
+
+void Flood::send_write() {
+  if (free_keys_.empty()) {
+    free_keys_.push_back(keys_++);
+  }
+  const RequestId id{std::uint64_t{flood_client} << request_client_shift | in_process_bit |
+                     ++sent_};
+  open_[id] = free_keys_.front();
+  write_.key = "flood" + std::to_string(free_keys_.front());
+  free_keys_.pop_front();
+  const auto turn = static_cast<std::uint32_t>(sent_ % fault_.nodes);
+  world_.ask({(first_.value - 1 + turn) % nodes_ + 1}, id, write_);
+}
+
+void Flood::on_answer(const Told& told) {
+  free_keys_.push_back(open_.at(told.id));
+  open_.erase(told.id);
+  const Instant now = world_.now();
+  const Reply& reply = told.reply;
+  const bool is_ok = reply.status == Status::ok;
+  if (reply.why.find("majority") != std::string::npos) {
+    return fail("overload_blames_no_majority", reply.why);
+  }
+  if (now < overload_begins_) {
+    measured_ += is_ok ? 1 : 0;
+    return send_write();
+  }
+  served_ +=
+      is_ok && now >= overload_begins_ + (ends_ - overload_begins_) / 3 && now < ends_ ? 1 : 0;
+  unknown_ += reply.status == Status::unknown ? 1 : 0;
+  if (told.id == probe_) {
+    if (!getenv("FLOOD") &&
+        now - ends_ > (has_leader_ ? with_leader : without_leader).recovery_max) {
+      return fail("a_write_succeeds_soon_after_overload",
+                  fmt::format("none has after {} ms", (now - ends_) / milliseconds{1}));
+    }
+    has_recovered_ = is_ok;
+    if (!is_ok) {
+      world_.after(probe_pause, {.kind = EventKind::issue, .target = flood_client});
+    }
+  }
+  if (has_recovered_ && open_.empty()) {
+    judge();
+  }
+}
+
+void Flood::judge() {
+  is_over_ = true;
+  const Promise& promise = has_leader_ ? with_leader : without_leader;
+  const double capacity = per_second(measured_, overload_begins_ - begins_);
+  const double served = per_second(served_, (ends_ - overload_begins_) / 3 * 2);
+  const std::string figures =
+      fmt::format("{:.1f} of {:.1f} writes a second succeed, and {} of {} are unknown", served,
+                  capacity, unknown_, offered_);
+  if (served < promise.capacity_kept * capacity) {
+    fail("overload_keeps_the_capacity", figures);
+  } else if (static_cast<double>(unknown_) > promise.unknown_max * static_cast<double>(offered_)) {
+    fail("overload_gets_certain_answers", figures);
+  }
+}
+
+void Flood::fail(const char* invariant, const std::string& detail) {
+  is_over_ = true;
+  world_.fail(invariant, detail);
+}
+
+}  // namespace kv::sim

@@ -1,0 +1,61 @@
+// The fault `flood`: clients offer a cluster more writes than it can take.
+//
+// During the first quarter of the fault, a few clients measure the cluster's capacity. Then writes
+// arrive at a multiple of that rate, whatever the answers are. Open writes have different keys, and
+// nobody retries. The run fails unless the cluster does what docs/operations/ailing.md promises.
+#pragma once
+
+#include <cstdint>
+#include <deque>
+#include <map>
+#include <string>
+
+#include "common/sim/scenario/scenario.h"
+#include "common/sim/world.h"
+
+namespace kv::sim {
+
+/// The target of a flood's events.
+inline constexpr std::uint32_t flood_client = 0x7ffffc;
+
+class Flood {
+ public:
+  /// Begins the fault, which must have an end. The writes go to `first`, and to the next nodes if
+  /// the fault names several. `world` must outlive the flood.
+  Flood(World& world, const Fault& fault, NodeId first, std::uint32_t nodes, bool has_leader);
+
+  void handle(const Event& event);
+  /// True once the flood is judged.
+  bool is_over() const { return is_over_; }
+
+ private:
+  void send_write();
+  void on_answer(const Told& told);
+  void judge();
+  void fail(const char* invariant, const std::string& detail);
+
+  World& world_;
+  const Fault fault_;
+  const NodeId first_;
+  const std::uint32_t nodes_;
+  const bool has_leader_;
+  const Instant begins_;
+  const Instant overload_begins_;
+  const Instant ends_;
+
+  Command write_;
+  std::uint64_t sent_ = 0;
+  std::map<RequestId, std::uint32_t> open_;  // with their keys
+  std::deque<std::uint32_t> free_keys_;
+  std::uint32_t keys_ = 0;
+  RequestId probe_{};  // the last write after the end
+
+  std::uint64_t measured_ = 0;  // successes before the overload
+  std::uint64_t served_ = 0;    // successes in the last two thirds of the overload
+  std::uint64_t offered_ = 0;   // during the overload
+  std::uint64_t unknown_ = 0;
+  bool has_recovered_ = false;
+  bool is_over_ = false;
+};
+
+}  // namespace kv::sim
