@@ -10,7 +10,7 @@
 
 #include "common/os/flags.h"
 #include "common/os/log.h"
-#include "common/os/process/processors.h"
+#include "common/os/process/limits/processors.h"
 #include "common/os/process/server_process.h"
 #include "common/os/process/signal_watch.h"
 #include "common/os/process/standard_output.h"

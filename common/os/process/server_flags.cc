@@ -6,7 +6,7 @@
 #include "common/core/check.h"
 #include "common/os/disk/directory_owner.h"
 #include "common/os/process/descriptor.h"
-#include "common/os/process/processors.h"
+#include "common/os/process/limits/processors.h"
 #include "common/os/sockets/announced_address.h"
 
 namespace kv::host {

@@ -1,6 +1,5 @@
 #include "common/os/process/start_failure.h"
 
-#include <pthread.h>
 #include <sys/eventfd.h>
 #include <sys/mman.h>
 #include <unistd.h>
@@ -16,6 +15,7 @@
 #include <vector>
 
 #include "common/os/process/descriptor.h"
+#include "common/os/process/limits/memory_limit.h"
 #include "common/os/process/standard_output.h"
 
 namespace kv::host {
@@ -109,12 +109,7 @@ Result<> ensure_descriptors(std::size_t descriptors_to_come) {
 }
 
 Result<> ensure_memory(std::size_t threads_to_come) {
-  std::size_t stack_bytes = 0;
-  if (pthread_attr_t usual; ::pthread_attr_init(&usual) == 0) {
-    ::pthread_attr_getstacksize(&usual, &stack_bytes);
-    ::pthread_attr_destroy(&usual);
-  }
-  const std::size_t bytes = spare_memory_bytes + threads_to_come * stack_bytes;
+  const std::size_t bytes = spare_memory_bytes + threads_to_come * thread_stack_bytes();
   // Stacks are mostly unused, so only their addresses count.
   const int flags = MAP_PRIVATE | MAP_ANONYMOUS | (threads_to_come > 0 ? MAP_NORESERVE : 0);
   void* const spare = ::mmap(nullptr, bytes, PROT_READ | PROT_WRITE, flags, -1, 0);

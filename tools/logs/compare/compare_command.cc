@@ -11,7 +11,7 @@
 
 #include "common/core/transformed.h"
 #include "common/os/flags.h"
-#include "common/os/process/processors.h"
+#include "common/os/process/limits/processors.h"
 #include "tools/logs/compare/compare_table.h"
 #include "tools/logs/compare/report.h"
 #include "tools/logs/compare/run_finder.h"

@@ -1,5 +1,3 @@
-#include "common/os/process/processors.h"
-
 #include <cstdlib>
 #include <fstream>
 #include <map>
@@ -7,16 +5,21 @@
 
 #include <boost/test/unit_test.hpp>
 
+#include "common/os/process/limits/memory_limit.h"
+#include "common/os/process/limits/processors.h"
+
 namespace kv::host {
-BOOST_AUTO_TEST_SUITE(host_processors)
+BOOST_AUTO_TEST_SUITE(host_cgroups)
 
 namespace {
 
 constexpr const char* unified_mount = "30 24 0:26 / /cg rw shared:4 - cgroup2 cgroup2 rw\n";
 
-/// On a machine with these files. 0: no quota.
-std::uint32_t quota_with(const std::string& mounts, const std::string& cgroups,
-                         std::map<std::string, std::string> files) {
+using FileTexts = std::map<std::string, std::string>;
+
+/// Returns what `read` finds on a machine with these files.
+auto limit_with(const auto& read, const std::string& mounts, const std::string& cgroups,
+                FileTexts files) {
   std::string root = (std::filesystem::temp_directory_path() / "quintet_cgroup_XXXXXX").string();
   BOOST_REQUIRE(::mkdtemp(root.data()) != nullptr);
   files["/proc/self/mountinfo"] = mounts;
@@ -26,9 +29,15 @@ std::uint32_t quota_with(const std::string& mounts, const std::string& cgroups,
     std::filesystem::create_directories(path.parent_path());
     std::ofstream{path} << text;
   }
-  const std::uint32_t quota = cpu_quota(root).value_or(0);
+  const auto limit = read(root);
   std::filesystem::remove_all(root);
-  return quota;
+  return limit;
+}
+
+/// 0: no quota.
+std::uint32_t quota_with(const std::string& mounts, const std::string& cgroups,
+                         const FileTexts& files) {
+  return limit_with(cpu_quota, mounts, cgroups, files).value_or(0);
 }
 
 }  // namespace
@@ -63,6 +72,25 @@ BOOST_AUTO_TEST_CASE(missing_or_damaged_files_give_no_quota) {
   for (const char* text : {"", "max 100000", "100000", "100000 0"}) {
     BOOST_TEST(quota_with(unified_mount, "0::/\n", {{"/cg/cpu.max", text}}) == 0U);
   }
+}
+
+BOOST_AUTO_TEST_CASE(the_lowest_memory_limit_of_a_cgroup_and_its_parents_counts) {
+  const FileTexts files{{"/cg/a/memory.max", "4000\n"},    {"/cg/a/b/memory.max", "max\n"},
+                        {"/cg/a/b/memory.high", "5000\n"}, {"/cg/a/c/memory.high", "3000\n"},
+                        {"/cg/d/memory.max", "max\n"},     {"/cg/d/memory.high", ""}};
+  BOOST_TEST(limit_with(cgroup_memory_bytes, unified_mount, "0::/a/b\n", files) == 4000U);
+  BOOST_TEST(limit_with(cgroup_memory_bytes, unified_mount, "0::/a/c\n", files) == 3000U);
+  BOOST_TEST(limit_with(cgroup_memory_bytes, unified_mount, "0::/d\n", files) == no_memory_limit);
+}
+
+BOOST_AUTO_TEST_CASE(in_version_1_memory_has_a_hierarchy_of_its_own) {
+  const std::string mounts =
+      "37 36 0:33 / /cpu ro - cgroup cgroup rw,cpu\n38 36 0:34 / /m ro - cgroup cgroup rw,memory\n";
+  const FileTexts files{{"/m/memory.limit_in_bytes", "9223372036854771712\n"},
+                        {"/m/a/memory.limit_in_bytes", "8192\n"},
+                        {"/m/a/b/memory.limit_in_bytes", "9223372036854771712\n"},
+                        {"/m/c/memory.limit_in_bytes", "4096\n"}};
+  BOOST_TEST(limit_with(cgroup_memory_bytes, mounts, "4:cpu:/c\n3:memory:/a/b\n", files) == 8192U);
 }
 
 BOOST_AUTO_TEST_SUITE_END()

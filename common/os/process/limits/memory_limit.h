@@ -1,0 +1,26 @@
+// How much memory this process may take. In a container, that is often far below the machine's.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <filesystem>
+
+namespace kv::host {
+
+inline constexpr std::uint64_t no_memory_limit = UINT64_MAX;
+
+/// The lower of the cgroup's limit, and of what `ulimit -v` leaves beside the stacks of `threads`.
+std::uint64_t usable_memory_bytes(std::size_t threads);
+
+/// The lowest memory limit of this process's cgroup and its parents, in version 1 or 2. `root` has
+/// the folders proc and sys.
+std::uint64_t cgroup_memory_bytes(const std::filesystem::path& root = "/");
+
+/// Returns `wanted` if the system would map so many more bytes now, or else about as many as it
+/// would. `ulimit -v` and strict overcommit show here, but a cgroup's limit does not.
+std::size_t mappable_bytes(std::size_t wanted);
+
+/// The addresses that the stack of a new thread takes.
+std::size_t thread_stack_bytes();
+
+}  // namespace kv::host
