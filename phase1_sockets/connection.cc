@@ -175,7 +175,7 @@ bool Connection::has_work() const {
 
 bool Connection::may_read_ahead() const {
   return !unsent_.empty() && readiness_.may_read() && !needs_auth_ &&
-         home_.read_ahead_bytes != nullptr && budget_.is_exceeded();
+         home_.read_ahead_budget != nullptr && budget_.is_exceeded();
 }
 
 void Connection::read_ahead() {

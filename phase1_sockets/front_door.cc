@@ -395,6 +395,7 @@ void FrontDoor::start() {
   line.add("event", "listening").add("tcp", text_of(tcp_)).add("udp", text_of(udp_));
   line.add("http", text_of(http_address_)).add("resp", text_of(resp_));
   line.add("memcache", text_of(memcache_)).add("threads", workers_.size());
+  line.add("read_ahead_max", options_.tcp_limits.read_ahead_bytes_max);
   workers_.front()->context.log.write(Level::info, line.text());
   access_.report_open_ports();
   workers_.front()->watch_certificate(access_);

@@ -7,6 +7,7 @@
 
 #include "common/os/sockets/address.h"
 #include "phase1_sockets/loop/loop_context.h"
+#include "phase1_sockets/tcp/read_ahead_budget.h"
 
 namespace kv::sockets {
 
@@ -21,7 +22,7 @@ struct Occupancy {
   std::atomic<std::size_t> connections{0};
   std::atomic<std::size_t> refused{0};
   std::atomic<std::uint64_t> last_id{0};
-  std::atomic<std::size_t> read_ahead_bytes{0};
+  ReadAheadBudget read_ahead_budget;
 };
 
 /// The protocol of a listener's connections.

@@ -44,6 +44,7 @@ struct TcpLimits {
 };
 
 class Connection;
+class ReadAheadBudget;
 
 /// Whether the output budget has space for a late reply. A `reserved` reply was counted before.
 enum class ReplySpace : std::uint8_t { none, some, reserved };
@@ -66,7 +67,7 @@ struct ConnectionHome {
   /// Checks the password of the line and legacy protocols. If it is empty, they ask for none.
   PasswordCheck line_password = {};
   /// The memory of each ReadAhead, in all loops of the server. Without it, none reads ahead.
-  std::atomic<std::size_t>* read_ahead_bytes = nullptr;
+  ReadAheadBudget* read_ahead_budget = nullptr;
 };
 
 /// An accepted client.

@@ -6,11 +6,13 @@
 #pragma once
 
 #include <cstddef>
-#include <deque>
+#include <list>
+#include <memory>
 
 #include "common/core/bytes.h"
 #include "common/os/net/event_loop.h"
 #include "phase1_sockets/tcp/connection_protocol.h"
+#include "phase1_sockets/tcp/read_ahead_budget.h"
 
 namespace kv::sockets {
 
@@ -23,31 +25,50 @@ class ReadAhead {
   ReadAhead& operator=(const ReadAhead&) = delete;
   ~ReadAhead();
 
-  /// Receives and decrypts once, unless it has reached a limit of TcpLimits.
+  /// Receives and decrypts once, unless it has reached a limit of TcpLimits, or memory lacks.
   void read();
   /// Returns true if read() should follow soon. At the shared limit it asks for a turn by itself.
   bool wants_turn() const { return !is_full() && !tls_has_replied_ && !retry_.armed(); }
   /// Removes the oldest bytes, as many as one recv() brings. They are valid until the turn ends.
   ByteView take();
   std::size_t bytes() const { return bytes_; }
+  /// Call it at the connection's deadline. Returns true if it waits for space that others will
+  /// free.
+  bool extends_timeout();
   /// Logs which limit has stopped the client, if one has. Call it before a timeout closes.
   void warn_of_limit() const;
 
  private:
   /// The shared limit counts whole blocks. One long string would take up to thrice its size.
   static constexpr std::size_t block_bytes = 8 * 1024;
+  static constexpr std::size_t block_capacity = block_bytes - 1;  // a string ends with NUL
   /// Other threads free the shared memory, and no event reports that.
   static constexpr Duration retry_interval = std::chrono::milliseconds{200};
+  /// A connection in the budget's queue looks this often whether its client has stopped sending.
+  static constexpr Duration pause_check_interval = std::chrono::milliseconds{250};
 
   bool is_full() const { return bytes_ >= TcpLimits::pipeline_bytes_max; }
-  void keep(ByteView bytes);
+  std::size_t memory_bytes() const { return blocks_.size() * block_bytes; }
+  bool has_unread_input() const;
+  static std::list<Bytes> allocate_blocks();
+  void receive(std::list<Bytes> spare);
+  void keep(ByteView bytes, std::list<Bytes>& spare);
+  void on_reserve_taken(std::size_t bytes);
+  void check_pause();
 
   Connection& connection_;
-  std::deque<Bytes> blocks_;
+  ReadAheadBudget& budget_;
+  ReadAheadClaim claim_;
+  std::list<Bytes> blocks_;
   std::size_t bytes_ = 0;
+  std::size_t reserve_bytes_ = 0;    // allocated as the holder of the reserve
   bool lacks_shared_space_ = false;  // at the last read()
   bool tls_has_replied_ = false;
+  Duration paused_for_{};
   Alarm retry_;
+  Alarm pause_check_;  // armed while the claim is in the budget's queue
+  /// A task from another thread may arrive after this object has gone. It holds a weak pointer.
+  const std::shared_ptr<ReadAhead*> self_ = std::make_shared<ReadAhead*>(this);
 };
 
 }  // namespace kv::sockets

@@ -55,6 +55,11 @@ void ConnectionTimeouts::on_deadline(Wait wait) {
   if (progress_bytes(wait) >= progress_at_start_ + step) {
     return wait_for(wait, /*restarts=*/true);
   }
+  // A client that waits for read-ahead space is blocked by other clients, and can't read yet.
+  if (wait == Wait::progress && connection_.read_ahead_ &&
+      connection_.read_ahead_->extends_timeout()) {
+    return wait_for(wait, /*restarts=*/true);
+  }
   running_.reset();
   if (wait == Wait::dialect) {
     connection_.decide_dialect();

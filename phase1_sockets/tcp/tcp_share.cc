@@ -23,9 +23,11 @@ TcpShare::TcpShare(LoopContext& context, const TcpLimits& limits, Occupancy& occ
                      }},
             .remove = [this](Connection& connection) { remove(connection); },
             .line_password = std::move(line_password),
-            .read_ahead_bytes = &occupancy.read_ahead_bytes},
+            .read_ahead_budget = &occupancy.read_ahead_budget},
       arrivals_(*context.loop, [this](Accepted& accepted) { start_serving(accepted); }),
-      check_(*context.loop, [this] { check_clients(); }) {}
+      check_(*context.loop, [this] { check_clients(); }) {
+  occupancy.read_ahead_budget.set_limit(limits.read_ahead_bytes_max);
+}
 
 TcpShare::~TcpShare() {
   drained_ = nullptr;

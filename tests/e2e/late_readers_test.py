@@ -1,4 +1,5 @@
 """Clients that send a whole pipeline before they read. tests/oracles compares their answers with Redis's."""
+import concurrent.futures
 import contextlib
 import resource
 import signal
@@ -9,6 +10,7 @@ import pytest
 from harness import resp
 from harness.certificates import make_certificate
 from harness.process import memory_kib
+from harness.programs import with_ulimit
 from harness.server import start_server
 from harness.waiting import eventually
 
@@ -40,6 +42,27 @@ def send_until_closed(link, request):
     with pytest.raises(ConnectionError):
         for _ in range(100):
             link.sendall(request * (MIB // len(request)))
+
+
+def send_until_blocked(link, requests):
+    """Returns the rest of the requests."""
+    timeout, rest = link.gettimeout(), memoryview(requests)
+    link.settimeout(0.2)
+    with contextlib.suppress(TimeoutError):
+        while rest:
+            rest = rest[link.send(rest[:MIB]):]
+    link.settimeout(timeout)
+    return rest
+
+
+def finishes(link, requests, answers):
+    link.sendall(requests)
+    link.sendall(b"EXIT\n")
+    return ends_with_answers(link, BLOCKED + answers)
+
+
+def under_address_limit(mib):
+    return with_ulimit(f"-s 8192 -v {mib * 1024}")
 
 
 @pytest.mark.parametrize("phase, has_tls", [(1, False), *(
@@ -95,15 +118,76 @@ def test_a_client_goes_on_when_another_has_freed_the_shared_memory(box):
     first, second = blocked_client(box, server), blocked_client(box, server)
     first.sendall(requests)
     eventually(lambda: server.metrics()["received_bytes_total"] > len(requests))
-    second.settimeout(0.2)
-    sent = 0
-    with pytest.raises(TimeoutError):
-        while sent < len(requests):
-            sent += second.send(requests[sent:sent + MIB])
-    second.settimeout(first.gettimeout())
+    rest = send_until_blocked(second, requests)
+    assert rest
     first.close()
-    second.sendall(requests[sent:] + b"EXIT\n")
-    assert ends_with_answers(second, BLOCKED + answers)
+    assert finishes(second, rest, answers)
+
+
+@pytest.mark.parametrize("phase, shared", [(1, "24MiB"), *(
+    pytest.param(*each, marks=pytest.mark.ci) for each in [(1, "80MiB"), (5, "24MiB")])])
+def test_workers_whose_pipelines_exceed_the_budget_together_all_finish(box, phase, shared):
+    server = start_server(box, phase, read_ahead_max=shared, threads=2 if phase == 1 else None)
+    server.comes_to_answer("PUT k 1", "OK$")
+    requests, answers = b"PUT k %b\n" % PAGE * 200, b"OK\n" * 200
+    links = [blocked_client(box, server) for _ in range(8)]
+    with concurrent.futures.ThreadPoolExecutor(len(links)) as pool:
+        assert all(pool.map(lambda link: finishes(link, requests, answers), links))
+
+
+def test_one_thread_may_send_on_several_connections_before_it_reads(box):
+    server = start_server(box, 1, http=0, read_ahead_max="64MiB")
+    links = [blocked_client(box, server) for _ in range(3)]
+    for link in links:
+        link.sendall(b"PUT k %b\n" % PAGE)
+    eventually(lambda: server.metrics()["received_bytes_total"] == 3 * len(BLOCKING + b"PUT k %b\n" % PAGE))
+    assert all(finishes(link, b"", b"OK\n") for link in links)
+
+
+@pytest.mark.ci
+def test_a_client_that_waits_for_space_outlasts_the_timeouts_of_others(box):
+    server = start_server(box, 1, threads=2, read_ahead_max="24MiB", write_timeout="2s")
+    requests, answers = pipeline_of(20)
+    for _ in range(2):
+        send_until_blocked(blocked_client(box, server), requests * 2)
+    assert finishes(blocked_client(box, server), requests, answers)
+
+
+@pytest.mark.ci
+def test_a_client_waits_for_space_as_long_as_another_reads(box):
+    server = start_server(box, 1, threads=2, read_ahead_max="8MiB", write_timeout="2s")
+    reader = blocked_client(box, server)
+    send_until_blocked(reader, b"GET page\n" * 4 * MIB)
+    waiter, requests = blocked_client(box, server), b"PUT k %b\n" % PAGE * 70
+    rest = send_until_blocked(waiter, requests)
+    for timeouts in 1, 2:  # so much time passes
+        blocked_client(box, server)
+        eventually(lambda: reader.recv(MIB) and server.log.text.count("deadline_progress"), timeouts.__le__)
+    reader.close()
+    assert finishes(waiter, rest, b"OK\n" * 70)
+
+
+@pytest.mark.parametrize("phase, limit_mib, flags, expected_mib", [
+    (1, 4096, {"threads": 2}, 256),
+    (1, 316, {"threads": 2}, 100),
+    (1, 316, {"threads": 2, "memory_max": "150MiB"}, 30),
+    (1, 336, {"threads": 2, "memory_max": "1GiB"}, 10),
+    (1, 316, {"threads": 2, "read_ahead_max": "256MiB"}, 256),
+    (2, 348, {"threads": 2}, 100),
+    (5, 712, {}, 200)])
+def test_only_the_default_of_the_budget_follows_the_memory_that_is_left(box, phase, limit_mib, flags, expected_mib):
+    server = start_server(box, phase, wrapper=under_address_limit(limit_mib), **flags)
+    assert int(server.log.shows(r"event=listening .*read_ahead_max=(\d+)")[1]) == expected_mib * MIB
+
+
+def test_a_budget_beyond_the_memory_does_not_end_the_server(box):
+    server = start_server(box, 1, wrapper=under_address_limit(170), threads=2, read_ahead_max="1GiB")
+    requests, answers = pipeline_of(50)
+    first, *others = [blocked_client(box, server) for _ in range(4)]
+    first.sendall(requests)
+    assert any([send_until_blocked(link, requests) for link in others])
+    assert server.tell("PUT long " + "x" * MIB) == ["OK"]
+    assert finishes(first, b"", answers)
 
 
 @pytest.mark.ci

@@ -6,6 +6,7 @@
 #include "common/core/check.h"
 #include "common/os/disk/directory_owner.h"
 #include "common/os/process/descriptor.h"
+#include "common/os/process/limits/memory_limit.h"
 #include "common/os/process/limits/processors.h"
 #include "common/os/sockets/announced_address.h"
 
@@ -19,6 +20,25 @@ std::uint32_t default_threads(Phase phase) {
   const int descriptors_each = phase == Phase::sockets ? 6 : 6 + 3;
   const auto affordable = static_cast<std::uint32_t>(descriptors_end() / 4 / descriptors_each);
   return std::clamp(std::min(usable_processors(), affordable), 1U, threads_max);
+}
+
+/// The threads that the server will run, about.
+std::size_t expected_threads(Phase phase, const ServerFlags& flags) {
+  constexpr std::size_t replica_threads = 14;
+  if (phase >= Phase::two_phase) {
+    return replica_threads;
+  }
+  return std::size_t{flags.threads} * (phase == Phase::rpc ? 3 : 1);
+}
+
+/// Read-ahead may take a third of the memory that a full store leaves. The rest is for the program,
+/// its answers and the kernel's buffers.
+std::uint64_t affordable_read_ahead_bytes(Phase phase, const ServerFlags& flags) {
+  constexpr std::uint64_t least_share = 32;  // a store need not ever reach --memory-max
+  const std::uint64_t memory = usable_memory_bytes(expected_threads(phase, flags));
+  const std::uint64_t store = std::min(flags.memory_max.value, memory);
+  const std::uint64_t rounding = std::min(store / 5 * 2, memory - store);  // by the allocator
+  return std::max((memory - store - rounding) / 3, memory / least_share);
 }
 
 void add_log_flags(Flags& flags, Phase phase, ServerFlags& target) {
@@ -123,7 +143,7 @@ void add_announce_flag(Flags& flags, ServerFlags& target) {
   });
 }
 
-void add_limit_flags(Flags& flags, ServerFlags& target) {
+void add_limit_flags(Flags& flags, Phase phase, ServerFlags& target) {
   flags.topic("Limits and timeouts");
   flags.add("--memory-max", target.memory_max,
             "of the store: beyond it writes are refused, and deletes go on; 0: no limit");
@@ -131,7 +151,14 @@ void add_limit_flags(Flags& flags, ServerFlags& target) {
             "of the latest changes, for watchers and subscribers that are behind");
   flags.add("--read-ahead-max", target.read_ahead_max,
             "of requests that wait while their clients read no answers: for all connections, and "
-            "64 MiB for one; 0: none");
+            "64 MiB for one; 0: none; by default less under a limit of memory");
+  flags.finally([&flags, phase, &target] {
+    if (!flags.was_given("--read-ahead-max")) {
+      std::uint64_t& bytes = target.read_ahead_max.value;
+      bytes = std::min(bytes, affordable_read_ahead_bytes(phase, target));
+    }
+    return std::string{};
+  });
 }
 
 void add_replica_flags(Flags& flags, Phase phase, const std::vector<std::string>& roles,
@@ -258,7 +285,7 @@ void add_server_flags(Flags& flags, Phase phase, ServerFlags& target,
         return why;
       },
       "instead of serving: sends SIGHUP to that server, waits, and fails if it refuses its files");
-  add_limit_flags(flags, target);
+  add_limit_flags(flags, phase, target);
   flags.topic("Other ports");
   flags.add_value(
       "--notify-keyspace-events", "LETTERS", "",

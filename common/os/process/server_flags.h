@@ -57,7 +57,7 @@ struct ServerFlags {
 
   std::uint32_t reload_pid = 0;  // not 0: call request_reload() instead of serving
 
-  ByteCount read_ahead_max{256 * 1024 * 1024};
+  ByteCount read_ahead_max{256 * 1024 * 1024};  // parse() fits this default to the memory
 
   bool has_port_argument = false;  // as in `phase1_server 32000`
 
