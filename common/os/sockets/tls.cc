@@ -324,8 +324,8 @@ Result<std::shared_ptr<ssl::context>> choose_tls(const TlsFiles& files, TlsSide 
   }
   const ContextState* const state = state_of_context(*shared);
   if (state == nullptr || !holds_in(files, state->files, side)) {
-    return Error{std::string{"the options tls and "} +
-                 (side == TlsSide::server ? "credentials" : "tls_context") +
+    const std::string other = side == TlsSide::server ? "credentials" : "tls_context";
+    return Error{"the options tls and " + other +
                  " have different settings for TLS: give them in only one"};
   }
   return shared;
