@@ -32,7 +32,10 @@ packages_of() {
       ;;
     package) echo "dpkg-dev file" ;;
     gateway) echo "libgrpc++-dev libprotozero-dev etcd-server etcd-client" ;;
-    bench) echo "memcached redis-server redis-tools etcd-server zookeeper python3 python3-redis nodejs npm php-cli php-predis ruby-redis valgrind" ;;
+    bench)
+      echo "memcached redis-server redis-tools etcd-server zookeeper python3 python3-redis nodejs npm php-cli php-predis ruby-redis valgrind"
+      echo "strace python3-grpcio"
+      ;;
     bench_rpc)
       echo "libgrpc++-dev libprotobuf-dev protobuf-compiler-grpc libthrift-dev thrift-compiler"
       echo "libcapnp-dev capnproto"

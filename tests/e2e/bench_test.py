@@ -24,7 +24,7 @@ pytestmark = [pytest.mark.deep, pytest.mark.busy(cores=2)]
 
 RUN = ROOT / "tools/bench/run.py"
 PEERS = ("redis-server", "redis-benchmark", "redis-cli", "memcached", "env", "node", "ruby", "php")
-TOOLS = ("cc", "as", "ld", "valgrind", "vgdb")  # of the groups counts and syncs
+TOOLS = ("cc", "as", "ld", "valgrind", "vgdb")  # of the groups counts, syncs and overload
 GROUPS_AT_ONCE = 4  # clusters mostly wait for their elections
 RUNS_ALONE = "sentinel"  # beside three other groups, node-redis can take over 30 s to load and connect
 RUN_TIMEOUT_S = 300
@@ -54,6 +54,8 @@ GROUPS = {
     "backup": (3, ["backup, s N N N", "restore of 3 and their start, s N N N", "catch-up of a new member, s N N N"]),
     "lifetime": (5, ["p99.9 across a snapshot, ms N", "Restart, large / small N", "| Raft, ratio of the two | N",
                      "skipped etcd:"]),
+    "overload": (18, ["capacity, writes a second N", "phase 3, 10 times: successful / capacity N", "skipped etcd:",
+                      "| Raft, 0.5 | N | N | N | N | N |", "wrote"]),
     "rpc": (3, ["asio N", "pool N", "asleep N", "ours N", "skipped the RPC peers:"]),
     "pipelines": (5, ["Processor time, us a command ours baseline ours*8 baseline*8 redis", "ours / redis, INCR",
                       "ours*8 / ours, SET", "ours / baseline, HSET", "ours*8 / baseline*8, SADD",

@@ -17,7 +17,8 @@ from collections.abc import Callable
 from pathlib import Path
 
 from benchmarks import (backup, baseline, clients, commands, counts, defaults, durable, failover, gateway, lifetime,
-                        machine, memory, pages, pipelines, replicas, rpc, sentinel, sockets, syncs, wait, watch)
+                        machine, memory, overload, pages, pipelines, replicas, rpc, sentinel, sockets, syncs, wait,
+                        watch)
 from benchmarks.bench import QUICK, ROOT, Bench, Settings
 from benchmarks.processes import Failure
 from benchmarks.tables import PUBLISHED_GROUPS
@@ -45,6 +46,7 @@ GROUPS: dict[str, Callable[[Bench], None]] = {
     "counts": counts.counts,
     "syncs": syncs.syncs,
     "durable": durable.durable,
+    "overload": overload.overload,
     "pipelines": pipelines.pipelines,
     "baseline": baseline.baseline,
 }
@@ -92,7 +94,7 @@ def parse_flags() -> argparse.Namespace:
          help="our programs (build/bin); the RPC peers are in DIR/../peers, and the data goes to DIR/../bench")
     flag("--baseline", type=Path, metavar="DIR",
          help="the programs of another version, whose servers take turns with ours in the groups counts, syncs, "
-              "durable, writes, paced, failover, log, memory, lifetime, pipelines and baseline")
+              "durable, writes, paced, failover, log, memory, lifetime, overload, pipelines and baseline")
     flag("--quick", action="store_true", help="tiny times and sizes: shows that all runs, but the figures mean nothing")
     flag("--publish", action="store_true",
          help="waits for a quiet machine, measures all that the docs and the README show, and writes it there; "

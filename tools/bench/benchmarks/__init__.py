@@ -1,7 +1,7 @@
 """The benchmarks of `make bench`. The entry point is tools/bench/run.py.
 
 The groups are in sockets, clients, memory, rpc, replicas, wait, failover, watch, gateway, sentinel, commands,
-backup, lifetime, counts, syncs, durable, defaults, pipelines and baseline. They share these modules:
+backup, lifetime, counts, syncs, durable, defaults, overload, pipelines and baseline. They share these modules:
 
     bench       one run: its settings, programs, cores and scratch folder
     processes   starts programs, and ends them however the run ends

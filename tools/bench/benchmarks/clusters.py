@@ -46,6 +46,7 @@ class Cluster(abc.ABC):
     """One system. It has members only inside running()."""
     dialect: str  # as bench_peer and bench_first_write name it
     has_reads = True
+    first_write_timeout = "1s"  # of each attempt, while the members start
 
     def __init__(self, bench: Bench, name: str, size: int = REPLICAS) -> None:
         self.bench = bench
@@ -122,7 +123,7 @@ class Cluster(abc.ABC):
         return self.bench.start(f"member {node}", self._prepare(node, ports, self.bench.folder / str(node)))
 
     def _wait_for_write(self) -> None:
-        self.first_write("--patience", "1s")
+        self.first_write("--patience", self.first_write_timeout)
 
     def _repeat_one_write(self, client: Command = ()) -> None:
         """For protocols that bench_first_write does not speak. bench_peer fails if its fill does."""
@@ -252,14 +253,16 @@ class Bare(Cluster):
 class Etcd(Cluster):
     dialect = "etcd"
 
-    def __init__(self, bench: Bench, name: str, size: int = REPLICAS, tuning: Command = ()) -> None:
+    def __init__(self, bench: Bench, name: str, size: int = REPLICAS, tuning: Command = (),
+                 launcher: Command = ()) -> None:
         super().__init__(bench, name, size)
         self.tuning = tuning
+        self.launcher = launcher
 
     def _prepare(self, node: int, ports: dict[int, Ports], data: Path) -> Command:
         client_url, peer_url = f"http://{HOST}:{ports[node].client}", f"http://{HOST}:{ports[node].peer}"
         members = ",".join(f"n{other}=http://{HOST}:{each.peer}" for other, each in ports.items())
-        return ["etcd", "--name", f"n{node}", "--data-dir", data, "--log-level", "error",
+        return [*self.launcher, "etcd", "--name", f"n{node}", "--data-dir", data, "--log-level", "error",
                 "--listen-client-urls", client_url, "--advertise-client-urls", client_url,
                 "--listen-peer-urls", peer_url, "--initial-advertise-peer-urls", peer_url,
                 "--initial-cluster", members, "--initial-cluster-state", "new", *self.tuning]
@@ -328,10 +331,14 @@ def phase_name(phase: int, syncs: bool = True, is_baseline: bool = False) -> str
     return f"{'baseline' if is_baseline else 'phase'} {phase}{'' if syncs else '*'}"
 
 
+def is_built(bench: Bench, phase: int) -> bool:
+    """If not, the report says that the phase is skipped."""
+    return bench.has(Peer(phase_name(phase), (str(bench.programs / f"phase{phase}_server"),)), remedy="make")
+
+
 def our_clusters(bench: Bench, *phases: int, syncs: bool = True) -> list[Cluster]:
     """Those whose server is built."""
-    return [Quintet(bench, phase, syncs) for phase in phases
-            if bench.has(Peer(phase_name(phase), (str(bench.programs / f"phase{phase}_server"),)), remedy="make")]
+    return [Quintet(bench, phase, syncs) for phase in phases if is_built(bench, phase)]
 
 
 def default_clusters(bench: Bench, *phases: int, size: int = REPLICAS) -> list[Cluster]:

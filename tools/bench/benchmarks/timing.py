@@ -1,4 +1,5 @@
 """Gives a server's syncs a fixed length, and slows its clocks, by the preloaded library timing.c."""
+import os
 import struct
 import time
 from pathlib import Path
@@ -7,6 +8,7 @@ from .bench import Bench, Peer
 from .processes import Command
 
 COMPILER = Peer("the C compiler", ("cc",))
+STRACE = Peer("strace", ("strace",))
 SLOWDOWN = struct.Struct("qq")  # as in timing.c
 NEVER_NS = 2**63 - 1
 
@@ -28,3 +30,13 @@ class Timing:
             for since_ns in (NEVER_NS, time.monotonic_ns()):  # a server must see the factor first
                 file.seek(0)
                 file.write(SLOWDOWN.pack(since_ns, factor))
+
+
+def strace_launcher(sync_us: int) -> Command:
+    """Gives syncs a fixed length in a Go program such as etcd, whose system calls no preloaded library sees.
+
+    strace stops a new thread at every system call, until the thread makes a traced one. So it also traces
+    sigaltstack(), with which each of Go's threads begins. With --daemonize, the server keeps the started process's ID.
+    """
+    return ["strace", "--daemonize", "--follow-forks", "--seccomp-bpf", "--output", os.devnull,
+            "--trace=fdatasync,sigaltstack", f"--inject=fdatasync:retval=0:delay_exit={sync_us}"]
