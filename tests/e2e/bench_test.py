@@ -55,7 +55,7 @@ GROUPS = {
     "lifetime": (5, ["p99.9 across a snapshot, ms N", "Restart, large / small N", "| Raft, ratio of the two | N",
                      "skipped etcd:"]),
     "overload": (18, ["capacity, writes a second N", "phase 3, 10 times: successful / capacity N", "skipped etcd:",
-                      "| Raft, 0.5 | N | N | N | N | N |", "wrote"]),
+                      "| Raft | N | N / N / N |", "wrote"]),
     "rpc": (3, ["asio N", "pool N", "asleep N", "ours N", "skipped the RPC peers:"]),
     "pipelines": (5, ["Processor time, us a command ours baseline ours*8 baseline*8 redis", "ours / redis, INCR",
                       "ours*8 / ours, SET", "ours / baseline, HSET", "ours*8 / baseline*8, SADD",
