@@ -16,6 +16,7 @@
 #include "tools/judge/round_player.h"
 #include "tools/judge/router.h"
 #include "tools/judge/services.h"
+#include "tools/judge/start_gate.h"
 #include "tools/judge/verdict.h"
 
 namespace kv::judge {
@@ -52,8 +53,9 @@ class JudgedRun {
         random_(options.seed),
         router_(loop, random_.fork(), std::bind_front(&JudgedRun::arrive, this)),
         programs_(loop, guard, log, router_, options.programs,
-                  {.printed = std::bind_front(&JudgedRun::route, this),
-                   .failed = std::bind_front(&JudgedRun::fail, this)}),
+                  {.printed = std::bind_front(&JudgedRun::on_printed, this),
+                   .failed = std::bind_front(&JudgedRun::fail, this),
+                   .started = std::bind_front(&JudgedRun::on_started, this)}),
         player_(loop, programs_, std::bind_front(&JudgedRun::find_role, this), random_.next()),
         services_(random_.fork()),
         clients_(programs_.size(), options.rate, random_.fork()),
@@ -91,6 +93,8 @@ class JudgedRun {
   void find_role(const std::string& role, const std::function<void(NodeId)>& found);
   void fail(const Error& error);
 
+  void on_started(NodeId node);
+  Result<> on_printed(NodeId from, const maelstrom::Message& message, std::string_view line);
   Result<> route(NodeId from, const maelstrom::Message& message, std::string_view line);
   Result<> take_answer(NodeId from, const maelstrom::Message& answer, std::uint64_t number);
   std::uint64_t log(NodeId from, NodeId to, const maelstrom::Message& message,
@@ -104,6 +108,7 @@ class JudgedRun {
   Random random_;
   Record record_;
   Router router_;
+  StartGate gate_;
   Programs programs_;
   cluster::FaultPlayer player_;
   Services services_;
@@ -298,6 +303,21 @@ void JudgedRun::find_role(const std::string& role, const std::function<void(Node
 
 // --- messages ------------------------------------------------------------------------------------
 
+void JudgedRun::on_started(NodeId node) {
+  gate_.close(node);
+}
+
+/// A node that asks a service during its `init` gets that answer before the messages that waited.
+Result<> JudgedRun::on_printed(NodeId from, const maelstrom::Message& message,
+                               std::string_view line) {
+  const std::vector<Router::Letter> waited = gate_.open(from);
+  Result<> routed = route(from, message, line);
+  for (const Router::Letter& letter : waited) {
+    arrive(letter);
+  }
+  return routed;
+}
+
 /// The pipe says who sends it: a node may forward a request with the client's `src`.
 Result<> JudgedRun::route(NodeId from, const maelstrom::Message& message, std::string_view line) {
   if (const auto peer = number_after('n', message.dest); peer && *peer < programs_.size()) {
@@ -394,7 +414,9 @@ std::uint64_t JudgedRun::give(NodeId to, const maelstrom::Message& message) {
 }
 
 void JudgedRun::arrive(const Router::Letter& letter) {
-  if (programs_.give(letter.link.to, letter.line)) {
+  if (gate_.is_closed(letter.link.to)) {
+    gate_.keep(letter);
+  } else if (programs_.give(letter.link.to, letter.line)) {
     record_.messages.arrived(letter.number, host::run_now());
   }
 }

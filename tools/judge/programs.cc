@@ -107,6 +107,7 @@ void Programs::start(Node& node) {
     has_failed_to_launch_ = true;
     return fail(node_name(node.id) + " did not start: " + launched.error().message);
   }
+  events_.started(node.id);
   boost::json::array names;
   for (const NodeId each : members()) {
     names.emplace_back(node_name(each));
@@ -339,7 +340,8 @@ std::string Programs::output_so_far(const Node& node) const {
     return fmt::format("Its output ends with line {}: {}", node.lines, node.last_line);
   }
   return node.process->is_ending() ? "It ended before line 1 of its output."
-                                   : "Line 1 of its output is missing: flush after each line.";
+                                   : "Line 1 of its output is missing: either the program starts "
+                                     "too slowly, or it does not flush after each line.";
 }
 
 }  // namespace kv::judge

@@ -51,6 +51,8 @@ class Programs final : public cluster::FaultTarget {
     std::function<Result<>(NodeId, const maelstrom::Message&, std::string_view line)> printed;
     /// Called once at most. After it, no message is passed on.
     std::function<void(const Error&)> failed;
+    /// A new process gets its `init`. The node's last process has printed all its lines.
+    std::function<void(NodeId)> started = [](NodeId) {};
   };
 
   Programs(sockets::EventLoop& loop, cluster::ProcessGuard& guard, host::Log& log,
