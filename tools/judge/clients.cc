@@ -17,6 +17,8 @@ constexpr std::int64_t adapted_rate_least = 25;
 constexpr std::string_view swapped_key = "99999";
 /// The clients write shorter ones, so the rest of a longer value proves nothing more.
 constexpr std::size_t value_bytes_kept = 100;
+/// A test writes fewer values. A number beyond them is rather garbage than old data.
+constexpr std::uint64_t recognized_values = 20'000;
 constexpr std::uint64_t keys_written_at_once = 2;
 constexpr std::uint64_t weight_of_a_key = 24;
 constexpr std::uint64_t weight_of_a_success = 3;  // besides 1 for the attempt
@@ -66,9 +68,13 @@ maelstrom::Message Request::message() const {
   return {.src = client_name(operation.client), .dest = node_name(node), .body = std::move(body)};
 }
 
-Clients::Clients(std::uint32_t nodes, std::uint32_t rate, Random random)
-    : nodes_(nodes), random_(random), rate_max_(rate), rate_(rate) {
-  check(nodes > 0 && rate > 0);
+Clients::Clients(std::uint32_t nodes, std::uint32_t rate, Random random, std::uint32_t value_block)
+    : nodes_(nodes),
+      random_(random),
+      rate_max_(rate),
+      rate_(rate),
+      next_value_(first_value + value_block * values_per_block) {
+  check(nodes > 0 && rate > 0 && value_block < value_blocks);
   for (std::uint32_t node = 1; node <= nodes; ++node) {
     clients_.push_back({.habit = Habit::reads, .node = {node}, .name = ++names_});
     clients_.push_back({.habit = Habit::writes, .node = {node}, .name = ++names_});
@@ -77,6 +83,14 @@ Clients::Clients(std::uint32_t nodes, std::uint32_t rate, Random random)
     clients_.push_back(
         {.habit = i == 0 ? Habit::swaps : Habit::roams, .node = {i % nodes + 1}, .name = ++names_});
   }
+}
+
+bool Clients::is_of_another_run(std::string_view value, std::uint32_t own_block) {
+  const std::uint64_t number = wire::integer_of<std::uint64_t>(value).value_or(0);
+  const std::uint64_t block = number / values_per_block;
+  const std::uint64_t offset = number % values_per_block;
+  return block != own_block && block < value_blocks && offset >= first_value &&
+         offset < first_value + recognized_values;
 }
 
 void Clients::adapt_to(Duration election) {
@@ -124,9 +138,7 @@ std::vector<Request*> Clients::begin_burst(Duration now, NodeId node, std::size_
   const std::string key = take_own_key();
   std::vector<Request*> begun;
   while (begun.size() < std::min<std::size_t>(writes, rate_max_)) {
-    begun.push_back(begin_once(
-        now, node,
-        {.verb = Verb::put, .key = key, .value = std::to_string(first_value + values_++)}));
+    begun.push_back(begin_once(now, node, {.verb = Verb::put, .key = key, .value = take_value()}));
   }
   return begun;
 }
@@ -158,7 +170,7 @@ sim::Operation Clients::swap_of_latest() {
   const auto seen = last_seen_.find(latest_key());
   return {.verb = Verb::compare_and_set,
           .key = latest_key(),
-          .value = std::to_string(first_value + values_++),
+          .value = take_value(),
           .expected = seen == last_seen_.end() ? "0" : seen->second};
 }
 
@@ -248,9 +260,7 @@ sim::Operation Clients::draw_put() {
   }
   const std::uint64_t key = first_key_ + random_.below(keys_written_at_once);
   used_keys_.insert(key);
-  return {.verb = Verb::put,
-          .key = std::to_string(key),
-          .value = std::to_string(first_value + values_++)};
+  return {.verb = Verb::put, .key = std::to_string(key), .value = take_value()};
 }
 
 void Clients::take_new_keys() {
@@ -271,7 +281,7 @@ sim::Operation Clients::next_swap() {
   const bool is_to_zero = seen && seen.mapped() != "0" && !has_swapped_zero_;
   return {.verb = seen ? Verb::compare_and_set : Verb::put,
           .key = std::string{swapped_key},
-          .value = std::to_string(is_to_zero ? 0 : first_value + values_++),
+          .value = is_to_zero ? "0" : take_value(),
           .expected = seen ? seen.mapped() : ""};
 }
 

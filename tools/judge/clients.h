@@ -15,6 +15,7 @@
 #include <map>
 #include <set>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -45,11 +46,18 @@ class Clients {
   static constexpr Duration stalled_timeout = std::chrono::seconds{3};
   /// High enough not to be mistaken for a term or an index in a node's messages.
   static constexpr std::uint64_t first_value = 100'001;
+  /// Each run of a grade writes the values of another block, so that data of an earlier run shows.
+  /// Block 0 begins at first_value. All values fit into a signed integer of 32 bits.
+  static constexpr std::uint32_t value_blocks = 2000;
+  static constexpr std::uint64_t values_per_block = 1'000'000;
   /// Below sim::pending_max, so that the checker can take late answers to all.
   static constexpr std::size_t burst_writes = 80;
 
   /// Together they send at most about `rate` requests a second.
-  Clients(std::uint32_t nodes, std::uint32_t rate, Random random);
+  Clients(std::uint32_t nodes, std::uint32_t rate, Random random, std::uint32_t value_block = 0);
+
+  /// Whether `value` is one of the first values of another block than `own_block`.
+  static bool is_of_another_run(std::string_view value, std::uint32_t own_block);
 
   /// `election` is how long the program takes to go on after a fault.
   void adapt_to(Duration election);
@@ -110,6 +118,7 @@ class Clients {
   void end_request(Client& client, Duration now, bool has_failed);
   sim::Operation draw(Habit habit);
   sim::Operation draw_put();
+  std::string take_value() { return std::to_string(next_value_++); }
   std::string take_own_key();
   sim::Operation next_swap();
   sim::Operation swap_of_latest();
@@ -128,7 +137,7 @@ class Clients {
   std::uint64_t names_ = 0;
   std::deque<Request> requests_;
   std::map<std::pair<std::uint64_t, std::int64_t>, Request*> open_;  // by client and msg_id
-  std::uint64_t values_ = 0;
+  std::uint64_t next_value_;
   std::uint64_t first_key_ = 0;         // of those that are written now
   std::uint64_t writes_weight_ = 0;     // since first_key_ has moved on
   std::vector<std::uint64_t> written_;  // the key of each acknowledged write

@@ -58,15 +58,15 @@ class JudgedRun {
                    .started = std::bind_front(&JudgedRun::on_started, this)}),
         player_(loop, programs_, std::bind_front(&JudgedRun::find_role, this), random_.next()),
         services_(random_.fork()),
-        clients_(programs_.size(), options.rate, random_.fork()),
+        clients_(programs_.size(), options.rate, random_.fork(), options.value_block),
         rounds_(options.test != nullptr
                     ? Rounds{programs_.size(), options.test->plan(), random_.fork()}
                     : Rounds{programs_.size(), options.kills, random_.fork()},
                 programs_.size(), router_, clients_, record_, actions()),
         tick_(loop, [this] { tick(); }) {
     if (options.test != nullptr) {
-      test_.emplace(*options.test, programs_.members(), options.progress_within, rounds_, clients_,
-                    record_, actions());
+      test_.emplace(*options.test, programs_.members(), options.progress_within, router_, rounds_,
+                    clients_, record_, actions());
     }
   }
 
@@ -130,6 +130,7 @@ class JudgedRun {
 Record JudgedRun::play() {
   record_.began = last_tick_ = host::run_now();
   record_.began_at = host::wall_now();
+  record_.value_block = options_.value_block;
   programs_.note(Level::info, wire::LogFields{}
                                   .add("event", "cluster_started")
                                   .add("replicas", programs_.size())
@@ -374,6 +375,9 @@ Result<> JudgedRun::take_answer(NodeId from, const maelstrom::Message& answer,
   }
   Request& request = **taken;
   request.answer_message = number;
+  if (request.operation.result <= Status::conflict) {
+    router_.note_served(from);
+  }
   const Instant called = record_.instant_of(request.operation.call);
   if (!record_.faults.empty() && called >= record_.faults.front().at) {
     tested_.add(request.operation);

@@ -29,6 +29,7 @@ struct RunOptions {
   /// Of a grade. It replaces the warm-up, the rounds and the last reads, and allows no services.
   const TestRun* test = nullptr;
   Duration progress_within = std::chrono::seconds{15};
+  std::uint32_t value_block = 0;  // see Clients::value_blocks
 };
 
 /// For the first acknowledged writes, and for the last reads.

@@ -30,6 +30,7 @@ struct Standstill {
   Verb needed = Verb::put;
   Duration since{};    // from the start of the run
   Duration stalled{};  // the machine, since then
+  Duration limit{};    // the time that the group was given
 };
 
 struct Record {
@@ -48,6 +49,8 @@ struct Record {
   bool has_stood_still = false;            // without faults; then no further round was played
   std::set<std::string> stalled_rounds{};  // the names of those in which a majority stood still
   bool is_aborted = false;  // the failure is a signal or the machine's, and not the program's
+
+  std::uint32_t value_block = 0;  // see Clients::value_blocks
 
   // Of a graded test:
   std::optional<Standstill> standstill{};

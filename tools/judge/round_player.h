@@ -57,6 +57,8 @@ class RoundPlayer {
   bool stands_still(Instant now) const;
   /// The stage has waited for writes as long as it may, or for `limit`.
   bool waits_in_vain(Instant now, Duration limit) const;
+  /// The latest stage expects no writes of these nodes. They are a minority if the stage waits.
+  const std::vector<NodeId>& apart() const { return apart_; }
   /// In the latest round, the nodes have campaigned, led and sent as its stages needed.
   bool has_set_up() const { return has_set_up_; }
   Duration election() const;

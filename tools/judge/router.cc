@@ -31,9 +31,19 @@ void Router::send(Letter letter) {
   if (fate.repeated) {
     post(now + *fate.repeated, letter);
   }
-  if (!fate.lost) {
-    post(now + fate.delay, std::move(letter));
+  if (fate.lost) {
+    return;
   }
+  if (letter.link.from != letter.link.to) {
+    latest_.push_front(letter.link);
+    latest_.resize(std::min(latest_.size(), latest_max));
+  }
+  post(now + fate.delay, std::move(letter));
+}
+
+void Router::note_served(NodeId node) {
+  served_.push_front(node);
+  served_.resize(std::min(served_.size(), latest_max));
 }
 
 void Router::post(Instant due, Letter letter) {
@@ -52,10 +62,6 @@ void Router::deliver() {
   while (!under_way_.empty() && under_way_.begin()->first <= now) {
     const Letter letter = std::move(under_way_.extract(under_way_.begin()).mapped());
     under_way_bytes_ -= letter.line.size();
-    if (letter.link.from != letter.link.to) {
-      latest_.push_front(letter.link);
-      latest_.resize(std::min(latest_.size(), latest_max));
-    }
     arrive_(letter);
   }
   if (!under_way_.empty()) {
@@ -115,29 +121,32 @@ void Router::recall(NodeId from) {
   });
 }
 
-/// A follower that forwards requests sends much, but only to one node. So a node's second busiest
+/// A follower that forwards requests talks much, but only with one node. So a node's second busiest
 /// link decides.
+std::vector<NodeId> Router::leader_first(std::vector<NodeId> nodes) const {
+  std::map<NodeId, std::pair<std::ptrdiff_t, std::ptrdiff_t>> scores;
+  for (const NodeId node : nodes) {
+    std::vector<std::ptrdiff_t> counts{0};
+    for (const NodeId peer : nodes) {
+      counts.push_back(std::ranges::count(latest_, sim::Link{node, peer}) +
+                       std::ranges::count(latest_, sim::Link{peer, node}));
+    }
+    std::ranges::sort(counts, std::greater{});
+    scores[node] = {counts[1], std::ranges::count(served_, node)};
+  }
+  std::ranges::stable_sort(nodes, std::greater{}, [&scores](NodeId node) { return scores[node]; });
+  return nodes;
+}
+
 NodeId Router::busiest(const std::vector<NodeId>& apart) const {
-  std::map<NodeId, std::map<NodeId, std::size_t>> counts;
+  std::set<NodeId> seen{served_.begin(), served_.end()};
   for (const sim::Link& link : latest_) {
-    if (std::ranges::count(apart, link.from) == 0 && std::ranges::count(apart, link.to) == 0) {
-      ++counts[link.from][link.to];
-    }
+    seen.insert({link.from, link.to});
   }
-  NodeId leader{1};
-  std::pair<std::size_t, std::size_t> most;
-  for (const auto& [from, links] : counts) {
-    std::vector<std::size_t> sorted{0};
-    for (const auto& [to, count] : links) {
-      sorted.push_back(count);
-    }
-    std::ranges::sort(sorted, std::greater{});
-    if (const std::pair score{sorted[1], sorted[0]}; score > most) {
-      most = score;
-      leader = from;
-    }
+  for (const NodeId node : apart) {
+    seen.erase(node);
   }
-  return leader;
+  return seen.empty() ? NodeId{1} : leader_first({seen.begin(), seen.end()}).front();
 }
 
 }  // namespace kv::judge

@@ -35,8 +35,13 @@ class Router final : public cluster::FaultyLinks {
   Router(sockets::EventLoop& loop, Random random, std::function<void(const Letter&)> arrive);
 
   void send(Letter letter);
-  /// The node that has lately sent the most to several others. That is the leader, if there is one.
-  /// The nodes of `apart` don't count.
+  /// The node has answered a client's request, and not with a refusal.
+  void note_served(NodeId node);
+  /// Sorts `nodes` by their latest messages to each other, so that the leader comes first, if there
+  /// is one. The leader talks with several nodes, in either direction. Among equals, the leader is
+  /// the node that has served the most clients.
+  std::vector<NodeId> leader_first(std::vector<NodeId> nodes) const;
+  /// The first of leader_first(). The nodes of `apart` don't count.
   NodeId busiest(const std::vector<NodeId>& apart = {}) const;
 
   /// From now on the messages of this link wait, even if it is cut.
@@ -74,7 +79,8 @@ class Router final : public cluster::FaultyLinks {
   std::set<sim::Link> holding_;
   std::map<sim::Link, std::vector<Letter>> held_;
   std::size_t under_way_bytes_ = 0;  // with the held ones
-  std::deque<sim::Link> latest_;     // of the messages that arrived
+  std::deque<sim::Link> latest_;     // of the messages that the network has let pass
+  std::deque<NodeId> served_;        // the senders of the latest answers
   sockets::Alarm alarm_;
 };
 

@@ -70,7 +70,7 @@ void ProgressCheck::try_next_node(Duration now) {
     tried_in_vain_.insert(open_->node);
   }
   if (asked_after >= limit_ && tried_in_vain_.size() == group_.size()) {
-    standstill_ = {group_, needed_, since_, stalled_};
+    standstill_ = {group_, needed_, since_, stalled_, limit_};
   }
   open_ = nullptr;
   has_written_here_ = false;

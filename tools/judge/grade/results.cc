@@ -75,11 +75,12 @@ std::string sent_text(const Record& record, const Standstill& standstill) {
                      error);
 }
 
-std::string standstill_text(const Record& record, Duration limit) {
+std::string standstill_text(const Record& record) {
   const Standstill& standstill = record.standstill.value();
   return fmt::format("{}{} were connected for {:g} s, and {} {}",
                      record.faults.empty() ? "Without any fault, " : "",
-                     names_in_prose(standstill.group), std::chrono::duration<double>{limit}.count(),
+                     names_in_prose(standstill.group),
+                     std::chrono::duration<double>{standstill.limit}.count(),
                      unserved_text(record, standstill), sent_text(record, standstill));
 }
 
@@ -121,7 +122,7 @@ TestResult result_of(const GradedTest& test, const Record& record, const Verdict
                         std::chrono::duration<double>{record.standstill->stalled}.count())};
   }
   if (record.standstill) {
-    return {test.name, Outcome::failed, standstill_text(record, progress_within)};
+    return {test.name, Outcome::failed, standstill_text(record)};
   }
   if (verdict.kind == sim::Verdict::cannot_tell) {
     return {test.name, Outcome::undecided, verdict.sentence};

@@ -8,41 +8,18 @@ namespace {
 /// Some bugs need luck, so a fast program begins further passes of the rounds during this time.
 constexpr Duration passes_begin_within = std::chrono::seconds{3};
 constexpr Duration slow_election = std::chrono::milliseconds{600};
-constexpr std::size_t ranked_messages_max = 400;
-
-/// A follower talks much, but only with one node. So a node's second busiest link decides. Unlike
-/// Router::busiest(), this also finds a leader that only receives requests, or only serves them.
-Nodes leader_first(Nodes nodes, const MessageLog& messages) {
-  std::vector links(nodes.size() + 1, std::vector<std::size_t>(nodes.size() + 1));
-  std::vector<std::size_t> served(nodes.size() + 1);
-  const auto& all = messages.all();
-  for (std::size_t i = all.size() - std::min(all.size(), ranked_messages_max); i < all.size();
-       ++i) {
-    const std::uint32_t from = all[i].from.value;
-    const std::uint32_t to = all[i].to.value;
-    if (to == 0) {
-      served[from] += all[i].type == "error" ? 0U : 1U;
-    } else if (from != 0 && from != to) {
-      ++links[from][to];
-      ++links[to][from];
-    }
-  }
-  for (std::vector<std::size_t>& counts : links) {
-    std::ranges::sort(counts, std::greater{});
-  }
-  std::ranges::sort(nodes, std::greater{}, [&](NodeId node) {
-    return std::pair{links[node.value][1], served[node.value]};
-  });
-  return nodes;
-}
+/// Where only one node can win, a right Raft without pre-votes may need so many elections.
+constexpr int elections_allowed = 20;
 
 }  // namespace
 
-TestPlayer::TestPlayer(TestRun run, Nodes nodes, Duration progress_within, RoundPlayer& rounds,
-                       Clients& clients, Record& record, RoundPlayer::Actions actions)
+TestPlayer::TestPlayer(TestRun run, Nodes nodes, Duration progress_within, Router& router,
+                       RoundPlayer& rounds, Clients& clients, Record& record,
+                       RoundPlayer::Actions actions)
     : run_(std::move(run)),
       nodes_(std::move(nodes)),
       progress_within_(progress_within),
+      router_(router),
       rounds_(rounds),
       clients_(clients),
       record_(record),
@@ -61,7 +38,7 @@ bool TestPlayer::next_step() {
   check_.reset();
   began_ = never;
   if (++step_ == run_.warm_up.size() && run_.steps) {
-    steps_ = joined(steps_, run_.steps(leader_first(nodes_, record_.messages)));
+    steps_ = joined(steps_, run_.steps(router_.leader_first(nodes_)));
   }
   if (step_ == steps_.size()) {
     return false;
@@ -77,7 +54,11 @@ void TestPlayer::begin_step(Instant now) {
   writes_ = 0;
   clients_.avoid(goal == TestStep::Goal::load_all ? Nodes{} : stage.apart);
   if (goal == TestStep::Goal::progress) {
-    check_.emplace(clients_, without(nodes_, stage.apart), demand, progress_within_, time);
+    const auto elections =
+        std::chrono::ceil<std::chrono::seconds>(elections_allowed * rounds_.election());
+    check_.emplace(
+        clients_, without(nodes_, stage.apart), demand,
+        demand.few_can_win && elections > progress_within_ ? elections : progress_within_, time);
   } else if (goal == TestStep::Goal::load_all) {
     for (const NodeId node : stage.apart) {
       actions_.send({clients_.begin_read(time, node)});
@@ -104,7 +85,7 @@ bool TestPlayer::play_step(Instant now, Duration stall) {
 
 bool TestPlayer::play_rounds(Instant now) {
   if (rounds_.waits_in_vain(now, progress_within_)) {
-    return end_rounds("the round waited in vain for writes");
+    return end_vain_round();
   }
   rounds_.go_on(now, /*nodes_are_ready=*/true);
   if (rounds_.is_in_round()) {
@@ -121,7 +102,7 @@ bool TestPlayer::play_rounds(Instant now) {
   record_.has_chosen_leader |= latest == Rounds::Kind::choice && rounds_.has_set_up();
   if (rounds_begun_ > run_.preparation.size()) {
     const std::size_t played = rounds_begun_ - run_.preparation.size();
-    has_played_round_ |= latest != Rounds::Kind::election && rounds_.has_set_up();
+    note_played_round();
     const bool is_late =
         played % run_.rounds.size() == 0 && (is_slow || now - began_ > passes_begin_within);
     if (is_late || rounds_begun_ == plan.size() || is_refuted(clients_)) {
@@ -137,6 +118,30 @@ bool TestPlayer::play_rounds(Instant now) {
   ++rounds_begun_;
   rounds_.begin_round(now);
   return true;
+}
+
+/// A right program may stand still while the judge loses or holds its messages. So the next step
+/// keeps only the partition, and demands progress of the majority.
+bool TestPlayer::end_vain_round() {
+  note_played_round();
+  const Nodes apart = rounds_.apart();
+  const Nodes others = without(nodes_, apart);
+  Stage stage{.words = "the round has waited in vain for writes: end all faults", .apart = apart};
+  if (!apart.empty()) {
+    stage.words += ", but keep " + names_of(apart) + " cut off";
+    stage.faults = {partition_into({apart, others})};
+  }
+  router_.deliver_held(joined(links_of(apart, apart), links_of(others, others)));
+  steps_.insert(steps_.begin() + static_cast<std::ptrdiff_t>(step_) + 1,
+                {TestStep::Goal::progress, std::move(stage), {.few_can_win = true}});
+  return end_rounds("the round waited in vain for writes");
+}
+
+/// A round of the preparation, or a mere election, does not count.
+void TestPlayer::note_played_round() {
+  has_played_round_ |= rounds_begun_ > run_.preparation.size() &&
+                       run_.plan()[rounds_begun_ - 1] != Rounds::Kind::election &&
+                       rounds_.has_set_up();
 }
 
 /// `why` counts only if no round was played.

@@ -12,8 +12,8 @@ namespace kv::judge {
 class TestPlayer {
  public:
   /// `rounds` has the plan of `run`.
-  TestPlayer(TestRun run, Nodes nodes, Duration progress_within, RoundPlayer& rounds,
-             Clients& clients, Record& record, RoundPlayer::Actions actions);
+  TestPlayer(TestRun run, Nodes nodes, Duration progress_within, Router& router,
+             RoundPlayer& rounds, Clients& clients, Record& record, RoundPlayer::Actions actions);
 
   /// Call it often, but not while a node starts. `stall` is how long the machine has stalled since
   /// the last call. False when the test has its answer.
@@ -30,11 +30,14 @@ class TestPlayer {
   /// These return whether the step continues.
   bool play_step(Instant now, Duration stall);
   bool play_rounds(Instant now);
+  bool end_vain_round();
   bool end_rounds(std::string_view why);
+  void note_played_round();
 
   const TestRun run_;
   const Nodes nodes_;
   const Duration progress_within_;
+  Router& router_;
   RoundPlayer& rounds_;
   Clients& clients_;
   Record& record_;

@@ -89,8 +89,9 @@ TestSteps healed(const Nodes& order) {
   Stage last = split_off(minority_at(order, 0), order);
   last.words += " instead";
   return joined(survive(split),
-                {progress_in(Stage::calm()), progress_in(split_off(minority_at(order, 1), order)),
-                 progress_in(last)});
+                {progress_in(Stage::calm()),
+                 progress_in(split_off(minority_at(order, 1), order), {.few_can_win = true}),
+                 progress_in(last, {.few_can_win = true})});
 }
 
 TestSteps lossy_network(const Nodes&) {
@@ -107,8 +108,8 @@ TestSteps restart_one(const Nodes& order) {
   kill.keeps_faults = true;
   Stage after = split_off(minority_at(order, 1), order);
   after.words = "restart " + node_name(order[0]) + ", and " + after.words + " instead";
-  return {progress_in(before), load_in(unchanged(before)), load_in(kill, 20ms), progress_in(after),
-          progress_in(Stage::calm())};
+  return {progress_in(before), load_in(unchanged(before)), load_in(kill, 20ms),
+          progress_in(after, {.few_can_win = true}), progress_in(Stage::calm())};
 }
 
 /// Twice, because a node must also keep what it has recovered.

@@ -16,6 +16,7 @@ struct Demand {
   bool is_alone = false;            // from the start, only a single client asks
   bool swaps = false;               // a cas follows the write
   std::uint64_t keys = UINT64_MAX;  // then they read so many of the latest keys
+  bool few_can_win = false;         // some logs are behind, so a slow program gets more time
 };
 
 struct TestStep {
