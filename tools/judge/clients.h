@@ -56,6 +56,8 @@ class Clients {
   /// Together they send at most about `rate` requests a second.
   Clients(std::uint32_t nodes, std::uint32_t rate, Random random, std::uint32_t value_block = 0);
 
+  /// Never block 0, which a single run without a grade has.
+  static std::uint32_t block_after(std::uint32_t block) { return block % (value_blocks - 1) + 1; }
   /// Whether `value` is one of the first values of another block than `own_block`.
   static bool is_of_another_run(std::string_view value, std::uint32_t own_block);
 

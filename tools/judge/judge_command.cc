@@ -1,20 +1,14 @@
 #include "tools/judge/judge_command.h"
 
-#include <fcntl.h>
-#include <sys/file.h>
-
 #include <algorithm>
-#include <cerrno>
 #include <csignal>
-#include <cstring>
 #include <filesystem>
-#include <fstream>
+#include <functional>
+#include <set>
 #include <span>
 #include <sstream>
 #include <variant>
 
-#include "common/os/clock.h"
-#include "common/os/disk/file_system_errors.h"
 #include "common/os/disk/whole_file.h"
 #include "common/os/flags.h"
 #include "common/os/process/interrupts.h"
@@ -24,18 +18,11 @@
 #include "common/wire/text_encoding.h"
 #include "tools/cluster/find_program.h"
 #include "tools/judge/excerpt.h"
-#include "tools/judge/grade/results.h"
-#include "tools/judge/judged_run.h"
-#include "tools/judge/orphans.h"
-#include "tools/judge/run_files.h"
-#include "tools/logs/compare/close_up.h"
-#include "tools/logs/compare/compare_command.h"
-#include "tools/logs/compare/run_finder.h"
+#include "tools/judge/grade/grader.h"
+#include "tools/judge/run_folder.h"
 
 namespace kv::tools {
 namespace {
-
-namespace fs = std::filesystem;
 
 constexpr const char* program = "quintet judge";
 constexpr int exit_cannot_tell = 2;
@@ -44,8 +31,6 @@ constexpr std::uint64_t seconds_default = 40;
 constexpr host::Range seconds_range{.least = 1, .most = 600};
 constexpr Duration progress_within_least = std::chrono::seconds{1};
 constexpr Duration progress_within_max = std::chrono::minutes{10};
-constexpr int test_repetitions_max = 2;
-constexpr const char* results_file = "results.json";
 
 struct Settings {
   judge::RunOptions run{.programs = {.program = {}, .arguments = {}, .dir = "logs/judge"}};
@@ -58,9 +43,10 @@ struct Settings {
   std::string unchecked;  // lines for the user, about the scenario
   bool grades = false;
   bool lists = false;
-  std::string only;
+  std::string only;  // names with commas between them
   std::optional<Duration> progress_within;
   std::vector<judge::GradedTest> tests;
+  std::optional<Error> missing_program;  // a grade still has results then
 };
 
 std::string unchecked_expectations(std::string_view scenario) {
@@ -101,6 +87,25 @@ Result<> read_scenario(Settings& settings) {
   return {};
 }
 
+/// Leaves the tests that --only names, in their usual order. Returns the error, or the empty
+/// string.
+std::string keep_named_tests(Settings& settings) {
+  const auto all = judge::graded_tests(settings.run.programs.nodes, /*kills=*/true);
+  std::set<std::string, std::less<>> names;
+  std::istringstream list{settings.only + ","};
+  for (std::string name; std::getline(list, name, ',');) {
+    if (std::ranges::count(all, name, &judge::GradedTest::name) == 0) {
+      return "--only: there is no test '" + name + "'; --grade --list prints the names";
+    }
+    if (std::ranges::count(settings.tests, name, &judge::GradedTest::name) == 0) {
+      return "--only " + name + " needs --kills";
+    }
+    names.insert(name);
+  }
+  std::erase_if(settings.tests, [&names](const auto& test) { return !names.contains(test.name); });
+  return {};
+}
+
 /// Returns the error, or the empty string.
 std::string choose_tests(Settings& settings) {
   if (!settings.grades) {
@@ -108,9 +113,13 @@ std::string choose_tests(Settings& settings) {
     return needs_grade ? "--only, --list and --progress-within are for a grade: add --grade" : "";
   }
   judge::RunOptions& run = settings.run;
-  if (settings.seconds != 0 || settings.until_wrong || !settings.scenario.empty()) {
-    return "--seconds, --scenario and --until-wrong don't go with --grade: each test has its own "
-           "faults, and ends when it has its answer";
+  if (settings.seconds != 0 || !settings.scenario.empty()) {
+    return "--seconds and --scenario don't go with --grade: each test has its own faults, and ends "
+           "when it has its answer";
+  }
+  if (settings.until_wrong && settings.only.empty()) {
+    return "--grade and --until-wrong don't go with each other unless --only names the tests to "
+           "repeat";
   }
   if (run.programs.nodes < judge::graded_nodes_least) {
     return "--grade needs --nodes 3 or more, so that a majority can lose a node";
@@ -119,22 +128,16 @@ std::string choose_tests(Settings& settings) {
   if (run.progress_within < progress_within_least || run.progress_within > progress_within_max) {
     return "--progress-within must be from 1s to 10m";
   }
-  const auto is_left_out = [&settings](const judge::GradedTest& test) {
-    return !settings.only.empty() && test.name != settings.only;
-  };
-  if (std::ranges::all_of(judge::graded_tests(run.programs.nodes, /*kills=*/true), is_left_out)) {
-    return "--only: there is no test '" + settings.only + "'; --grade --list prints the names";
-  }
   settings.tests = judge::graded_tests(run.programs.nodes, run.kills);
-  std::erase_if(settings.tests, is_left_out);
-  return settings.tests.empty() ? "--only " + settings.only + " needs --kills" : "";
+  return settings.only.empty() ? "" : keep_named_tests(settings);
 }
 
 /// Returns the error, or the empty string.
 std::string complete(Settings& settings) {
   judge::RunOptions& run = settings.run;
   if ((settings.command.empty() && !settings.lists) || !settings.before_dashes.empty()) {
-    return "name the program after `--`: quintet judge -- python3 mine.py";
+    return std::string{"name the program after `--`: quintet judge -- python3 mine.py"} +
+           (settings.only.empty() ? "" : "; put commas between the names of --only");
   }
   if (settings.lists) {
     return {};
@@ -142,13 +145,10 @@ std::string complete(Settings& settings) {
   Result<std::string> path = find_program(settings.command.front());
   if (!path) {
     std::error_code unknown;
-    // A program that did not compile must not inherit the points of the last one.
-    const fs::path dir = run.programs.dir;
-    if (settings.grades && fs::exists(dir / logs::judge_lock_file, unknown)) {
-      fs::remove(dir / results_file, unknown);
-    }
     const bool is_a_file = std::filesystem::is_regular_file(settings.command.front(), unknown);
-    return path.error().message + (is_a_file ? "; for a script, name its interpreter first" : "");
+    settings.missing_program = Error{
+        path.error().message + (is_a_file ? "; for a script, name its interpreter first" : "")};
+    return settings.grades ? "" : settings.missing_program->message;
   }
   run.programs.program = std::move(*path);
   run.programs.arguments.assign(settings.command.begin() + 1, settings.command.end());
@@ -166,107 +166,6 @@ std::string complete(Settings& settings) {
   return read ? "" : read.error().message;
 }
 
-/// Removes the files of the last run. The folder is ours while the descriptor is open.
-Result<host::Descriptor> claim_folder(const fs::path& dir) {
-  std::error_code failure;
-  fs::create_directories(dir, failure);
-  if (!failure && !fs::is_empty(dir, failure) &&
-      !fs::exists(dir / logs::judge_lock_file, failure)) {
-    return Error{dir.string() + " has other files: give an empty folder as --dir"};
-  }
-  host::Descriptor lock{
-      ::open((dir / logs::judge_lock_file).c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0644)};
-  if (!lock.open()) {
-    return Error{dir.string() + ": " + (failure ? failure.message() : std::strerror(errno))};
-  }
-  if (::flock(lock.number(), LOCK_EX | LOCK_NB) != 0) {
-    const std::error_code error = host::lock_error(errno);
-    return Error{error == std::errc::operation_would_block
-                     ? "another judge runs in " + dir.string() + ": give another --dir"
-                     : dir.string() + ": " + error.message()};
-  }
-  std::vector<std::string> names{"data",          "cluster.log",
-                                 "history.jsonl", "messages.txt",
-                                 "report.html",   std::string{logs::proof_steps_file}};
-  names.emplace_back(judge::Programs::bad_line_file);
-  names.insert(names.end(), {"report.txt", results_file});
-  for (std::uint32_t node = 0; node < sim::nodes_max; ++node) {
-    names.push_back("n" + std::to_string(node) + ".err");
-  }
-  for (const std::string& name : names) {
-    if (fs::remove_all(dir / name, failure); failure) {
-      return Error{(dir / name).string() + ": " + failure.message()};
-    }
-  }
-  return lock;
-}
-
-Result<judge::Record> play(const judge::RunOptions& options) {
-  const judge::Orphans orphans;
-  const auto guard = cluster::ProcessGuard::start("");
-  if (!guard) {
-    return guard.error();
-  }
-  const auto loop = sockets::EventLoop::open();
-  if (!loop) {
-    return loop.error();
-  }
-  const auto log = host::Log::open(
-      {.path = options.programs.dir + "/cluster.log", .context = "process=cluster"});
-  if (!log) {
-    return log.error();
-  }
-  return judge::run_judged(**loop, **guard, **log, options);
-}
-
-Result<> append_to(const fs::path& path, const std::string& text) {
-  std::ofstream file{path, std::ios::app};
-  file << text << std::flush;
-  return file ? Result<>{} : Error{path.string() + ": cannot be written: " + std::strerror(errno)};
-}
-
-/// The runs of `make demo` that lie beside it, and then the folder itself.
-std::vector<std::string> folders_to_compare(const fs::path& dir) {
-  std::vector<std::string> folders;
-  std::error_code unknown;
-  for (const auto& entry : fs::directory_iterator{dir / "..", unknown}) {
-    const std::string name = entry.path().filename();
-    if ((name.starts_with("phase") || name == "etcd") &&
-        fs::exists(entry.path() / "history.jsonl", unknown) &&
-        !fs::equivalent(entry.path(), dir, unknown)) {
-      folders.push_back(entry.path().lexically_normal());
-    }
-  }
-  std::ranges::sort(folders, {}, [](const std::string& each) {
-    return std::pair{each.ends_with("etcd"), each};
-  });
-  folders.push_back(dir);
-  return folders;
-}
-
-/// Returns a line that names the report.
-Result<std::string> write_files(const judge::Programs::Options& programs,
-                                const judge::Record& record, const judge::Verdict& verdict) {
-  const fs::path dir = programs.dir;
-  Result<> written = append_to(dir / "history.jsonl", history_text(record));
-  written = written ? append_to(dir / "messages.txt", messages_text(record)) : written;
-  if (written && verdict.wrong != nullptr) {
-    written = append_to(dir / logs::proof_steps_file, proof_steps_text(record, verdict));
-  }
-  if (written && verdict.kind == sim::Verdict::cannot_tell) {
-    written = append_to(dir / "cluster.log", doubt_line(verdict));
-  }
-  const fs::path report = dir / (record.requests.empty() ? "report.txt" : "report.html");
-  if (written && record.requests.empty()) {
-    written = append_to(report, verdict.sentence + "\n" + record.remarks);
-  } else if (written) {
-    const Result<JudgedRuns> runs = read_groups(folders_to_compare(dir));
-    written =
-        runs ? write_report(report, *runs, subject_of(record, verdict, programs)) : runs.error();
-  }
-  return written ? Result<std::string>{"The report: " + report.string() + "\n"} : written.error();
-}
-
 int fail(const Error& error) {
   host::print_error({program, ": ", error.message});
   return exit_cannot_tell;
@@ -274,19 +173,19 @@ int fail(const Error& error) {
 
 int run(const Settings& settings) {
   const judge::RunOptions& options = settings.run;
-  const Result<host::Descriptor> lock = claim_folder(options.programs.dir);
+  const Result<host::Descriptor> lock = judge::claim_folder(options.programs.dir);
   if (!lock) {
     return fail(lock.error());
   }
-  Result<judge::Record> record = play(options);
+  Result<judge::Record> record = play_in_folder(options);
   if (!record) {
     return fail(record.error());
   }
   record->remarks += settings.unchecked;
   const judge::Verdict verdict = verdict_of(*record, "history.jsonl");
-  Result<> done = host::print_now(verdict.sentence + "\n" + verdict.proof + record->remarks);
+  Result<> done = host::print_now(verdict.sentence + "\n" + details_text(*record, verdict));
   const Result<std::string> where =
-      done ? write_files(options.programs, *record, verdict) : done.error();
+      done ? write_run_files(options.programs, *record, verdict) : done.error();
   done = where ? host::print_now(*where) : where.error();
   if (!done) {
     return fail(done.error());
@@ -296,19 +195,27 @@ int run(const Settings& settings) {
                                                           : exit_cannot_tell;
 }
 
-/// The folder keeps the files of the last run.
-int run_until_wrong(Settings& settings) {
-  judge::RunOptions& options = settings.run;
+/// `play` gets a seed, and returns the exit status. The folder keeps the files of the last run.
+int repeat_until_wrong(std::uint64_t seed, const std::function<int(std::uint64_t)>& play) {
   for (std::uint64_t number = 1;; ++number) {
     const std::string line =
-        "Run " + std::to_string(number) + " has --seed " + std::to_string(options.seed);
+        "Run " + std::to_string(number) + " has --seed " + std::to_string(seed);
     host::print_warning({line});
-    if (const int status = run(settings); status != 0) {
+    if (const int status = play(seed); status != 0) {
       const Result<> printed = host::print_now(line + ", and did not pass.\n");
       return printed ? status : fail(printed.error());
     }
-    options.seed = Random{options.seed}.next();
+    seed = Random{seed}.next();
   }
+}
+
+int run_until_wrong(Settings& settings) {
+  return repeat_until_wrong(settings.run.seed, [&settings](std::uint64_t seed) {
+    settings.run.seed = seed;
+    const int status = run(settings);
+    settings.run.value_block = judge::Clients::block_after(settings.run.value_block);
+    return status;
+  });
 }
 
 int list_tests(const Settings& settings) {
@@ -320,73 +227,22 @@ int list_tests(const Settings& settings) {
   return printed ? 0 : fail(printed.error());
 }
 
-/// A failure's result ends with the line that names its report.
-Result<judge::TestResult> play_once(const judge::GradedTest& test,
-                                    const judge::RunOptions& options) {
-  const Result<host::Descriptor> lock = claim_folder(options.programs.dir);
-  const Result<judge::Record> record = lock ? play(options) : lock.error();
-  if (!record || record->is_aborted) {
-    return record ? record->failure.value() : record.error();
-  }
-  judge::Verdict verdict = verdict_of_answers(*record, "history.jsonl");
-  judge::TestResult result = result_of(test, *record, verdict, options.progress_within);
-  if (verdict.wrong == nullptr && (record->failure || record->standstill)) {
-    verdict = {.sentence = result.reason};
-  }
-  const Result<std::string> where = write_files(options.programs, *record, verdict);
-  if (where && result.outcome == judge::Outcome::failed) {
-    result.reason += "\n" + verdict.proof + record->remarks + latest_faults_text(*record) + *where;
-  }
-  return where ? Result<judge::TestResult>{result} : where.error();
-}
-
-/// The test's folder keeps the files of its last run.
-Result<judge::TestResult> play_test(const judge::GradedTest& test, judge::RunOptions options) {
-  options.programs.dir = fs::path{options.programs.dir} / test.name;
-  options.programs.may_be_silent = true;
-  int repetitions = 0;
-  for (auto run = test.runs.begin();;) {
-    options.test = &*run;
-    Result<judge::TestResult> result = play_once(test, options);
-    if (result && result->outcome == judge::Outcome::undecided &&
-        repetitions++ < test_repetitions_max) {
-      host::print_warning({"Repeating ", test.name, ": ", result->reason});
-    } else if (!result || result->outcome != judge::Outcome::passed || ++run == test.runs.end()) {
-      return result;
-    }
-  }
-}
-
-/// The results are saved after each test, so they are valid even if the judge is killed.
-int run_grade(Settings& settings, std::span<const char* const> arguments) {
+int run_grade(const Settings& settings, std::span<const char* const> arguments) {
   const sim::Interrupts interrupts;  // a signal between two runs ends the next one
-  const Instant began = host::run_now();
-  const std::string path = fs::path{settings.run.programs.dir} / results_file;
-  judge::TestResults results;
-  for (const judge::GradedTest& test : settings.tests) {
-    results.push_back({test.name});
+  judge::Grader grader{settings.run, settings.tests, arguments};
+  if (settings.missing_program) {
+    const Result<> saved =
+        grader.fail_all("the program is missing, so perhaps it did not compile: " +
+                        settings.missing_program->message);
+    const int status = fail(*settings.missing_program);
+    return saved ? status : fail(saved.error());
   }
-  const Result<host::Descriptor> lock = claim_folder(settings.run.programs.dir);
-  Result<> done = lock ? save_results(path, results, {}) : lock.error();
-  // It marks a judge's folder. Otherwise `quintet compare` joins the tests' histories into one.
-  done = done ? append_to(settings.run.programs.dir + "/history.jsonl", "") : done;
-  for (std::size_t i = 0; done && i < results.size(); ++i) {
-    if (std::ranges::any_of(results, &judge::TestResult::rules_out_pre_votes)) {
-      std::erase(settings.tests[i].runs.front().preparation, judge::Rounds::Kind::choice);
-    }
-    const Result<judge::TestResult> result = play_test(settings.tests[i], settings.run);
-    if (!result) {
-      return fail({"the grade is incomplete: " + result.error().message});
-    }
-    results[i] = *result;
-    if (result->outcome == judge::Outcome::failed) {
-      results[i].reason += judge::repetition_text(arguments, result->name, settings.run.seed);
-    }
-    done = save_results(path, results, host::run_now() - began);
-    done = done ? host::print_now(result_text(results[i])) : done;
-  }
-  done = done ? host::print_now(summary_text(results) + "The results: " + path + "\n") : done;
-  return done ? exit_status_of(results) : fail(done.error());
+  const auto grade = [&grader](std::uint64_t seed) {
+    const Result<int> status = grader.grade(seed);
+    return status ? *status : fail(status.error());
+  };
+  return settings.until_wrong ? repeat_until_wrong(settings.run.seed, grade)
+                              : grade(settings.run.seed);
 }
 
 void add_grade_flags(host::Flags& flags, Settings& settings) {
@@ -394,7 +250,7 @@ void add_grade_flags(host::Flags& flags, Settings& settings) {
   flags.add_switch("--grade", settings.grades,
                    "play named tests that also demand progress, and write results.json; exits "
                    "with 1 if a test fails, 2 if the grade is incomplete");
-  flags.add("--only", settings.only, "play only this test, and print its faults", "NAME");
+  flags.add("--only", settings.only, "play only these tests, and print their faults", "NAME,...");
   flags.add_switch("--list", settings.lists, "print the names of the tests");
   flags.add_value(
       "--progress-within", "TIME", "15s",
@@ -426,7 +282,8 @@ int judge_command(int argc, const char* const* argv) {
       },
       "from the start until the faults end, 1 to 600; without it, a slow program gets more time");
   flags.add_switch("--until-wrong", settings.until_wrong,
-                   "repeat the run with new seeds until one does not pass, and print its seed");
+                   "repeat the run, or the tests of --only, with new seeds until one does not "
+                   "pass, and print its seed");
   flags.topic("Load and faults");
   flags.add("--rate", options.rate, {.least = 10, .most = 2000}, "requests a second, at most");
   flags.add_switch("--kills", options.kills,

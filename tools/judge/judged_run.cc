@@ -13,6 +13,7 @@
 #include "tools/judge/excerpt.h"
 #include "tools/judge/grade/test_player.h"
 #include "tools/judge/names.h"
+#include "tools/judge/raft/findings.h"
 #include "tools/judge/round_player.h"
 #include "tools/judge/router.h"
 #include "tools/judge/services.h"
@@ -52,10 +53,12 @@ class JudgedRun {
         options_(options),
         random_(options.seed),
         router_(loop, random_.fork(), std::bind_front(&JudgedRun::arrive, this)),
+        trace_(options.programs.nodes),
         programs_(loop, guard, log, router_, options.programs,
                   {.printed = std::bind_front(&JudgedRun::on_printed, this),
                    .failed = std::bind_front(&JudgedRun::fail, this),
-                   .started = std::bind_front(&JudgedRun::on_started, this)}),
+                   .started = std::bind_front(&JudgedRun::on_started, this),
+                   .wiped = [this] { trace_.end(); }}),
         player_(loop, programs_, std::bind_front(&JudgedRun::find_role, this), random_.next()),
         services_(random_.fork()),
         clients_(programs_.size(), options.rate, random_.fork(), options.value_block),
@@ -109,6 +112,7 @@ class JudgedRun {
   Record record_;
   Router router_;
   StartGate gate_;
+  RaftTrace trace_;
   Programs programs_;
   cluster::FaultPlayer player_;
   Services services_;
@@ -150,6 +154,8 @@ Record JudgedRun::play() {
                                   .add("bytes_sent", peer_bytes_)
                                   .text());
   record_.remarks = programs_.remarks();
+  record_.findings = findings_text(trace_);
+  record_.leaders = leaders_text(trace_);
   record_.is_aborted |= programs_.has_failed_to_launch();
   record_.failure = mix_up_ ? mix_up_ : record_.failure;
   record_.requests.assign(clients_.requests().begin(), clients_.requests().end());
@@ -306,6 +312,7 @@ void JudgedRun::find_role(const std::string& role, const std::function<void(Node
 
 void JudgedRun::on_started(NodeId node) {
   gate_.close(node);
+  trace_.on_started(node);
 }
 
 /// A node that asks a service during its `init` gets that answer before the messages that waited.
@@ -324,6 +331,8 @@ Result<> JudgedRun::route(NodeId from, const maelstrom::Message& message, std::s
   if (const auto peer = number_after('n', message.dest); peer && *peer < programs_.size()) {
     const NodeId to{static_cast<std::uint32_t>(*peer) + 1};
     const std::uint64_t number = log(from, to, message, line);
+    trace_.on_printed(number, record_.messages.all().back().sent - record_.began, from, to,
+                      message);
     ++peer_messages_;
     peer_bytes_ += line.size() + 1;
     router_.send({number,
@@ -422,6 +431,7 @@ void JudgedRun::arrive(const Router::Letter& letter) {
     gate_.keep(letter);
   } else if (programs_.give(letter.link.to, letter.line)) {
     record_.messages.arrived(letter.number, host::run_now());
+    trace_.on_delivered(letter.number);
   }
 }
 

@@ -204,6 +204,7 @@ Result<> Programs::resume(NodeId id) {
 }
 
 Result<> Programs::wipe(NodeId node) {
+  events_.wiped();
   std::error_code failure;
   fs::remove_all(data_folder(node), failure);
   return failure ? Error{data_folder(node) + ": " + failure.message()} : Result<>{};

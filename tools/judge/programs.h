@@ -53,6 +53,8 @@ class Programs final : public cluster::FaultTarget {
     std::function<void(const Error&)> failed;
     /// A new process gets its `init`. The node's last process has printed all its lines.
     std::function<void(NodeId)> started = [](NodeId) {};
+    /// A node has lost its folder.
+    std::function<void()> wiped = [] {};
   };
 
   Programs(sockets::EventLoop& loop, cluster::ProcessGuard& guard, host::Log& log,

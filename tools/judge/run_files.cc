@@ -179,7 +179,7 @@ logs::ReportSubject subject_of(const Record& record, const Verdict& verdict,
   for (const std::string& argument : programs.arguments) {
     command += " " + argument;
   }
-  const std::string said = verdict.sentence + "\n" + verdict.proof + record.remarks;
+  const std::string said = verdict.sentence + "\n" + details_text(record, verdict);
   const std::size_t title_bytes = std::min(said.find('\n'), said.find(". "));
   const auto began = record.began_at.time_since_epoch();
   return {.folder = programs.dir,

@@ -189,6 +189,10 @@ Verdict verdict_of(const Record& record, const std::string& history_file) {
   return verdict;
 }
 
+std::string details_text(const Record& record, const Verdict& verdict) {
+  return verdict.proof + record.findings + record.remarks;
+}
+
 bool is_refuted(const Clients& clients) {
   return sim::check_history(clients.history(), quick_check).verdict ==
          sim::Verdict::not_linearizable;

@@ -6,9 +6,9 @@
 #include <cstdio>
 #include <cstring>
 #include <fstream>
+#include <span>
 #include <sstream>
 
-#include "common/core/text/shell_word.h"
 #include "tools/judge/excerpt.h"
 
 namespace kv::judge {
@@ -143,18 +143,8 @@ std::string latest_faults_text(const Record& record) {
   return text;
 }
 
-std::string repetition_text(std::span<const char* const> arguments, std::string_view name,
-                            std::uint64_t seed) {
-  std::string text = "Repeat it: " + shell_word(program_invocation_name) + " judge";
-  const auto dashes = std::ranges::find(arguments, std::string_view{"--"});
-  for (auto word = arguments.begin(); word != arguments.end(); ++word) {
-    if (word == dashes) {
-      text += text.find(" --only") == text.npos ? fmt::format(" --only {}", name) : "";
-      text += text.find(" --seed") == text.npos ? fmt::format(" --seed {}", seed) : "";
-    }
-    text += " " + shell_word(*word);
-  }
-  return text;
+std::string purpose_text(const GradedTest& test) {
+  return fmt::format("This test is designed to find {}.\n", test.finds);
 }
 
 std::string result_text(const TestResult& result) {

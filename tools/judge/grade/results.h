@@ -1,8 +1,6 @@
 // The results of a grade: their points, and their texts for the terminal and for Gradescope.
 #pragma once
 
-#include <span>
-
 #include "tools/judge/grade/tests.h"
 #include "tools/judge/verdict.h"
 
@@ -15,6 +13,7 @@ struct TestResult {
   Outcome outcome = Outcome::undecided;
   std::string reason = "the grade ended before this test did";  // further lines have details
   bool rules_out_pre_votes = false;
+  std::string findings{};  // of the test's latest run that had any; `reason` has them too
 };
 /// In the order of graded_tests().
 using TestResults = std::vector<TestResult>;
@@ -24,9 +23,8 @@ TestResult result_of(const GradedTest& test, const Record& record, const Verdict
                      Duration progress_within);
 /// Gradescope shows a student no files, so a failure tells its faults.
 std::string latest_faults_text(const Record& record);
-/// Names the command that repeats a test. `arguments` followed `quintet judge` in this grade.
-std::string repetition_text(std::span<const char* const> arguments, std::string_view name,
-                            std::uint64_t seed);
+/// A line that says which mistake the test is designed to find.
+std::string purpose_text(const GradedTest& test);
 
 /// One line, and the details indented below it.
 std::string result_text(const TestResult& result);

@@ -120,15 +120,16 @@ TestSteps restart_all(const Nodes& order) {
   return joined(once, once);
 }
 
-GradedTest round_test(std::string_view name, std::vector<Rounds::Kind> preparation,
-                      std::vector<Rounds::Kind> rounds, TestRun::Needs needs = {}) {
+GradedTest round_test(std::string_view name, std::string_view finds,
+                      std::vector<Rounds::Kind> preparation, std::vector<Rounds::Kind> rounds,
+                      TestRun::Needs needs = {}) {
   TestRun run = after_warm_up([](const Nodes&) {
     return TestSteps{{Goal::rounds}, progress_in({.words = "end all faults"})};
   });
   run.preparation = std::move(preparation);
   run.rounds = std::move(rounds);
   run.needs = needs;
-  return {name, "the program worked again after the faults", {std::move(run)}};
+  return {name, "the program worked again after the faults", finds, {std::move(run)}};
 }
 
 std::vector<GradedTest> round_tests(std::uint32_t nodes) {
@@ -136,25 +137,42 @@ std::vector<GradedTest> round_tests(std::uint32_t nodes) {
   using Needs = TestRun::Needs;
   const std::vector timed{Kind::election};
   const std::vector chosen{Kind::election, Kind::choice};
-  return {round_test("leader-in-minority", {}, std::vector(nodes - 1, Kind::minority)),
-          round_test("paused-leader", {}, {Kind::pause}),
-          round_test("stale-candidate", timed, {Kind::laggards}),
-          round_test("shifting-majority", timed, std::vector(4, Kind::shift)),
-          round_test("late-acks", {}, {Kind::late_acknowledgements}),
-          round_test("old-and-new-leader", chosen, {Kind::succession}, Needs::leader),
-          round_test("two-candidates", chosen, {Kind::rivals, Kind::race}),
-          round_test("late-campaign", chosen, {Kind::late_rival}, Needs::leader),
-          // After figure 8, only the leader has a right store. The election deposes it.
-          round_test("figure-8", chosen, {Kind::figure_8, Kind::election, Kind::figure_8},
-                     Needs::leader),
-          round_test("late-appends", timed, {Kind::late_appends}),
-          round_test("late-votes", chosen, {Kind::late_votes}),
-          round_test("leader-returns", chosen, {Kind::reinstate}, Needs::leader),
-          round_test("late-forwards", {}, {Kind::late_forwards}),
-          round_test("random-faults", {}, {Kind::shuffle, Kind::storm}),
-          round_test("odd-partitions", {}, std::vector(3, Kind::odd_partition)),
-          round_test("crossed-ballots", {}, joined(std::vector(4, Kind::duels), {Kind::shuffle}),
-                     Needs::no_leader)};
+  return {
+      round_test("leader-in-minority", "a commit without a majority", {},
+                 std::vector(nodes - 1, Kind::minority)),
+      round_test("paused-leader", "a deposed leader that reads from its own store", {},
+                 {Kind::pause}),
+      round_test("stale-candidate", "a vote for a shorter log, or an election without a majority",
+                 timed, {Kind::laggards}),
+      round_test("shifting-majority",
+                 "a new leader that does not repair logs, or adopt accepted values", timed,
+                 std::vector(4, Kind::shift)),
+      round_test("late-acks", "an acknowledgement that counts for later entries", {},
+                 {Kind::late_acknowledgements}),
+      round_test("old-and-new-leader", "a follower that obeys an old leader", chosen,
+                 {Kind::succession}, Needs::leader),
+      round_test("two-candidates", "two votes in one term, or equal ballots", chosen,
+                 {Kind::rivals, Kind::race}),
+      round_test("late-campaign", "a vote that is forgotten within its term", chosen,
+                 {Kind::late_rival}, Needs::leader),
+      // After figure 8, only the leader has a right store. The election deposes it.
+      round_test("figure-8", "an entry of an earlier term that is committed by counting replicas",
+                 chosen, {Kind::figure_8, Kind::election, Kind::figure_8}, Needs::leader),
+      round_test("late-appends", "a follower that truncates its log for an old message", timed,
+                 {Kind::late_appends}),
+      round_test("late-votes", "a vote or promise that counts in a later campaign", chosen,
+                 {Kind::late_votes}),
+      round_test("leader-returns",
+                 "a leader that trusts acknowledgements or state of its earlier term", chosen,
+                 {Kind::reinstate}, Needs::leader),
+      round_test("late-forwards", "a forwarded request that is applied twice, or after its refusal",
+                 {}, {Kind::late_forwards}),
+      round_test("random-faults", "an old message that counts as new", {},
+                 {Kind::shuffle, Kind::storm}),
+      round_test("odd-partitions", "a majority that is counted wrongly", {},
+                 std::vector(3, Kind::odd_partition)),
+      round_test("crossed-ballots", "an ignored promise, or a read that does not write back", {},
+                 joined(std::vector(4, Kind::duels), {Kind::shuffle}), Needs::no_leader)};
 }
 
 }  // namespace
@@ -171,20 +189,50 @@ std::vector<GradedTest> graded_tests(std::uint32_t nodes, bool kills) {
   const TestRun one{TestSteps(3, progress_in(unchanged(), {.is_alone = true, .swaps = true}))};
   const TestRun many{{progress_in(unchanged()), load_in(unchanged(), 2s),
                       progress_in(unchanged(), {.swaps = true})}};
-  const std::vector<GradedTest> tests = joined<GradedTest>(
-      {{"one-client", "one client's write, cas and read succeeded", {one}},
-       {"many-clients", "concurrent requests succeeded", {many}},
-       {"follower-down", "the others wrote, and read earlier writes", {lose_one(nodes - 1, kills)}},
-       {"leader-down", "the others wrote, and read earlier writes", {lose_one(0, kills)}},
-       {"any-minority-down", "the others worked without each node", lose_each(nodes, kills)},
-       {"majority-continues", "the larger side worked", {after_warm_up(majority_continues)}},
-       {"minority-waits", "the smaller side gave no wrong answer", {after_warm_up(minority_waits)}},
-       {"healed", "majorities with the former minority worked", {after_warm_up(healed)}},
-       {"lossy-network", "requests succeeded despite the loss", {after_warm_up(lossy_network)}}},
-      round_tests(nodes));
-  const std::vector<GradedTest> restarts{
-      {"restart-one", "no acknowledged write was lost", {after_warm_up(restart_one)}},
-      {"restart-all", "no acknowledged write was lost", {after_warm_up(restart_all)}}};
+  const std::vector<GradedTest> tests =
+      joined<GradedTest>({{"one-client",
+                           "one client's write, cas and read succeeded",
+                           "a write, cas or read that fails without any fault",
+                           {one}},
+                          {"many-clients",
+                           "concurrent requests succeeded",
+                           "nodes that disagree about the order of concurrent requests",
+                           {many}},
+                          {"follower-down",
+                           "the others wrote, and read earlier writes",
+                           "a write that waits for all nodes",
+                           {lose_one(nodes - 1, kills)}},
+                          {"leader-down",
+                           "the others wrote, and read earlier writes",
+                           "followers that elect no new leader, or lack its writes",
+                           {lose_one(0, kills)}},
+                          {"any-minority-down", "the others worked without each node",
+                           "a node without which the others can't work", lose_each(nodes, kills)},
+                          {"majority-continues",
+                           "the larger side worked",
+                           "a majority that stops in a partition",
+                           {after_warm_up(majority_continues)}},
+                          {"minority-waits",
+                           "the smaller side gave no wrong answer",
+                           "a minority that answers reads or writes",
+                           {after_warm_up(minority_waits)}},
+                          {"healed",
+                           "majorities with the former minority worked",
+                           "a node that does not catch up after a partition",
+                           {after_warm_up(healed)}},
+                          {"lossy-network",
+                           "requests succeeded despite the loss",
+                           "a lost message that is never sent again",
+                           {after_warm_up(lossy_network)}}},
+                         round_tests(nodes));
+  const std::vector<GradedTest> restarts{{"restart-one",
+                                          "no acknowledged write was lost",
+                                          "an acknowledged write that one node has not stored",
+                                          {after_warm_up(restart_one)}},
+                                         {"restart-all",
+                                          "no acknowledged write was lost",
+                                          "a log, term or vote that does not survive a restart",
+                                          {after_warm_up(restart_all)}}};
   return kills ? joined(tests, restarts) : tests;
 }
 

@@ -52,6 +52,7 @@ struct TestRun {
 struct GradedTest {
   std::string_view name;
   std::string_view shown;  // what a pass shows
+  std::string_view finds;  // follows "This test is designed to find"
   std::vector<TestRun> runs;
 };
 

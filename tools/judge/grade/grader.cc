@@ -1,0 +1,161 @@
+#include "tools/judge/grade/grader.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <cerrno>
+#include <filesystem>
+#include <utility>
+
+#include "common/core/text/shell_word.h"
+#include "common/os/clock.h"
+#include "common/os/process/server_process.h"
+#include "common/os/process/standard_output.h"
+#include "tools/judge/run_folder.h"
+
+namespace kv::judge {
+namespace {
+
+constexpr int test_repetitions_max = 2;
+constexpr std::string_view repetition_folder = "repeat";
+
+/// The command repeats one test in a folder of its own, so that it leaves the grade as it is.
+std::string repetition_text(std::span<const char* const> arguments, std::string_view name,
+                            std::uint64_t seed, const std::filesystem::path& dir) {
+  std::string text = "Repeat it: " + shell_word(program_invocation_name) + " judge";
+  auto word = arguments.begin();
+  for (; *word != std::string_view{"--"}; ++word) {
+    const std::string_view whole = *word;
+    const std::string_view flag = whole.substr(0, whole.find('='));
+    if (flag == "--only" || flag == "--seed" || flag == "--dir") {
+      word += flag == whole && word[1] != std::string_view{"--"} ? 1 : 0;  // its value
+    } else if (flag != "--until-wrong") {
+      text += " " + shell_word(*word);
+    }
+  }
+  text += fmt::format(" --only {} --seed {} --dir {}", name, seed, shell_word(dir.string()));
+  for (; word != arguments.end(); ++word) {
+    text += " " + shell_word(*word);
+  }
+  return text;
+}
+
+/// `earlier_findings` are those of the test's earlier runs, whose files this run replaces.
+Result<TestResult> play_once(const GradedTest& test, const RunOptions& options,
+                             const std::string& earlier_findings) {
+  const Result<host::Descriptor> lock = claim_folder(options.programs.dir);
+  Result<Record> record = lock ? play_in_folder(options) : lock.error();
+  if (!record || record->is_aborted) {
+    return record ? record->failure.value() : record.error();
+  }
+  Verdict verdict = verdict_of_answers(*record, "history.jsonl");
+  TestResult result = result_of(test, *record, verdict, options.progress_within);
+  if (verdict.wrong == nullptr && (record->failure || record->standstill)) {
+    verdict = {.sentence = result.reason};
+  }
+  result.findings = record->findings.empty() ? earlier_findings : record->findings;
+  if (record->findings.empty() && !earlier_findings.empty()) {
+    record->findings = "In an earlier run of this test:\n" + earlier_findings;
+  }
+  const bool has_failed = result.outcome == Outcome::failed;
+  if (has_failed) {
+    record->remarks = purpose_text(test) + record->leaders + record->remarks;
+  }
+  const Result<std::string> where = write_run_files(options.programs, *record, verdict);
+  if (!where) {
+    return where.error();
+  }
+  if (has_failed) {
+    result.reason += "\n" + details_text(*record, verdict) + latest_faults_text(*record) + *where;
+  } else if (!record->findings.empty()) {
+    result.reason += "\n" + record->findings + *where;
+  }
+  return result;
+}
+
+}  // namespace
+
+/// The first block of values does not depend on the seed. So a test that is repeated with its seed
+/// does not take the data of its last run for its own.
+Grader::Grader(RunOptions options, std::vector<GradedTest> tests,
+               std::span<const char* const> arguments)
+    : options_(std::move(options)),
+      tests_(std::move(tests)),
+      arguments_(arguments),
+      results_path_(std::filesystem::path{options_.programs.dir} / results_file) {
+  options_.programs.may_be_silent = true;
+  options_.value_block =
+      static_cast<std::uint32_t>(host::seed_or_drawn(std::nullopt) % Clients::value_blocks);
+}
+
+Result<host::Descriptor> Grader::begin(const TestResults& results) const {
+  Result<host::Descriptor> lock = claim_folder(options_.programs.dir);
+  Result<> done = lock ? save_results(results_path_, results, {}) : lock.error();
+  // It marks a judge's folder. Otherwise `quintet compare` joins the tests' histories into one.
+  done = done ? append_to(options_.programs.dir + "/history.jsonl", "") : done;
+  return done ? std::move(lock) : done.error();
+}
+
+Result<> Grader::fail_all(const std::string& reason) const {
+  TestResults results;
+  for (const GradedTest& test : tests_) {
+    results.push_back({test.name, Outcome::failed, reason + "\n" + purpose_text(test)});
+  }
+  const Result<host::Descriptor> lock = begin(results);
+  return lock ? Result<>{} : lock.error();
+}
+
+Result<int> Grader::grade(std::uint64_t seed) {
+  const Instant began = host::run_now();
+  options_.seed = seed;
+  std::filesystem::path repeat_in = options_.programs.dir;
+  if (tests_.size() > 1 || repeat_in.filename() != repetition_folder) {
+    repeat_in /= repetition_folder;
+  }
+  TestResults results;
+  for (const GradedTest& test : tests_) {
+    results.push_back({test.name});
+  }
+  const Result<host::Descriptor> lock = begin(results);
+  Result<> done = lock ? Result<>{} : lock.error();
+  for (std::size_t i = 0; done && i < results.size(); ++i) {
+    GradedTest test = tests_[i];
+    if (std::ranges::any_of(results, &TestResult::rules_out_pre_votes)) {
+      std::erase(test.runs.front().preparation, Rounds::Kind::choice);
+    }
+    const Result<TestResult> result = play_test(test);
+    if (!result) {
+      return Error{"the grade is incomplete: " + result.error().message};
+    }
+    results[i] = *result;
+    if (result->outcome == Outcome::failed) {
+      results[i].reason += repetition_text(arguments_, test.name, seed, repeat_in);
+    }
+    done = save_results(results_path_, results, host::run_now() - began);
+    done = done ? host::print_now(result_text(results[i])) : done;
+  }
+  done =
+      done ? host::print_now(summary_text(results) + "The results: " + results_path_ + "\n") : done;
+  return done ? Result<int>{exit_status_of(results)} : done.error();
+}
+
+/// The test's folder keeps the files of its last run.
+Result<TestResult> Grader::play_test(const GradedTest& test) {
+  RunOptions options = options_;
+  options.programs.dir = std::filesystem::path{options.programs.dir} / test.name;
+  std::string findings;
+  int repetitions = 0;
+  for (auto run = test.runs.begin();;) {
+    options.test = &*run;
+    options.value_block = options_.value_block = Clients::block_after(options_.value_block);
+    Result<TestResult> result = play_once(test, options, findings);
+    if (result && result->outcome == Outcome::undecided && repetitions++ < test_repetitions_max) {
+      host::print_warning({"Repeating ", test.name, ": ", result->reason});
+    } else if (!result || result->outcome != Outcome::passed || ++run == test.runs.end()) {
+      return result;
+    }
+    findings = result->findings;
+  }
+}
+
+}  // namespace kv::judge

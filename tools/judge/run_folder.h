@@ -1,0 +1,25 @@
+// Plays a judged run in its folder, and writes the files that it leaves there.
+#pragma once
+
+#include <filesystem>
+#include <string>
+
+#include "common/os/process/descriptor.h"
+#include "tools/judge/judged_run.h"
+#include "tools/judge/verdict.h"
+
+namespace kv::judge {
+
+inline constexpr const char* results_file = "results.json";
+
+/// Removes the files of the last run. The folder is ours while the descriptor is open.
+Result<host::Descriptor> claim_folder(const std::filesystem::path& dir);
+/// The caller has claimed the folder. An error is the machine's, and never the program's.
+Result<Record> play_in_folder(const RunOptions& options);
+/// Returns a line that names the report.
+Result<std::string> write_run_files(const Programs::Options& programs, const Record& record,
+                                    const Verdict& verdict);
+/// Creates the file if it is missing.
+Result<> append_to(const std::filesystem::path& path, const std::string& text);
+
+}  // namespace kv::judge
