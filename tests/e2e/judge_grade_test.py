@@ -51,6 +51,8 @@ def test_the_list_goes_from_easy_to_hard_and_the_manual_has_each_name(box):
     ("--grade --seconds 40", "don't go with"), ("--grade --until-wrong", "don't go with"),
     ("--grade --scenario a.scn", "don't go with"), ("--grade --nodes 2", "3 or more"),
     ("--grade --only heal", "no test 'heal'"), ("--grade --only restart-all", "needs --kills"),
+    ("--grade --only healed,heal", "no test 'heal'"), ("--grade --only healed,", "no test ''"),
+    ("--grade --only healed,restart-one", "restart-one needs --kills"), ("--grade --only healed figure-8", "commas"),
     ("--grade --progress-within 10ms", "from 1s"),
 ])
 def test_a_flag_that_makes_no_sense_is_refused(box, flags, words):
@@ -65,11 +67,91 @@ def test_a_crash_fails_every_test_and_the_next_program_inherits_no_results(box):
     assert r"Error: \xff\x1b" in tests[0]["output"]
     assert "exit status 3" in (box / re.search("The report: (.*)", said)[1]).read_text()
 
-    box.run("sh", "-c", re.findall("Repeat it: (.*)", said)[7], status=1)
+    assert len({re.search("This test is designed to find .+", test["output"])[0] for test in tests}) == 25
+
+    again = box.run("sh", "-c", re.findall("Repeat it: (.*)", said)[7], status=1).out
+    assert re.match("healed +failed: .*exit status 3", again) and results(box)["tests"] == tests
+    assert re.search("Repeat it: (.*)", again)[1] == re.findall("Repeat it: (.*)", said)[7]
+
+    assert "./not-compiled" in judge(box, ["./not-compiled"], "--grade", status=2).err
+    assert [(test["score"], "./not-compiled" in test["output"]) for test in results(box)["tests"]] == [(0, True)] * 25
+
+
+def test_until_wrong_repeats_the_named_tests_with_new_seeds(box):
+    crashes_later = ["sh", "-c", 'echo >>starts; [ "$(wc -l <starts)" -le 6 ] && exec "$@"', "-", *ONE_COPY, "n0"]
+    said = judge(box, crashes_later, "--grade", "--nodes=3", "--only=follower-down,one-client", "--until-wrong",
+                 "--seed", "5", status=1).out
+    assert re.findall(r"^(\S+) +(passed|failed)", said, re.MULTILINE) == [
+        (name, outcome) for outcome in ["passed", "failed"] for name in ["one-client", "follower-down"]]
+    seed = re.search(r"Run 2 has --seed (\d+), and did not pass", said)[1]
+    assert seed != "5" and f"judge --grade --nodes=3 --only one-client --seed {seed} --dir logs/judge/repeat --" in said
+
+
+@pytest.mark.ci
+def test_no_peer_reaches_a_node_before_its_first_message_even_after_a_restart(box):
+    """n1 starts slowly, and asks a service during its init. n0 greets it at once, and after each request."""
+    box.write("restart.scn", "nodes 2\nat 0s for 50ms crash 2\n")
+    judge(box, [sys.executable, "-c", """
+import json, os, select, sys
+def send(dest, body, src=None):
+    print(json.dumps({"src": src or name, "dest": dest, "body": body}), flush=True)
+lines = open(0, "rb", buffering=0)
+name = json.loads(lines.readline())["body"]["node_id"]
+if name == "n1":
+    assert not select.select([0], [], [], 0.5)[0], "a message has followed init"
+    send("lin-tso", {"type": "ts", "msg_id": 1})
+    assert json.loads(lines.readline())["src"] == "lin-tso"
+    print(json.loads(lines.readline())["src"], file=open("waited", "a"), flush=True)
+send("c0", {"type": "init_ok", "in_reply_to": 1})
+send("n1", {"type": "hello"})
+for message in map(json.loads, sys.stdin):
+    if message["src"][0] == "c":
+        send("lin-kv", message["body"], message["src"])
+        send("n1", {"type": "hello"})
+"""], "--nodes", "2", "--scenario", "restart.scn", status=0)
+    assert len(Log(box / "waited").lines) == 2
+
+
+@pytest.mark.ci
+def test_data_of_an_earlier_test_is_named_as_the_cause(box):
+    keeps_data_here = ["sh", "-c", 'QUINTET_DATA=kept/${QUINTET_DATA##*/}; mkdir -p "$QUINTET_DATA"; exec "$@"', "-",
+                       *SMALL_RAFT]
+    flags = "--grade", "--nodes", "3", "--only", "many-clients", "--seed", "1"
+    judge(box, keeps_data_here, *flags, status=0)
+    said = judge(box, keeps_data_here, *flags, status=1).out
+    assert re.match("many-clients +failed: .* a value of an earlier test.* QUINTET_DATA", said)
+
+
+@pytest.mark.ci
+def test_a_broken_rule_is_told_everywhere_and_changes_no_verdict(box):
+    """Each node votes for all others, and n0 keeps the data."""
+    box.write("short.scn", "nodes 3\nat 0s for 10ms pause 3\n")
+    program = [sys.executable, "-B", "-c", f"""
+import json, sys
+sys.path.insert(0, {str(ROOT / "tests/judge")!r})
+from small_paxos import execute
+def send(dest, src=None, **body):
+    print(json.dumps(dict(src=src or name, dest=dest, body=body)), flush=True)
+name, store = json.loads(input())["body"]["node_id"], dict()
+send("n0", type="request_vote", term=7)
+send("c0", type="init_ok", in_reply_to=1)
+for message in map(json.loads, sys.stdin):
+    body = message["body"]
+    if body["type"] == "request_vote":
+        send(message["src"], type="request_vote_ok", term=7, vote_granted=True)
+    elif "key" in body and name != "n0":
+        send("n0", message["src"], **body)
+    elif "key" in body:
+        store[body["key"]], answer = execute(store.get(body["key"]), body)
+        send(message["src"], **answer, in_reply_to=body["msg_id"])
+"""]
+    finding = "Broken rule 1: n0 voted twice in term 7"
+    said = judge(box, program, "--grade", "--nodes", "3", "--only", "many-clients", status=0).out
     [test] = results(box)["tests"]
-    assert test["name"] == "healed" and "exit status 3" in test["output"]
-    judge(box, ["./not-compiled"], "--grade", status=2)
-    assert not (box / "logs/judge/results.json").exists()
+    assert finding in said and finding in test["output"] and test["score"] == 1
+    assert finding in (box / re.search("The report: (.*)", said)[1]).read_text()
+    assert finding in judge(box, program, "--nodes", "3", "--scenario", "short.scn", status=0).out
+    assert finding in (box / "logs/judge/report.html").read_text()
 
 
 def test_the_services_are_refused(box):
@@ -128,9 +210,16 @@ def test_a_silent_program_fails_for_its_lack_of_progress(box):
 
 
 @pytest.mark.deep
-def test_a_round_whose_election_never_ends_is_not_played(box):
-    said = judge(box, SMALL_RAFT + ["fixed_leader"], "--grade", "--only", "paused-leader", status=0).out
-    assert "not played: the round waited in vain" in said and results(box)["tests"][0]["score"] == 0
+def test_a_round_whose_election_never_ends_fails_and_names_the_leaders(box):
+    said = judge(box, SMALL_RAFT + ["fixed_leader"], "--grade", "--only", "paused-leader", status=1).out
+    assert re.match("paused-leader +failed: n0, n1, n3 and n4 were connected for ", said)
+    assert "Leaders: n2 in term " in said and "but keep n2 cut off" in said
+
+
+@pytest.mark.ci
+def test_a_round_finds_the_only_copy_and_fails_it(box):
+    said = judge(box, ONE_COPY + ["n4"], "--grade", "--only", "paused-leader", "--progress-within", "4s", status=1).out
+    assert re.match("paused-leader +failed: n0, n1, n2 and n3 were connected for ", said)
 
 
 @pytest.mark.deep

@@ -1,5 +1,8 @@
 #!/usr/bin/env -S python3 -B
-"""Tries whole grades: right programs must get full marks, and planted bugs must fail. `make judge_trials`."""
+"""Tries whole grades: `make judge_trials`.
+
+Right programs must get full marks and no finding. Planted bugs must fail, and get the rule named that they break.
+"""
 import argparse
 import concurrent.futures
 import json
@@ -8,18 +11,21 @@ import sys
 import tempfile
 from pathlib import Path
 
-from small_raft import BUGS
+from small_raft import BUGS, RULE_BUGS
 
 SMALL_RAFT = [sys.executable, "-B", Path(__file__).with_name("small_raft.py")]
 SMALL_PAXOS = [sys.executable, "-B", Path(__file__).with_name("small_paxos.py")]
+THREADED_RAFT = [sys.executable, "-B", Path(__file__).with_name("threaded_raft.py")]
 # The test that aims at each bug.
 TESTS = {
     "local_reads": "minority-waits", "follower_reads": "minority-waits", "minority_commits": "leader-in-minority",
     "early_answer": "minority-waits", "shorter_log": "stale-candidate", "two_votes": "two-candidates",
     "minority_elects": "stale-candidate", "no_match_check": "shifting-majority", "no_truncation": "shifting-majority",
     "old_leader": "old-and-new-leader", "stale_votes": "late-votes", "always_truncates": "late-appends",
-    "figure_8": "figure-8", "forgets": "restart-all",
+    "figure_8": "figure-8", "forgets": "restart-all", "forgets_vote": "restart-all",
 }
+RULES = {"two_votes": 1, "forgets": 1, "forgets_vote": 1, "minority_elects": 2, "stale_votes": 2, "shorter_log": 3,
+         "old_leader": 4, "minority_commits": 5, "figure_8": 5}
 
 parser = argparse.ArgumentParser(description=__doc__)
 parser.add_argument("programs", type=Path, help="build/bin")
@@ -39,8 +45,9 @@ def grade(program, *judge_flags):
 
 def has_full_marks(name, program, kills):
     status, results = grade(program, *["--kills"] * kills)
-    holds = status == 0 and all(test["score"] == 1 for test in results["tests"])
-    remarks = [f"\n# {test['name']}: {line}" for test in results["tests"] if not test["output"].startswith("passed")
+    holds = status == 0 and all(test["score"] == 1 and "Broken rule" not in test["output"] for test in results["tests"])
+    remarks = [f"\n# {test['name']}: {line}" for test in results["tests"]
+               if not test["output"].startswith("passed") or "Broken rule" in test["output"]
                for line in test["output"].splitlines()]
     return holds, f"{name} gets full marks{' with kills' * kills}: {results['execution_time']} s" + "".join(remarks)
 
@@ -53,14 +60,24 @@ def fails(bug):
     return grade(program, *kills)[0] == 1, f"the whole grade fails if {BUGS[bug]}"
 
 
+def names_rule(bug):
+    """The whole grade is only played if the bug's own test misses it."""
+    program, kills = [*SMALL_RAFT, bug], ["--kills"] * bug.startswith("forgets")
+    holds = any(f"Broken rule {RULES[bug]}: " in json.dumps(grade(program, *only, *kills)[1])
+                for only in (["--only", TESTS[bug]], []))
+    return holds, f"rule {RULES[bug]} is named if {(BUGS | RULE_BUGS)[bug]}"
+
+
 def main():
     replica = flags.programs / "maelstrom_replica"
     right = {"our Paxos": [replica, "paxos"], "our Raft": [replica, "raft"], "the small Raft": SMALL_RAFT,
-             "a slower Raft that refuses": [*SMALL_RAFT, "--medium", "--refuses"], "the small Paxos": SMALL_PAXOS}
+             "a slower Raft that refuses": [*SMALL_RAFT, "--medium", "--refuses"], "the small Paxos": SMALL_PAXOS,
+             "a Raft with threads and pre-votes": THREADED_RAFT}
     with concurrent.futures.ThreadPoolExecutor(flags.at_once) as pool:
         trials = [pool.submit(has_full_marks, name, program, run % 2 == 0 and program != SMALL_PAXOS)
                   for run in range(flags.runs) for name, program in right.items()]
         trials += [pool.submit(fails, bug) for bug in BUGS for _ in range(flags.bug_runs)]
+        trials += [pool.submit(names_rule, bug) for bug in RULES for _ in range(flags.bug_runs)]
         for trial in trials:
             holds, sentence = trial.result()
             print("ok" if holds else "not ok", sentence, flush=True)

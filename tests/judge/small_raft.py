@@ -1,6 +1,7 @@
 """A small Raft for `quintet judge`, with classic bugs to plant: small_raft.py [BUG] [--slow | --medium] [--refuses]
 
-Reads go through the log. With --slow it needs 2 to 4 s for an election, and sends a heartbeat each second.
+Its messages have the paper's names, and its indexes count from 1. Reads go through the log.
+With --slow it needs 2 to 4 s for an election, and sends a heartbeat each second.
 With --medium it needs 0.9 to 1.2 s. With --refuses a follower answers error 11, and forwards nothing.
 """
 import json
@@ -32,7 +33,9 @@ PROGRESS_BUGS = {
     "fixed_leader": "only n2 campaigns",
     "never_catches_up": "a follower that has missed committed entries takes no more",
 }
-BUG = next((word for word in sys.argv[1:] if word in BUGS | PROGRESS_BUGS), None)
+# This one seldom causes a wrong answer, but its messages break a rule.
+RULE_BUGS = {"forgets_vote": "it stores neither its term nor its vote; needs --kills"}
+BUG = next((word for word in sys.argv[1:] if word in BUGS | PROGRESS_BUGS | RULE_BUGS), None)
 ELECTION_S, HEARTBEAT_S = ((2.0, 4.0), 1.0) if "--slow" in sys.argv else ((0.3, 0.6), 0.08)
 ELECTION_S = (0.9, 1.2) if "--medium" in sys.argv else ELECTION_S
 GATHER_S = 0.02
@@ -46,7 +49,7 @@ class Raft:
         self.majority = len(init["node_ids"]) // 2 + 1
         self.term, self.voted_for, self.log = 0, None, [{"term": 0}]
         self.role, self.leader = "follower", None
-        self.commit = self.applied = 0
+        self.commit = self.applied = self.msg_id = 0
         self.store, self.votes, self.next, self.match, self.sent_at = {}, set(), {}, {}, {}
         self.waiting = set()  # indexes whose clients this leader answers
         self.disk = open(os.path.join(os.environ["QUINTET_DATA"], "journal"), "a+")
@@ -55,6 +58,8 @@ class Raft:
             if line.endswith("\n"):
                 self.term, self.voted_for, index, entries = json.loads(line)
                 self.log[index:] = entries
+        if BUG == "forgets_vote":
+            self.term, self.voted_for = 0, None
         self.reset_timer()
 
     def persist(self, index=None):
@@ -63,6 +68,13 @@ class Raft:
 
     def send(self, dest, body, src=None):
         print(json.dumps({"src": src or self.name, "dest": dest, "body": body}), flush=True)
+
+    def ask(self, peer, **body):
+        self.msg_id += 1
+        self.send(peer, {**body, "term": self.term, "msg_id": self.msg_id})
+
+    def reply(self, peer, request, **body):
+        self.send(peer, {"type": request["type"] + "_res", "term": self.term, "in_reply_to": request["msg_id"], **body})
 
     def answer(self, request, body):
         self.send(request["src"], {**body, "in_reply_to": request["body"]["msg_id"]})
@@ -115,21 +127,23 @@ class Raft:
         self.persist()
         self.reset_timer()
         for peer in self.peers:
-            self.send(peer, {"type": "vote", "term": self.term, "last": [self.log[-1]["term"], len(self.log)]})
+            self.ask(peer, type="request_vote", candidate_id=self.name, last_log_index=len(self.log) - 1,
+                     last_log_term=self.log[-1]["term"])
         self.count_votes()
 
-    def on_vote(self, peer, body):
+    def on_request_vote(self, peer, body):
         is_free = self.voted_for in (None, peer) or BUG == "two_votes"
-        is_current = body["last"] >= [self.log[-1]["term"], len(self.log)] or BUG == "shorter_log"
+        last = body["last_log_term"], body["last_log_index"]
+        is_current = last >= (self.log[-1]["term"], len(self.log) - 1) or BUG == "shorter_log"
         granted = body["term"] == self.term and is_free and is_current
         if granted:
             self.voted_for = peer
             self.persist()
             self.reset_timer()
-        self.send(peer, {"type": "vote_reply", "term": self.term, "granted": granted})
+        self.reply(peer, body, vote_granted=granted)
 
-    def on_vote_reply(self, peer, body):
-        if self.role == "candidate" and (body["term"] == self.term or BUG == "stale_votes") and body["granted"]:
+    def on_request_vote_res(self, peer, body):
+        if self.role == "candidate" and (body["term"] == self.term or BUG == "stale_votes") and body["vote_granted"]:
             self.votes.add(peer)
             self.count_votes()
 
@@ -148,26 +162,27 @@ class Raft:
         for peer, first in self.next.items():
             if time.monotonic() - self.sent_at[peer] >= (GATHER_S if first < len(self.log) else HEARTBEAT_S):
                 self.sent_at[peer] = time.monotonic()
-                self.send(peer, {"type": "append", "term": self.term, "first": first, "commit": self.commit,
-                                 "before": self.log[first - 1]["term"], "entries": self.log[first:first + ENTRIES_MAX]})
+                self.ask(peer, type="append_entries", leader_id=self.name, prev_log_index=first - 1,
+                         prev_log_term=self.log[first - 1]["term"], entries=self.log[first:first + ENTRIES_MAX],
+                         leader_commit=self.commit)
         copies = sorted([len(self.log) - 1, *self.match.values()], reverse=True)
         index = copies[-1 if BUG == "needs_all" else self.majority - 1 - (BUG == "minority_commits")]
         if self.log[index]["term"] == self.term or BUG == "figure_8":
             self.commit = max(self.commit, index)
 
-    def on_append(self, peer, body):
-        first, entries = body["first"], body["entries"]
-        reply = {"type": "append_reply", "term": self.term}
+    def on_append_entries(self, peer, body):
+        first, entries = body["prev_log_index"] + 1, body["entries"]
         if body["term"] < self.term and BUG != "old_leader":
-            return self.send(peer, reply)
-        reply["term"] = body["term"]
+            return self.reply(peer, body, success=False)
         self.role, self.leader = "follower", peer
         self.waiting.clear()
         self.reset_timer()
-        if BUG == "never_catches_up" and body["commit"] > len(self.log) + 20:
+        if BUG == "never_catches_up" and body["leader_commit"] > len(self.log) + 20:
             return
-        if first > len(self.log) or (self.log[first - 1]["term"] != body["before"] and BUG != "no_match_check"):
-            return self.send(peer, {**reply, "next": min(self.commit, first - 2) + 1})
+        fits = first <= len(self.log) and (self.log[first - 1]["term"] == body["prev_log_term"]
+                                           or BUG == "no_match_check")
+        if not fits:
+            return self.reply(peer, body, term=body["term"], success=False, next_index=min(self.commit, first - 2) + 1)
         if BUG == "always_truncates":
             del self.log[first:]
         for index, entry in enumerate(entries, first):
@@ -176,13 +191,13 @@ class Raft:
                 self.log[index:] = entries[index - first:]
                 self.persist(index)
                 break
-        self.commit = max(self.commit, min(body["commit"], first + len(entries) - 1))
-        self.send(peer, {**reply, "match": first + len(entries) - 1})
+        self.commit = max(self.commit, min(body["leader_commit"], first + len(entries) - 1))
+        self.reply(peer, body, term=body["term"], success=True, match_index=first + len(entries) - 1)
 
-    def on_append_reply(self, peer, body):
+    def on_append_entries_res(self, peer, body):
         if self.role == "leader" and body["term"] == self.term:
-            self.match[peer] = max(self.match[peer], body.get("match", 0))
-            self.next[peer] = max(self.match[peer] + 1, body.get("next", 0))
+            self.match[peer] = max(self.match[peer], body.get("match_index", 0))
+            self.next[peer] = max(self.match[peer] + 1, body.get("next_index", 0))
 
     # --- the loop ---
 

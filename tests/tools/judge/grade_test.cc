@@ -3,6 +3,7 @@
 
 #include "tools/judge/grade/progress_check.h"
 #include "tools/judge/grade/results.h"
+#include "tools/judge/grade/test_player.h"
 #include "tools/judge/services.h"
 
 namespace kv::judge {
@@ -43,7 +44,96 @@ struct ProgressTable {
   ProgressCheck progress{clients, {{3}, {4}, {5}}, {}, 15s, now};
 };
 
+/// Plays a test on five nodes that share one store, and need 3 s for an election. Node 1 seems to
+/// lead. The loop never runs.
+struct GradeTable {
+  explicit GradeTable(std::string_view name)
+      : run(std::ranges::find(tests, name, &GradedTest::name)->runs.front()) {}
+
+  /// From the stage whose words begin with `fault`, no node answers for `outage`.
+  void play(std::string_view fault, Duration outage) {
+    Instant works_from{3s};
+    for (; player.go_on(now, {}); now += 20ms) {
+      BOOST_REQUIRE(now < Instant{10min});
+      if (!fault.empty() && !stages.empty() && stages.back().words.starts_with(fault)) {
+        fault = {};
+        works_from = now + outage;
+      }
+      if (!player.is_quiet(now - record.began) && !rounds.is_quiet()) {
+        sent = joined(sent, clients.begin_due(now - record.began));
+      }
+      for (const Request* const request : std::exchange(sent, {})) {
+        if (now >= works_from) {
+          serve(*request);
+        }
+      }
+    }
+  }
+
+  void serve(const Request& request) {
+    maelstrom::Message asked = request.message();
+    asked.dest = "lin-kv";
+    const auto answer = maelstrom::reply_to(asked, "n0", services.answer(request.node, asked));
+    BOOST_REQUIRE(*clients.take_answer(now - record.began, request.node, answer) == &request);
+    rounds.on_answer(now, request);
+    player.on_answer(now, request);
+  }
+
+  const std::vector<GradedTest> tests = graded_tests(5, /*kills=*/true);
+  const TestRun run;
+  Instant now{};
+  std::unique_ptr<sockets::EventLoop> loop = *sockets::EventLoop::open();
+  Router router{*loop, Random{1}, [](const Router::Letter&) {}};
+  Clients clients{5, 200, Random{2}};
+  Services services{Random{3}};
+  Record record;
+  std::vector<Stage> stages;
+  std::vector<Request*> sent;
+  const RoundPlayer::Actions actions{
+      .strike = [this](const Stage& stage) { stages.push_back(stage); },
+      .send = [this](const std::vector<Request*>& requests) { sent = joined(sent, requests); }};
+  RoundPlayer rounds{Rounds{5, run.plan(), Random{4}}, 5, router, clients, record, actions};
+  TestPlayer player{run, {{1}, {2}, {3}, {4}, {5}}, 15s, router, rounds, clients, record, actions};
+};
+
 }  // namespace
+
+BOOST_AUTO_TEST_CASE(a_round_that_waits_in_vain_keeps_only_its_partition_and_demands_progress) {
+  GradeTable table{"random-faults"};
+  table.play("cut off the leader n0 too", 9min);
+  const Stage& last = table.stages.back();
+  BOOST_TEST((!last.keeps_faults && last.faults.size() == 1));
+  BOOST_TEST((last.faults.at(0).groups == std::vector<Nodes>{{{1}}, {{2}, {3}, {4}, {5}}}));
+  BOOST_TEST((table.record.standstill.value().group == Nodes{{2}, {3}, {4}, {5}}));
+}
+
+BOOST_AUTO_TEST_CASE(where_few_nodes_can_win_a_slow_program_gets_20_elections) {
+  for (const auto& [name, fault] : {std::pair{"paused-leader", "pause the leader"},
+                                    {"healed", "cut off n1, n2"},
+                                    {"restart-one", "restart n0"}}) {
+    GradeTable in_time{name};
+    in_time.play(fault, 20 * 3s);
+    BOOST_TEST((!in_time.record.standstill && !in_time.record.why_not_played), name);
+    GradeTable too_late{name};
+    too_late.play(fault, 2min);
+    BOOST_TEST(too_late.record.standstill.has_value(), name);
+  }
+  GradeTable ordinary{"leader-down"};
+  ordinary.play("kill n0", 30s);
+  BOOST_TEST((ordinary.record.standstill.value().limit == 15s));
+}
+
+BOOST_AUTO_TEST_CASE(each_block_has_its_own_values_and_garbage_is_of_no_block) {
+  const std::uint32_t last = Clients::value_blocks - 1;
+  Clients clients{5, 200, Random{1}, last};
+  const std::string value = clients.begin_burst({}, {1}, 1).front()->operation.value;
+  BOOST_TEST(std::stoll(value) + std::int64_t{Clients::values_per_block} < INT32_MAX);
+  BOOST_TEST(!Clients::is_of_another_run(value, last));
+  BOOST_TEST(Clients::is_of_another_run(value, Clients::block_after(last)));
+  for (const char* const garbage : {"0", "7", "123456789", "9000100001", "-100001", "\"100001\""}) {
+    BOOST_TEST(!Clients::is_of_another_run(garbage, last), garbage);
+  }
+}
 
 BOOST_FIXTURE_TEST_CASE(one_node_that_serves_ends_the_check_early, ProgressTable) {
   BOOST_TEST(is_met_if_served([](const Request& each) { return each.node.value == 5; }));

@@ -6,9 +6,11 @@
 
 #include <boost/test/unit_test.hpp>
 
+#include "common/core/transformed.h"
 #include "tools/judge/names.h"
 #include "tools/judge/round_player.h"
 #include "tools/judge/schedules/stage_parts.h"
+#include "tools/judge/start_gate.h"
 
 namespace kv::judge {
 BOOST_AUTO_TEST_SUITE(tools_judge_rounds)
@@ -114,6 +116,33 @@ BOOST_FIXTURE_TEST_CASE(held_messages_pass_a_cut_when_they_are_delivered, RoundT
   router.drop_held();
   router.deliver_held({link});
   BOOST_TEST(arrived.size() == 2U);
+}
+
+BOOST_FIXTURE_TEST_CASE(a_leader_that_only_receives_or_only_serves_is_found, RoundTable) {
+  const Nodes all{{1}, {2}, {3}, {4}, {5}};
+  router.note_served({2});
+  BOOST_TEST(router.busiest().value == 2U);
+  for (const std::uint32_t follower : {1U, 1U, 1U, 2U, 3U}) {
+    router.send({1, {{follower}, {4}}, "a forwarded request"});
+  }
+  BOOST_TEST(router.busiest().value == 4U);
+  BOOST_TEST((router.leader_first(all) == Nodes{{4}, {2}, {1}, {3}, {5}}));
+  BOOST_TEST(router.busiest({{4}}).value == 2U);
+}
+
+BOOST_AUTO_TEST_CASE(messages_wait_for_a_nodes_first_message_but_not_for_its_next_start) {
+  const NodeId node{2};
+  StartGate gate;
+  gate.close(node);
+  gate.keep({1, {{1}, node}, "for the killed process"});
+  gate.close(node);
+  gate.keep({2, {{1}, node}, "first"});
+  gate.keep({3, {{1}, node}, std::string(StartGate::waiting_bytes_max, 'x')});
+  gate.keep({4, {{3}, node}, "second"});
+  BOOST_TEST((gate.is_closed(node) && !gate.is_closed({1})));
+  BOOST_TEST(
+      (transformed(gate.open(node), &Router::Letter::number) == std::vector<std::uint64_t>{2, 4}));
+  BOOST_TEST((!gate.is_closed(node) && gate.open(node).empty()));
 }
 
 BOOST_FIXTURE_TEST_CASE(a_minority_that_acknowledges_nothing_ends_before_an_election, RoundTable) {

@@ -194,12 +194,11 @@ class VoterRule {
       findings_.add(
           {3,
            "5.4.1",
-           fmt::format("{} voted for {} in term {} at {}, whose log ends at index {} of term {}. "
-                       "But {} had acknowledged index {}, of term {} or later, by {}",
+           fmt::format("{0} voted for {1} in term {2} at {3}, although {1}'s log ended at index "
+                       "{4} of term {5}. By {6}, {0} had acknowledged index {7} of term {8}",
                        node_name(reply.from), node_name(request.from), *request.term,
                        time_of(reply), request.position->index, request.position->term,
-                       node_name(reply.from), end->index, end->term,
-                       time_of(*before.acknowledgement)),
+                       time_of(*before.acknowledgement), end->index, end->term),
            {before.acknowledgement, &request, &reply}});
     }
   }

@@ -1,0 +1,464 @@
+// The five rules of Raft on written sequences of messages: what they find, and where they are
+// silent.
+#include <fmt/format.h>
+
+#include <sstream>
+
+#include <boost/test/unit_test.hpp>
+
+#include "tools/judge/raft/findings.h"
+
+namespace kv::judge {
+BOOST_AUTO_TEST_SUITE(tools_judge_raft_rules)
+
+namespace {
+
+/// Five nodes, n0 to n4. A message's number is its msg_id, and its time in milliseconds.
+struct RaftScript {
+  /// `fields` are the body without its braces.
+  std::uint64_t print(std::uint32_t from, std::uint32_t to, const std::string& fields) {
+    const auto message = maelstrom::parse_message(
+        fmt::format(R"({{"src":"n{}","dest":"n{}","body":{{{}}}}})", from, to, fields));
+    BOOST_REQUIRE_MESSAGE(message.has_value(), fields);
+    ++count;
+    trace.on_printed(count, std::chrono::milliseconds{count}, {from + 1}, {to + 1}, *message);
+    return count;
+  }
+
+  std::uint64_t send(std::uint32_t from, std::uint32_t to, const std::string& fields) {
+    trace.on_delivered(print(from, to, fields));
+    return count;
+  }
+
+  std::string ask(int term, LogPosition last = {}, std::string_view more = "") const {
+    return fmt::format(
+        R"("type":"request_vote","msg_id":{},"term":{},"last_log_term":{},"last_log_index":{}{})",
+        count + 1, term, last.term, last.index, more);
+  }
+
+  /// `entries` has the term of each entry.
+  std::string append(int term, LogPosition previous = {}, const std::vector<int>& entries = {},
+                     int commit = 0) const {
+    std::string list;
+    for (const int entry : entries) {
+      list += fmt::format(R"({}{{"term":{}}})", list.empty() ? "" : ",", entry);
+    }
+    return fmt::format(R"("type":"append_entries","msg_id":{},"term":{},"prev_log_term":{},)"
+                       R"("prev_log_index":{},"entries":[{}],"leader_commit":{})",
+                       count + 1, term, previous.term, previous.index, list, commit);
+  }
+
+  static std::string grant(std::uint64_t request, int term, bool is_granted = true) {
+    return fmt::format(R"("type":"x","in_reply_to":{},"term":{},"vote_granted":{})", request, term,
+                       is_granted);
+  }
+
+  static std::string accept(std::uint64_t request, int term, bool succeeds = true) {
+    return fmt::format(R"("type":"x","in_reply_to":{},"term":{},"success":{})", request, term,
+                       succeeds);
+  }
+
+  void vote(std::uint32_t voter, std::uint32_t candidate, int term, LogPosition last = {}) {
+    send(voter, candidate, grant(send(candidate, voter, ask(term, last)), term));
+  }
+
+  /// With the votes of n3 and n4.
+  void elect(std::uint32_t candidate, int term, LogPosition last = {}) {
+    vote(3, candidate, term, last);
+    vote(4, candidate, term, last);
+  }
+
+  void copy(std::uint32_t leader, std::uint32_t follower, int term, LogPosition previous,
+            const std::vector<int>& entries) {
+    send(follower, leader, accept(send(leader, follower, append(term, previous, entries)), term));
+  }
+
+  /// n0 leads term 1, and n2 has its two entries.
+  void give_n2_a_log() {
+    elect(0, 1);
+    copy(0, 2, 1, {}, {1, 1});
+  }
+
+  /// n0 leads term 3, and a majority has its two entries of term 1.
+  void copy_old_entries() {
+    elect(0, 3, {1, 2});
+    copy(0, 1, 3, {}, {1, 1});
+    copy(0, 2, 3, {}, {1, 1});
+  }
+
+  /// The first line of each finding.
+  std::string found() const {
+    std::string firsts;
+    std::istringstream lines{findings_text(trace)};
+    for (std::string line; std::getline(lines, line);) {
+      firsts += line.starts_with(' ') ? "" : line;
+    }
+    return firsts;
+  }
+
+  RaftTrace trace{5};
+  std::uint64_t count = 0;
+};
+
+}  // namespace
+
+// --- rule 1 --------------------------------------------------------------------------------------
+
+BOOST_FIXTURE_TEST_CASE(a_second_vote_is_named_with_its_rule_and_its_messages, RaftScript) {
+  vote(2, 0, 7);
+  trace.on_started({3});
+  vote(2, 4, 7);
+  BOOST_TEST(findings_text(trace) ==
+             "Broken rule 1: n2 voted twice in term 7: for n0 at 0.002 s, and for n4 at 0.004 s, "
+             "after its restart (Raft 5.2).\n"
+             "    The rule: a node votes for at most one candidate in a term, and its term does "
+             "not fall across a restart.\n"
+             "    0.002 s n2 to n0: reply term=7 vote_granted=true\n"
+             "    0.004 s n2 to n4: reply term=7 vote_granted=true\n");
+}
+
+BOOST_FIXTURE_TEST_CASE(a_campaign_is_a_vote_for_oneself, RaftScript) {
+  print(2, 3, ask(7));
+  vote(2, 4, 7);
+  BOOST_TEST(found().starts_with("Broken rule 1: n2 voted twice in term 7: for n2 at"));
+}
+
+BOOST_FIXTURE_TEST_CASE(a_repeated_vote_and_a_refusal_are_no_second_vote, RaftScript) {
+  vote(2, 0, 7);
+  vote(2, 0, 7);
+  send(2, 4, grant(send(4, 2, ask(7)), 7, /*is_granted=*/false));
+  vote(2, 4, 8);
+  BOOST_TEST(found() == "");
+}
+
+BOOST_AUTO_TEST_CASE(a_request_that_may_be_a_pre_vote_binds_nobody) {
+  for (const std::string_view mark :
+       {R"(,"pre_vote":true)", R"(,"isPreVote":true)", R"(,"binding":false)", R"(,"phase":"trial")",
+        R"(,"round":0)"}) {
+    RaftScript script;
+    script.send(2, 0, RaftScript::grant(script.send(0, 2, script.ask(7, {}, mark)), 7));
+    script.vote(2, 4, 7);
+    script.vote(0, 4, 7);
+    script.send(2, 3, RaftScript::grant(script.send(3, 2, script.ask(9, {}, mark)), 9));
+    script.copy(4, 2, 7, {}, {7});
+    BOOST_TEST(script.found() == "", mark);
+  }
+}
+
+BOOST_AUTO_TEST_CASE(replies_are_known_by_four_endings_in_snake_case_and_camel_case) {
+  for (const std::string_view type :
+       {"request_vote_res", "request_vote_ok", "requestVoteReply", "RequestVoteResponse"}) {
+    RaftScript script;
+    for (const std::uint32_t candidate : {0U, 4U}) {
+      script.send(candidate, 2, R"("type":"requestVote","Term":7,"preVote":false)");
+      script.send(2, candidate, fmt::format(R"("type":"{}","voteGranted":true)", type));
+    }
+    BOOST_TEST(script.found().starts_with("Broken rule 1: n2 voted twice"), type);
+  }
+}
+
+BOOST_FIXTURE_TEST_CASE(a_reply_counts_only_if_one_request_was_open, RaftScript) {
+  const std::string granted = R"("type":"request_vote_res","vote_granted":true)";
+  vote(2, 0, 7);
+  send(4, 2, ask(8));
+  send(4, 2, ask(7));
+  send(2, 4, R"("type":"request_vote_res","vote_granted":false)");
+  send(2, 4, granted);
+  BOOST_TEST(found() == "");
+  send(4, 2, ask(7));
+  send(2, 4, granted);
+  BOOST_TEST(found().starts_with("Broken rule 1"));
+  send(2, 4, granted);  // a program that repeats its replies
+  BOOST_TEST(found() == "");
+}
+
+BOOST_FIXTURE_TEST_CASE(a_msg_id_that_is_open_twice_pairs_no_reply, RaftScript) {
+  vote(2, 0, 7);
+  send(4, 2, R"("type":"request_vote","term":8,"msg_id":1)");
+  send(4, 2, R"("type":"request_vote","term":7,"msg_id":1)");
+  send(2, 4, grant(1, 8));
+  BOOST_TEST(found() == "");
+}
+
+BOOST_FIXTURE_TEST_CASE(a_term_may_be_printed_late_but_not_fall_across_a_restart, RaftScript) {
+  print(2, 0, ask(5));
+  print(2, 0, ask(4));
+  BOOST_TEST(found() == "");
+  trace.on_started({3});
+  print(2, 0, ask(1));
+  BOOST_TEST(found() ==
+             "Broken rule 1: n2 was in term 5 at 0.001 s, and in term 1 at 0.003 s, after its "
+             "restart (Raft 5.1).");
+}
+
+BOOST_FIXTURE_TEST_CASE(the_rules_end_when_a_disk_is_lost, RaftScript) {
+  vote(2, 0, 7);
+  trace.end();
+  vote(2, 4, 7);
+  BOOST_TEST(found() == "");
+}
+
+// --- rule 2 --------------------------------------------------------------------------------------
+
+BOOST_FIXTURE_TEST_CASE(a_vote_counts_only_after_it_has_reached_the_candidate, RaftScript) {
+  vote(1, 0, 2);
+  print(2, 0, grant(send(0, 2, ask(2)), 2));
+  print(0, 1, append(2));
+  BOOST_TEST(found() ==
+             "Broken rule 2: n0 led term 2 at 0.005 s, when it had at most 2 of 5 votes for that "
+             "term, with its own (Raft 5.2).");
+}
+
+BOOST_FIXTURE_TEST_CASE(votes_of_an_earlier_term_and_pre_votes_elect_nobody, RaftScript) {
+  elect(0, 2);
+  for (const std::uint32_t voter : {1U, 2U}) {
+    send(voter, 0, grant(send(0, voter, ask(3, {}, R"(,"pre_vote":true)")), 3));
+  }
+  print(0, 1, ask(3));
+  print(0, 1, append(3));
+  BOOST_TEST(found().starts_with("Broken rule 2: n0 led term 3"));
+}
+
+BOOST_AUTO_TEST_CASE(a_reply_that_the_judge_cannot_read_may_be_a_vote) {
+  for (const char* const reply : {R"("type":"request_vote_ok","yes":true)", R"("type":"ballot")",
+                                  R"("type":"request_vote_res","vote_granted":1)"}) {
+    RaftScript script;
+    for (const std::uint32_t voter : {1U, 2U}) {
+      script.send(0, voter, script.ask(2));
+      script.send(voter, 0, reply);
+    }
+    script.print(0, 1, script.append(2));
+    BOOST_TEST(script.found() == "", reply);
+  }
+}
+
+BOOST_FIXTURE_TEST_CASE(only_the_first_leader_may_be_fixed, RaftScript) {
+  print(0, 1, append(1));
+  elect(1, 2);
+  print(1, 0, append(2));
+  BOOST_TEST(found() == "");
+  print(2, 0, append(3));
+  BOOST_TEST(found().starts_with("Broken rule 2: n2 led term 3"));
+}
+
+BOOST_FIXTURE_TEST_CASE(elections_under_other_names_are_not_judged, RaftScript) {
+  print(0, 1, append(2));
+  print(1, 0, append(3));
+  BOOST_TEST(found() == "");
+}
+
+// --- rule 3 --------------------------------------------------------------------------------------
+
+BOOST_FIXTURE_TEST_CASE(a_vote_for_a_shorter_log_is_found, RaftScript) {
+  give_n2_a_log();
+  vote(2, 1, 2, {1, 2});
+  vote(2, 1, 3, {2, 1});
+  BOOST_TEST(found() == "");
+  vote(2, 1, 4, {1, 1});
+  BOOST_TEST(found() ==
+             "Broken rule 3: n2 voted for n1 in term 4 at 0.012 s, although n1's log ended at "
+             "index 1 of term 1. By 0.006 s, n2 had acknowledged index 2 of term 1 (Raft 5.4.1).");
+}
+
+BOOST_FIXTURE_TEST_CASE(a_voter_may_have_voted_before_an_append_that_came_first, RaftScript) {
+  elect(0, 1);
+  const std::uint64_t entries = send(0, 2, append(1, {}, {1, 1}));
+  const std::uint64_t campaign = send(1, 2, ask(2));
+  send(2, 0, accept(entries, 1));
+  send(2, 1, grant(campaign, 2));
+  BOOST_TEST(found() == "");
+}
+
+BOOST_AUTO_TEST_CASE(an_unanswered_append_or_a_snapshot_may_have_truncated_the_log) {
+  for (const bool is_before_campaign : {true, false}) {
+    for (const std::string& cut : {RaftScript{}.append(2), RaftScript{}.append(1),
+                                   std::string{R"("type":"install_snapshot","term":2)"}}) {
+      RaftScript script;
+      script.give_n2_a_log();
+      script.elect(0, 2);
+      const std::uint64_t late = script.print(0, 2, cut);
+      const std::uint64_t campaign = script.print(1, 2, script.ask(3, {1, 1}));
+      script.trace.on_delivered(is_before_campaign ? late : campaign);
+      script.trace.on_delivered(is_before_campaign ? campaign : late);
+      script.send(2, 1, RaftScript::grant(campaign, 3));
+      BOOST_TEST(script.found() == "", cut);
+    }
+  }
+}
+
+BOOST_FIXTURE_TEST_CASE(a_heartbeat_or_a_partial_acceptance_shows_no_log, RaftScript) {
+  elect(0, 1);
+  copy(0, 2, 1, {1, 9}, {});
+  send(2, 0, accept(send(0, 2, append(1, {}, {1, 1})), 1) + R"(,"match_index":1)");
+  vote(2, 1, 2, {1, 1});
+  BOOST_TEST(found() == "");
+}
+
+BOOST_FIXTURE_TEST_CASE(a_voter_may_repeat_its_vote_for_its_leader, RaftScript) {
+  vote(2, 0, 1);
+  give_n2_a_log();
+  vote(2, 0, 1);
+  BOOST_TEST(found() == "");
+}
+
+// --- rule 4 --------------------------------------------------------------------------------------
+
+BOOST_FIXTURE_TEST_CASE(entries_of_a_term_that_the_node_has_left_are_found, RaftScript) {
+  elect(0, 1);
+  vote(2, 1, 2);
+  send(2, 0, accept(send(0, 2, append(1, {}, {1})), 2, /*succeeds=*/false));
+  BOOST_TEST(found() == "");
+  copy(0, 2, 1, {}, {1});
+  BOOST_TEST(found() ==
+             "Broken rule 4: n2 was in term 2 at 0.006 s, and accepted n0's append_entries of term "
+             "1 at 0.010 s (Raft 5.1).");
+}
+
+BOOST_FIXTURE_TEST_CASE(a_thread_may_print_its_acknowledgement_late, RaftScript) {
+  elect(0, 1);
+  const std::uint64_t entries = send(0, 2, append(1, {}, {1}));
+  vote(2, 1, 2, {1, 1});
+  send(2, 0, accept(entries, 1));
+  BOOST_TEST(found() == "");
+}
+
+BOOST_FIXTURE_TEST_CASE(a_refusal_may_echo_a_term_that_the_node_has_not_entered, RaftScript) {
+  elect(0, 1);
+  send(2, 1, grant(send(1, 2, ask(2)), 2, /*is_granted=*/false));
+  copy(0, 2, 1, {}, {1});
+  BOOST_TEST(found() == "");
+}
+
+// --- rule 5 --------------------------------------------------------------------------------------
+
+BOOST_FIXTURE_TEST_CASE(a_commit_needs_acknowledgements_that_have_arrived, RaftScript) {
+  give_n2_a_log();
+  copy(0, 1, 1, {}, {1});
+  print(0, 1, append(1, {1, 1}, {}, 1));
+  BOOST_TEST(found() == "");
+  print(1, 0, accept(send(0, 1, append(1, {1, 1}, {1})), 1));
+  print(0, 1, append(1, {1, 2}, {}, 2));
+  BOOST_TEST(found() ==
+             "Broken rule 5: n0 committed index 2 in term 1 at 0.012 s, when at most 2 of 5 nodes "
+             "had acknowledged it, with itself (Raft 5.3).");
+}
+
+BOOST_AUTO_TEST_CASE(each_acknowledgement_that_may_apply_counts) {
+  for (const char* const reply :
+       {R"("type":"append_entries_ok","success":true)", R"("type":"ack","term":1)",
+        R"("type":"ack")", R"("type":"x","in_reply_to":7,"success":true,"length":2)"}) {
+    RaftScript script;
+    script.elect(0, 1);
+    script.print(0, 1, script.append(1));
+    script.print(0, 2, script.append(1));
+    for (const std::uint32_t follower : {1U, 2U}) {
+      script.send(0, follower,
+                  R"("type":"append_entries","msg_id":7,"term":1,"prev_log_term":0,)"
+                  R"("prev_log_index":0,"entries":[])");
+      script.send(0, follower, script.append(1, {}, {1, 1}));
+      script.send(follower, 0, reply);
+    }
+    script.print(0, 1, script.append(1, {1, 2}, {}, 2));
+    BOOST_TEST(script.found() == "", reply);
+  }
+}
+
+BOOST_FIXTURE_TEST_CASE(an_old_entry_that_is_committed_by_its_copies_is_found, RaftScript) {
+  copy_old_entries();
+  print(0, 1, append(3, {1, 2}, {}, 2));
+  BOOST_TEST(found() ==
+             "Broken rule 5: n0 committed index 2 in term 3 at 0.009 s. That entry is of an "
+             "earlier term, and no majority had acknowledged one of term 3 (Raft 5.4.2).");
+}
+
+BOOST_FIXTURE_TEST_CASE(an_old_entry_that_all_nodes_have_may_be_committed, RaftScript) {
+  copy_old_entries();
+  copy(0, 3, 3, {}, {1, 1});
+  copy(0, 4, 3, {}, {1, 1});
+  print(0, 1, append(3, {1, 2}, {}, 2));
+  BOOST_TEST(found() == "");
+}
+
+BOOST_FIXTURE_TEST_CASE(an_entry_of_the_leaders_term_commits_the_old_ones, RaftScript) {
+  copy_old_entries();
+  copy(0, 1, 3, {1, 2}, {3});
+  copy(0, 2, 3, {1, 2}, {3});
+  print(0, 3, append(3, {1, 2}, {}, 2));
+  BOOST_TEST(found() == "");
+}
+
+BOOST_FIXTURE_TEST_CASE(a_new_leader_may_tell_an_earlier_commit_at_once_or_in_steps, RaftScript) {
+  print(1, 0, append(1));
+  elect(1, 2, {1, 2});
+  print(1, 0, append(2, {1, 2}, {}, 2));
+  copy_old_entries();
+  print(0, 1, append(3, {1, 2}, {}, 2));
+  BOOST_TEST(found() == "");
+}
+
+BOOST_AUTO_TEST_CASE(with_indexes_from_0_leader_commit_may_be_an_index_or_a_count) {
+  for (const int first_commit : {-1, 0}) {
+    RaftScript script;
+    script.elect(0, 1, {-1, -1});
+    for (const std::uint32_t follower : {1U, 2U}) {
+      const auto entries = script.send(0, follower, script.append(1, {-1, -1}, {1}, first_commit));
+      script.send(follower, 0, RaftScript::accept(entries, 1));
+    }
+    script.print(0, 1, script.append(1, {1, 0}, {1}, first_commit + 1));
+    BOOST_TEST(script.found() == "");
+    script.print(0, 1, script.append(1, {1, 0}, {1}, first_commit + 2));
+    BOOST_TEST(script.found().starts_with("Broken rule 5: n0 committed index 1 "));
+  }
+}
+
+// --- other programs ------------------------------------------------------------------------------
+
+BOOST_FIXTURE_TEST_CASE(the_rules_end_at_a_request_that_another_node_relays, RaftScript) {
+  give_n2_a_log();
+  elect(1, 2, {1, 2});
+  print(2, 0, append(2) + R"(,"leader_id":"n1")");
+  BOOST_TEST(found() == "");
+}
+
+BOOST_FIXTURE_TEST_CASE(numbers_that_are_huge_or_no_numbers_count_as_absent, RaftScript) {
+  for (const std::string_view odd : {"9223372036854775807", "-9223372036854775808", "1e300", "2.5",
+                                     "18446744073709551615", "\"7\"", "null", "[1]", "{}"}) {
+    for (const std::string_view term : {odd, std::string_view{"1"}}) {
+      for (const std::string_view type : {"request_vote", "append_entries", "append_entries_ok"}) {
+        send(0, 1,
+             fmt::format(R"("type":"{1}","term":{2},"msg_id":{0},"in_reply_to":{0},"success":{0},)"
+                         R"("prev_log_index":{0},"prev_log_term":1,"leader_commit":{0},)"
+                         R"("entries":[{0},{{"term":{0}}}],"leader_id":{0},"match":{0})",
+                         odd, type, term));
+        send(1, 0, accept(count, 1));
+      }
+    }
+  }
+  BOOST_TEST(found().find("rule 5") == std::string::npos);
+  BOOST_TEST(leaders_text(trace) == "Leaders: n0 in term 1.\n");
+}
+
+BOOST_FIXTURE_TEST_CASE(the_trace_stops_growing_at_its_limit, RaftScript) {
+  const auto message = maelstrom::parse_message(R"({"src":"n0","dest":"n1","body":{}})");
+  while (count <= RaftTrace::messages_max) {
+    trace.on_printed(++count, {}, {1}, {2}, *message);
+  }
+  BOOST_TEST(trace.messages().size() == RaftTrace::messages_max);
+}
+
+BOOST_FIXTURE_TEST_CASE(a_program_with_only_elections_sees_its_leaders, RaftScript) {
+  send(0, 1, R"("type":"prepare","ballot":1)");
+  BOOST_TEST(leaders_text(trace) == "");
+  vote(1, 0, 1);
+  BOOST_TEST(leaders_text(trace) == "Nodes campaigned, but the judge saw no leader.\n");
+  elect(0, 2);
+  elect(2, 3);
+  BOOST_TEST(leaders_text(trace) == "Leaders: n0 in term 2, n2 in term 3.\n");
+  for (int term = 4; term < 100; ++term) {
+    elect(1, term);
+  }
+  BOOST_TEST(leaders_text(trace).starts_with("The latest leaders: n1 in term 88, "));
+}
+
+BOOST_AUTO_TEST_SUITE_END()
+}  // namespace kv::judge
