@@ -53,7 +53,6 @@ class JudgedRun {
         options_(options),
         random_(options.seed),
         router_(loop, random_.fork(), std::bind_front(&JudgedRun::arrive, this)),
-        trace_(options.programs.nodes),
         programs_(loop, guard, log, router_, options.programs,
                   {.printed = std::bind_front(&JudgedRun::on_printed, this),
                    .failed = std::bind_front(&JudgedRun::fail, this),
@@ -331,8 +330,8 @@ Result<> JudgedRun::route(NodeId from, const maelstrom::Message& message, std::s
   if (const auto peer = number_after('n', message.dest); peer && *peer < programs_.size()) {
     const NodeId to{static_cast<std::uint32_t>(*peer) + 1};
     const std::uint64_t number = log(from, to, message, line);
-    trace_.on_printed(number, record_.messages.all().back().sent - record_.began, from, to,
-                      message);
+    const LoggedMessage& logged = record_.messages.all().back();
+    trace_.on_printed(logged, logged.sent - record_.began, message);
     ++peer_messages_;
     peer_bytes_ += line.size() + 1;
     router_.send({number,

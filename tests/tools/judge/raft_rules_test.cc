@@ -15,13 +15,26 @@ namespace {
 
 /// Five nodes, n0 to n4. A message's number is its msg_id, and its time in milliseconds.
 struct RaftScript {
+  RaftScript() {
+    for (std::uint32_t node = 1; node <= 5; ++node) {
+      trace.on_started({node});
+    }
+  }
+
   /// `fields` are the body without its braces.
   std::uint64_t print(std::uint32_t from, std::uint32_t to, const std::string& fields) {
     const auto message = maelstrom::parse_message(
         fmt::format(R"({{"src":"n{}","dest":"n{}","body":{{{}}}}})", from, to, fields));
     BOOST_REQUIRE_MESSAGE(message.has_value(), fields);
-    ++count;
-    trace.on_printed(count, std::chrono::milliseconds{count}, {from + 1}, {to + 1}, *message);
+    const LoggedMessage logged{.number = ++count,
+                               .from = {from + 1},
+                               .to = {to + 1},
+                               .sender = message->src,
+                               .receiver = message->dest,
+                               .type = std::string{message->type()},
+                               .gist = " ...",
+                               .text = {}};
+    trace.on_printed(logged, std::chrono::milliseconds{count}, *message);
     return count;
   }
 
@@ -96,7 +109,7 @@ struct RaftScript {
     return firsts;
   }
 
-  RaftTrace trace{5};
+  RaftTrace trace;
   std::uint64_t count = 0;
 };
 
@@ -113,8 +126,8 @@ BOOST_FIXTURE_TEST_CASE(a_second_vote_is_named_with_its_rule_and_its_messages, R
              "after its restart (Raft 5.2).\n"
              "    The rule: a node votes for at most one candidate in a term, and its term does "
              "not fall across a restart.\n"
-             "    0.002 s n2 to n0: reply term=7 vote_granted=true\n"
-             "    0.004 s n2 to n4: reply term=7 vote_granted=true\n");
+             "    0.002 s n2 to n0: x ...\n"
+             "    0.004 s n2 to n4: x ...\n");
 }
 
 BOOST_FIXTURE_TEST_CASE(a_campaign_is_a_vote_for_oneself, RaftScript) {
@@ -205,8 +218,8 @@ BOOST_FIXTURE_TEST_CASE(a_vote_counts_only_after_it_has_reached_the_candidate, R
   print(2, 0, grant(send(0, 2, ask(2)), 2));
   print(0, 1, append(2));
   BOOST_TEST(found() ==
-             "Broken rule 2: n0 led term 2 at 0.005 s, when it had at most 2 of 5 votes for that "
-             "term, with its own (Raft 5.2).");
+             "Broken rule 2: n0 led term 2 at 0.005 s, before a majority's votes for that term had "
+             "reached it (Raft 5.2).");
 }
 
 BOOST_FIXTURE_TEST_CASE(votes_of_an_earlier_term_and_pre_votes_elect_nobody, RaftScript) {
@@ -339,8 +352,8 @@ BOOST_FIXTURE_TEST_CASE(a_commit_needs_acknowledgements_that_have_arrived, RaftS
   print(1, 0, accept(send(0, 1, append(1, {1, 1}, {1})), 1));
   print(0, 1, append(1, {1, 2}, {}, 2));
   BOOST_TEST(found() ==
-             "Broken rule 5: n0 committed index 2 in term 1 at 0.012 s, when at most 2 of 5 nodes "
-             "had acknowledged it, with itself (Raft 5.3).");
+             "Broken rule 5: n0 committed index 2 in term 1 at 0.012 s, before a majority had "
+             "acknowledged it (Raft 5.3).");
 }
 
 BOOST_AUTO_TEST_CASE(each_acknowledgement_that_may_apply_counts) {
@@ -439,9 +452,12 @@ BOOST_FIXTURE_TEST_CASE(numbers_that_are_huge_or_no_numbers_count_as_absent, Raf
 }
 
 BOOST_FIXTURE_TEST_CASE(the_trace_stops_growing_at_its_limit, RaftScript) {
-  const auto message = maelstrom::parse_message(R"({"src":"n0","dest":"n1","body":{}})");
-  while (count <= RaftTrace::messages_max) {
-    trace.on_printed(++count, {}, {1}, {2}, *message);
+  const maelstrom::Message message;
+  LoggedMessage logged;
+  logged.from = {1};
+  logged.to = {2};
+  for (; logged.number <= RaftTrace::messages_max; ++logged.number) {
+    trace.on_printed(logged, {}, message);
   }
   BOOST_TEST(trace.messages().size() == RaftTrace::messages_max);
 }

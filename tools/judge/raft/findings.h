@@ -1,44 +1,43 @@
 // Checks five rules of the Raft paper on the messages of a run. docs/JUDGE.md lists them.
 //
-// A finding never changes a verdict. Each check stays silent unless the messages prove the mistake:
-// a right program may have pre-votes, threads that print late, replies that echo the request's
-// term, and indexes from 0 or from 1.
+// Each check stays silent unless the messages prove the mistake. A right program may have
+// pre-votes, threads that print late, replies that echo the request's term, and indexes from 0.
 #pragma once
 
-#include <map>
-#include <string>
-#include <string_view>
-#include <utility>
-#include <vector>
+#include <fmt/format.h>
 
+#include "tools/judge/names.h"
 #include "tools/judge/raft/raft_trace.h"
 
 namespace kv::judge {
 
-struct Finding {
-  int rule = 0;              // 1 to 5
-  std::string_view section;  // of the paper
-  std::string sentence;      // without its full stop
-  std::vector<const RaftMessage*> messages;
-};
-
-/// Keeps the first finding for each rule and section.
+/// Keeps the first finding for each rule and section of the paper.
 class Findings {
  public:
-  void add(Finding finding) { firsts_.try_emplace({finding.rule, finding.section}, finding); }
-  /// Whole lines. Empty if there is no finding.
+  /// `sentence` is a format for `parts`. It shows a node as its name, and a message as its time.
+  /// Null pointers among `messages` are left out.
+  template <class... Parts>
+  void add(int rule, std::string_view section, std::vector<const RaftMessage*> messages,
+           std::string_view sentence, const Parts&... parts) {
+    keep(rule, section, std::move(messages), fmt::format(fmt::runtime(sentence), told(parts)...));
+  }
   std::string text() const;
 
  private:
-  std::map<std::pair<int, std::string_view>, Finding> firsts_;
+  static std::string told(const RaftMessage& message);
+  static std::string told(NodeId node) { return node_name(node); }
+  static std::string told(RaftNumber number) { return std::to_string(number.value()); }
+  static std::string told(const char* words) { return words; }
+  void keep(int rule, std::string_view section, std::vector<const RaftMessage*> messages,
+            const std::string& sentence);
+
+  std::map<std::pair<int, std::string_view>, std::string> firsts_;
 };
 
-/// Rules 1, 3 and 4.
-void check_followers(const RaftTrace& trace, Findings& findings);
-/// Rules 2 and 5.
-void check_leaders(const RaftTrace& trace, Findings& findings);
+void check_followers(const RaftTrace& trace, Findings& findings);  // rules 1, 3 and 4
+void check_leaders(const RaftTrace& trace, Findings& findings);    // rules 2 and 5
 
-/// Checks all rules, and returns Findings::text().
+/// Whole lines about all rules. Empty if there is no finding.
 std::string findings_text(const RaftTrace& trace);
 /// A line that says who led in which term. Empty if the program does not use the paper's names.
 std::string leaders_text(const RaftTrace& trace);

@@ -1,206 +1,129 @@
 #include "tools/judge/raft/raft_message.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <cctype>
-#include <initializer_list>
 #include <map>
+#include <set>
 
 #include "tools/judge/names.h"
 
 namespace kv::judge {
 namespace {
 
-constexpr RaftNumber raft_number_max = RaftNumber{1} << 53;
-
 /// "lastLogIndex" and "last_log_index" both become "lastlogindex".
 std::string plain_name(std::string_view name) {
-  std::string plain;
-  for (const char letter : name) {
-    if (letter != '_') {
-      plain += static_cast<char>(std::tolower(static_cast<unsigned char>(letter)));
-    }
-  }
+  std::string plain{name};
+  std::erase(plain, '_');
+  std::ranges::transform(plain, plain.begin(), [](unsigned char c) { return std::tolower(c); });
   return plain;
 }
 
-bool is_any_of(std::string_view name, std::initializer_list<std::string_view> names) {
-  return std::ranges::count(names, name) > 0;
-}
-
 bool names_a_pre_vote(std::string_view name) {
-  return name.find("prevote") != std::string_view::npos || is_any_of(name, {"pre", "ispre"});
+  return name.find("prevote") != std::string_view::npos || name == "pre";
 }
 
-std::optional<RaftNumber> raft_number_in(const boost::json::value& value) {
-  boost::system::error_code failure;
-  const auto number = value.to_number<RaftNumber>(failure);
-  const bool is_usable = !failure && number > -raft_number_max && number < raft_number_max;
-  return is_usable ? std::optional{number} : std::nullopt;
+bool names_a_node(const boost::json::value& value) {
+  return value.is_string() && number_after('n', value.get_string());
 }
 
 /// The fields of an object by their plain names. Each can be taken once.
-class RaftFields {
- public:
+struct RaftFields {
   explicit RaftFields(const boost::json::object& object) {
     for (const auto& field : object) {
-      rest_.emplace(plain_name(field.key()), &field.value());
+      rest.emplace(plain_name(field.key()), &field.value());
     }
   }
 
-  /// A missing field is JSON's null.
   const boost::json::value& take(const std::string& name) {
-    const auto field = rest_.extract(name);
-    return field ? *field.mapped() : missing_;
+    static const boost::json::value null;
+    const auto field = rest.extract(name);
+    return field ? *field.mapped() : null;
   }
-  std::optional<RaftNumber> take_number(const std::string& name) {
-    return raft_number_in(take(name));
+  RaftNumber take_number(const std::string& name) {
+    boost::system::error_code failure;
+    const auto number = take(name).to_number<std::int64_t>(failure);
+    return failure || number < -raft_number_max || number > raft_number_max ? RaftNumber{} : number;
   }
   std::optional<bool> take_bool(const std::string& name) {
     const bool* const value = take(name).if_bool();
     return value != nullptr ? std::optional{*value} : std::nullopt;
   }
   std::optional<LogPosition> take_position(const std::string& prefix) {
-    const auto term = take_number(prefix + "logterm");
-    const auto index = take_number(prefix + "logindex");
+    const RaftNumber term = take_number(prefix + "logterm");
+    const RaftNumber index = take_number(prefix + "logindex");
     return term && index ? std::optional{LogPosition{*term, *index}} : std::nullopt;
   }
-  const auto& rest() const { return rest_; }
 
- private:
-  const boost::json::value missing_;
-  std::map<std::string, const boost::json::value*> rest_;
+  std::map<std::string, const boost::json::value*> rest;
 };
 
-bool names_another_node(const boost::json::value& name, NodeId node) {
-  return name.is_string() && number_after('n', name.get_string()) &&
-         name.get_string() != node_name(node);
-}
-
 void read_vote_request(RaftFields& fields, RaftMessage& request) {
-  request.is_relayed |= names_another_node(fields.take("candidateid"), request.from);
   request.position = fields.take_position("last");
-  for (const auto& [name, value] : fields.rest()) {
-    const bool is_flag = names_a_pre_vote(name) && value->is_bool();
-    const bool is_address = value->is_string() && number_after('n', value->get_string());
-    if (is_flag && value->get_bool()) {
-      request.pre_vote = RaftMessage::PreVote::yes;
-    } else if (!is_flag && !is_address && !name.ends_with("id")) {
+  for (const auto& [name, value] : fields.rest) {
+    if (names_a_pre_vote(name) && value->is_bool()) {
+      request.pre_vote = value->get_bool() ? RaftMessage::PreVote::yes : request.pre_vote;
+    } else if (name != "type" && !names_a_node(*value) && !name.ends_with("id")) {
       request.pre_vote = std::max(request.pre_vote, RaftMessage::PreVote::maybe);
     }
   }
 }
 
 void read_append_request(RaftFields& fields, RaftMessage& request) {
-  request.is_relayed |= names_another_node(fields.take("leaderid"), request.from);
   request.leader_commit = fields.take_number("leadercommit");
-  const std::optional<LogPosition> previous = fields.take_position("prev");
-  const boost::json::value& entries = fields.take("entries");
-  // An empty list may be null or missing. But a field of another name may then have the entries.
-  const auto may_have_entries = [](const auto& field) { return field.second->is_structured(); };
-  const bool is_empty = entries.is_null() && std::ranges::none_of(fields.rest(), may_have_entries);
-  if (!previous || (!entries.is_array() && !is_empty)) {
-    return;
+  // An empty list may be null or missing, unless a field of another name can have the entries.
+  const boost::json::array* const entries = fields.take("entries").if_array();
+  const auto is_structured = [](const auto& field) { return field.second->is_structured(); };
+  if (entries != nullptr || std::ranges::none_of(fields.rest, is_structured)) {
+    request.position = request.end = fields.take_position("prev");
   }
-  request.position = previous;
-  if (previous->term > 0 && previous->term < request.term) {  // a heartbeat may always say 0
-    request.older_until = previous->index;
+  if (request.end && request.end->term > 0 && request.end->term < request.term) {
+    request.older_until = request.end->index;  // but a heartbeat may always name term 0
   }
-  if (is_empty) {
-    return;
-  }
-  for (const boost::json::value& entry : entries.get_array()) {
-    ++request.entries;
-    request.last_entry_term =
-        entry.is_object() ? RaftFields{entry.get_object()}.take_number("term") : std::nullopt;
-    if (request.last_entry_term && request.last_entry_term < request.term) {
-      request.older_until = previous->index + request.entries;
-    }
+  for (std::size_t i = 0; request.end && entries != nullptr && i < entries->size(); ++i) {
+    const boost::json::object* const entry = (*entries)[i].if_object();
+    const RaftNumber term =
+        entry != nullptr ? RaftFields{*entry}.take_number("term") : RaftNumber{};
+    request.end = {term.value_or(request.end->term), request.end->index + 1};
+    request.older_until = term && term < request.term ? request.end->index : request.older_until;
   }
 }
 
-void read_reply(RaftFields& fields, RaftMessage& reply) {
-  reply.vote_granted = fields.take_bool("votegranted");
-  reply.success = fields.take_bool("success");
-  for (const auto& [name, value] : fields.rest()) {
-    reply.highest_extra = std::max(reply.highest_extra, raft_number_in(*value));
-    if (name.starts_with("match")) {
-      reply.match_index = raft_number_in(*value);
-    } else if (names_a_pre_vote(name) && *value != false) {
-      reply.pre_vote = RaftMessage::PreVote::maybe;
-    }
-  }
-}
-
-std::optional<RaftMessage::Kind> request_kind(std::string_view type) {
-  return type == "requestvote"     ? std::optional{RaftMessage::Kind::request_vote}
-         : type == "appendentries" ? std::optional{RaftMessage::Kind::append_entries}
-                                   : std::nullopt;
-}
-
-std::optional<RaftMessage::Kind> answered_kind(std::string_view type) {
-  for (const std::string_view ending : {"res", "ok", "reply", "response"}) {
-    if (type.ends_with(ending)) {
-      return request_kind(type.substr(0, type.size() - ending.size()));
-    }
-  }
-  return std::nullopt;
+RaftMessage::Kind request_kind(std::string_view type, std::string_view ending = "") {
+  const std::string_view stem = type.substr(0, type.ends_with(ending) ? type.rfind(ending) : 0);
+  return stem == "requestvote"     ? RaftMessage::request_vote
+         : stem == "appendentries" ? RaftMessage::append_entries
+                                   : RaftMessage::other;
 }
 
 }  // namespace
 
-std::optional<RaftMessage> read_raft_message(NodeId from, NodeId to,
-                                             const maelstrom::Message& message) {
+std::optional<RaftMessage> read_raft_message(const maelstrom::Message& message) {
+  static const std::set<std::string> of_clients{"read",    "write", "cas",  "readok",
+                                                "writeok", "casok", "error"};
   const std::string type = plain_name(message.type());
-  if (names_a_pre_vote(type) ||
-      is_any_of(type, {"read", "write", "cas", "readok", "writeok", "casok", "error"})) {
+  if (names_a_pre_vote(type) || of_clients.contains(type)) {
     return std::nullopt;
   }
   RaftFields fields{message.body};
-  fields.take("type");
-  const auto msg_id = fields.take_number("msgid");
-  const auto in_reply_to = fields.take_number("inreplyto");
-  RaftMessage read{.from = from, .to = to, .term = fields.take_number("term")};
-  read.answers = answered_kind(type);
-  if (const auto kind = request_kind(type); kind && read.term) {
-    read.kind = *kind;
-    read.id = msg_id;
-    read.is_relayed = message.src != node_name(from);
-    kind == RaftMessage::Kind::request_vote ? read_vote_request(fields, read)
-                                            : read_append_request(fields, read);
-  } else if (read.answers || in_reply_to) {
-    read.kind = RaftMessage::Kind::reply;
-    read.id = in_reply_to;
-    read_reply(fields, read);
+  RaftMessage read{.kind = request_kind(type), .term = fields.take_number("term")};
+  if (read.is_request() && read.term) {
+    read.id = fields.take_number("msgid");
+    const boost::json::value& leader = fields.take("leaderid");
+    read.is_relayed = names_a_node(leader) && leader.get_string() != message.src;
+    (read.kind == RaftMessage::request_vote ? read_vote_request : read_append_request)(fields,
+                                                                                       read);
+    return read;
   }
+  for (const std::string_view ending : {"res", "ok", "reply", "response"}) {
+    read.answers = std::min(read.answers, request_kind(type, ending));
+  }
+  read.id = fields.take_number("inreplyto");
+  read.kind =
+      read.id || read.answers != RaftMessage::other ? RaftMessage::reply : RaftMessage::other;
+  read.vote_granted = fields.take_bool("votegranted");
+  read.success = fields.take_bool("success");
+  read.match_index = fields.take_number("matchindex");
   return read;
-}
-
-std::string time_of(const RaftMessage& message) {
-  return fmt::format("{:.3f} s", std::chrono::duration<double>{message.printed}.count());
-}
-
-std::string line_of(const RaftMessage& message) {
-  const bool is_append = message.kind == RaftMessage::Kind::append_entries;
-  std::string line = fmt::format("{} {} to {}: {}", time_of(message), node_name(message.from),
-                                 node_name(message.to),
-                                 is_append              ? "append_entries"
-                                 : message.is_request() ? "request_vote"
-                                                        : "reply");
-  const auto add = [&line](std::string_view name, const auto& value) {
-    line += value ? fmt::format(" {}={}", name, *value) : "";
-  };
-  add("term", message.term);
-  if (message.position) {
-    line += fmt::format(" {0}_log_index={1} {0}_log_term={2}", is_append ? "prev" : "last",
-                        message.position->index, message.position->term);
-    line += is_append ? fmt::format(" entries={}", message.entries) : "";
-  }
-  add("leader_commit", message.leader_commit);
-  add("vote_granted", message.vote_granted);
-  add("success", message.success);
-  return line;
 }
 
 }  // namespace kv::judge

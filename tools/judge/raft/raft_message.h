@@ -1,6 +1,5 @@
-// Reads a message between judged nodes by the names of the Raft paper's figure 2.
-//
-// Names may be in snake case or camel case. A field of another type than expected counts as absent.
+// Reads a message between judged nodes by the names of the Raft paper's figure 2, in snake case or
+// camel case. A field of another type than expected counts as absent.
 #pragma once
 
 #include <compare>
@@ -14,56 +13,52 @@
 
 namespace kv::judge {
 
-/// A term or an index, as the program counts. The sum of two does not overflow.
-using RaftNumber = std::int64_t;
+/// A term or an index, as the program counts. An absent one is less than all others.
+using RaftNumber = std::optional<std::int64_t>;
+/// Greater numbers count as absent, so that no sum overflows.
+inline constexpr std::int64_t raft_number_max = std::int64_t{1} << 53;
 
 /// The greater position is the more up to date one (Raft 5.4.1).
 struct LogPosition {
-  RaftNumber term = 0;
-  RaftNumber index = 0;
+  std::int64_t term = 0;
+  std::int64_t index = 0;
   auto operator<=>(const LogPosition&) const = default;
 };
 
 struct RaftMessage {
   /// A request has a term. A message of the kind `other` may still be a part of the protocol.
-  enum class Kind : std::uint8_t { request_vote, append_entries, reply, other };
-  /// A field that the paper does not have may mark a pre-vote.
+  enum Kind : std::uint8_t { request_vote, append_entries, reply, other };
+  /// Any field that the paper does not have may mark a pre-vote.
   enum class PreVote : std::uint8_t { no, maybe, yes };
 
-  Kind kind = Kind::other;
   NodeId from{};
   NodeId to{};
   Duration printed{};        // from the start of the run
+  std::string summary{};     // for people
   std::uint32_t starts = 0;  // of the sender, until then
-  std::optional<RaftNumber> term{};
-  std::optional<std::int64_t> id{};  // msg_id of a request, in_reply_to of a reply
+  bool has_arrived = false;
+
+  Kind kind = other;
+  RaftNumber term{};
+  RaftNumber id{};  // msg_id of a request, in_reply_to of a reply
   PreVote pre_vote = PreVote::no;
-
   // Of a request:
-  bool is_relayed = false;                // it names another node as its author
+  bool is_relayed = false;                // its leader_id is not its `src`
   std::optional<LogPosition> position{};  // the candidate's last entry, or the one before `entries`
-  RaftNumber entries = 0;
-  std::optional<RaftNumber> last_entry_term{};
-  std::optional<RaftNumber> older_until{};  // the entry at this index is of an earlier term
-  std::optional<RaftNumber> leader_commit{};
-
+  std::optional<LogPosition> end{};       // the last of `entries`; its term may be later
+  RaftNumber older_until{};               // the entry at this index is of an earlier term
+  RaftNumber leader_commit{};
   // Of a reply:
-  std::optional<Kind> answers{};  // if its type says so
+  Kind answers = other;  // as its type says
   std::optional<bool> vote_granted{};
   std::optional<bool> success{};
-  std::optional<RaftNumber> match_index{};
-  std::optional<RaftNumber> highest_extra{};  // of the numbers that the paper does not have
+  RaftNumber match_index{};
 
-  bool is_request() const { return kind == Kind::request_vote || kind == Kind::append_entries; }
+  bool is_request() const { return kind == request_vote || kind == append_entries; }
 };
 
-/// Nothing for a client's forwarded request or answer, and for a pre-vote with a type of its own.
-std::optional<RaftMessage> read_raft_message(NodeId from, NodeId to,
-                                             const maelstrom::Message& message);
-
-/// "3.120 s"
-std::string time_of(const RaftMessage& message);
-/// One line without its end. It has none of the program's own text.
-std::string line_of(const RaftMessage& message);
+/// Reads the fields from `kind` on. Returns nothing for a client's forwarded request or answer, and
+/// for a pre-vote with a type of its own.
+std::optional<RaftMessage> read_raft_message(const maelstrom::Message& message);
 
 }  // namespace kv::judge
