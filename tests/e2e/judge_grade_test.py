@@ -122,6 +122,12 @@ def test_data_of_an_earlier_test_is_named_as_the_cause(box):
     assert re.match("many-clients +failed: .* a value of an earlier test.* QUINTET_DATA", said)
 
 
+def test_old_data_is_named_also_if_a_node_only_repeats_an_old_answer(box):
+    program = node('send("c99", type="read_ok", value=100002, in_reply_to=9); sys.exit(3)')
+    said = judge(box, program, "--grade", "--nodes", "3", "--only", "one-client", status=1).out
+    assert re.search("returned 100002, which is a value of an earlier test.* QUINTET_DATA", said)
+
+
 @pytest.mark.ci
 def test_a_broken_rule_is_told_everywhere_and_changes_no_verdict(box):
     """Each node votes for all others, and n0 keeps the data."""

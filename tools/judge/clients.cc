@@ -17,7 +17,7 @@ constexpr std::int64_t adapted_rate_least = 25;
 constexpr std::string_view swapped_key = "99999";
 /// The clients write shorter ones, so the rest of a longer value proves nothing more.
 constexpr std::size_t value_bytes_kept = 100;
-/// A test writes fewer values. A number beyond them is rather garbage than old data.
+/// A test writes fewer values, so a number beyond them is probably garbage.
 constexpr std::uint64_t recognized_values = 20'000;
 constexpr std::uint64_t keys_written_at_once = 2;
 constexpr std::uint64_t weight_of_a_key = 24;
@@ -85,8 +85,8 @@ Clients::Clients(std::uint32_t nodes, std::uint32_t rate, Random random, std::ui
   }
 }
 
-bool Clients::is_of_another_run(std::string_view value, std::uint32_t own_block) {
-  const std::uint64_t number = wire::integer_of<std::uint64_t>(value).value_or(0);
+bool Clients::is_of_another_run(std::int64_t value, std::uint32_t own_block) {
+  const auto number = static_cast<std::uint64_t>(value);  // a negative one is beyond all blocks
   const std::uint64_t block = number / values_per_block;
   const std::uint64_t offset = number % values_per_block;
   return block != own_block && block < value_blocks && offset >= first_value &&

@@ -15,7 +15,6 @@
 #include <map>
 #include <set>
 #include <string>
-#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -59,7 +58,7 @@ class Clients {
   /// Never block 0, which a single run without a grade has.
   static std::uint32_t block_after(std::uint32_t block) { return block % (value_blocks - 1) + 1; }
   /// Whether `value` is one of the first values of another block than `own_block`.
-  static bool is_of_another_run(std::string_view value, std::uint32_t own_block);
+  static bool is_of_another_run(std::int64_t value, std::uint32_t own_block);
 
   /// `election` is how long the program takes to go on after a fault.
   void adapt_to(Duration election);

@@ -99,6 +99,7 @@ class JudgedRun {
   Result<> on_printed(NodeId from, const maelstrom::Message& message, std::string_view line);
   Result<> route(NodeId from, const maelstrom::Message& message, std::string_view line);
   Result<> take_answer(NodeId from, const maelstrom::Message& answer, std::uint64_t number);
+  void note_old_data(NodeId from, const maelstrom::Message& answer);
   std::uint64_t log(NodeId from, NodeId to, const maelstrom::Message& message,
                     std::string_view line);
   std::uint64_t give(NodeId to, const maelstrom::Message& message);
@@ -133,7 +134,6 @@ class JudgedRun {
 Record JudgedRun::play() {
   record_.began = last_tick_ = host::run_now();
   record_.began_at = host::wall_now();
-  record_.value_block = options_.value_block;
   programs_.note(Level::info, wire::LogFields{}
                                   .add("event", "cluster_started")
                                   .add("replicas", programs_.size())
@@ -368,6 +368,7 @@ Result<> JudgedRun::take_answer(NodeId from, const maelstrom::Message& answer,
   if (!answer.number("in_reply_to")) {
     return Error{R"(goes to a client, and needs a number as "in_reply_to")"};
   }
+  note_old_data(from, answer);
   const Instant now = host::run_now();
   const Result<Request*> taken = clients_.take_answer(now - record_.began, from, answer);
   // A deposed leader may answer with the result of the entry that has replaced the client's. The
@@ -398,6 +399,18 @@ Result<> JudgedRun::take_answer(NodeId from, const maelstrom::Message& answer,
     test_->on_answer(now, request);
   }
   return {};
+}
+
+/// Any answer counts, because a node that replays an old log may also answer its requests again.
+void JudgedRun::note_old_data(NodeId from, const maelstrom::Message& answer) {
+  const std::int64_t value = answer.number("value").value_or(0);
+  if (record_.old_data.empty() && Clients::is_of_another_run(value, options_.value_block)) {
+    record_.old_data = fmt::format(
+        "{} returned {}, which is a value of an earlier test or run. The nodes have found old "
+        "data. "
+        "Keep all files in the folder that QUINTET_DATA names, and none in the working folder.",
+        node_name(from), value);
+  }
 }
 
 std::uint64_t JudgedRun::log(NodeId from, NodeId to, const maelstrom::Message& message,

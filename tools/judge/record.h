@@ -50,9 +50,9 @@ struct Record {
   std::set<std::string> stalled_rounds{};  // the names of those in which a majority stood still
   bool is_aborted = false;  // the failure is a signal or the machine's, and not the program's
 
-  std::string findings{};         // lines about the rules of Raft that the program has broken
-  std::string leaders{};          // a line that says who led in which term, if the judge can tell
-  std::uint32_t value_block = 0;  // see Clients::value_blocks
+  std::string findings{};  // lines about the rules of Raft that the program has broken
+  std::string leaders{};   // a line that says who led in which term, if the judge can tell
+  std::string old_data{};  // sentences about a value of an earlier run, if a node has returned one
 
   // Of a graded test:
   std::optional<Standstill> standstill{};

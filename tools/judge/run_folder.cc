@@ -112,7 +112,7 @@ Result<std::string> write_run_files(const Programs::Options& programs, const Rec
   }
   const fs::path report = dir / (record.requests.empty() ? "report.txt" : "report.html");
   if (written && record.requests.empty()) {
-    written = append_to(report, verdict.sentence + "\n" + record.findings + record.remarks);
+    written = append_to(report, verdict.sentence + "\n" + details_text(record, verdict));
   } else if (written) {
     const Result<tools::JudgedRuns> runs = tools::read_groups(folders_to_compare(dir));
     written = runs ? tools::write_report(report, *runs, subject_of(record, verdict, programs))

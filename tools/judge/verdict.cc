@@ -104,20 +104,6 @@ std::string wrong_answer_text(const Request& request) {
                      maelstrom::type_of(operation.verb), operation.key, answer);
 }
 
-/// Nothing unless a read has returned a value of an earlier run. That explains any wrong answer.
-std::optional<std::string> old_data_sentence(const Record& record) {
-  const auto old = std::ranges::find_if(record.requests, [&record](const Request& request) {
-    return request.operation.verb == Verb::get &&
-           Clients::is_of_another_run(request.operation.value, record.value_block);
-  });
-  if (old == record.requests.end()) {
-    return std::nullopt;
-  }
-  return "Not linearizable: " + wrong_answer_text(*old) +
-         ", which is a value of an earlier test or run. The nodes have found old data. Keep all "
-         "files in the folder that QUINTET_DATA names, and none in the working folder.";
-}
-
 Verdict refutation(const Record& record, const std::vector<sim::Operation>& history,
                    const std::vector<sim::Operation>& piece, const std::string& history_file) {
   const sim::Proof proof = sim::prove(
@@ -136,9 +122,10 @@ Verdict refutation(const Record& record, const std::vector<sim::Operation>& hist
         &*std::ranges::find(record.requests, operation, &Request::operation));
   }
   verdict.wrong = verdict.witnesses[proof.wrong];
-  verdict.sentence =
-      old_data_sentence(record).value_or("Not linearizable: " + wrong_answer_text(*verdict.wrong) +
-                                         ", which no order of the operations explains.");
+  verdict.sentence = "Not linearizable: " +
+                     (record.old_data.empty() ? wrong_answer_text(*verdict.wrong) +
+                                                    ", which no order of the operations explains."
+                                              : record.old_data);
   if (verdict.wrong->answered_by != verdict.wrong->node) {
     verdict.proof +=
         fmt::format("{} got that request, and {} answered it.\n", node_name(verdict.wrong->node),
@@ -190,7 +177,9 @@ Verdict verdict_of(const Record& record, const std::string& history_file) {
 }
 
 std::string details_text(const Record& record, const Verdict& verdict) {
-  return verdict.proof + record.findings + record.remarks;
+  const bool tells_old_data = !record.old_data.empty() && verdict.wrong == nullptr;
+  return (tells_old_data ? record.old_data + "\n" : "") + verdict.proof + record.findings +
+         record.remarks;
 }
 
 bool is_refuted(const Clients& clients) {

@@ -44,7 +44,8 @@ Verdict verdict_of(const Record& record, const std::string& history_file);
 /// The same, but any number of answers is enough.
 Verdict verdict_of_answers(const Record& record, const std::string& history_file);
 
-/// The lines that follow the verdict's sentence: the proof, the broken rules, and the remarks.
+/// The lines that follow the verdict's sentence: the proof, and all that the record tells of
+/// causes.
 std::string details_text(const Record& record, const Verdict& verdict);
 
 /// A short search for a wrong answer, while the run goes on. It may miss one.

@@ -126,11 +126,11 @@ BOOST_AUTO_TEST_CASE(where_few_nodes_can_win_a_slow_program_gets_20_elections) {
 BOOST_AUTO_TEST_CASE(each_block_has_its_own_values_and_garbage_is_of_no_block) {
   const std::uint32_t last = Clients::value_blocks - 1;
   Clients clients{5, 200, Random{1}, last};
-  const std::string value = clients.begin_burst({}, {1}, 1).front()->operation.value;
-  BOOST_TEST(std::stoll(value) + std::int64_t{Clients::values_per_block} < INT32_MAX);
+  const std::int64_t value = std::stoll(clients.begin_burst({}, {1}, 1).front()->operation.value);
+  BOOST_TEST(value + std::int64_t{Clients::values_per_block} < INT32_MAX);
   BOOST_TEST(!Clients::is_of_another_run(value, last));
   BOOST_TEST(Clients::is_of_another_run(value, Clients::block_after(last)));
-  for (const char* const garbage : {"0", "7", "123456789", "9000100001", "-100001", "\"100001\""}) {
+  for (const std::int64_t garbage : {0LL, 7LL, 123'456'789LL, 9'000'100'001LL, -100'001LL}) {
     BOOST_TEST(!Clients::is_of_another_run(garbage, last), garbage);
   }
 }

@@ -9,7 +9,6 @@
 
 #include "common/core/text/shell_word.h"
 #include "common/os/clock.h"
-#include "common/os/process/server_process.h"
 #include "common/os/process/standard_output.h"
 #include "tools/judge/run_folder.h"
 
@@ -17,6 +16,8 @@ namespace kv::judge {
 namespace {
 
 constexpr int test_repetitions_max = 2;
+/// Shorter than a run, so the next grade begins after the blocks that this one has used.
+constexpr Duration value_block_period = std::chrono::milliseconds{100};
 constexpr std::string_view repetition_folder = "repeat";
 
 /// The command repeats one test in a folder of its own, so that it leaves the grade as it is.
@@ -75,8 +76,8 @@ Result<TestResult> play_once(const GradedTest& test, const RunOptions& options,
 
 }  // namespace
 
-/// The first block of values does not depend on the seed. So a test that is repeated with its seed
-/// does not take the data of its last run for its own.
+/// The clock chooses the first block of values, and not the seed. So a test that is repeated with
+/// its seed does not take the data of its last run for its own.
 Grader::Grader(RunOptions options, std::vector<GradedTest> tests,
                std::span<const char* const> arguments)
     : options_(std::move(options)),
@@ -84,8 +85,8 @@ Grader::Grader(RunOptions options, std::vector<GradedTest> tests,
       arguments_(arguments),
       results_path_(std::filesystem::path{options_.programs.dir} / results_file) {
   options_.programs.may_be_silent = true;
-  options_.value_block =
-      static_cast<std::uint32_t>(host::seed_or_drawn(std::nullopt) % Clients::value_blocks);
+  const auto ticks = host::wall_now().time_since_epoch() / value_block_period;
+  options_.value_block = static_cast<std::uint32_t>(ticks % Clients::value_blocks);
 }
 
 Result<host::Descriptor> Grader::begin(const TestResults& results) const {
