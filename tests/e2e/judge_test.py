@@ -172,7 +172,8 @@ def test_a_node_that_hangs_is_named(box):
 
 
 def test_a_node_that_does_not_answer_init_is_named(box):
-    judged(box, ["sleep", "999"], 2, "^Cannot tell: n0 hangs: it has not answered init for 10 s. Line 1 .*slowly.* flush")
+    judged(box, ["sleep", "999"], 2,
+           "^Cannot tell: n0 hangs: it has not answered init for 10 s. Line 1 .*slowly.* flush")
 
 
 @pytest.mark.parametrize("number, status, leaves_its_group", [

@@ -204,6 +204,20 @@ BOOST_FIXTURE_TEST_CASE(a_term_may_be_printed_late_but_not_fall_across_a_restart
              "restart (Raft 5.1).");
 }
 
+BOOST_FIXTURE_TEST_CASE(a_restarted_node_may_repeat_a_campaign_unless_it_has_won_it, RaftScript) {
+  print(0, 1, ask(1));
+  trace.on_started({1});
+  elect(0, 1);
+  print(0, 1, append(1));
+  print(0, 2, ask(1));
+  BOOST_TEST(found() == "");
+  trace.on_started({1});
+  print(0, 1, ask(1));
+  BOOST_TEST(found() ==
+             "Broken rule 1: n0 led term 1 at 0.006 s, and campaigned for that term at 0.008 s, "
+             "after its restart (Raft 5.1).");
+}
+
 BOOST_FIXTURE_TEST_CASE(the_rules_end_when_a_disk_is_lost, RaftScript) {
   vote(2, 0, 7);
   trace.end();

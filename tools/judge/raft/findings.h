@@ -17,9 +17,9 @@ class Findings {
   /// `sentence` is a format for `parts`. It shows a node as its name, and a message as its time.
   /// Null pointers among `messages` are left out.
   template <class... Parts>
-  void add(int rule, std::string_view section, std::vector<const RaftMessage*> messages,
+  void add(int rule, std::string_view section, const std::vector<const RaftMessage*>& messages,
            std::string_view sentence, const Parts&... parts) {
-    keep(rule, section, std::move(messages), fmt::format(fmt::runtime(sentence), told(parts)...));
+    keep(rule, section, messages, fmt::format(fmt::runtime(sentence), told(parts)...));
   }
   std::string text() const;
 

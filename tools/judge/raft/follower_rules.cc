@@ -45,8 +45,9 @@ struct TermRules {
     } else if (request == nullptr || message.term <= request->term) {
       return;  // a refusal may echo a term that the node has not entered
     }
-    if (term > terms[message.from].term) {
-      terms[message.from] = {term, &message};
+    ShownTerm& shown = terms[message.from];
+    if (term > shown.term || (term == shown.term && message.kind == RaftMessage::append_entries)) {
+      shown = {term, &message};
     }
   }
 
@@ -65,13 +66,22 @@ struct TermRules {
     }
   }
 
-  /// Without a restart, a thread may just have printed late.
+  /// Without a restart, a thread may just have printed late. A campaign raises the term, so a
+  /// campaign for a term that the node has led comes from a lower one.
   void check_fall(const RaftMessage& message, RaftNumber term) {
     const auto [highest, shown] = terms[message.from];
-    if (term < highest && shown->starts < message.starts) {
+    if (term > highest || shown->starts == message.starts) {
+      return;
+    }
+    if (term < highest) {
       findings.add(1, "5.1", {shown, &message},
                    "{} was in term {} at {}, and in term {} at {}, after its restart", message.from,
                    highest, *shown, term, message);
+    } else if (shown->kind == RaftMessage::append_entries &&
+               message.kind == RaftMessage::request_vote) {
+      findings.add(1, "5.1", {shown, &message},
+                   "{} led term {} at {}, and campaigned for that term at {}, after its restart",
+                   message.from, term, *shown, message);
     }
   }
 
