@@ -151,7 +151,8 @@ Result<TestResult> Grader::play_test(const GradedTest& test) {
     options.value_block = options_.value_block = Clients::block_after(options_.value_block);
     Result<TestResult> result = play_once(test, options, findings);
     if (result && result->outcome == Outcome::undecided && repetitions++ < test_repetitions_max) {
-      host::print_warning({"Repeating ", test.name, ": ", result->reason});
+      const std::string first_line = result->reason.substr(0, result->reason.find('\n'));
+      host::print_warning({"Repeating ", test.name, ": ", first_line});
     } else if (!result || result->outcome != Outcome::passed || ++run == test.runs.end()) {
       return result;
     }
