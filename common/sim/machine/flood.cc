@@ -15,6 +15,11 @@ using std::chrono::seconds;
 constexpr std::uint32_t measuring_bytes = 8 * 1024 * 1024;
 /// A key is used again only after so many bytes, when its locks are certainly free.
 constexpr std::uint32_t key_space_bytes = 3 * measuring_bytes;
+/// A faster cluster would make the run take hours, for example after shrinking has removed its slow
+/// disks. The flood then ends without a verdict.
+constexpr double bytes_per_second_max = 32e6;
+/// All writes must have their answers this long after the end.
+constexpr Duration answers_within = seconds{30};
 constexpr Duration probe_pause = milliseconds{100};
 
 struct Promise {
@@ -51,12 +56,23 @@ Flood::Flood(World& world, const Fault& fault, NodeId first, std::uint32_t nodes
     send_write();
   }
   world_.after(overload_begins_ - begins_, {.kind = EventKind::issue, .target = flood_client});
+  world_.after(ends_ - begins_ + answers_within,
+               {.kind = EventKind::patience, .target = flood_client});
 }
 
 void Flood::handle(const Event& event) {
   if (event.kind == EventKind::answer) {
-    on_answer(world_.tells[event.item]);
+    if (!is_over_) {
+      on_answer(world_.tells[event.item]);
+    }
     return world_.tells.give(event.item);
+  }
+  if (is_over_) {
+    return;
+  }
+  if (event.kind == EventKind::patience) {
+    return fail("every_write_of_a_flood_is_answered",
+                fmt::format("{} have no answer", open_.size()));
   }
   if (measured_ == 0) {
     return fail("a_few_clients_are_served", "no write succeeded");
@@ -98,14 +114,18 @@ void Flood::on_answer(const Told& told) {
   }
   if (now < overload_begins_) {
     measured_ += is_ok ? 1 : 0;
+    if (per_second(measured_ * fault_.bytes, overload_begins_ - begins_) > bytes_per_second_max) {
+      is_over_ = true;
+      ++world_.counts.faults_skipped;
+      return;
+    }
     return send_write();
   }
   served_ +=
       is_ok && now >= overload_begins_ + (ends_ - overload_begins_) / 3 && now < ends_ ? 1 : 0;
   unknown_ += reply.status == Status::unknown ? 1 : 0;
   if (told.id == probe_) {
-    if (!getenv("FLOOD") &&
-        now - ends_ > (has_leader_ ? with_leader : without_leader).recovery_max) {
+    if (now - ends_ > (has_leader_ ? with_leader : without_leader).recovery_max) {
       return fail("a_write_succeeds_soon_after_overload",
                   fmt::format("none has after {} ms", (now - ends_) / milliseconds{1}));
     }

@@ -25,7 +25,7 @@ class Flood {
   Flood(World& world, const Fault& fault, NodeId first, std::uint32_t nodes, bool has_leader);
 
   void handle(const Event& event);
-  /// True once the flood is judged.
+  /// True once the flood is judged, or skipped because the cluster is too fast.
   bool is_over() const { return is_over_; }
 
  private:
