@@ -1,12 +1,13 @@
 // Remembers which writes with an ID were delivered to the protocol. The host must not tell a retry
 // of such a write that it certainly did not happen. The table has a fixed size and forgets nothing.
-// It may give false positives: it keeps only each client's highest sequence number, and clients may
-// share a slot.
+// It may give false positives: it keeps only each client's highest sequence number, and can't tell
+// apart the clients that have lost their slot to a later one.
 #pragma once
 
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
+#include <utility>
 #include <vector>
 
 #include "common/core/hash.h"
@@ -20,8 +21,12 @@ class DeliveredWrites {
 
   void add(const Origin& origin) {
     if (!origin.client.empty()) {
-      std::uint64_t& highest = highest_[slot_of(origin)];
-      highest = std::max(highest, number_of(origin));
+      const std::uint64_t client = hash_of(origin.client);
+      Slot& slot = slots_[client % slots];
+      if (std::exchange(slot.client, client) != client) {
+        slot.highest_of_others = std::max(slot.highest_of_others, std::exchange(slot.highest, 0));
+      }
+      slot.highest = std::max(slot.highest, number_of(origin));
       const std::uint64_t hash = hash_of(origin.client, origin.sequence);
       recent_[hash % recent_slots] = hash;
     }
@@ -29,7 +34,11 @@ class DeliveredWrites {
 
   /// False only if no write with this ID was added.
   bool may_have(const Origin& origin) const {
-    return !origin.client.empty() && number_of(origin) <= highest_[slot_of(origin)];
+    const std::uint64_t client = hash_of(origin.client);
+    const Slot& slot = slots_[client % slots];
+    const std::uint64_t highest =
+        std::max(slot.client == client ? slot.highest : 0, slot.highest_of_others);
+    return !origin.client.empty() && number_of(origin) <= highest;
   }
 
   /// True if a write with this ID was added recently. This test may give false negatives.
@@ -41,12 +50,17 @@ class DeliveredWrites {
  private:
   static constexpr std::size_t recent_slots = 4096;
 
-  static std::size_t slot_of(const Origin& origin) { return hash_of(origin.client) % slots; }
+  struct Slot {
+    std::uint64_t client = 0;  // the hash of the last client's name
+    std::uint64_t highest = 0;
+    std::uint64_t highest_of_others = 0;
+  };
+
   static std::uint64_t number_of(const Origin& origin) {
     return std::max<std::uint64_t>(origin.sequence, 1);  // 0 marks an unused slot
   }
 
-  std::vector<std::uint64_t> highest_ = std::vector<std::uint64_t>(slots);
+  std::vector<Slot> slots_ = std::vector<Slot>(slots);
   std::vector<std::uint64_t> recent_ = std::vector<std::uint64_t>(recent_slots);
 };
 

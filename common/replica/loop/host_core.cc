@@ -272,7 +272,7 @@ void HostCore::refuse_request(const WaitingRequest& request, Admission::Reason r
       return refuse(why_too_busy);
     default:  // its time has ended while it waited
       return request.has_waited_for_capacity ? open_.refuse_for_overload(request)
-                                             : refuse(why_too_busy);
+                                             : open_.refuse_as_late(request);
   }
 }
 

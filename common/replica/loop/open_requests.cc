@@ -84,10 +84,14 @@ OpenRequests::Open& OpenRequests::open_single(const Open& group, Requester& requ
   return place->second;
 }
 
+void OpenRequests::refuse_as_late(const WaitingRequest& request) {
+  const Outage outage = driver_.outage();
+  refuse(request, why_too_busy + (outage.why.empty() ? "" : "; " + outage.why));
+}
+
 void OpenRequests::refuse_for_overload(const WaitingRequest& write) {
   if (window_.is_stalled()) {
-    const Outage outage = driver_.outage();
-    return refuse(write, outage.why.empty() ? why_too_busy : outage.why);
+    return refuse_as_late(write);
   }
   const std::size_t failed_before = failed_writes_;
   refuse(write, why_overloaded);

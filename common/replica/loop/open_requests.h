@@ -59,9 +59,10 @@ class OpenRequests {
   /// waited for capacity gets its whole timeout anew. Otherwise, under overload, every write would
   /// enter the protocol just before it times out.
   void mark_delivered(const WaitingRequest& request, Instant now);
-  // These two answer an open request that waits. A write gets `unknown` if the Replica has received
-  // an earlier attempt of it, because that attempt may take effect.
+  // These three answer an open request that waits. A write gets `unknown` if the Replica has
+  // received an earlier attempt of it, because that attempt may take effect.
   void refuse_in_outage(const WaitingRequest& request) { refuse(request, outage_.why); }
+  void refuse_as_late(const WaitingRequest& request);
   void refuse_for_overload(const WaitingRequest& write);
   /// Call it after delivery. It keeps the command if the Replica may return it for lack of the
   /// cluster's time: see why_time_is_needed.

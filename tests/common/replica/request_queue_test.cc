@@ -216,6 +216,22 @@ BOOST_AUTO_TEST_CASE(a_write_that_waits_in_vain_is_not_executed_unless_it_is_a_r
   BOOST_TEST((world.due() == submitted + WriteWindow::short_wait));
 }
 
+BOOST_AUTO_TEST_CASE(among_a_thousand_clients_hardly_a_new_one_is_taken_for_a_retry) {
+  DeliveredWrites delivered;
+  const auto first_of = [](int client) {
+    return Origin{.client = "c" + std::to_string(client), .sequence = 1};
+  };
+  int mistaken = 0;
+  for (int client = 0; client < 1000; ++client) {
+    mistaken += delivered.may_have(first_of(client)) ? 1 : 0;
+    delivered.add(first_of(client));
+  }
+  BOOST_TEST(mistaken < 5);
+  for (int client = 0; client < 1000; ++client) {
+    BOOST_TEST(delivered.may_have(first_of(client)));
+  }
+}
+
 BOOST_AUTO_TEST_CASE(each_write_of_a_refused_group_gets_its_own_status) {
   World world;
   world.fill_window();

@@ -80,7 +80,8 @@ Reason reason_to_refuse(const RequestFacts& request, const HostFacts& host) {
   if (host.space == Space::none || (host.space == Space::full && needs_disk(request))) {
     return Reason::disk_is_full;
   }
-  // Nobody waits for a read after its deadline.
+  // Nobody waits for a read after its deadline. A late write still runs, so that a host with a
+  // very short timeout executes writes at all.
   if (request.is_late && !needs_disk(request)) {
     return Reason::time_is_over;
   }
