@@ -243,7 +243,7 @@ bool TwoPhaseReplica::plays(std::string_view role) const {
   if (role == participant_role) {
     return alive_.participant && participant_.prepared() > 0;
   }
-  return (role == coordinator_role || role == "leader") && alive_.coordinator &&
+  return (role == coordinator_role || role == "leader") && alive_.coordinator && !is_halted() &&
          (coordinator_.undecided() > 0 || coordinator_.unacknowledged() > 0);
 }
 
