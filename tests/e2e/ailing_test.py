@@ -69,7 +69,7 @@ def test_an_overloaded_cluster_completes_writes_and_says_that_it_refuses_the_oth
         eventually(lambda: replicas[1].metrics()["requests_waiting"] > 0)
         expect("NOT_FOUND", replicas[1].ask("GET other"))
     answers = [str(write.result()) for write in writes]
-    refused = [number for number, answer in enumerate(answers) if answer.endswith("not done: the cluster is overloaded")]
+    refused = [number for number, answer in enumerate(answers) if "not done: the cluster is overloaded" in answer]
     undisturbed(answers.count("OK") >= 10 and answers.count("OK") + len(refused) == 100, f"the answers: {set(answers)}")
     assert refused and replicas[1].metrics()["writes_overloaded_total"] == len(refused)
     assert replicas[1].call("EXISTS", *(f"k{number}" for number in refused)) == 0
