@@ -6,8 +6,8 @@
 // timers cause, and those that may take long.
 //
 // The host refuses a command at once if it can't accept it, and gives the reason. It answers every
-// accepted command within the request timeout, Options::patience. Only a write that has waited
-// because the cluster is overloaded gets that time twice. A command that times out gets
+// accepted command within the request timeout, Options::patience. Under overload, a write can wait
+// for that time, and then get it anew in the protocol. A command that times out gets
 // `unknown` if the Replica has received it, and `unavailable` otherwise. During an Outage, requests
 // fail at once, with `unknown` if the Replica ever received that write.
 // common/replica/loop/host_core.h describes what happens when the disk is full.

@@ -39,8 +39,9 @@ Reason reason_to_wait(const RequestFacts& request, const HostFacts& host) {
   if (needs_disk(request) && (host.space == Space::wait || is_held)) {
     return Reason::disk_is_behind;
   }
-  // The reasons so far hold for all writes alike, and the next two don't. So a full turn must stop
-  // a write here. Otherwise it could move ahead of an earlier write that only waits for the turn.
+  // This check must come before those of the window and of blocked keys, which treat writes
+  // differently. Otherwise a write could enter their lanes, and so overtake an earlier write that
+  // only waits for the next turn.
   if (host.turn_is_full) {
     return Reason::turn_is_full;
   }

@@ -50,8 +50,8 @@ class RequestQueue {
   /// Returns when serve() has work if the facts stay as they are. That time may be in the past.
   Instant due(Instant now, HostFacts host) const;
 
-  /// The host starts until `end` at most. It starts for a shorter time if a write waits, so that
-  /// the protocol has half of that write's timeout.
+  /// Sets when the host stops holding writes after its start. A waiting write can bring that time
+  /// forward, so that the protocol has at least half of the write's timeout.
   void start_until(Instant end) { starts_until_ = end; }
   bool is_starting(Instant now) const { return now < starts_until_; }
   /// See KeyReservations::take_from().
