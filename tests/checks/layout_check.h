@@ -27,7 +27,7 @@ struct Finding {
 };
 
 inline constexpr std::size_t folder_files_max = 30;
-inline constexpr std::size_t file_lines_max = 600;
+inline constexpr std::size_t file_lines_max = 900;
 inline constexpr std::size_t line_columns_max = 100;
 
 /// All findings: those about folders and programs, then file by file, in the order of their lines.

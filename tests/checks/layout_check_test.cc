@@ -281,7 +281,7 @@ BOOST_AUTO_TEST_CASE(files_and_lines_beyond_their_size_are_found) {
     lines += "x;\n";
   }
   BOOST_TEST(broken("tools/a.cc", lines).empty());
-  BOOST_TEST(broken("tools/a.cc", lines + "x;\n") == "file_size:601");
+  BOOST_TEST(broken("tools/a.cc", lines + "x;\n") == "file_size:901");
   BOOST_TEST(broken("tools/a.cc", std::string(100, 'x')).empty());
   BOOST_TEST(broken("tools/a.cc", "\n" + std::string(101, 'x')) == "line_size:2");
   std::string wide;
