@@ -1,4 +1,6 @@
 // Raft, section 7: a follower that is too far behind gets the state. Also: are the states equal?
+#include <algorithm>
+
 #include <boost/test/unit_test.hpp>
 
 #include "tests/phase5_raft/raft_group.h"
@@ -84,6 +86,44 @@ BOOST_AUTO_TEST_CASE(a_follower_whose_next_entry_is_gone_gets_the_state_in_piece
   group.restart(3);
   group.run(seconds{1});
   BOOST_TEST(group.replica(3).raft_node()->checksum() == group.replica(1).raft_node()->checksum());
+}
+
+BOOST_AUTO_TEST_CASE(a_follower_whose_state_is_in_doubt_sends_no_snapshot_after_its_election) {
+  RaftReplicaOptions options;
+  options.log_bytes_kept = 1024;
+  RaftGroup group{3, options};
+  const auto give_verdict = [&group](std::uint32_t node, DataVerdict verdict) {
+    group.step(node, [verdict](RaftReplica& replica, Instant now, Effects& out) {
+      replica.see_verdict(now, verdict, out);
+    });
+  };
+  const auto has_begun_a_snapshot = [&group] {
+    return std::ranges::any_of(group.notes(), [](const NotedLine& line) {
+      return line.fields.find("event=image_begins") != std::string::npos;
+    });
+  };
+  BOOST_REQUIRE(group.make_leader(1));
+  group.cut(3);
+  for (int i = 0; i < 400; ++i) {
+    group.put(1, "k" + std::to_string(i), std::string(2000, 'v'));
+    group.settle();
+  }
+  BOOST_REQUIRE(group.raft(2).log().base() > group.raft(3).log().last());
+  give_verdict(2, DataVerdict::disputed);
+
+  group.crash(1);
+  group.heal();
+  group.notes().clear();
+  BOOST_REQUIRE(group.make_leader(2));
+  group.run(seconds{1});
+  BOOST_REQUIRE(group.raft(2).leads());
+  BOOST_TEST(!has_begun_a_snapshot());
+  BOOST_TEST((group.raft(3).commit() < group.raft(2).log().base()));
+
+  give_verdict(2, DataVerdict::sound);
+  group.run(seconds{1});
+  BOOST_TEST(has_begun_a_snapshot());
+  BOOST_TEST((group.raft(3).commit() == group.raft(2).log().last()));
 }
 
 BOOST_AUTO_TEST_CASE(a_follower_that_restarts_goes_on_with_the_piece_it_wanted) {
