@@ -1,8 +1,8 @@
 // Raft 5.1: terms, and the three roles of figure 4.
 //
 // The files in this folder follow Ongaro and Ousterhout's paper, and "Raft 5.1" cites its sections.
-// On a first reading, skip each call named admit(), track_…() or note_…(). Those lead to roles/.
-// An admit() runs no rule: it lets a message pass, drops it, or holds it back.
+// On a first reading, skip each call named admit_…() or note_…(). An admit_…() runs no rule: it
+// lets a message pass, drops it, or holds it back. A note_…() only writes a log event.
 //
 // The code has shorter names for some things in the paper:
 //
@@ -12,14 +12,42 @@
 //   Membership                        a configuration (Raft 6)
 #include "phase5_raft/raft.h"
 
+#include <array>
+#include <utility>
+
 #include "common/core/check.h"
+#include "phase5_raft/roles/log_events.h"
 
 namespace kv::raft {
 
+std::string_view name_of(Role role) {
+  static constexpr std::array names{"follower", "pre_candidate", "candidate", "leader"};
+  return names.at(static_cast<std::size_t>(role));
+}
+
+Raft::Raft(NodeId self, Membership membership, const RaftOptions& options, StateSnapshots* state)
+    : self_(self),
+      options_(options),
+      random_(options.seed),
+      configurations_(std::move(membership)),
+      election_timer_(view()),
+      candidacy_(self, options),
+      as_follower_(view(), state),
+      cross_term_{.snapshots = state} {
+  const Membership& first = configurations_.latest();
+  check(self.value != 0 && (first.voters.empty() || refusal_of(first) == nullptr));
+  check(options.heartbeat_every > Duration{} &&
+        options.heartbeat_every * 2 <= options.election_timeout);
+}
+
 /// Raft 5.2: when servers start up, they begin as followers.
 void Raft::start(Instant now, Effects& out) {
+  now_ = now;
   reset_election_timer(now);
-  track_start(now, out);
+  election_timer_.set_heard_at(now);
+  last_new_entry_ = {};  // The recovered entries came from no leader of this run.
+  as_follower_.snapshot_receiver().resume(now);
+  note_start(view(), out);
 }
 
 /// Runs the rules of figure 2 that depend on time, and sends the messages that are due.
@@ -27,11 +55,12 @@ void Raft::tick(Instant now, Effects& out) {
   now_ = now;
   if (leads()) {
     tick_as_leader(now, out);
-  } else if (now >= election_due_at()) {
+  } else if (now >= election_timer_.due_at()) {
     // Figure 2, followers and candidates: if the election timeout elapses, start an election.
     ask_for_pre_votes(now, out);
-  } else {
-    track_candidacy(now, out);
+  } else if (now >= candidacy_.ask_again_at()) {
+    // Raft 5.1: servers retry RPCs. Only the CS3700 replica does so for votes: see RaftOptions.
+    candidacy_.ask(now, membership(), out);
   }
   // Raft 5.1: the leader replicates its log. Followers are passive, and only respond.
   if (leads()) {
@@ -43,15 +72,16 @@ void Raft::tick(Instant now, Effects& out) {
 
 /// A leader that can't commit gives way, so that its clients turn to another server.
 void Raft::tick_as_leader(Instant now, Effects& out) {
-  if (now >= leader_disk_.hangs_at()) {
+  if (now >= as_leader_->disk().hangs_at()) {
     return step_down(now, "own_disk_hangs", out);
   }
   // Thesis 6.2: a leader steps down if an election timeout elapses without a successful round of
   // heartbeats to a majority of its cluster.
-  if (now - followers_.quorum_heard(membership(), now) >= quorum_timeout()) {
+  const Instant majority_heard_at = as_leader_->followers().quorum_heard(membership(), now);
+  if (now - majority_heard_at >= election_timer_.quorum_timeout()) {
     return step_down(now, "no_majority", out);
   }
-  track_leadership(now, out);
+  as_leader_->tick(now, out);
   send_due_snapshot(now, out);
 }
 
@@ -71,7 +101,8 @@ std::optional<EntryView> Raft::next_to_apply() {
 /// voted, knows no leader, and has received no entries.
 void Raft::adopt_term(Term term) {
   check(term > term_);
-  track_end_of_term();
+  election_timer_.on_term_end();
+  as_follower_.on_term_end();
   term_ = term;
   voted_for_ = {};
   leader_ = {};
@@ -122,11 +153,14 @@ void Raft::follow(Instant now, Term term, NodeId leader, Effects& out) {
   }
   // Election Safety: a term has one leader, unless a voter's disk has forgotten its vote.
   if (known.value != 0 && known != leader) {
-    return track_contradiction(leader, out);
+    return as_follower_.on_contradiction(leader, out);
   }
-  track_leader(now, leader, was, out);
+  if (leader != leader_) {
+    note_follower(view(), leader, name_of(was), out);
+  }
   leader_ = leader;
   // Raft 5.2: a server remains a follower as long as it receives valid RPCs from a leader.
+  election_timer_.on_leader_message(now);
   reset_election_timer(now);
 }
 
@@ -136,8 +170,9 @@ void Raft::step_down(Instant now, const char* why, Effects& out) {
   persist_proposals(now, out);  // Figure 2: the log is persistent state.
   role_ = Role::follower;
   leader_ = {};
-  followers_.clear();
-  track_step_down(why, out);
+  as_leader_->end();
+  as_leader_.reset();
+  note_step_down(view(), why, out);
   reset_election_timer(now);
 }
 
@@ -151,7 +186,13 @@ void Raft::check_invariants() const {
   check(!leads() || (leader_ == self_ && voted_for_ == self_));
   // Each configuration in the log is valid.
   check(configurations_.latest_index() == Index{} || refusal_of(membership()) == nullptr);
-  check_leader_disk();
+  // Only a leader has a leader's state. Its disk may vote, and holds a prefix of its log.
+  check(leads() == as_leader_.has_value());
+  if (leads()) {
+    const LeaderDisk& disk = as_leader_->disk();
+    check(disks_.may_vote());
+    check(disk.durable() <= disk.recorded() && disk.recorded() <= log_.last());
+  }
 }
 
 }  // namespace kv::raft

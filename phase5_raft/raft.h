@@ -13,14 +13,14 @@
 //   raft_snapshot.cc     7            InstallSnapshot
 //   raft_reads.cc        8            read-only operations
 //
-// roles/ has the methods that the paper lacks, one topic a file. Other folders have the classes
-// that Raft owns. In both halves of the class, public and private, the paper comes first.
+// raft_extensions.cc has the methods that the paper lacks. The classes in roles/ own the state of
+// a leader, of a follower and of the election timer. In both halves of the class, public and
+// private, the paper comes first.
 #pragma once
 
 #include <algorithm>
 #include <cstdint>
 #include <optional>
-#include <type_traits>
 #include <utility>
 #include <vector>
 
@@ -31,31 +31,24 @@
 #include "common/kv/replica.h"
 #include "common/wire/link_signal.h"
 #include "common/wire/logfmt.h"
-#include "phase5_raft/catch_up/reorder_buffer.h"
-#include "phase5_raft/catch_up/snapshot_receiver.h"
-#include "phase5_raft/catch_up/snapshot_sender.h"
 #include "phase5_raft/catch_up/state_snapshots.h"
-#include "phase5_raft/leader/append_encoder.h"
 #include "phase5_raft/leader/candidacy.h"
-#include "phase5_raft/leader/election_backoff.h"
-#include "phase5_raft/leader/followers.h"
-#include "phase5_raft/leader/heartbeat_rounds.h"
-#include "phase5_raft/leader/leader_disk.h"
-#include "phase5_raft/leader/leadership_transfer.h"
 #include "phase5_raft/members/configurations.h"
 #include "phase5_raft/members/known_disks.h"
 #include "phase5_raft/membership.h"
 #include "phase5_raft/messages.h"
 #include "phase5_raft/raft_log.h"
 #include "phase5_raft/raft_options.h"
+#include "phase5_raft/roles/election_timer.h"
+#include "phase5_raft/roles/follower_state.h"
+#include "phase5_raft/roles/leader.h"
+#include "phase5_raft/roles/server_view.h"
 
 namespace kv::raft {
 
 /// The roles of figure 4. A pre-candidate is a follower that asks whether it could win an election.
 enum class Role : std::uint8_t { follower, pre_candidate, candidate, leader };
 std::string_view name_of(Role role);
-
-class Tuning;
 
 class Raft {
  public:
@@ -144,11 +137,13 @@ class Raft {
   // Reads (Raft 8):
 
   /// A leader may serve reads after it has committed an entry of its own term.
-  bool knows_commit() const { return leads() && commit_ >= term_start_; }
+  bool knows_commit() const { return leads() && commit_ >= as_leader_->term_start(); }
   /// With the next tick(), the leader asks all members to confirm that it leads. When
   /// confirmed_round() reaches the returned number, it did lead at the time of this call.
   std::uint64_t confirm(Instant now);
-  std::uint64_t confirmed_round() const { return rounds_.confirmed(); }
+  std::uint64_t confirmed_round() const {
+    return leads() ? as_leader_->rounds().confirmed() : cross_term_.confirmed_round;
+  }
 
   // --- beyond the paper --------------------------------------------------------------------------
 
@@ -180,7 +175,7 @@ class Raft {
   /// few voters stay. The owner calls it after each step.
   bool resign(Instant now, Instant until, Effects& out);
   void on(Instant now, NodeId from, const Stopping& stopping, Effects& out);
-  bool may_propose() const { return leads() && !transfer_.running(); }
+  bool may_propose() const { return leads() && !as_leader_->is_transferring(); }
 
   // Links, metrics and checksums:
 
@@ -188,11 +183,14 @@ class Raft {
   /// A follower gives up its leader at once if the leader's port refuses connections.
   void on(Instant now, NodeId from, const wire::LinkSignal& signal, Effects& out);
   /// Returns when the leader of this term was last heard; before that, the time of the start.
-  Instant heard_at() const { return heard_at_; }
+  Instant heard_at() const { return election_timer_.heard_at(); }
   /// Returns the highest index that a leader has called committed. Only metrics use it.
-  Index commit_heard() const { return commit_heard_; }
+  Index commit_heard() const { return as_follower_.commit_heard(); }
   /// Sets the checksum that heartbeats carry, so that followers can detect a different state.
-  void sample(Index index, std::uint64_t checksum) { encoder_.sample(index, checksum); }
+  void sample(Index index, std::uint64_t checksum) {
+    cross_term_.sampled = index;
+    cross_term_.checksum = checksum;
+  }
 
   // Members and their disks:
 
@@ -212,9 +210,7 @@ class Raft {
   /// Tells a leader how many entries `node` lacks. Returns nothing if `node` does not follow yet.
   std::optional<std::uint64_t> entries_behind(NodeId node, Instant now) const;
   /// Tells a leader whether it heard a quorum of `next` after `since`, within an election timeout.
-  bool hears_quorum_of(const Membership& next, Instant since, Instant now) const {
-    return followers_.quorum_answered(next, since, now);
-  }
+  bool hears_quorum_of(const Membership& next, Instant since, Instant now) const;
   /// Sets the disk on which this replica runs (see DiskIdentity). The default is disk 0, which may
   /// vote. A disk that may not vote still receives entries, but its acknowledgements don't count.
   void set_disk_identity(Instant now, std::uint64_t disk, bool may_vote, Effects& out);
@@ -231,26 +227,33 @@ class Raft {
   bool lost_entries() const { return disks_.lost_entries(); }
   /// A leader has contradicted a committed entry, or a term has had two leaders. So another disk
   /// has forgotten its promises. This member takes no more entries, and its owner must halt.
-  bool is_contradicted() const { return is_contradicted_; }
+  bool is_contradicted() const { return as_follower_.is_contradicted(); }
 
   // Snapshots on their way:
 
-  bool sending_snapshot() const { return snapshot_sender_.sending(); }
+  bool sending_snapshot() const { return leads() && as_leader_->snapshot_sender().sending(); }
   /// While the owner's state is in doubt, no follower gets it.
-  void withhold_snapshots(bool withholds) { snapshot_sender_.withhold(withholds); }
+  void withhold_snapshots(bool withholds);
   /// A snapshot that entries have overtaken does not count: it will never be installed.
-  bool receiving_snapshot(Instant now) const {
-    return snapshot_receiver_.receiving(now) && snapshot_receiver_.last_index() > commit_;
-  }
+  bool receiving_snapshot(Instant now) const;
   /// The owner's local snapshot waits for the one that is being received. No other may be received
   /// before it.
-  void defer_incoming_snapshots() { snapshot_receiver_.defer_new(true); }
+  void defer_incoming_snapshots() { as_follower_.snapshot_receiver().defer_new(true); }
   /// A local snapshot may begin. An incoming one without progress must not continue after it,
   /// because the records of its chunks will be deleted.
-  void drop_incoming_snapshot() {
-    snapshot_receiver_.drop();
-    snapshot_receiver_.defer_new(false);
-  }
+  void drop_incoming_snapshot();
+
+  // Tuning; see roles/tuning.h:
+
+  /// A Tuning gets only these parts. It can't change the term, the vote or the log.
+  struct TunableParts {
+    const RaftOptions& options;
+    Random& random;
+    ElectionTimer& timer;
+    std::optional<Leader>& as_leader;
+  };
+  /// Raft calls `tuning` from now on. The constructor of Tuning calls this.
+  TunableParts attach(Tuning& tuning);
 
   // Names of releases 0.2.0 and 0.3.0.
   bool sending_image() const { return sending_snapshot(); }
@@ -281,19 +284,15 @@ class Raft {
   Index applied_;  // lastApplied
   Role role_ = Role::follower;
   NodeId leader_;
-  Instant election_at_ = never;  // the election timer; it counts only while may_campaign()
+  ElectionTimer election_timer_;
 
-  // Volatile state on followers and candidates:
-  Index last_new_entry_;  // its index, over all RPCs of this term's leader
+  // Volatile state on candidates and followers:
   Candidacy candidacy_;   // the votes received
+  Index last_new_entry_;  // its index, over all RPCs of this term's leader
+  FollowerState as_follower_;
 
-  // Figure 2, volatile state on leaders:
-  Followers followers_;     // nextIndex[] and matchIndex[]
-  LeaderDisk leader_disk_;  // the leader's own matchIndex
-  bool send_pending_ = false;
-  Index membership_done_;   // the last committed configuration that the leader has acted on
-  Index term_start_;        // the term's first entry (Raft 8)
-  HeartbeatRounds rounds_;  // the heartbeats that a majority has answered (Raft 8)
+  // Figure 2, volatile state on leaders: nextIndex[] and matchIndex[]. Only a leader has it.
+  std::optional<Leader> as_leader_;
 
   // raft.cc:
   void tick_as_leader(Instant now, Effects& out);
@@ -330,7 +329,6 @@ class Raft {
   void replicate(Instant now, Effects& out);
   bool persist_proposals(Instant now, Effects& out);
   void replicate_to(Instant now, Follower& follower, Effects& out);
-  AppendEntries append_entries_after(Index previous) const;
   void on_own_entries_stored(Instant now, Index match, Effects& out);
   void on_matched(Instant now, Follower& follower, Index match, Effects& out);
   void on_rejected(Follower& follower, const Appended& rejection);
@@ -352,117 +350,16 @@ class Raft {
   void count_rounds();
 
   // --- beyond the paper --------------------------------------------------------------------------
-  //
-  // admit() returns whether the paper's rules should see the message.
-  // track_…() keeps the state below up to date. note_…() writes a log event.
 
-  // roles/vote_checks.cc:
-  bool admit(NodeId from, const Vote& vote) const;
-  bool admit(Instant now, const RequestVote& request) const;
-  bool is_bound_by_lease(Instant now, const RequestVote& request) const;
-  void track_election_timeout();
-  void track_pre_vote(Instant now, NodeId from, const RequestVote& request, bool granted);
+  // raft_extensions.cc:
+  ServerView view() const;
+  void adjust_own_election(Instant now, NodeId from, const RequestVote& request, bool granted);
+  bool admit_entries(Instant now, const AppendEntries& append, Effects& out);
 
-  // roles/timeouts.cc:
-  bool term_has_committed() const { return log_.term_at(commit_) == term_; }
-  Duration current_timeout() const;
-  Duration quorum_timeout() const;
-  Duration election_timeout_min() const { return current_timeout() * backoff_.retry_factor(); }
-  bool may_campaign() const;
-  Instant election_due_at() const;
-  void track_leadership(Instant now, Effects& out);
-  void track_candidacy(Instant now, Effects& out);
-
-  // roles/lifecycle.cc:
-  void track_start(Instant now, Effects& out);
-  void track_end_of_term();
-  void track_leader(Instant now, NodeId leader, Role was, Effects& out);
-  void track_election_won(Instant now, Effects& out);
-  void track_step_down(const char* why, Effects& out);
-
-  // roles/pipelining.cc:
-  void track_proposal(Instant now, std::size_t clients);
-  bool rpcs_are_due(Instant now) const;
-  void check_leader_disk() const;
-  void track_round_start(Instant now, bool has_new_entries);
-  bool window_is_open(Instant now, const Follower& follower, bool heartbeat_due) const;
-  const Bytes& encode_with_entries(Instant now, const AppendEntries& head, Follower& follower);
-  Bytes heartbeat_for(Instant now, Follower& follower);
-  bool admit(NodeId from, const Appended& reply) const;
-  static void track_reply(Instant now, Follower& follower, const Appended& reply);
-  bool track_lost_entries(const Follower& follower, const Appended& rejection, Effects& out) const;
-  void track_match(Instant now, Index match, Effects& out);
-  void track_commit(Instant now, Effects& out);
-
-  // roles/follower_input.cc:
-  static bool well_formed(ByteView entries);
-  bool admit(Instant now, const AppendEntries& append, Effects& out);
-  bool admit_leaders_entry(Index index, Term term, Effects& out);
-  bool admit_leaders_entries(const AppendEntries& append, Effects& out);
-  void track_contradiction(NodeId leader, Effects& out);
-
-  // roles/snapshot_pacing.cc:
-  bool admit(Instant now, const InstallSnapshot& install);
-  void track_withheld_snapshot(Instant now, Effects& out);
-  void send_next_chunks(Instant now, NodeId from, const Installed& reply, Effects& out);
-
-  // roles/member_checks.cc:
-  const char* refusal_of_change(const Membership& next) const;
-  void track_configuration(Membership& next, Effects& out) const;
-  bool propose_completed_member_list(Instant now);
-
-  // roles/notices.cc and roles/transfer.cc:
-  void send_commit_notices(Instant now, Effects& out);
-  void track_removal(Effects& out) const;
-  bool read_needs_heartbeat(const Follower& follower, Effects& out) const;
-  void tell_if_stopping(Effects& out) const;
-
-  // roles/log_events.cc:
-  wire::LogFields event(const char* name) const;
-  void note_pre_candidate(Effects& out) const;
-  void note_candidate(Effects& out) const;
-  void note_vote(NodeId candidate, const RequestVote& request, bool granted, Effects& out) const;
-  void note_refusal(NodeId leader, const AppendEntries& append, Effects& out) const;
-  void note_truncation(Index kept, Effects& out) const;
-  void note_append(Effects& out) const;
-  void note_match(NodeId from, Index before, Index match, Effects& out) const;
-  void note_bad_message(const char* name, Effects& out) const;
-  bool noting(Level level) const { return level >= options_.note_level; }
-  void note(Effects& out, Level level, wire::LogFields fields) const {
-    out.notes.push_back({level, std::move(fields).text()});
-  }
-
-  /// Signs a reply with this replica's disk, because a promise counts only for the disk that made
-  /// it.
-  template <typename Rpc>
-  Bytes encode_reply(Rpc reply) const {
-    reply.disk = disks_.own();
-    if constexpr (std::is_same_v<Rpc, Appended>) {
-      reply.silent = !disks_.may_vote();
-    }
-    return encode_message(reply);
-  }
-
-  Instant now_{};       // the time of the last call; wake_at() returns it for "at once"
-  Instant heard_at_{};  // when a leader was last heard, or the time of the start
-  Instant early_election_at_ = never;  // set after the leader's process has ended
-  Instant commit_progress_{};          // when commit_ last rose, or everything was committed
-  Instant gives_way_at_ = never;       // see track_withheld_snapshot()
-  Index commit_heard_;
-  std::uint64_t round_seen_ = 0;
-  bool reply_pending_ = false;
-  bool is_stopping_ = false;
-  bool is_contradicted_ = false;
-  bool awaits_election_ = false;  // a candidate may be waiting for disks
-  ElectionBackoff backoff_;
-  ReorderBuffer early_;
-  AppendEncoder encoder_;
-  LeadershipTransfer transfer_;
-  SnapshotSender snapshot_sender_;
-  SnapshotReceiver snapshot_receiver_;
+  Instant now_{};  // the time of the last call; wake_at() returns it for "at once"
+  CrossTermState cross_term_;
   KnownDisks disks_;
-  friend class Tuning;
-  Tuning* tuning_ = nullptr;  // see roles/tuning.h
+  Tuning* tuning_ = nullptr;
 };
 
 }  // namespace kv::raft

@@ -1,11 +1,12 @@
 // Raft 5.3: log replication at the follower, which receives the AppendEntries RPC.
 #include <algorithm>
 #include <optional>
-#include <utility>
 
 #include "common/core/check.h"
 #include "common/wire/fields.h"
 #include "phase5_raft/raft.h"
+#include "phase5_raft/roles/admission.h"
+#include "phase5_raft/roles/log_events.h"
 
 namespace kv::raft {
 
@@ -17,7 +18,7 @@ void Raft::on(Instant now, NodeId from, const AppendEntries& append, Effects& ou
     return reply_false(from, append, out);
   }
   follow(now, append.term, from, out);
-  if (!admit(now, append, out)) {
+  if (!admit_entries(now, append, out)) {
     return;
   }
   // Figure 2, AppendEntries 2: reply false if the log does not contain an entry at prevLogIndex
@@ -34,9 +35,8 @@ void Raft::on(Instant now, NodeId from, const AppendEntries& append, Effects& ou
   // entries may be left from another leader, so leaderCommit says nothing about them. An RPC can be
   // late, so last_new_entry_ is the highest such index of this term.
   advance_commit(std::min(append.commit, last_new_entry_));
-  // The next tick() replies true, by send_pending_reply(). Round 0 asks for no reply.
-  round_seen_ = std::max(round_seen_, append.round);
-  reply_pending_ = reply_pending_ || append.round > 0;
+  // The next tick() replies true, by send_pending_reply().
+  as_follower_.owe_reply(append.round);
 }
 
 /// Raft 5.3, the consistency check. By the Log Matching Property, the logs are then identical up to
@@ -66,26 +66,27 @@ void Raft::store_entries(Index previous, ByteView entries, Effects& out) {
   // different terms), delete the existing entry and all that follow it.
   if (previous < log_.last()) {
     check(previous >= commit_);  // State Machine Safety: a committed entry is never deleted.
-    note_truncation(previous, out);
+    note_truncation(view(), previous, out);
     delete_entries_after(previous);
   }
   // Figure 2, AppendEntries 4: append any new entries not already in the log.
   append_to_log(entries);
   // Figure 2: the log is updated on stable storage before responding to RPCs.
   out.records.push_back(encode_record({.previous = previous, .commit = commit_}, entries));
-  note_append(out);
+  note_append(view(), out);
 }
 
-/// The paper refuses a message that has overtaken others. admit() holds it back instead, and it
-/// takes steps 2 to 4 here when the log has reached it. Returns false if such a message is
+/// The paper refuses a message that has overtaken others. admit_entries() holds it back instead,
+/// and it takes steps 2 to 4 here when the log has reached it. Returns false if such a message is
 /// malformed.
 bool Raft::store_early_entries(Effects& out) {
-  while (const std::optional<AppendEntries> append = early_.take(log_.last())) {
+  ReorderBuffer& early = as_follower_.early_messages();
+  while (const std::optional<AppendEntries> append = early.take(log_.last())) {
     if (!has_previous(*append)) {
       continue;
     }
     if (!well_formed(append->entries)) {
-      note_bad_message("malformed", out);
+      note_bad_message(view(), "malformed", out);
       return false;
     }
     store_entries(append->previous, append->entries, out);
@@ -121,6 +122,11 @@ void Raft::recover(const EntriesRecord& record) {
   advance_commit(record.commit);
 }
 
+void Raft::restore_entries(ByteView entries) {
+  check(well_formed(entries));  // The host has verified the bytes.
+  append_to_log(entries);
+}
+
 /// Figure 2: commitIndex increases monotonically. next_to_apply() then returns the new entries.
 void Raft::advance_commit(Index commit) {
   commit_ = std::max(commit_, std::min(commit, log_.last()));
@@ -130,8 +136,9 @@ void Raft::advance_commit(Index commit) {
 
 /// One reply answers all messages since the last tick().
 void Raft::send_pending_reply(Effects& out) {
-  if (std::exchange(reply_pending_, false)) {
-    tell_if_stopping(out);
+  if (as_follower_.owes_reply()) {
+    as_follower_.clear_owed_reply();
+    as_follower_.tell_leader_if_stopping(out);
     reply_success(out);
   }
 }
@@ -141,14 +148,14 @@ void Raft::send_pending_reply(Effects& out) {
 void Raft::reply_success(Effects& out) const {
   check(!leads());
   const Appended reply{
-      .term = term_, .round = round_seen_, .matched = true, .match = last_new_entry_};
-  out.send_after_sync(leader_, encode_reply(reply));
+      .term = term_, .round = as_follower_.round(), .matched = true, .match = last_new_entry_};
+  out.send_after_sync(leader_, disks_.encode_reply(reply));
 }
 
 /// Raft 5.3: a rejection can carry a hint, so that the leader needs one AppendEntries for each
 /// conflicting term rather than for each entry. Our hint is the last entry that may still match.
 void Raft::reply_false(NodeId to, const AppendEntries& append, Effects& out) const {
-  note_refusal(to, append, out);
+  note_refusal(view(), to, append, out);
   const Index hint = log_.last_up_to(append.previous, append.previous_term);
   check(hint >= log_.base() && hint <= log_.last());
   const Appended reply{.term = term_,
@@ -157,7 +164,7 @@ void Raft::reply_false(NodeId to, const AppendEntries& append, Effects& out) con
                        .match = append.previous,
                        .hint = hint,
                        .hint_term = *log_.term_at(hint)};
-  out.send_after_sync(to, encode_reply(reply));
+  out.send_after_sync(to, disks_.encode_reply(reply));
 }
 
 }  // namespace kv::raft

@@ -2,15 +2,17 @@
 // (Ongaro's thesis, 9.6), so that a server that was cut off does not depose a leader that works.
 #include "common/core/check.h"
 #include "phase5_raft/raft.h"
+#include "phase5_raft/roles/admission.h"
+#include "phase5_raft/roles/log_events.h"
 
 namespace kv::raft {
 
 /// Raft 5.2: election timeouts are chosen randomly from a fixed interval, so that in most cases
 /// only a single server will time out.
 void Raft::reset_election_timer(Instant now) {
-  const Duration shortest = election_timeout_min();
-  election_at_ = now + random_.between(shortest, 2 * shortest);
-  early_election_at_ = never;
+  const Duration shortest = election_timer_.shortest_timeout();
+  const Duration timeout = random_.between(shortest, 2 * shortest);
+  election_timer_.set_deadline(now + timeout);
 }
 
 // --- the candidate -------------------------------------------------------------------------------
@@ -20,14 +22,15 @@ void Raft::reset_election_timer(Instant now) {
 /// The requests wait for our disk, although they have no record. A server whose disk hangs must not
 /// lead, so it must not ask for votes.
 void Raft::ask_for_pre_votes(Instant now, Effects& out) {
-  track_election_timeout();
+  election_timer_.on_timeout();
+  as_follower_.clear_owed_reply();
   reset_election_timer(now);
   role_ = Role::pre_candidate;
   leader_ = {};
   const RequestVote request{
       .term = term_ + 1, .last_index = log_.last(), .last_term = log_.last_term(), .pre = true};
   candidacy_.request_votes(now, request, membership(), out);
-  note_pre_candidate(out);
+  note_pre_candidate(view(), out);
 }
 
 /// Thesis 9.6: a candidate only increments its term if it first learns from a majority that they
@@ -46,7 +49,7 @@ void Raft::count_pre_vote(Instant now, NodeId from, const Vote& vote, Effects& o
 /// Figure 2, candidates: on conversion to candidate, increment currentTerm, vote for self, reset
 /// the election timer, and send RequestVote RPCs to all other servers.
 void Raft::campaign(Instant now, bool transfer, Effects& out) {
-  check(!leads() && may_campaign());
+  check(!leads() && election_timer_.may_campaign());
   adopt_term(term_ + 1);
   role_ = Role::candidate;
   voted_for_ = self_;
@@ -55,12 +58,12 @@ void Raft::campaign(Instant now, bool transfer, Effects& out) {
   RequestVote request{.term = term_, .last_index = log_.last(), .last_term = log_.last_term()};
   request.transfer = transfer;
   candidacy_.request_votes(now, request, membership(), out);
-  note_candidate(out);
+  note_candidate(view(), out);
 }
 
 void Raft::on(Instant now, NodeId from, const Vote& vote, Effects& out) {
   now_ = now;
-  if (!admit(from, vote)) {
+  if (!admit_reply(view(), from, vote)) {
     return;
   }
   if (vote.pre && vote.granted) {
@@ -102,10 +105,11 @@ void Raft::become_leader(Instant now, Effects& out) {
   role_ = Role::leader;
   leader_ = self_;
   candidacy_.stop_asking();
+  election_timer_.on_election_won();
   // Figure 2: nextIndex[] and matchIndex[] are reinitialized after an election.
-  followers_.clear();
+  as_leader_.emplace(now, view(), cross_term_, election_timer_.disk_delay());
   update_followers(now);
-  track_election_won(now, out);
+  note_leader(view(), candidacy_.votes(), out);
   // Raft 8: the leader appends a no-op entry. Figure 2, leaders: upon election, send initial
   // AppendEntries RPCs to each server. They are due at once, so the next tick() sends them.
   begin_term(now);
@@ -115,7 +119,7 @@ void Raft::become_leader(Instant now, Effects& out) {
 
 void Raft::on(Instant now, NodeId from, const RequestVote& request, Effects& out) {
   now_ = now;
-  if (!admit(now, request)) {
+  if (!admit_vote_request(view(), now, request)) {
     return;
   }
   if (request.pre) {
@@ -142,27 +146,27 @@ void Raft::on(Instant now, NodeId from, const RequestVote& request, Effects& out
     // Figure 2, followers: granting a vote restarts the election timeout.
     reset_election_timer(now);
   }
-  note_vote(from, request, granted, out);
-  out.send_after_sync(from, encode_reply(Vote{.term = term_, .granted = granted}));
+  note_vote(view(), from, request, granted, out);
+  out.send_after_sync(from, disks_.encode_reply(Vote{.term = term_, .granted = granted}));
 }
 
 /// Thesis 9.6: the voter says whether it would grant the vote. Its term and vote don't change.
 void Raft::answer_pre_vote(Instant now, NodeId from, const RequestVote& request, Effects& out) {
   // Thesis 4.2.3: a server that hears a leader ignores a request for a pre-vote too.
-  const bool ignored = is_bound_by_lease(now, request) ||
+  const bool ignored = is_bound_by_lease(view(), now, request) ||
                        (!request.transfer && request.term > term_ && has_current_leader(now));
   const bool granted = !ignored && request.term > term_ && up_to_date(request);
-  track_pre_vote(now, from, request, granted);
+  adjust_own_election(now, from, request, granted);
   if (!ignored) {
-    note_vote(from, request, granted, out);
+    note_vote(view(), from, request, granted, out);
     const Vote vote{.term = granted ? request.term : term_, .granted = granted, .pre = true};
-    out.send_after_sync(from, encode_reply(vote));
+    out.send_after_sync(from, disks_.encode_reply(vote));
   }
 }
 
 /// Raft 6: a server believes in a leader for the minimum election timeout after hearing from it.
 bool Raft::has_current_leader(Instant now) const {
-  return leads() || (leader_.value != 0 && now - heard_at_ < options_.election_timeout);
+  return leads() || (leader_.value != 0 && now - heard_at() < options_.election_timeout);
 }
 
 bool Raft::may_vote_for(NodeId candidate, const RequestVote& request) const {

@@ -8,11 +8,32 @@
 #include "common/core/check.h"
 #include "common/wire/fields.h"
 #include "phase5_raft/raft.h"
+#include "phase5_raft/roles/log_events.h"
 
 namespace kv::raft {
+namespace {
+
+/// Returns why the server must refuse to change the configuration to `next`, or null.
+const char* refusal_of_change(const Raft& raft, const Membership& next) {
+  if (!raft.may_propose()) {
+    return "this replica does not lead";
+  }
+  // Another server may hold an uncommitted configuration from an earlier leader. Once an entry of
+  // this term is committed, that configuration can never be committed.
+  if (!raft.knows_commit()) {
+    return "this leader does not know yet what is committed";
+  }
+  if (!raft.settled()) {
+    return "the last change is under way";
+  }
+  // The caller names C-new. Only the leader builds a joint configuration.
+  return next.joint() ? "a change ends in one set of voters" : refusal_of(next);
+}
+
+}  // namespace
 
 const char* Raft::change_membership(Instant now, const Membership& next, Effects& out) {
-  if (const char* const why = refusal_of_change(next)) {
+  if (const char* const why = refusal_of_change(*this, next)) {
     return why;
   }
   // Only the leader changes the configuration, and C-old is committed: one change runs at a time.
@@ -32,7 +53,10 @@ const char* Raft::change_membership(Instant now, const Membership& next, Effects
 /// leader uses the new configuration to decide when that entry itself is committed.
 void Raft::propose_configuration(Instant now, Membership next, Effects& out) {
   check(configurations_.latest_index() <= commit_);  // The previous configuration is committed.
-  track_configuration(next, out);
+  // The members that stay keep their disks and addresses.
+  next.keep_facts_of(membership());
+  next.drop_facts_of_former_members();
+  note_membership(view(), next, out);
   const Index index = propose(now, EntryKind::membership, wire::encode(next));
   configurations_.add(index, std::move(next), log_.base());
 }
@@ -46,10 +70,10 @@ void Raft::continue_membership_change(Instant now, Effects& out) {
     return;
   }
   // The leader has already taken the step that follows this configuration.
-  if (latest <= membership_done_) {
+  if (latest <= as_leader_->configuration_done()) {
     return;
   }
-  membership_done_ = latest;
+  as_leader_->set_configuration_done(latest);
   // Raft 6: once C-old,new has been committed, the leader creates C-new.
   if (membership().joint()) {
     Membership c_new = membership();
@@ -58,7 +82,7 @@ void Raft::continue_membership_change(Instant now, Effects& out) {
   }
   // Raft 6: C-new is committed, so servers that are not in it can be shut down.
   check(settled());
-  track_removal(out);
+  as_leader_->notify_removed_members(out);
   // Raft 6: a leader that is not part of C-new steps down once it has committed C-new.
   if (!membership().votes(self_)) {
     return step_down(now, "no_member", out);
@@ -70,7 +94,7 @@ void Raft::continue_membership_change(Instant now, Effects& out) {
 /// nextIndex is the leader's last log index + 1, and its matchIndex is 0.
 void Raft::update_followers(Instant now) {
   check(leads());
-  followers_.set_members(now, membership(), log_.last() + 1);
+  as_leader_->followers().set_members(now, membership(), log_.last() + 1);
 }
 
 /// A change is complete when C-new is committed.

@@ -3,6 +3,8 @@
 
 #include "common/core/check.h"
 #include "phase5_raft/raft.h"
+#include "phase5_raft/roles/admission.h"
+#include "phase5_raft/roles/log_events.h"
 
 namespace kv::raft {
 
@@ -10,9 +12,9 @@ namespace kv::raft {
 /// RaftNode::request() takes the client's command, and passes it on to the leader.
 Index Raft::propose(Instant now, EntryKind kind, ByteView payload, std::size_t clients) {
   check(leads());
-  track_proposal(now, clients);
+  now_ = now;
+  as_leader_->on_proposal(now, clients);  // The next tick() calls replicate().
   log_.append(term_, kind, payload);
-  send_pending_ = true;  // The next tick() calls replicate().
   return log_.last();
 }
 
@@ -23,17 +25,19 @@ Index Raft::propose(Instant now, EntryKind kind, ByteView payload, std::size_t c
 void Raft::replicate(Instant now, Effects& out) {
   check(leads());
   // The leader has no entries to send now, and no heartbeat is due.
-  if (!rpcs_are_due(now)) {
+  if (!as_leader_->round_is_due(now)) {
     return;
   }
   // Figure 2: the log is persistent state.
   const bool has_new_entries = persist_proposals(now, out);
-  track_round_start(now, has_new_entries);
-  for (Follower& each : followers_) {
+  // Raft 8: the RPCs form a numbered round. A leader without other voters confirms it by itself.
+  as_leader_->rounds().begin();
+  count_rounds();
+  as_leader_->prepare_round(now, has_new_entries);
+  for (Follower& each : as_leader_->followers()) {
     replicate_to(now, each, out);
   }
-  rounds_.end();
-  send_pending_ = false;
+  as_leader_->end_round();
 }
 
 /// Writes the leader's new entries to stable storage, and returns whether there were any. The
@@ -43,13 +47,14 @@ void Raft::replicate(Instant now, Effects& out) {
 /// not for two in a row. That is safe because an entry is committed by a majority of disks, and the
 /// leader counts its own only after the sync.
 bool Raft::persist_proposals(Instant now, Effects& out) {
-  if (leader_disk_.recorded() >= log_.last()) {
+  LeaderDisk& disk = as_leader_->disk();
+  if (disk.recorded() >= log_.last()) {
     return false;
   }
-  leader_disk_.record(now, log_, commit_, out);
-  check(leader_disk_.recorded() == log_.last());
+  disk.record(now, log_, commit_, out);
+  check(disk.recorded() == log_.last());
   const Appended own{.term = term_,
-                     .round = rounds_.current(),
+                     .round = as_leader_->rounds().current(),
                      .matched = true,
                      .match = log_.last(),
                      .disk = disks_.own()};
@@ -58,8 +63,9 @@ bool Raft::persist_proposals(Instant now, Effects& out) {
 }
 
 void Raft::replicate_to(Instant now, Follower& follower, Effects& out) {
+  Leader& leader = *as_leader_;
   Progress& progress = follower.progress;  // It holds nextIndex and matchIndex.
-  const bool heartbeat_due = now >= followers_.heartbeat_at(follower);
+  const bool heartbeat_due = now >= leader.followers().heartbeat_at(follower);
   // Raft 7: the leader has discarded the next entry that this follower needs. The follower must
   // wait for send_snapshot().
   if (progress.next() <= log_.base()) {
@@ -68,34 +74,34 @@ void Raft::replicate_to(Instant now, Follower& follower, Effects& out) {
   // Figure 2, leaders: if the last log index >= nextIndex for a follower, send AppendEntries with
   // log entries starting at nextIndex. Each RPC advances nextIndex, so the next one can follow.
   bool sent = false;
-  while (log_.last() >= progress.next() && window_is_open(now, follower, heartbeat_due)) {
-    const AppendEntries append = append_entries_after(progress.next() - 1);
-    out.send_before_sync(follower.id, encode_with_entries(now, append, follower));
+  while (log_.last() >= progress.next() && leader.window_is_open(now, follower, heartbeat_due)) {
+    const AppendEntries append = append_entries_after(view(), progress.next() - 1);
+    out.send_before_sync(follower.id, leader.encode_with_entries(now, append, follower));
     sent = true;
   }
   // Raft 8: the leader exchanges heartbeats with a majority before it answers a read.
-  const bool read_waits = read_needs_heartbeat(follower, out);
+  const bool read_waits = leader.read_needs_heartbeat(follower, out);
   // Figure 2, leaders: send empty AppendEntries during idle periods to prevent election timeouts.
   // Raft 5.3: the leader retries indefinitely, at least once in each heartbeat interval.
   if (!sent && (heartbeat_due || read_waits)) {
-    out.send_before_sync(follower.id, heartbeat_for(now, follower));
+    out.send_before_sync(follower.id, leader.heartbeat_for(now, follower));
   }
 }
 
 /// Fills in the arguments of AppendEntries, except entries[]. Raft 5.3: the leader includes the
 /// index and term of the entry just before the new ones, and the highest committed index.
-AppendEntries Raft::append_entries_after(Index previous) const {
-  return {.term = term_,
-          .previous = previous,                                      // prevLogIndex
-          .previous_term = log_.term_at(previous).value_or(Term{}),  // prevLogTerm
-          .commit = commit_};                                        // leaderCommit
+AppendEntries append_entries_after(const ServerView& server, Index previous) {
+  return {.term = server.term,
+          .previous = previous,                                            // prevLogIndex
+          .previous_term = server.log.term_at(previous).value_or(Term{}),  // prevLogTerm
+          .commit = server.commit};                                        // leaderCommit
 }
 
 // --- the followers' replies ----------------------------------------------------------------------
 
 void Raft::on(Instant now, NodeId from, const Appended& reply, Effects& out) {
   now_ = now;
-  if (!admit(from, reply)) {
+  if (!admit_reply(view(), from, reply)) {
     return;
   }
   // Raft 5.1: if a leader discovers that its term is out of date, it reverts to follower state.
@@ -114,11 +120,11 @@ void Raft::on(Instant now, NodeId from, const Appended& reply, Effects& out) {
     return on_own_entries_stored(now, reply.match, out);
   }
   // Raft 6: the sender has left the configuration.
-  Follower* const follower = followers_.find(from);
+  Follower* const follower = as_leader_->followers().find(from);
   if (follower == nullptr) {
     return;
   }
-  track_reply(now, *follower, reply);
+  follower->on_reply(now, reply);
   // Raft 8: each reply also answers a round of heartbeats, for which reads may wait.
   if (reply.round > follower->round) {
     follower->round = reply.round;
@@ -126,18 +132,23 @@ void Raft::on(Instant now, NodeId from, const Appended& reply, Effects& out) {
   }
   if (reply.matched) {
     on_matched(now, *follower, reply.match, out);
-    track_match(now, reply.match, out);
-  } else if (!track_lost_entries(*follower, reply, out)) {
+    // Raft 6: a leader steps down when it commits its own removal.
+    if (leads()) {
+      as_leader_->on_follower_stored(now, reply.match, out);
+    }
+  } else if (!as_leader_->report_lost_entries(*follower, reply, out)) {
     on_rejected(*follower, reply);
   }
 }
 
 /// The leader's own disk has the entries, so the leader now counts towards their majority.
 void Raft::on_own_entries_stored(Instant now, Index match, Effects& out) {
-  note_match(self_, leader_disk_.durable(), match, out);
-  leader_disk_.on_durable(now, match);
+  note_match(view(), self_, as_leader_->disk().durable(), match, out);
+  as_leader_->disk().on_durable(now, match);
   commit_by_counting(now, out);
-  send_commit_notices(now, out);
+  if (leads()) {
+    as_leader_->send_commit_notices(now, out);
+  }
 }
 
 /// Figure 2, leaders: if successful, update nextIndex and matchIndex for the follower.
@@ -148,12 +159,14 @@ void Raft::on_matched(Instant now, Follower& follower, Index match, Effects& out
   }
   Progress& progress = follower.progress;
   const Index before = progress.match();
-  note_match(follower.id, before, match, out);
-  const bool found_match = progress.acknowledge(match, log_.base(), rounds_.next());
+  note_match(view(), follower.id, before, match, out);
+  const bool found_match = progress.acknowledge(match, log_.base(), as_leader_->rounds().next());
   check(progress.match() >= before);  // Figure 2: matchIndex increases monotonically.
   check(progress.next() > progress.match());
   // The next tick() sends the entries that the follower still lacks.
-  send_pending_ = send_pending_ || found_match || progress.next() <= log_.last();
+  if (found_match || progress.next() <= log_.last()) {
+    as_leader_->schedule_round();
+  }
   if (match > before) {
     commit_by_counting(now, out);
   }
@@ -167,7 +180,7 @@ void Raft::on_rejected(Follower& follower, const Appended& rejection) {
   if (progress.is_stale(rejection)) {
     return;
   }
-  send_pending_ = true;
+  as_leader_->schedule_round();
   // Raft 5.3: with the follower's hint, the leader bypasses all conflicting entries of a term.
   const Index may_match = log_.last_up_to(rejection.hint, rejection.hint_term);
   // Raft 7: if the logs differ among the discarded entries, the follower needs a snapshot.
@@ -206,7 +219,8 @@ void Raft::commit_by_counting(Instant now, Effects& out) {
   // N is the highest index that a majority stores. The leader's matchIndex is what its disk has.
   // Raft 6: a leader that is not in the configuration does not count itself.
   const auto match_index = [](const Follower& each) { return each.progress.match(); };
-  const Index counted = followers_.quorum_value(membership(), leader_disk_.durable(), match_index);
+  const Index own_match = as_leader_->disk().durable();
+  const Index counted = as_leader_->followers().quorum_value(membership(), own_match, match_index);
   if (counted <= commit_) {
     return;
   }
@@ -217,7 +231,7 @@ void Raft::commit_by_counting(Instant now, Effects& out) {
   }
   check(counted <= log_.last());
   commit_ = counted;
-  track_commit(now, out);
+  as_leader_->on_commit(now, out);
   continue_membership_change(now, out);
 }
 

@@ -9,6 +9,8 @@
 #include "common/core/check.h"
 #include "common/replica/members/fresh_id.h"
 #include "phase5_raft/raft.h"
+#include "phase5_raft/roles/admission.h"
+#include "phase5_raft/roles/log_events.h"
 
 namespace kv::raft {
 
@@ -36,13 +38,12 @@ void Raft::restore(const Saved& saved) {
 /// An open snapshot costs memory. So the leader sends one at a time, and only to a follower that it
 /// has heard recently. The other followers continue to get entries.
 void Raft::send_due_snapshot(Instant now, Effects& out) {
-  if (snapshot_sender_.sending()) {
-    return snapshot_sender_.tick(now, followers_, rounds_.next(), out);
+  SnapshotSender& sender = as_leader_->snapshot_sender();
+  if (sender.sending()) {
+    return sender.tick(now, as_leader_->followers(), as_leader_->rounds().next(), out);
   }
-  const auto behind = std::ranges::find_if(followers_, [&](const Follower& each) {
-    return each.progress.state() == Progress::State::snapshot && followers_.heard_lately(each, now);
-  });
-  if (behind != followers_.end() && snapshot_sender_.can_begin()) {
+  const Follower* const behind = as_leader_->follower_awaiting_snapshot(now);
+  if (behind != nullptr && sender.can_begin()) {
     send_snapshot(now, behind->id, out);
   }
 }
@@ -51,13 +52,12 @@ void Raft::send_due_snapshot(Instant now, Effects& out) {
 /// The sender splits the state into chunks, and sends them in order.
 void Raft::send_snapshot(Instant now, NodeId to, Effects& out) {
   check(leads());
-  snapshot_sender_.begin(now, to,
-                         {.term = term_,
-                          .snapshot = fresh_id(random_, now),
-                          .last_index = applied_,
-                          .last_term = *log_.term_at(applied_),
-                          .membership = configurations_.at(applied_).second},
-                         rounds_.next(), out);
+  const InstallSnapshot head{.term = term_,
+                             .snapshot = fresh_id(random_, now),
+                             .last_index = applied_,
+                             .last_term = *log_.term_at(applied_),
+                             .membership = configurations_.at(applied_).second};
+  as_leader_->snapshot_sender().begin(now, to, head, as_leader_->rounds().next(), out);
 }
 
 void Raft::on(Instant now, NodeId from, const Installed& reply, Effects& out) {
@@ -66,37 +66,51 @@ void Raft::on(Instant now, NodeId from, const Installed& reply, Effects& out) {
   if (reply.term > term_) {
     return become_follower(now, reply.term, out);
   }
+  // The reply answers an RPC of an earlier term, or this server has stepped down since.
+  if (reply.term < term_ || !leads()) {
+    return;
+  }
+  Follower* const follower = as_leader_->followers().find(from);
+  if (follower == nullptr || !admit_reply(view(), from, reply)) {
+    return;
+  }
   // After the last chunk, the follower's matchIndex is the last included index.
-  send_next_chunks(now, from, reply, out);
+  if (const std::optional<Index> match = as_leader_->on_installed(now, *follower, reply, out)) {
+    on_matched(now, *follower, *match, out);
+  }
 }
 
 // --- the follower --------------------------------------------------------------------------------
 
 void Raft::on(Instant now, NodeId from, const InstallSnapshot& install, Effects& out) {
-  if (!admit(now, install)) {
+  SnapshotReceiver& receiver = as_follower_.snapshot_receiver();
+  // This server has no StateSnapshots. No leader of its cluster sends a snapshot.
+  if (!receiver.can_receive()) {
     return;
   }
+  now_ = now;
   // Figure 13, 1: reply immediately if term < currentTerm.
   if (install.term < term_) {
     const Installed reply{.term = term_, .snapshot = install.snapshot};
-    return out.send_after_sync(from, encode_reply(reply));
+    return out.send_after_sync(from, disks_.encode_reply(reply));
   }
   // Raft 7: each chunk is a sign of life, so the follower resets its election timer.
   follow(now, install.term, from, out);
-  if (!admit_leaders_entry(install.last_index, install.last_term, out)) {
+  as_follower_.on_commit_heard(install.last_index);
+  if (!as_follower_.admit_leaders_entry(install.last_index, install.last_term, out)) {
     return;
   }
   Installed reply{.term = term_, .snapshot = install.snapshot};
   if (install.last_index <= commit_) {
     // Raft 7: a retransmitted snapshot describes a prefix of the log, and brings nothing new.
-    snapshot_receiver_.drop();
+    receiver.drop();
     reply.done = true;
-  } else if (snapshot_receiver_.admit(install)) {
+  } else if (receiver.admit(install)) {
     reply.done = store_chunk(install, out);
   }
   // The reply names the offset of the chunk that the follower needs next.
-  reply.next = snapshot_receiver_.acknowledge(now, from, install.snapshot);
-  out.send_after_sync(from, encode_reply(reply));
+  reply.next = receiver.acknowledge(now, from, install.snapshot);
+  out.send_after_sync(from, disks_.encode_reply(reply));
 }
 
 /// Takes and persists the chunk, unless it is damaged. Returns whether it completed the snapshot.
@@ -104,7 +118,7 @@ bool Raft::store_chunk(const InstallSnapshot& install, Effects& out) {
   check(!leads() && install.last_index > commit_);
   const StateSnapshots::Taken taken = take_chunk(install);
   if (taken == StateSnapshots::Taken::damaged) {
-    note_bad_message("image_damaged", out);
+    note_bad_message(view(), "image_damaged", out);
     return false;
   }
   out.records.push_back(encode_record(install));
@@ -112,8 +126,9 @@ bool Raft::store_chunk(const InstallSnapshot& install, Effects& out) {
 }
 
 StateSnapshots::Taken Raft::take_chunk(const InstallSnapshot& install) {
+  SnapshotReceiver& receiver = as_follower_.snapshot_receiver();
   // Figure 13, 2 and 3: create a new snapshot if this is the first chunk, and write the data to it.
-  const StateSnapshots::Taken taken = snapshot_receiver_.take(now_, install);
+  const StateSnapshots::Taken taken = receiver.take(now_, install);
   // Figure 13, 4: reply and wait for more chunks if this is not the last.
   if (taken != StateSnapshots::Taken::complete) {
     return taken;
@@ -136,7 +151,7 @@ StateSnapshots::Taken Raft::take_chunk(const InstallSnapshot& install) {
   commit_ = std::max(commit_, install.last_index);
   applied_ = install.last_index;
   last_new_entry_ = std::max(last_new_entry_, install.last_index);
-  snapshot_receiver_.install(install.last_index);
+  receiver.install(install.last_index);
   return taken;
 }
 

@@ -46,32 +46,34 @@ Instant Cs3700Tuning::lease_until() {
 }
 
 void Cs3700Tuning::choose_followers(Instant now, bool has_new_entries) {
+  Followers& followers = leader().followers();
+  HeartbeatRounds& rounds = leader().rounds();
   lease_until();  // drops the confirmed rounds
   if (open_rounds_.size() < rounds_max) {
-    open_rounds_.push_back({rounds_.current(), now});
+    open_rounds_.push_back({rounds.current(), now});
   }
   if (now >= ask_majority_at(now)) {
-    rounds_.want();
+    rounds.want();
     majority_asked_at_ = now;
   }
   const bool late = now >= late_at();
   if (late) {
     count_resend(now);
   }
-  if (has_new_entries || late || rounds_.wanted()) {
+  if (has_new_entries || late || rounds.wanted()) {
     choose_few(late);
   }
-  for (Follower& each : followers_) {
+  for (Follower& each : followers) {
     const bool follows = each.progress.match() > Index{} && replicates(each);
     if (late && !each.waits) {
       each.progress.restart();
     } else if (follows &&
-               (now >= followers_.heartbeat_at(each) || (has_new_entries && !each.waits))) {
+               (now >= followers.heartbeat_at(each) || (has_new_entries && !each.waits))) {
       each.progress.rewind();
     }
-    each.quiet = each.waits && !rounds_.wanted() && replicates(each) &&
+    each.quiet = each.waits && !rounds.wanted() && replicates(each) &&
                  each.unanswered <= unanswered_few &&
-                 rounds_.current() <= raft_.confirmed_round() + rounds_open_max;
+                 rounds.current() <= raft_.confirmed_round() + rounds_open_max;
   }
 }
 
@@ -83,24 +85,26 @@ Instant Cs3700Tuning::late_at() const {
   if (raft_.commit() == raft_.log().last()) {
     return never;
   }
-  return resent_at_ > commit_progress_ ? resent_at_ + late_after_ : commit_progress_ + resend_after;
+  const Instant progress_at = leader().commit_progress_at();
+  return resent_at_ > progress_at ? resent_at_ + late_after_ : progress_at + resend_after;
 }
 
 /// If too few of the chosen followers answer, all are asked, and then again, before the leader
 /// concludes that there is no majority.
 Instant Cs3700Tuning::ask_majority_at(Instant now) const {
-  return std::max(
-      followers_.quorum_heard(raft_.membership(), now) + options_.heartbeat_every * 3 / 2,
-      majority_asked_at_ + options_.heartbeat_every / 8);
+  const Instant heard_at = leader().followers().quorum_heard(raft_.membership(), now);
+  return std::max(heard_at + options_.heartbeat_every * 3 / 2,
+                  majority_asked_at_ + options_.heartbeat_every / 8);
 }
 
 /// Chooses among the followers that answer. If entries are late: as many others as are missing.
 void Cs3700Tuning::choose_few(bool late) {
-  std::size_t needed = majority(followers_.size() + 1) - 1;
+  Followers& followers = leader().followers();
+  std::size_t needed = majority(followers.size() + 1) - 1;
   ++few_from_;
   std::vector<Follower*> candidates;
-  for (std::size_t i = 0; i < followers_.size(); ++i) {
-    Follower& each = followers_[(few_from_ + i) % followers_.size()];
+  for (std::size_t i = 0; i < followers.size(); ++i) {
+    Follower& each = followers[(few_from_ + i) % followers.size()];
     each.waits = true;
     if (!late || each.progress.match() < raft_.log().last()) {
       candidates.push_back(&each);
@@ -118,7 +122,7 @@ void Cs3700Tuning::choose_few(bool late) {
 
 void Cs3700Tuning::count_resend(Instant now) {
   forget_earlier_terms();
-  if (resent_at_ <= commit_progress_) {
+  if (resent_at_ <= leader().commit_progress_at()) {
     resent_ = 0;
     late_after_ = resend_after;
     ++late_;
@@ -135,7 +139,7 @@ void Cs3700Tuning::on_commit(Effects& out) {
   forget_earlier_terms();
   ++commits_;
   const bool messages_get_lost = late_ * 10 > commits_;
-  for (const Follower& each : followers_) {
+  for (const Follower& each : leader().followers()) {
     if (announces_commits_ && each.progress.match() >= raft_.commit()) {
       out.send_before_sync(each.id, encode_message(notice_of_commit()));
       if (!messages_get_lost) {
@@ -146,9 +150,8 @@ void Cs3700Tuning::on_commit(Effects& out) {
 }
 
 bool Cs3700Tuning::has_answered(NodeId id) const {
-  return std::ranges::any_of(followers_, [id](const Follower& each) {
-    return each.id == id && each.unanswered <= unanswered_few;
-  });
+  const Follower* const follower = raft_.leads() ? leader().followers().find(id) : nullptr;
+  return follower != nullptr && follower->unanswered <= unanswered_few;
 }
 
 // --- elections -----------------------------------------------------------------------------------
@@ -176,7 +179,7 @@ void Cs3700Tuning::on_pre_vote_withheld(Instant now, const RequestVote& request)
   const Duration behind = election_delay() > Duration{} ? little : Duration{};
   const Instant stands_at =
       now < missed_at ? missed_at + 2 * behind + random_.between(Duration{}, little) : now + behind;
-  election_at_ = std::min(election_at_, stands_at - election_delay());
+  election_timer_.limit_deadline(stands_at - election_delay());
 }
 
 }  // namespace kv::raft

@@ -10,6 +10,7 @@
 #include "common/core/time.h"
 #include "phase5_raft/leader/progress.h"
 #include "phase5_raft/membership.h"
+#include "phase5_raft/messages.h"
 #include "phase5_raft/raft_options.h"
 
 namespace kv::raft {
@@ -38,6 +39,12 @@ struct Follower {
   bool waits = false;  // it gets entries with heartbeats only
   bool quiet = false;  // it need not answer entries
 
+  /// A reply of this term is a sign of life.
+  void on_reply(Instant now, const Appended& reply) {
+    heard = now;
+    unanswered = 0;
+    silent = reply.silent;
+  }
   /// Returns the time of its last sign of life. The bytes of a long message count too.
   Instant active_at() const { return std::max(heard, moved); }
   /// For a read, a Confirmed counts like the reply to a heartbeat.

@@ -21,7 +21,7 @@ class HeartbeatRounds {
 
   void want() { wanted_ = true; }
   void begin() { ++current_; }
-  /// The messages have left, or the leader has stepped down.
+  /// The messages have left.
   void end() { wanted_ = false; }
   void confirm(std::uint64_t round) { confirmed_ = std::max(confirmed_, round); }
 

@@ -19,7 +19,9 @@ namespace kv::raft {
 
 class LeadershipTransfer {
  public:
-  explicit LeadershipTransfer(const RaftOptions& options) : timeout_(options.election_timeout) {}
+  /// `again_at` is the again_at() of this server's last term as a leader.
+  explicit LeadershipTransfer(const RaftOptions& options, Instant again_at = {})
+      : timeout_(options.election_timeout), again_at_(again_at) {}
 
   /// See Raft::transfer(). Returns null, or the reason why it is not possible.
   const char* begin(Instant now, Term term, NodeId to, const Followers& followers,
@@ -38,6 +40,8 @@ class LeadershipTransfer {
 
   bool running() const { return attempt_.has_value(); }
   Instant deadline() const { return attempt_ ? attempt_->deadline : never; }
+  /// Returns when the pause after a failed transfer ends. A transfer to a named node ignores it.
+  Instant again_at() const { return again_at_; }
 
  private:
   struct Attempt {
@@ -53,7 +57,7 @@ class LeadershipTransfer {
 
   const Duration timeout_;
   std::optional<Attempt> attempt_;
-  Instant again_at_{};  // the earliest next transfer, unless a node is named
+  Instant again_at_;
 };
 
 }  // namespace kv::raft

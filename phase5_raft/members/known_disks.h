@@ -6,6 +6,7 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <type_traits>
 #include <utility>
 #include <vector>
 
@@ -25,6 +26,16 @@ class KnownDisks {
   std::uint64_t own() const { return own_; }
   /// Returns whether this disk's votes and acknowledgements count.
   bool may_vote() const { return may_vote_; }
+  /// Encodes a reply with the ID of this disk, because a promise counts only for the disk that made
+  /// it.
+  template <typename RpcReply>
+  Bytes encode_reply(RpcReply reply) const {
+    reply.disk = own_;
+    if constexpr (std::is_same_v<RpcReply, Appended>) {
+      reply.silent = !may_vote_;
+    }
+    return encode_message(reply);
+  }
 
   /// Returns whether the leader says that this disk has acknowledged entries after `last`, the end
   /// of its log. Then the disk is an old copy, and lost_entries() is true until set_own().

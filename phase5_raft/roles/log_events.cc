@@ -1,81 +1,183 @@
-// Writes the log events of Raft's rules. logs/README.md lists their fields.
-#include "phase5_raft/raft.h"
+#include "phase5_raft/roles/log_events.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "common/core/level.h"
+#include "common/core/slow_wait.h"
+#include "common/replica/members/contradiction.h"
+#include "common/wire/logfmt.h"
 
 namespace kv::raft {
+namespace {
+
+bool is_logged(const ServerView& server, Level level) {
+  return level >= server.options.note_level;
+}
 
 /// Begins an event with its name and the current term.
-wire::LogFields Raft::event(const char* name) const {
+wire::LogFields event_in_term(const ServerView& server, const char* name) {
   wire::LogFields fields;
-  fields.add("event", name).add("term", term_.value);
+  fields.add("event", name).add("term", server.term.value);
   return fields;
 }
 
-void Raft::note_pre_candidate(Effects& out) const {
-  note(out, Level::info, event("pre_candidate").add("last", log_.last().value));
+void log_event(Effects& out, Level level, wire::LogFields fields) {
+  out.notes.push_back({level, std::move(fields).text()});
 }
 
-void Raft::note_candidate(Effects& out) const {
-  note(out, Level::info,
-       event("candidate").add("last", log_.last().value).add("last_term", log_.last_term().value));
+}  // namespace
+
+// --- roles and elections -------------------------------------------------------------------------
+
+void note_start(const ServerView& server, Effects& out) {
+  log_event(out, Level::info,
+            event_in_term(server, "raft_start")
+                .add("last", server.log.last().value)
+                .add("commit", server.commit.value)
+                .add("members", server.membership().text()));
 }
 
-/// The reasons are in the order of may_vote_for(). A pre-vote needs a later term and a good log.
-void Raft::note_vote(NodeId candidate, const RequestVote& request, bool granted,
-                     Effects& out) const {
-  if (!noting(Level::debug) || (request.pre && granted)) {
+void note_follower(const ServerView& server, NodeId leader, std::string_view was, Effects& out) {
+  log_event(out, Level::info,
+            event_in_term(server, "follower").add("leader", leader.value).add("was", was));
+}
+
+void note_leader_given_up(const ServerView& server, Effects& out) {
+  log_event(out, Level::info,
+            event_in_term(server, "leader_given_up").add("leader", server.leader.value));
+}
+
+void note_pre_candidate(const ServerView& server, Effects& out) {
+  log_event(out, Level::info,
+            event_in_term(server, "pre_candidate").add("last", server.log.last().value));
+}
+
+void note_candidate(const ServerView& server, Effects& out) {
+  log_event(out, Level::info,
+            event_in_term(server, "candidate")
+                .add("last", server.log.last().value)
+                .add("last_term", server.log.last_term().value));
+}
+
+/// The reasons are in the order of Raft::may_vote_for(). A pre-vote needs a later term and a good
+/// log.
+void note_vote(const ServerView& server, NodeId candidate, const RequestVote& request, bool granted,
+               Effects& out) {
+  if (!is_logged(server, Level::debug) || (request.pre && granted)) {
     return;
   }
   wire::LogFields fields;
   fields.add("event", granted ? "vote" : request.pre ? "pre_vote_refused" : "vote_refused");
   fields.add("term", request.term.value).add("for", candidate.value);
   if (!granted) {
-    const bool has_voted = voted_for_.value != 0 && voted_for_ != candidate;
-    const char* const why = request.term < term_ + (request.pre ? 1 : 0) ? "old_term"
-                            : !request.pre && has_voted                  ? "has_voted"
-                            : !request.pre && leader_.value != 0         ? "has_leader"
-                                                                         : "old_log";
-    fields.add("own_term", term_.value).add("why", why);
+    const bool has_voted = server.voted_for.value != 0 && server.voted_for != candidate;
+    const char* const why = request.term < server.term + (request.pre ? 1 : 0) ? "old_term"
+                            : !request.pre && has_voted                        ? "has_voted"
+                            : !request.pre && server.leader.value != 0         ? "has_leader"
+                                                                               : "old_log";
+    fields.add("own_term", server.term.value).add("why", why);
   }
-  note(out, Level::debug, std::move(fields));
+  log_event(out, Level::debug, std::move(fields));
 }
 
-void Raft::note_refusal(NodeId leader, const AppendEntries& append, Effects& out) const {
-  if (noting(Level::debug)) {
-    note(out, Level::debug,
-         event("append_refused")
-             .add("for", leader.value)
-             .add("previous", append.previous.value)
-             .add("why", append.term < term_ ? "old_term" : "mismatch"));
-  }
+void note_leader(const ServerView& server, std::size_t votes, Effects& out) {
+  log_event(out, Level::info,
+            event_in_term(server, "leader")
+                .add("votes", votes)
+                .add("of", server.membership().voters.size())
+                .add("last", server.log.last().value + 1)
+                .add("commit", server.commit.value)
+                .add("members", server.membership().text()));
 }
 
-void Raft::note_truncation(Index kept, Effects& out) const {
-  if (noting(Level::debug)) {
-    note(out, Level::debug,
-         event("truncate")
-             .add("from", leader_.value)
-             .add("first", kept.value + 1)
-             .add("last", log_.last().value));
-  }
+void note_step_down(const ServerView& server, const char* why, Effects& out) {
+  log_event(out, Level::warn,
+            event_in_term(server, "step_down")
+                .add("why", why)
+                .add("last", server.log.last().value)
+                .add("commit", server.commit.value));
 }
 
-void Raft::note_append(Effects& out) const {
-  if (noting(Level::debug)) {
-    note(out, Level::debug,
-         event("append").add("from", leader_.value).add("last", log_.last().value));
-  }
-}
+// --- the follower's log --------------------------------------------------------------------------
 
-void Raft::note_match(NodeId from, Index before, Index match, Effects& out) const {
-  if (match > before && noting(Level::debug)) {
-    note(out, Level::debug,
-         event("acknowledged").add("index", match.value).add("from", from.value));
+void note_refusal(const ServerView& server, NodeId leader, const AppendEntries& append,
+                  Effects& out) {
+  if (is_logged(server, Level::debug)) {
+    log_event(out, Level::debug,
+              event_in_term(server, "append_refused")
+                  .add("for", leader.value)
+                  .add("previous", append.previous.value)
+                  .add("why", append.term < server.term ? "old_term" : "mismatch"));
   }
 }
 
-/// The leader has sent entries or a chunk that can't be decoded.
-void Raft::note_bad_message(const char* name, Effects& out) const {
-  note(out, Level::error, wire::LogFields{}.add("event", name).add("from", leader_.value));
+void note_truncation(const ServerView& server, Index kept, Effects& out) {
+  if (is_logged(server, Level::debug)) {
+    log_event(out, Level::debug,
+              event_in_term(server, "truncate")
+                  .add("from", server.leader.value)
+                  .add("first", kept.value + 1)
+                  .add("last", server.log.last().value));
+  }
+}
+
+void note_append(const ServerView& server, Effects& out) {
+  if (is_logged(server, Level::debug)) {
+    log_event(out, Level::debug,
+              event_in_term(server, "append")
+                  .add("from", server.leader.value)
+                  .add("last", server.log.last().value));
+  }
+}
+
+void note_bad_message(const ServerView& server, const char* name, Effects& out) {
+  log_event(out, Level::error,
+            wire::LogFields{}.add("event", name).add("from", server.leader.value));
+}
+
+void note_contradiction(const ServerView& server, NodeId leader, Effects& out) {
+  log_event(out, Level::error,
+            wire::LogFields{}
+                .add("event", contradicted_event)
+                .add("from", leader.value)
+                .add("index", server.commit.value)
+                .add("why", why_contradicted));
+}
+
+// --- the leader's log ----------------------------------------------------------------------------
+
+void note_match(const ServerView& server, NodeId from, Index before, Index match, Effects& out) {
+  if (match > before && is_logged(server, Level::debug)) {
+    log_event(
+        out, Level::debug,
+        event_in_term(server, "acknowledged").add("index", match.value).add("from", from.value));
+  }
+}
+
+void note_commit(const ServerView& server, Instant now, Duration took, const Followers& followers,
+                 Effects& out) {
+  const Level level = level_of_wait(took);
+  if (!is_logged(server, level)) {
+    return;
+  }
+  // The event names the member whose reply completed the quorum.
+  const auto last = std::ranges::find_if(followers, [&](const Follower& each) {
+    return each.heard == now && each.progress.match() >= server.commit;
+  });
+  const NodeId from = last == followers.end() ? server.self : last->id;
+  log_event(out, level,
+            event_in_term(server, "commit")
+                .add("index", server.commit.value)
+                .add("from", from.value)
+                .add("us", took.count()));
+}
+
+void note_membership(const ServerView& server, const Membership& next, Effects& out) {
+  log_event(out, Level::info,
+            event_in_term(server, "membership")
+                .add("index", server.log.last().value + 1)
+                .add("members", next.text()));
 }
 
 }  // namespace kv::raft

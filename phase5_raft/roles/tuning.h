@@ -2,6 +2,8 @@
 // The CS3700 replica uses it, because its course counts messages. The store's replicas have none.
 #pragma once
 
+#include <optional>
+
 #include "phase5_raft/raft.h"
 
 namespace kv::raft {
@@ -10,16 +12,7 @@ class Tuning {
  public:
   /// Attaches itself to `raft`, which calls it from then on. It must outlive the last call of
   /// `raft`.
-  explicit Tuning(Raft& raft)
-      : raft_(raft),
-        options_(raft.options_),
-        commit_progress_(raft.commit_progress_),
-        random_(raft.random_),
-        election_at_(raft.election_at_),
-        followers_(raft.followers_),
-        rounds_(raft.rounds_) {
-    raft.tuning_ = this;
-  }
+  explicit Tuning(Raft& raft) : Tuning(raft, raft.attach(*this)) {}
   virtual ~Tuning() = default;
   Tuning(const Tuning&) = delete;
   Tuning& operator=(const Tuning&) = delete;
@@ -38,16 +31,24 @@ class Tuning {
   virtual void on_pre_vote_withheld(Instant now, const RequestVote& request) = 0;
 
  protected:
-  // A tuning reaches only these private parts of Raft. It can't change the term, vote or log.
-  AppendEntries notice_of_commit() const { return raft_.append_entries_after(raft_.commit_); }
+  /// Returns the leader's state. Call it only while the member leads.
+  Leader& leader() const { return as_leader_.value(); }
+  AppendEntries notice_of_commit() const { return leader().commit_notice(); }
 
   const Raft& raft_;
   const RaftOptions& options_;
-  const Instant& commit_progress_;
   Random& random_;
-  Instant& election_at_;
-  Followers& followers_;
-  HeartbeatRounds& rounds_;
+  ElectionTimer& election_timer_;
+
+ private:
+  Tuning(const Raft& raft, const Raft::TunableParts& parts)
+      : raft_(raft),
+        options_(parts.options),
+        random_(parts.random),
+        election_timer_(parts.timer),
+        as_leader_(parts.as_leader) {}
+
+  std::optional<Leader>& as_leader_;
 };
 
 }  // namespace kv::raft
