@@ -1,10 +1,10 @@
 // Members and disks: whether this disk may vote, who belongs to the cluster, and the snapshot for a
 // new member.
 #include <algorithm>
+#include <utility>
 
 #include "common/core/check.h"
 #include "common/replica/members/fresh_id.h"
-#include "common/replica/members/introduction.h"
 #include "phase3_2pc/replica/notes.h"
 #include "phase3_2pc/replica/two_phase_replica.h"
 
@@ -16,28 +16,23 @@ constexpr unsigned boots_of_a_disk_shift = 32;
 
 }  // namespace
 
-/// Receives the output of DiskIdentity.
-class TwoPhaseReplica::EffectsOutput final : public IdentityOutput {
- public:
-  explicit EffectsOutput(TwoPhaseReplica& replica) : replica_(replica) {}
-
-  void record(const DiskNote& note) override {
-    replica_.outbox_.record(RecordKind::met, KnownDisk::of(note));
-    ++replica_.members_version_;  // the introduction has changed
-  }
-  void send(NodeId to, const Introduction& introduction) override {
-    replica_.outbox_.tell(to, wire::encode_introduction(introduction));
-  }
-  void note(Level level, std::string_view fields) override {
-    replica_.notes_.push_back(
-        {level, std::string{"role="}.append(participant_role).append(" ").append(fields)});
-  }
-
- private:
-  TwoPhaseReplica& replica_;
-};
-
 // --- disks ---------------------------------------------------------------------------------------
+
+/// All output of a turn leaves with the next flush, so the effects of identity_ wait for it too.
+void TwoPhaseReplica::queue_for_flush(Effects of_identity) {
+  for (const Bytes& known_disk : of_identity.records) {
+    outbox_.record(RecordKind::met, known_disk);
+    ++members_version_;  // the introduction has changed
+  }
+  for (Send& send : of_identity.sends) {
+    outbox_.tell(send.to, std::move(send.message));
+  }
+  for (const LogEvent& line : of_identity.notes) {
+    notes_.push_back(
+        {line.level,
+         std::string{"role="}.append(participant_role).append(" ").append(line.fields)});
+  }
+}
 
 /// An old record that is not `whole` lacks the standing. Its disk is a member's if it knows all
 /// other disks.
@@ -61,21 +56,24 @@ void TwoPhaseReplica::recover_disk(const KnownDisk& known) {
 }
 
 void TwoPhaseReplica::start_disk(Instant now) {
-  EffectsOutput output{*this};
-  identity_.start(now, fresh_id(random_, now), changes_.now(), output);
+  Effects of_identity;
+  identity_.start(now, fresh_id(random_, now), changes_.now(), of_identity);
+  queue_for_flush(std::move(of_identity));
 }
 
 void TwoPhaseReplica::tick_disk(Instant now) {
-  EffectsOutput output{*this};
-  identity_.tick(now, output);
+  Effects of_identity;
+  identity_.tick(now, of_identity);
+  queue_for_flush(std::move(of_identity));
 }
 
 void TwoPhaseReplica::on_introduction(Instant now, NodeId from, const Introduction& introduction,
                                       Effects& out) {
   const std::uint64_t newest = identity_.newest_list().version;
   const bool was_out = is_out();
-  EffectsOutput output{*this};
-  identity_.on_introduction(now, from, introduction, output);
+  Effects of_identity;
+  identity_.on_introduction(now, from, introduction, of_identity);
+  queue_for_flush(std::move(of_identity));
   members_version_ += identity_.newest_list().version == newest ? 0 : 1;
   if (identity_.may_vote() && changes_.has_lost_promise_of(introduction.list)) {
     abandon_disk(now, from, out);
@@ -156,8 +154,9 @@ void TwoPhaseReplica::compare_processes(Instant now, NodeId from, const Heartbea
 }
 
 void TwoPhaseReplica::abandon_disk(Instant now, NodeId from, Effects& out) {
-  EffectsOutput output{*this};
-  identity_.disown(fresh_id(random_, now), {}, output);
+  Effects of_identity;
+  identity_.disown(fresh_id(random_, now), of_identity);
+  queue_for_flush(std::move(of_identity));
   changes_.forget_promises();
   leave();
   note_lost_disk(self_, from, out);
@@ -180,15 +179,11 @@ MemberList TwoPhaseReplica::members() const {
                   .invited = changes_.invited(),
                   .feature_level = feature_level()};
   // A founder that does not know its cluster's ID yet can have heard the list of another cluster.
-  const DisksOfCluster& newest = identity_.newest_list();
-  const DiskOfMember* const own = newest.find(self_);
+  const DiskOfMember* const own = identity_.newest_list().find(self_);
   const bool may_be_foreign = identity_.may_vote() && list.introduction.list.cluster == 0 &&
                               (own == nullptr || own->disk != identity_.disk());
-  for (const DiskOfMember& member : newest.members) {
-    if (!may_be_foreign &&
-        std::ranges::find(list.members, member.node, &Member::node) == list.members.end()) {
-      list.members.push_back({member.node, member.address, MemberStanding::voter});
-    }
+  if (!may_be_foreign) {
+    identity_.add_missed_members(list.members);
   }
   std::ranges::sort(list.members, {}, &Member::node);
   return list;
@@ -297,8 +292,9 @@ void TwoPhaseReplica::adopt(Instant now, const Configured& configured, Effects& 
          fields.add("list", configured.now.version).add("nodes", nodes);
        });
   const bool was_member = identity_.may_vote();
-  EffectsOutput output{*this};
-  identity_.learn(configured.now, output);
+  Effects of_identity;
+  identity_.learn(configured.now, of_identity);
+  queue_for_flush(std::move(of_identity));
   outbox_.set_peers(peers());
   peer_health_.set_peers(now, outbox_.peers());
   lease_.renew_at_once();

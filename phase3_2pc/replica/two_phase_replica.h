@@ -25,6 +25,7 @@
 #include "common/kv/roles.h"
 #include "common/replica/members/audited.h"
 #include "common/replica/members/disk_identity.h"
+#include "common/replica/members/disk_identity_wiring.h"
 #include "common/replica/members/members.h"
 #include "common/store/backup/restored_state.h"
 #include "phase3_2pc/catch_up/snapshot_receiver.h"
@@ -134,7 +135,14 @@ class TwoPhaseReplica : public Replica, public Roles, public Members, public Aud
     Command command;
   };
   struct Head;
-  class EffectsOutput;
+  class Identity final : public WiredDiskIdentity {
+   public:
+    using WiredDiskIdentity::WiredDiskIdentity;
+
+   private:
+    /// Returns one item of a record. The Outbox joins the items of a turn.
+    Bytes record_of(const DiskNote& note) override { return wire::encode(KnownDisk::of(note)); }
+  };
 
   void restore_chunk(ByteView chunk, std::optional<Part> only, Bytes& head_so_far);
   void restore_received(ByteView chunk);
@@ -154,6 +162,7 @@ class TwoPhaseReplica : public Replica, public Roles, public Members, public Aud
   void resume_early_requests(Instant now, Effects& out);
   void recover_members(RecordKind kind, ByteView record);
   void recover_disk(const KnownDisk& known);
+  void queue_for_flush(Effects of_identity);
   void start_disk(Instant now);
   void tick_disk(Instant now);
   void note_lost_disk(NodeId of, NodeId from, Effects& out) const;
@@ -208,7 +217,7 @@ class TwoPhaseReplica : public Replica, public Roles, public Members, public Aud
   Replies replies_;
   UpdateScheduler scheduler_;
   SharedRounds rounds_;
-  DiskIdentity identity_;
+  Identity identity_;
   KnownProcesses processes_;
   std::uint64_t old_disk_ = 0;  // this replica's disk ID, from a record that is not `whole`
   ReadLease lease_;

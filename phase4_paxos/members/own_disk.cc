@@ -1,24 +1,21 @@
 #include "phase4_paxos/members/own_disk.h"
 
 #include <algorithm>
-#include <string>
-
-#include "common/replica/members/introduction.h"
 
 namespace kv::paxos {
 
 void OwnDisk::recover(const DiskRecord& stored) {
-  const bool own = stored.node == self_.value;
+  const bool own = stored.node == self().value;
   // Older records do not have `waited`. For a disowned disk they only say that it may not vote.
   const bool disowned = own && !stored.speaks && voted_ != 0 && voted_ != stored.disk;
-  identity_.recover({.node = {stored.node},
-                     .disk = stored.disk,
-                     .start = stored.start,
-                     .speaks = stored.speaks,
-                     .waited = stored.waited || disowned,
-                     .since = stored.since,
-                     .history = stored.history,
-                     .founding_level = stored.founding_level});
+  DiskIdentity::recover({.node = {stored.node},
+                         .disk = stored.disk,
+                         .start = stored.start,
+                         .speaks = stored.speaks,
+                         .waited = stored.waited || disowned,
+                         .since = stored.since,
+                         .history = stored.history,
+                         .founding_level = stored.founding_level});
   if (own) {
     voted_ = stored.speaks || stored.voted ? stored.disk : voted_;
     incarnation_ = stored.incarnation;
@@ -26,27 +23,28 @@ void OwnDisk::recover(const DiskRecord& stored) {
 }
 
 void OwnDisk::learn(const Configurations& configurations, Slot applied) {
-  const Voter* const voter = configurations.known() ? configurations.latest().find(self_) : nullptr;
-  if (voter != nullptr && voter->disk == identity_.disk()) {
+  const Voter* const voter =
+      configurations.known() ? configurations.latest().find(self()) : nullptr;
+  if (voter != nullptr && voter->disk == disk()) {
     incarnation_ = std::max(incarnation_, voter->incarnation);
   }
-  identity_.learn(configurations.disks(applied), *this);
+  WiredDiskIdentity::learn(configurations.disks(applied), output_.effects());
 }
 
 void OwnDisk::hear(Instant now, NodeId from, const Introduction& introduction) {
-  const bool of_ours = introduction.list.cluster == identity_.introduction().list.cluster;
+  const bool of_ours = introduction.list.cluster == identity().introduction().list.cluster;
   if (introduction.standing == DiskStanding::member && of_ours) {
     members_disks_[from] = introduction.disk;
   }
-  identity_.on_introduction(now, from, introduction, *this);
+  on_introduction(now, from, introduction, output_.effects());
 }
 
 /// Returns 0 if the voter's disk is not known.
 std::uint64_t OwnDisk::disk_of(const Voter& voter) const {
-  if (voter.disk != 0 || voter.node == self_) {
-    return voter.disk != 0 ? voter.disk : identity_.disk();
+  if (voter.disk != 0 || voter.node == self()) {
+    return voter.disk != 0 ? voter.disk : disk();
   }
-  const std::uint64_t first = identity_.first_disk_of(voter.node);
+  const std::uint64_t first = first_disk_of(voter.node);
   const auto said = members_disks_.find(voter.node);
   return first != 0 || said == members_disks_.end() ? first : said->second;
 }
@@ -55,7 +53,7 @@ std::vector<Voter> OwnDisk::with_disks(std::vector<Voter> voters) const {
   for (Voter& voter : voters) {
     voter.disk = disk_of(voter);
     if (voter.address.empty()) {
-      voter.address = identity_.address_of(voter.node, voter.disk);
+      voter.address = address_of(voter.node, voter.disk);
     }
   }
   return voters;
@@ -64,20 +62,20 @@ std::vector<Voter> OwnDisk::with_disks(std::vector<Voter> voters) const {
 bool OwnDisk::knows_more_about(const std::vector<Voter>& voters) const {
   return std::ranges::any_of(voters, [this](const Voter& voter) {
     return disk_of(voter) != voter.disk ||
-           (voter.address.empty() && !identity_.address_of(voter.node, voter.disk).empty());
+           (voter.address.empty() && !address_of(voter.node, voter.disk).empty());
   });
 }
 
 std::vector<DiskRecord> OwnDisk::all() const {
   std::vector<DiskRecord> all;
-  for (const DiskNote& note : identity_.notes()) {
+  for (const DiskNote& note : notes()) {
     all.push_back(as_record(note));
   }
   return all;
 }
 
 DiskRecord OwnDisk::as_record(const DiskNote& note) const {
-  const bool own = note.node == self_;
+  const bool own = note.node == self();
   return {.node = note.node.value,
           .disk = note.disk,
           .speaks = note.speaks,
@@ -90,17 +88,9 @@ DiskRecord OwnDisk::as_record(const DiskNote& note) const {
           .founding_level = note.founding_level};
 }
 
-void OwnDisk::record(const DiskNote& note) {
-  voted_ = note.node == self_ && note.speaks ? note.disk : voted_;
-  output_.record(pack(as_record(note)));
-}
-
-void OwnDisk::send(NodeId to, const Introduction& introduction) {
-  output_.send_after_sync(to, wire::encode_introduction(introduction));
-}
-
-void OwnDisk::note(Level level, std::string_view fields) {
-  output_.note(level, std::string{fields});
+Bytes OwnDisk::record_of(const DiskNote& note) {
+  voted_ = note.node == self() && note.speaks ? note.disk : voted_;
+  return pack(as_record(note));
 }
 
 }  // namespace kv::paxos

@@ -125,9 +125,8 @@ MemberList PaxosReplica::members() const {
   for (const Member& member : joining_) {
     add(member);
   }
-  for (const DiskOfMember& member : disk_.identity().newest_list().members) {
-    add({member.node, member.address, MemberStanding::voter});  // this replica missed their joining
-  }
+  disk_.add_missed_members(list.members);
+  std::ranges::sort(list.members, {}, &Member::node);
   if (!configurations_.known() || disk_.waits()) {
     for (const NodeId node : members_) {
       add({node, {}, node == self_ ? MemberStanding::joining : MemberStanding::voter});

@@ -49,6 +49,10 @@ class RoleOutput {
   /// For link signals, which always leave through the host.
   std::vector<Send>& sends() { return out_->sends; }
 
+  /// For code that the protocols share, and that fills Effects itself.
+  Effects& effects() { return *out_; }
+  Level note_level() const { return note_level_; }
+
   std::vector<ChangeBatch>& changes() { return out_->changes; }
 
   void record(Bytes record) { out_->records.push_back(std::move(record)); }

@@ -5,29 +5,10 @@
 
 #include "common/core/check.h"
 #include "common/replica/members/fresh_id.h"
-#include "common/replica/members/introduction.h"
 #include "phase5_raft/replica/raft_node.h"
 
 namespace kv::raft {
 namespace {
-
-class EffectsOutput final : public IdentityOutput {
- public:
-  explicit EffectsOutput(Effects& out) : out_(out) {}
-
-  void record(const DiskNote& note) override {
-    out_.records.push_back(encode_record(DiskRecord{note}));
-  }
-  void send(NodeId to, const Introduction& introduction) override {
-    out_.send_after_sync(to, wire::encode_introduction(introduction));
-  }
-  void note(Level level, std::string_view fields) override {
-    out_.notes.push_back({level, std::string{fields}});
-  }
-
- private:
-  Effects& out_;
-};
 
 /// The version of a list is its index in the log.
 DisksOfCluster disks_of(const std::pair<Index, Membership>& configuration) {
@@ -54,8 +35,7 @@ bool RaftNode::halts_at(const Membership& membership) {
 }
 
 void RaftNode::start_disk(Instant now, Effects& out) {
-  EffectsOutput output{out};
-  identity_.start(now, fresh_id(disk_ids_, now), disks_of(raft_.committed_membership()), output);
+  identity_.start(now, fresh_id(disk_ids_, now), disks_of(raft_.committed_membership()), out);
   started_ = true;
   new_cluster_id_ = fresh_id(disk_ids_, now);
   check_disk_identity(now, out);
@@ -63,29 +43,22 @@ void RaftNode::start_disk(Instant now, Effects& out) {
 
 void RaftNode::tick_disk(Instant now, Effects& out) {
   if (now >= identity_.wake_at()) {
-    EffectsOutput output{out};
-    identity_.tick(now, output);
+    identity_.tick(now, out);
     check_disk_identity(now, out);
   }
 }
 
 void RaftNode::on_introduction(Instant now, NodeId from, const Introduction& introduction,
                                Effects& out) {
-  EffectsOutput output{out};
-  identity_.on_introduction(now, from, introduction, output);
+  identity_.on_introduction(now, from, introduction, out);
   may_complete_ = true;
   check_disk_identity(now, out);
-}
-
-void RaftNode::introduce_to(NodeId node, Effects& out) const {
-  EffectsOutput{out}.send(node, identity_.introduction());
 }
 
 /// Tells Raft whether this disk may vote. It runs after each event that may change the identity.
 void RaftNode::check_disk_identity(Instant now, Effects& out) {
   if (raft_.lost_entries() || identity_.is_older_copy()) {
-    EffectsOutput output{out};
-    identity_.disown(fresh_id(disk_ids_, now), {}, output);
+    identity_.disown(fresh_id(disk_ids_, now), out);
   }
   raft_.set_disk_identity(now, identity_.disk(), identity_.may_vote(), out);
   if (takes_part() && !std::exchange(takes_part_, true)) {
@@ -119,19 +92,16 @@ MemberList RaftNode::members() const {
                             .address = facts == nullptr ? std::string{} : facts->address,
                             .standing = standing_in(raft_.membership(), node)});
   }
-  const auto add_if_new = [&list](Member member) {
-    if (std::ranges::find(list.members, member.node, &Member::node) == list.members.end()) {
-      list.members.push_back(std::move(member));
-    }
-  };
   list.invited = changes_.invited();
-  std::ranges::for_each(list.invited, add_if_new);
+  for (const Member& invited : list.invited) {
+    if (std::ranges::find(list.members, invited.node, &Member::node) == list.members.end()) {
+      list.members.push_back(invited);
+    }
+  }
   list.feature_level = identity_.feature_level();
   if (started_ || identity_.has_too_new_data()) {
     list.introduction = identity_.introduction_with_founders();
-    for (const DiskOfMember& each : identity_.newest_list().members) {
-      add_if_new({.node = each.node, .address = each.address, .standing = MemberStanding::voter});
-    }
+    identity_.add_missed_members(list.members);
   }
   return list;
 }
@@ -150,9 +120,8 @@ void RaftNode::update_members(Instant now, Effects& out) {
 
 /// A configuration was added, removed or committed.
 void RaftNode::learn_members(Instant now, Effects& out) {
-  EffectsOutput output{out};
   const bool awaited_level = identity_.awaits_feature_level();
-  identity_.learn(disks_of(raft_.committed_membership()), output);
+  identity_.learn(disks_of(raft_.committed_membership()), out);
   check_disk_identity(now, out);
   ++members_version_;
   may_complete_ = true;
@@ -166,7 +135,7 @@ void RaftNode::learn_members(Instant now, Effects& out) {
   }
   // A new node accepts entries after it learns that a list has its disk.
   for (const NodeId learner : raft_.membership().learners) {
-    output.send(learner, identity_.introduction());
+    identity_.introduce_to(learner, out);
   }
 }
 

@@ -280,7 +280,7 @@ void RaftNode::receive(Instant now, NodeId from, ByteView message, Effects& out)
   }
   if (std::holds_alternative<RequestVote>(*decoded) && raft_.leads() &&
       !raft_.membership().includes(from)) {
-    return introduce_to(from, out);  // The sender has missed its own removal.
+    return identity_.introduce_to(from, out);  // The sender has missed its own removal.
   }
   std::visit(
       [&](const auto& each) {

@@ -22,6 +22,7 @@
 #include "common/kv/replica.h"
 #include "common/replica/members/digest_ladder.h"
 #include "common/replica/members/disk_identity.h"
+#include "common/replica/members/disk_identity_wiring.h"
 #include "common/replica/members/members.h"
 #include "common/store/state_machine.h"
 #include "phase5_raft/members/member_changes.h"
@@ -83,6 +84,13 @@ class RaftNode final : private StateSnapshots {
   const StateMachine& machine() const { return *machine_; }
 
  private:
+  class Identity final : public WiredDiskIdentity {
+   public:
+    using WiredDiskIdentity::WiredDiskIdentity;
+
+   private:
+    Bytes record_of(const DiskNote& note) override { return encode_record(DiskRecord{note}); }
+  };
   /// A proposed command that is not yet applied, and the request that waits for its reply.
   struct Waiting {
     Index index;
@@ -128,7 +136,6 @@ class RaftNode final : private StateSnapshots {
   // Disks and members (raft_disks.cc):
   void start_disk(Instant now, Effects& out);
   void on_introduction(Instant now, NodeId from, const Introduction& introduction, Effects& out);
-  void introduce_to(NodeId node, Effects& out) const;
   void tick_disk(Instant now, Effects& out);
   void check_disk_identity(Instant now, Effects& out);
   void update_members(Instant now, Effects& out);
@@ -179,7 +186,7 @@ class RaftNode final : private StateSnapshots {
   const NodeId self_;
   const RaftReplicaOptions options_;
   Raft raft_;
-  DiskIdentity identity_;
+  Identity identity_;
   Random disk_ids_;
   std::uint64_t new_cluster_id_ = 0;  // used if this replica is the first leader
   bool started_ = false;

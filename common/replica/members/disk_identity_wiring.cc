@@ -1,0 +1,71 @@
+#include "common/replica/members/disk_identity_wiring.h"
+
+#include <algorithm>
+#include <string>
+#include <string_view>
+
+#include "common/replica/members/introduction.h"
+
+namespace kv {
+
+/// Turns the output of one event into Effects.
+class WiredDiskIdentity::Output final : public IdentityOutput {
+ public:
+  Output(WiredDiskIdentity& identity, Effects& out) : identity_(identity), out_(out) {}
+
+  void record(const DiskNote& note) override { out_.records.push_back(identity_.record_of(note)); }
+  void send(NodeId to, const Introduction& introduction) override {
+    out_.send_after_sync(to, wire::encode_introduction(introduction));
+  }
+  void note(Level level, std::string_view fields) override {
+    if (level >= identity_.note_level_) {
+      out_.notes.push_back({level, std::string{fields}});
+    }
+  }
+
+ private:
+  WiredDiskIdentity& identity_;
+  Effects& out_;
+};
+
+void WiredDiskIdentity::start(Instant now, std::uint64_t fresh, const DisksOfCluster& list,
+                              Effects& out) {
+  Output output{*this, out};
+  DiskIdentity::start(now, fresh, list, output);
+}
+
+void WiredDiskIdentity::learn(const DisksOfCluster& list, Effects& out) {
+  Output output{*this, out};
+  DiskIdentity::learn(list, output);
+}
+
+void WiredDiskIdentity::on_introduction(Instant now, NodeId from, const Introduction& introduction,
+                                        Effects& out) {
+  Output output{*this, out};
+  DiskIdentity::on_introduction(now, from, introduction, output);
+}
+
+void WiredDiskIdentity::tick(Instant now, Effects& out) {
+  Output output{*this, out};
+  DiskIdentity::tick(now, output);
+}
+
+void WiredDiskIdentity::disown(std::uint64_t fresh, Effects& out) {
+  Output output{*this, out};
+  DiskIdentity::disown(fresh, {}, output);
+}
+
+void WiredDiskIdentity::introduce_to(NodeId node, Effects& out) const {
+  out.send_after_sync(node, wire::encode_introduction(introduction()));
+}
+
+void WiredDiskIdentity::add_missed_members(std::vector<Member>& members) const {
+  for (const DiskOfMember& each : newest_list().members) {
+    if (std::ranges::find(members, each.node, &Member::node) == members.end()) {
+      members.push_back(
+          {.node = each.node, .address = each.address, .standing = MemberStanding::voter});
+    }
+  }
+}
+
+}  // namespace kv
