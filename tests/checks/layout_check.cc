@@ -5,6 +5,7 @@
 #include <map>
 #include <set>
 
+#include "tests/checks/class_sizes.h"
 #include "tests/checks/folder_rules.h"
 #include "tests/checks/library_rules.h"
 
@@ -238,6 +239,7 @@ class FileCheck {
     check_sizes();
     check_postponed();
     if (is_cpp(file_.path)) {
+      check_class_sizes();
       check_header();
       check_includes();
       check_purity();
@@ -291,6 +293,21 @@ class FileCheck {
         add(i, "a line of " + std::to_string(columns(lines_[i])) + " columns", "line_size",
             "wrap it; " + std::to_string(line_columns_max) + " is the most");
       }
+    }
+  }
+
+  void check_class_sizes() {
+    for (const ClassSize& size : class_sizes(code_)) {
+      const auto check_count = [&](std::size_t count, std::size_t limit, const char* what) {
+        if (count > limit) {
+          add(size.line - 1, size.name + " has " + std::to_string(count) + " " + what, "class_size",
+              "move a part of its state, with the methods that use it, into a class of its own; " +
+                  std::to_string(limit) + " is the most");
+        }
+      };
+      const ClassLimits limits = limits_of(file_.path, size.name);
+      check_count(size.private_methods, limits.private_methods, "private methods");
+      check_count(size.fields, limits.fields, "fields");
     }
   }
 

@@ -2,6 +2,7 @@
 // what pure code may not use, names, sizes, what every header must have, and what no test may have.
 //
 // It reads text. Comments and strings are blanked first, so they may name what code may not use.
+// class_sizes.h has the limits of a class.
 // clang-tidy checks what text does not show: the length of a function, unused names.
 #pragma once
 

@@ -6,6 +6,7 @@
 #include <fstream>
 
 #include "common/os/flags.h"
+#include "tests/checks/class_sizes.h"
 #include "tests/checks/layout_check.h"
 #include "tests/checks/library_rules.h"
 
@@ -45,16 +46,43 @@ std::vector<kv::tools::SourceFile> read_tree(const fs::path& root) {
   return files;
 }
 
+/// Returns whether a class has this name.
+bool print_class_sizes(const std::vector<kv::tools::SourceFile>& files, const std::string& name) {
+  bool found = false;
+  for (const auto& file : files) {
+    if (!file.path.ends_with(".h") && !file.path.ends_with(".cc")) {
+      continue;
+    }
+    for (const auto& size : kv::tools::class_sizes(kv::tools::code_of(file.content))) {
+      if (name == "all" || name == size.name) {
+        found = true;
+        std::printf("%s:%zu: %s methods=%zu private_methods=%zu fields=%zu\n", file.path.c_str(),
+                    size.line, size.name.c_str(), size.methods, size.private_methods, size.fields);
+      }
+    }
+  }
+  if (!found) {
+    std::fprintf(stderr, "layout_check: no class is named %s. Leave out its namespace.\n",
+                 name.c_str());
+  }
+  return found;
+}
+
 }  // namespace
 
 int main(int argc, char** argv) {
   kv::host::Flags flags{"layout_check", "Checks the layout rules of the source tree."};
   std::string root = ".";
   flags.add("--root", root, "the root of the tree", "DIR");
+  std::string class_name;
+  flags.add("--class", class_name, "only prints the counts of this class, or of `all`", "NAME");
   if (const auto exit_code = flags.parse(argc, argv)) {
     return *exit_code;
   }
   const auto files = read_tree(root);
+  if (!class_name.empty()) {
+    return print_class_sizes(files, class_name) ? 0 : 1;
+  }
   const auto findings = kv::tools::check_layout(files);
   for (const auto& finding : findings) {
     std::printf("%s\n", to_text(finding).c_str());

@@ -2,6 +2,8 @@
 
 #include <boost/test/unit_test.hpp>
 
+#include "tests/checks/class_sizes.h"
+
 namespace kv::tools {
 namespace {
 
@@ -19,6 +21,29 @@ std::string broken(const std::string& path, const std::string& content) {
 
 std::string including(const std::string& header) {
   return "#include \"" + header + "\"\n";
+}
+
+/// Describes each class in `text` by its methods, private methods and fields: "A 3/1/2".
+std::string counted_members(const std::string& text) {
+  std::string all;
+  for (const ClassSize& size : class_sizes(code_of(text))) {
+    all += (all.empty() ? "" : ", ") + size.name + " " + std::to_string(size.methods) + "/" +
+           std::to_string(size.private_methods) + "/" + std::to_string(size.fields);
+  }
+  return all;
+}
+
+/// Returns a header whose class begins in line 5.
+std::string header_of_class(std::string_view name, std::size_t private_methods,
+                            std::size_t fields) {
+  std::string text = clean_header + "class " + std::string{name} + " {\n";
+  for (std::size_t i = 0; i < private_methods; ++i) {
+    text += "  void method" + std::to_string(i) + "();\n";
+  }
+  for (std::size_t i = 0; i < fields; ++i) {
+    text += "  int field" + std::to_string(i) + "_;\n";
+  }
+  return text + " public:\n  void run();\n};\n";
 }
 
 }  // namespace
@@ -289,6 +314,74 @@ BOOST_AUTO_TEST_CASE(files_and_lines_beyond_their_size_are_found) {
     wide += "é";  // two bytes, one column
   }
   BOOST_TEST(broken("tools/a.cc", wide).empty());
+}
+
+BOOST_AUTO_TEST_CASE(a_class_with_too_many_private_methods_or_fields_is_found) {
+  BOOST_TEST(broken("tools/a.h", header_of_class("A", 45, 30)).empty());
+  BOOST_TEST(broken("tools/a.h", header_of_class("A", 46, 30)) == "class_size:5");
+  BOOST_TEST(broken("tools/a.cc", header_of_class("A", 45, 31)) == "class_size:5");
+  const auto findings = check_layout({{"tools/a.h", header_of_class("A", 46, 31)}});
+  BOOST_TEST_REQUIRE(findings.size() == 2U);
+  BOOST_TEST(findings[0].what == "A has 46 private methods");
+  BOOST_TEST(findings[1].what == "A has 31 fields");
+}
+
+BOOST_AUTO_TEST_CASE(a_listed_class_may_shrink_but_not_grow) {
+  for (const LargeClass& listed : large_classes()) {
+    const std::string path{listed.path};
+    const std::size_t methods = std::max(listed.private_methods, private_methods_max);
+    const std::size_t fields = std::max(listed.fields, fields_max);
+    BOOST_TEST(broken(path, header_of_class(listed.name, methods, fields)).empty());
+    BOOST_TEST(broken(path, header_of_class(listed.name, methods - 1, fields - 1)).empty());
+    BOOST_TEST(broken(path, header_of_class(listed.name, methods + 1, fields)) == "class_size:5");
+    BOOST_TEST(broken(path, header_of_class(listed.name, methods, fields + 1)) == "class_size:5");
+    BOOST_TEST(!broken(path, header_of_class("Another", methods, fields)).empty());
+    BOOST_TEST(!broken("tools/a.h", header_of_class(listed.name, methods, fields)).empty());
+  }
+}
+
+BOOST_AUTO_TEST_CASE(each_form_of_a_method_counts_once) {
+  for (const std::string method :
+       {"void f();", "int f() const { int x; return x; }", "A() : a_{1}, b_(2), c_{3} { g(); }",
+        "virtual ~A() = default;", "static std::map<int, int> f(int a = {}, int b = 1);",
+        "template <class T, typename U = std::vector<T>> void f(T) {}",
+        "bool operator<(const A&) const;", "void operator()(int) {}",
+        "A& operator=(const A&) = delete;", "auto f() -> std::pair<int, int> { return {}; }",
+        "[[nodiscard]] int f() QUINTET_REQUIRES(mutex_);"}) {
+    BOOST_TEST(counted_members("class A { " + method + " int last_; };") == "A 1/1/1", method);
+  }
+}
+
+BOOST_AUTO_TEST_CASE(each_form_of_a_field_counts_once) {
+  for (const std::string field :
+       {"int a;", "int a = f(1, 2);", "Duration a{f(1)};", "std::function<void(int, int)> a;",
+        "int a QUINTET_GUARDED_BY(mutex_) = 0;", "alignas(64) std::array<int, 1 << 4> a;",
+        "void (*a)(int);", "std::function<void()> a = [] { f(); };", "struct stat a {};",
+        "Pair a = std::pair<int, int>{};", "enum class E : int { x, y } a;", "int a : 3;"}) {
+    BOOST_TEST(counted_members("class A { " + field + " void last(); };") == "A 1/1/1", field);
+  }
+  BOOST_TEST(counted_members("struct A { int x = 1, y, z{2}; };") == "A 0/0/3");
+}
+
+BOOST_AUTO_TEST_CASE(types_constants_and_friends_are_not_counted) {
+  for (const std::string member :
+       {"using F = void(int);", "enum class E { x, y };", "struct Later;", "friend class B;",
+        "friend bool operator==(A, A) { return true; }", "static constexpr int n = f(1);",
+        "static_assert(sizeof(int) == 4);", "// void f();\n", "\n#define F(x) \\\n  int x;\n"}) {
+    BOOST_TEST(counted_members("class A { " + member + " int last_; };") == "A 0/0/1", member);
+  }
+}
+
+BOOST_AUTO_TEST_CASE(each_class_is_counted_by_itself_and_only_its_private_part_is_private) {
+  BOOST_TEST(counted_members("struct A { void f(); protected: void g(); private: void h(); };") ==
+             "A 3/1/0");
+  BOOST_TEST(counted_members("class A final : public B<int> { struct C { int x, y; } c_; };") ==
+             "A::C 0/0/2, A 0/0/1");
+  BOOST_TEST(counted_members("class A::B { int x; }; class QUINTET_CAPABILITY(1) Mutex {};") ==
+             "A::B 0/0/1, Mutex 0/0/0");
+  BOOST_TEST(counted_members("template <class T> void f(struct stat s) { int x; } class A;") == "");
+  BOOST_TEST(counted_members("enum class E { x };") == "");
+  BOOST_TEST(counted_members("class Unclosed { void f(") == "Unclosed 1/1/0");
 }
 
 BOOST_AUTO_TEST_CASE(what_is_postponed_is_found_also_in_comments_and_scripts) {
