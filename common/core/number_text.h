@@ -58,6 +58,9 @@ void append_joined(Bytes& out, Parts... parts) {
   constexpr std::size_t short_bytes = 1024;
   const std::size_t bytes = (parts.size() + ...);
   if (bytes > short_bytes) {
+    if (bytes > out.capacity() - out.size()) {  // otherwise a short last part could move them all
+      out.reserve(std::max(out.size() + bytes, 2 * out.capacity()));
+    }
     (out.append(parts), ...);
     return;
   }

@@ -93,7 +93,11 @@ void Conversation::keep_rest() {
   if (unread_.empty()) {
     free_bytes(held_);
   } else if (held_.empty() || unread_.size() < held_.size()) {
-    Bytes{unread_}.swap(held_);
+    // A long rest is mostly the beginning of a long request. The next append would move it.
+    constexpr std::size_t long_bytes_least = 16 * 1024;
+    Bytes rest;
+    rest.reserve(unread_.size() < long_bytes_least ? unread_.size() : 2 * unread_.size());
+    rest.append(unread_).swap(held_);
   }
   unread_ = held_;
 }
@@ -207,14 +211,17 @@ Conversation::Route Conversation::route_of_request(const Service& service) {
   return !queued_.empty() && may_run_ahead(unread_) ? Route::job_ahead : Route::single_job;
 }
 
+/// Builds the request where it stays, so that a long value is copied once. Its length comes first,
+/// and nearly always takes as many bytes as the length of the client's text.
 void Conversation::queue(bool is_job) {
-  static thread_local Bytes request;
-  request.clear();
-  const bool writes = append_builtin(unread_, request);
   const std::size_t before = requests_.size();
-  write_string(requests_, request);
+  write_varint(requests_, request_bytes());
+  const std::size_t first = requests_.size();
+  const bool writes = append_builtin(unread_, requests_);
+  Bytes length;
+  write_varint(length, requests_.size() - first);
+  requests_.replace(before, first - before, length);
   queued_.push_back({requests_.size() - before, writes, is_job});
-  shrink(request);
   consume();
 }
 

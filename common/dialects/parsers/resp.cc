@@ -256,7 +256,9 @@ RespReader::Found RespReader::look_at_word(ByteView bytes, const RespLimits& lim
   if (found_.size() == words_kept_max) [[unlikely]] {
     ++further_words_;
   } else if (!is_too_long_) {
-    found_.push_back({.begin = at_, .bytes = length_});
+    Word& word = found_.emplace_back();  // a copy of both fields would wait for their stores
+    word.begin = at_;
+    word.bytes = end - at_ - line_end.size();
   }
   at_ = end;
   has_length_ = false;

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 #include <charconv>
+#include <cmath>
 
 #include "common/core/number_text.h"
 
@@ -83,6 +84,13 @@ void RespWriter::number(double value) {
 }
 
 void RespWriter::number_in_full(double value) {
+  // Most scores are whole. As integers they get the same digits many times faster, except for -0.
+  constexpr double exact_integer_max = 1e15;
+  if (std::abs(value) < exact_integer_max && (value != 0 || !std::signbit(value))) {
+    if (const auto whole = static_cast<std::int64_t>(value); static_cast<double>(whole) == value) {
+      return digits(NumberText{whole}.text());
+    }
+  }
   std::array<char, 32> text{};
   const auto written =
       std::to_chars(text.data(), text.data() + text.size(), value, std::chars_format::general, 17);
