@@ -1,7 +1,9 @@
 // How the store lists and counts its keys: scan.h.
 #include <algorithm>
-#include <tuple>
 
+#include <boost/sort/pdqsort/pdqsort.hpp>
+
+#include "common/core/check.h"
 #include "common/core/varint.h"
 #include "common/store/commands/glob.h"
 #include "common/store/store.h"
@@ -30,6 +32,46 @@ std::optional<ByteView> shown_key(const Scan& scan, ByteView key, ByteView store
   }
   return is_any ? key : parts.name;
 }
+
+/// Entries in the order of their places. Sorting plain numbers is several times faster than sorting
+/// the entries, so each number holds a place and the entry's index.
+class PlacedEntries {
+ public:
+  struct Entry {
+    std::uint64_t place;
+    ByteView key;
+    ByteView stored;
+  };
+
+  void clear() { entries_.clear(); }
+  void add(const Entry& entry) { entries_.push_back(entry); }
+  /// Calls `visit` for each entry, and returns false as soon as `visit` does. Entries with the same
+  /// place come in the order of their keys.
+  bool visit_while(const auto& visit) {
+    check(entries_.size() <= index_mask);
+    order_.resize(entries_.size());
+    for (std::size_t i = 0; i < entries_.size(); ++i) {
+      order_[i] = entries_[i].place << place_shift | i;
+    }
+    boost::sort::pdqsort_branchless(order_.begin(), order_.end());
+    const auto place_of = [](std::uint64_t number) { return number >> place_shift; };
+    if (std::ranges::adjacent_find(order_, {}, place_of) != order_.end()) [[unlikely]] {
+      std::ranges::sort(order_, {}, [this](std::uint64_t number) {
+        return std::pair{entry_of(number).place, entry_of(number).key};
+      });
+    }
+    return std::ranges::all_of(order_,
+                               [&](std::uint64_t number) { return visit(entry_of(number)); });
+  }
+
+ private:
+  static constexpr std::uint64_t index_mask = (std::uint64_t{1} << place_shift) - 1;
+
+  const Entry& entry_of(std::uint64_t number) const { return entries_[number & index_mask]; }
+
+  std::vector<Entry> entries_;
+  std::vector<std::uint64_t> order_;
+};
 
 }  // namespace
 
@@ -129,50 +171,61 @@ std::pair<std::uint64_t, std::uint64_t> Store::addresses_of(const Scan& scan, st
 
 /// Nothing here may depend on how the entries are divided into subtables, which differs between
 /// replicas. Entries with the same place are in the same page.
+///
+/// Each step sorts the entries of a range of places, which ends with the narrowest subtable. The
+/// first range may end earlier, where the page will very likely be full.
 std::uint64_t Store::list_page(const Spaces& spaces, const Scan& scan, commands::Budget& budget,
                                Bytes& page) const {
-  std::uint64_t room = std::min<std::uint64_t>(scan.keys_most, scan_keys_max);
+  std::uint64_t keys_left = std::min<std::uint64_t>(scan.keys_most, scan_keys_max);
   const bool is_matching = scan.keys_most == Scan::matching_keys;
   const std::uint64_t far = is_matching ? (scan.from & scan_place_mask) + matching_places_min : 0;
   std::size_t seen = 0;
-  std::vector<std::tuple<std::uint64_t, ByteView, ByteView>> found;
+  std::uint64_t last_place = UINT64_MAX;
+  std::uint64_t next = 0;
+  const auto add_to_page = [&](const PlacedEntries::Entry& entry) {
+    const bool is_full = keys_left == 0 || page.size() >= scan_page_bytes_max ||
+                         seen >= (entry.place < far ? matching_entries_max : scan_entries_max);
+    if (std::exchange(last_place, entry.place) != entry.place && is_full) {
+      next = entry.place;
+      return false;
+    }
+    ++seen;
+    if (const std::optional<ByteView> shown = shown_key(scan, entry.key, entry.stored);
+        shown && (!is_matching || commands::matches_glob(scan.pattern, *shown))) {
+      write_string(page, *shown);
+      keys_left -= keys_left > 0 ? 1 : 0;
+    }
+    return true;
+  };
+  std::size_t entries = 1;
+  for (const unsigned space : spaces) {
+    entries += entries_of_space_[space];
+  }
+  std::uint64_t width = (scan_place_mask / entries + 1) * (2 * keys_left + 8);
+  PlacedEntries found;
   for (std::uint64_t from = scan.from & scan_place_mask;
        from <= scan_place_mask && scan.keys_most > 0;) {
-    std::uint64_t last_hash = UINT64_MAX;  // one step goes to the end of the narrowest subtable
+    std::uint64_t end = std::min(from + std::exchange(width, scan_place_mask), scan_place_mask) + 1;
     for (const unsigned space : spaces) {
-      last_hash = std::min(last_hash, table_.last_hash_near(space, from << place_shift));
+      end = std::min(end, (table_.last_hash_near(space, from << place_shift) >> place_shift) + 1);
     }
-    const std::uint64_t end = (last_hash >> place_shift) + 1;
     found.clear();
     for (const unsigned space : spaces) {
       table_.visit_near(space, from << place_shift, [&](ByteView key, ByteView stored) {
         const std::uint64_t place = table_.hashed(key).hash >> place_shift;
         if (place >= from && place < end) {
-          found.emplace_back(place, key, stored);
+          found.add({place, key, stored});
         }
         return true;
       });
     }
-    std::ranges::sort(found);
-    std::uint64_t before = UINT64_MAX;
-    for (const auto& [place, key, stored] : found) {
-      const bool is_over = room == 0 || page.size() >= scan_page_bytes_max ||
-                           seen >= (place < far ? matching_entries_max : scan_entries_max);
-      if (std::exchange(before, place) != place && is_over) {
-        budget.spend(work_of_a_place * (seen + subtable_items_max));
-        return place;
-      }
-      ++seen;
-      if (const std::optional<ByteView> shown = shown_key(scan, key, stored);
-          shown && (!is_matching || commands::matches_glob(scan.pattern, *shown))) {
-        write_string(page, *shown);
-        room -= room > 0 ? 1 : 0;
-      }
+    if (!found.visit_while(add_to_page)) {
+      break;
     }
     from = end;
   }
   budget.spend(work_of_a_place * (seen + subtable_items_max));
-  return 0;
+  return next;
 }
 
 }  // namespace kv

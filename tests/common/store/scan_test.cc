@@ -3,10 +3,12 @@
 #include <map>
 #include <set>
 #include <string>
+#include <utility>
 
 #include <boost/test/unit_test.hpp>
 
 #include "common/core/random.h"
+#include "common/core/varint.h"
 #include "common/kv/items/item.h"
 #include "common/kv/program.h"
 #include "common/store/sharded_store.h"
@@ -92,6 +94,38 @@ BOOST_AUTO_TEST_CASE(a_page_takes_keys_from_as_many_shards_as_it_needs) {
   store.apply(prefix_page_command("key1", 0), reply);
   BOOST_TEST(key_page_of(reply, "key1").keys.size() == 111U);
   BOOST_TEST(key_page_of(reply, "key1").next == 0U);
+}
+
+BOOST_AUTO_TEST_CASE(pages_of_any_size_list_the_keys_in_the_order_of_their_hashes) {
+  Store store;
+  std::map<std::uint64_t, std::string> all;
+  std::map<std::uint64_t, std::string> hashes;
+  for (std::uint64_t i = 0; i < 5'000; ++i) {
+    const bool is_hash = i % 50 == 0;  // so rare that a page must search beyond its first range
+    store.put(key(i), stored({.value = "v", .kind = is_hash ? ItemKind::hash : ItemKind::string}));
+    const std::uint64_t hash = store.table().hashed(key(i)).hash;
+    all[hash] = key(i);
+    if (is_hash) {
+      hashes[hash] = key(i);
+    }
+  }
+  for (const std::uint64_t most : {1U, 10U, 256U, 1'000U}) {
+    for (const auto& [kind, expected] : {std::pair{std::optional<ItemKind>{}, all},
+                                         std::pair{std::optional{ItemKind::hash}, hashes}}) {
+      Bytes listed;
+      Scan scan{.keys_most = most, .kind = kind};
+      do {
+        Bytes page;
+        scan.from = store.scan(scan, page);
+        listed += page;
+      } while (scan.from != 0);
+      Bytes in_order;
+      for (const auto& [hash, name] : expected) {
+        write_string(in_order, name);
+      }
+      BOOST_TEST((listed == in_order), most);
+    }
+  }
 }
 
 BOOST_AUTO_TEST_CASE(an_empty_store_has_one_empty_page) {
