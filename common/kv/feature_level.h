@@ -21,8 +21,12 @@ inline constexpr FeatureLevel first_feature_level = 1;
 /// From this level on, Paxos and Raft keep the order of each replica's writes, a request has a
 /// larger budget, and a script's commit can hold commands.
 inline constexpr FeatureLevel third_feature_level = 3;
+/// From this level on, a program executes more requests before it stops, scripts commit their
+/// commands if those are shorter than their writes, SCAN has longer pages, and the digest of an
+/// edit covers only the changed bytes.
+inline constexpr FeatureLevel fourth_feature_level = 4;
 /// The highest level that this program supports.
-inline constexpr FeatureLevel newest_feature_level = third_feature_level;
+inline constexpr FeatureLevel newest_feature_level = fourth_feature_level;
 
 /// Why a replica whose program supports only `supported` does not work at `needed`.
 inline std::string why_too_old(FeatureLevel needed, FeatureLevel supported) {

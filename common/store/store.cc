@@ -169,10 +169,13 @@ void Store::commit(const Changes& changes, const Observer& observer) {
 }
 
 [[gnu::flatten]] Found Store::find(ByteView key) {
-  const HashedKey wanted = table_.hashed(key);
-  const EntryTable::Entry entry = table_.find(wanted);
+  return find_hashed(table_.hashed(key));
+}
+
+[[gnu::flatten]] Found Store::find_hashed(const HashedKey& key) const {
+  const EntryTable::Entry entry = table_.find(key);
   if (!entry.exists()) {
-    return {.stored = std::nullopt, .revision = erasures_.latest(wanted.hash)};
+    return {.stored = std::nullopt, .revision = erasures_.latest(key.hash)};
   }
   return {.stored = entry.value(), .revision = entry.revision()};
 }
@@ -224,7 +227,7 @@ void Store::write(const HashedKey& key, ByteView value, Revision revision) {
   const EntryTable::Entry entry = table_.find(key);
   if (!entry.exists()) {
     table_.insert(entry, key, value, revision);
-    count(key, value, true);
+    count_added(key, value);
     erasures_.thaw(key.hash);
     return;
   }
@@ -233,8 +236,8 @@ void Store::write(const HashedKey& key, ByteView value, Revision revision) {
   if (observer_ != nullptr ||
       ((has_head(old) || has_head(value)) && !counts_alike(key.key, old, value))) [[unlikely]] {
     old_pages = item_of(old).pages;
-    count(key, old, false);
-    count(key, value, true);
+    count_removed(key, old);
+    count_added(key, value);
   } else {
     totals_.used_bytes += std::uint64_t{value.size()} - old.size();
   }
@@ -250,11 +253,11 @@ ByteView Store::edit(const HashedKey& key, ByteView head, const Splice& splice, 
   changing.save(key);
   const EntryTable::Entry entry = table_.find(key);
   check(entry.exists());
-  count(key, entry.value(), false);
+  count_removed(key, entry.value());
   table_.edit(entry, {item_of(entry.value()).value, head, splice}, revision);
   const ByteView value = entry.value();
-  count(key, value, true);
-  digest(key, value, revision);
+  count_added(key, value);
+  digest_edit(key, head, splice, value, revision);
   work_ += work_of_a_write + value.size() / 8;
   return value;
 }
@@ -289,50 +292,79 @@ void Store::remove_pages(ByteView key, std::uint32_t from, std::uint32_t to, Rev
   }
 }
 
+/// `value` is what the edit has left.
+void Store::digest_edit(const HashedKey& key, ByteView head, const Splice& splice, ByteView value,
+                        Revision revision) {
+  if (!digest_ || digests_whole_edits_) {
+    return digest(key, value, revision);
+  }
+  const std::uint64_t sizes = hash_step(hash_step(key.hash, value.size()), splice.offset);
+  *digest_ += hash_of(splice.bytes, hash_of(head, hash_step(sizes, revision)));
+}
+
 // --- totals and flushes --------------------------------------------------------------------------
 
-void Store::count(const HashedKey& key, ByteView value, bool comes) {
-  const std::uint64_t step = comes ? 1 : ~std::uint64_t{0};
-  const std::uint64_t ends_ms = ends_ms_of(value);
-  const KeyParts parts = parts_of(key.key);
-  const unsigned space = space_of(key.key);
+/// `step` is 1, or -1 modulo the range of its type.
+[[gnu::always_inline]] inline void Store::add_to_totals(ByteView key, ByteView value,
+                                                        std::uint64_t step) {
+  const bool expires = ends_ms_of(value) != 0;
+  const KeyParts parts = parts_of(key);
   entries_ += static_cast<std::size_t>(step);
-  entries_of_space_[space] += static_cast<std::size_t>(step);
-  totals_.used_bytes += step * (entry_overhead_bytes + key.key.size() + value.size() +
-                                (ends_ms != 0 ? expiry_bytes : 0));
+  entries_of_space_[space_of(key)] += static_cast<std::size_t>(step);
+  totals_.used_bytes +=
+      step * (entry_overhead_bytes + key.size() + value.size() + (expires ? expiry_bytes : 0));
   if (parts.space == KeySpace::item) {
     totals_.keys[parts.database] += step;
-    totals_.expiring[parts.database] += ends_ms != 0 ? step : 0;
+    totals_.expiring[parts.database] += expires ? step : 0;
   }
   totals_.scripts += parts.space == KeySpace::script ? step : 0;
+  totals_.turns += parts.space == KeySpace::turn ? step : 0;
+}
+
+void Store::count_added(const HashedKey& key, ByteView value) {
+  add_to_totals(key.key, value, 1);
+  const std::uint64_t ends_ms = ends_ms_of(value);
+  const KeyParts parts = parts_of(key.key);
   if (parts.space == KeySpace::turn) [[unlikely]] {
-    totals_.turns += step;
-    count_turn(parts.name, value, comes);
+    has_turn_for_all_ = has_turn_for_all_ || parts.name.empty();
+    record_turn(parts.name, item_of(value).value, ends_ms);
   }
-  if (ends_ms != 0 && comes) {
-    expiry_.add({ends_ms, key.hash, space, parts.space == KeySpace::item});
-  } else if (ends_ms != 0) {
-    expiry_.remove({ends_ms, key.hash, space, parts.space == KeySpace::item});
+  if (ends_ms != 0) {
+    expiry_.add({ends_ms, key.hash, space_of(key.key), parts.space == KeySpace::item});
   }
   if (observer_ != nullptr) {
-    (*observer_)(key.key, value, comes);
+    (*observer_)(key.key, value, true);
+  }
+}
+
+void Store::count_removed(const HashedKey& key, ByteView value) {
+  add_to_totals(key.key, value, ~std::uint64_t{0});
+  const std::uint64_t ends_ms = ends_ms_of(value);
+  const KeyParts parts = parts_of(key.key);
+  if (parts.space == KeySpace::turn) [[unlikely]] {
+    has_turn_for_all_ = has_turn_for_all_ && !parts.name.empty();
+    record_turn(parts.name, item_of(value).value, 0);
+  }
+  if (ends_ms != 0) {
+    expiry_.remove({ends_ms, key.hash, space_of(key.key), parts.space == KeySpace::item});
+  }
+  if (observer_ != nullptr) {
+    (*observer_)(key.key, value, false);
   }
 }
 
 void Store::count_erasure(const HashedKey& key, ByteView value, Revision revision) {
-  count(key, value, false);
+  count_removed(key, value);
   erasures_.add(key.hash, revision);
   digest(key, std::nullopt, revision);
 }
 
-void Store::count_turn(ByteView owner, ByteView value, bool comes) {
-  has_turn_for_all_ = owner.empty() ? comes : has_turn_for_all_;
+/// `ends_ms` is 0 if the turn ends now.
+void Store::record_turn(ByteView owner, ByteView holder, std::uint64_t ends_ms) {
   if (recorder_) {
-    const Item turn = item_of(value);
-    const bool lives = comes && turn.ends_ms > time_ms_;
     recorder_->add_turn({.key = Bytes{owner},
-                         .holder = hash_of(turn.value),
-                         .lives_ms = lives ? turn.ends_ms - time_ms_ : 0});
+                         .holder = hash_of(holder),
+                         .lives_ms = ends_ms - std::min(ends_ms, time_ms_)});
   }
 }
 

@@ -49,7 +49,7 @@ class Store : public Items {
   /// UTC in milliseconds since 1970.
   using Clock = std::function<std::uint64_t()>;
   /// The store calls it for each entry that it adds or removes.
-  using Observer = std::function<void(ByteView key, ByteView value, bool comes)>;
+  using Observer = std::function<void(ByteView key, ByteView value, bool is_added)>;
 
   /// Servers pass a random seed, so that clients can't choose colliding keys. Apart from that the
   /// seed only changes the order of items in a scan or a snapshot.
@@ -79,7 +79,8 @@ class Store : public Items {
   void apply(const Command& command, Reply& reply);
   /// Like apply(), but it returns a hash of the entries that the command has written and erased,
   /// with their revisions. Stores with equal seeds return equal hashes for equal changes. At the
-  /// first feature level it returns 0.
+  /// first feature level it returns 0. From level 4 on, the hash of an edit of a long string leaves
+  /// out the bytes that stay.
   std::uint64_t apply_with_digest(const Command& command, Reply& reply);
   /// As apply() for a program of this one request, but it only appends the answer, and counts no
   /// work. If it returns false, nothing has happened: the store has no clock, or a memory limit, or
@@ -96,6 +97,7 @@ class Store : public Items {
   /// The same without a look at the clock.
   Basis basis_at(std::uint64_t now_ms, const Stamp& stamp) const;
   Found find(ByteView key) override;
+  Found find_hashed(const HashedKey& key) const;
   void list(const Scan& scan, commands::Budget& budget, Listing& listing) override {
     list_at(budget.feature_level(), scan, budget, listing);
   }
@@ -152,6 +154,10 @@ class Store : public Items {
 
   /// Hashes keys that will be used soon, and loads their entries into the CPU caches in parallel.
   void expect(std::span<HashedKey> keys) const { table_.expect(keys); }
+  void prefetch(std::span<const ByteView> keys) override;
+  /// Loads pages into the CPU caches, as long as these requests (Program::requests) name fields of
+  /// the same large hash or set.
+  void prefetch_pages(ByteView requests) const;
   /// For EntryTable::expect_in().
   const EntryTable& table() const { return table_; }
 
@@ -272,11 +278,15 @@ class Store : public Items {
   ByteView edit(const HashedKey& key, ByteView head, const Splice& splice, Revision revision);
   bool remove(const HashedKey& key, Revision revision);
   void count_erasure(const HashedKey& key, ByteView value, Revision revision);
-  void count(const HashedKey& key, ByteView value, bool comes);
-  void count_turn(ByteView owner, ByteView value, bool comes);
+  void count_added(const HashedKey& key, ByteView value);
+  void count_removed(const HashedKey& key, ByteView value);
+  void add_to_totals(ByteView key, ByteView value, std::uint64_t step);
+  void record_turn(ByteView owner, ByteView holder, std::uint64_t ends_ms);
   void remove_pages(ByteView key, std::uint32_t from, std::uint32_t to, Revision revision);
   ByteView key_of(const ExpiryIndex::End& end) const;
   void digest(const HashedKey& key, std::optional<ByteView> value, Revision revision);
+  void digest_edit(const HashedKey& key, ByteView head, const Splice& splice, ByteView value,
+                   Revision revision);
   void sweep(std::size_t items_max);
   void erase_expired(const Changes& changes);
   void flush(std::uint32_t spaces, Revision revision);
@@ -302,6 +312,7 @@ class Store : public Items {
   std::unique_ptr<Executor> executor_;   // null until a command needs it
   std::size_t early_writes_ = 0;         // of the current command, before its end
   std::optional<std::uint64_t> digest_;  // during apply_with_digest()
+  bool digests_whole_edits_ = true;      // by the feature level of that command
 
   std::uint64_t work_ = 0;
   std::uint64_t read_work_ = 0;

@@ -50,6 +50,7 @@ void Store::apply(const Command& command, Reply& reply) {
 std::uint64_t Store::apply_with_digest(const Command& command, Reply& reply) {
   if (command.stamp.feature_level > first_feature_level) {
     digest_ = 0;
+    digests_whole_edits_ = command.stamp.feature_level < fourth_feature_level;
   }
   apply(command, reply);
   return std::exchange(digest_, std::nullopt).value_or(0);

@@ -244,8 +244,8 @@ void CommittedState::apply(const Transaction& transaction) {
     }
   }
   store_.record(changes_);
-  store_.commit(changes_, [this](ByteView key, ByteView value, bool comes) {
-    checksum_ += comes ? checksum_of_item(key, value) : 0 - checksum_of_item(key, value);
+  store_.commit(changes_, [this](ByteView key, ByteView value, bool is_added) {
+    checksum_ += is_added ? checksum_of_item(key, value) : 0 - checksum_of_item(key, value);
   });
   if (bytes > reused_changes_bytes_max) {
     std::exchange(changes_, {});  // an assignment could keep the memory

@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <numeric>
 #include <optional>
+#include <span>
 #include <vector>
 
 #include "common/core/bytes.h"
@@ -79,6 +80,10 @@ class Items {
     return has_expired(now_ms);
   }
   virtual Totals totals() = 0;
+  /// These keys will be found next. A store in memory loads their entries into the CPU caches in
+  /// parallel. The caller passes at most prefetched_keys_max.
+  virtual void prefetch(std::span<const ByteView> /*keys*/) {}
+  static constexpr std::size_t prefetched_keys_max = 256;
 
   // Only for items that are fetched from elsewhere.
 

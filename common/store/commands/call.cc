@@ -105,13 +105,18 @@ bool Call::is(std::size_t number, std::string_view name) const {
   return is_word(words[number], name);
 }
 
-void Call::answer(std::optional<ByteView> value) {
+void Call::answer_string(ByteView value) {
   items.budget().spend_from_level_2(work_of_an_answer);
-  if (value && items.budget().answer(out.out().size() + value->size())) {
-    out.bulk(*value);
+  if (items.budget().answer(out.out().size() + value.size())) {
+    out.bulk(value);
   } else {
     out.null();
   }
+}
+
+void Call::answer_null() {
+  items.budget().spend_from_level_2(work_of_an_answer);
+  out.null();
 }
 
 void Call::foresee_answers(std::uint64_t work, std::uint64_t count, std::uint64_t bytes) {
@@ -194,6 +199,9 @@ void run(const CommandInfo& command, Call& call) {
   }
   if (!read_options(command, call)) {
     return;
+  }
+  if (command.keys == Keys::all) {
+    call.items.prefetch(std::span{call.words}.subspan(1));
   }
   if (finds_its_kind(command, call)) {
     call.items.notify_as(command.notice);

@@ -63,7 +63,11 @@ struct Call {
   bool is(std::size_t number, std::string_view name) const;
   std::optional<std::int64_t> integer(std::size_t number) const;
   /// Answers with the value or with null, within the request's budget.
-  void answer(std::optional<ByteView> value);
+  [[gnu::always_inline]] void answer(const std::optional<ByteView>& value) {
+    value ? answer_string(*value) : answer_null();
+  }
+  void answer_string(ByteView value);
+  void answer_null();
   /// From level 2 on, refuses the request if it can't afford `work` and then so many answers with
   /// so many bytes in all.
   void foresee_answers(std::uint64_t work, std::uint64_t count, std::uint64_t bytes);

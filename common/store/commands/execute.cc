@@ -17,15 +17,29 @@ namespace {
 using commands::Budget;
 using commands::Workspace;
 
-/// A program stops after it has read or written this many bytes, and its remaining requests wait
-/// for the next program. So one entry takes little time, and a slow reader holds back its long
-/// answers.
-constexpr std::size_t touched_bytes_enough = 256 * 1024;
-/// From level 2 on, it also stops after this much work: a request can work long on a few bytes.
-constexpr std::uint64_t work_enough = Budget::work_max / 16;
-/// STRLEN does not pass the value that it finds. So in a read, a value counts at most as a page
-/// does, and the answers count too. Where a write stops is part of its feature level.
-constexpr std::size_t found_bytes_of_a_read_max = 2048;
+/// A program stops when it reaches one of these limits, and its remaining requests wait for the
+/// next program. So one entry takes little time, and a slow reader holds back its long answers.
+/// Where a write stops is part of its feature level.
+struct ProgramLimits {
+  std::size_t touched_bytes = 256 * 1024;  // found or written
+  std::size_t found_bytes_max = SIZE_MAX;  // a found entry adds at most this to the touched bytes
+  std::size_t answer_bytes = SIZE_MAX;
+  /// Counts from level 2 on. A request can work long on a few bytes.
+  std::uint64_t work = Budget::work_max / 16;
+};
+
+/// STRLEN or a refused SET NX finds a long value without reading it, and a ZADD finds and writes
+/// several pages. So newer levels count little for a found entry, and limit the answers instead.
+ProgramLimits limits_of(FeatureLevel level, Verb verb) {
+  constexpr std::size_t answer_bytes = 256 * 1024;
+  if (level >= fourth_feature_level) {
+    return {.touched_bytes = 2 * 1024 * 1024, .found_bytes_max = 64, .answer_bytes = answer_bytes};
+  }
+  if (level > first_feature_level && verb == Verb::view) {
+    return {.found_bytes_max = 2048, .answer_bytes = answer_bytes};
+  }
+  return {};
+}
 
 Reply refusal_for(std::string_view why) {
   return {.status = reason_in(why) == FailureReason::store_is_full ? Status::unavailable
@@ -293,14 +307,11 @@ std::uint64_t Executor::run_requests(const Program& program, Verb verb,
   Workspace& items = workspace_;
   std::uint64_t done = 0;
   std::uint64_t work = 0;
-  std::size_t answer_bytes_enough = SIZE_MAX;
-  if (verb == Verb::view && items.basis().feature_level > first_feature_level) {
-    items.limit_found_bytes(found_bytes_of_a_read_max);
-    answer_bytes_enough = touched_bytes_enough;
-  }
+  const ProgramLimits limits = limits_of(items.basis().feature_level, verb);
+  items.limit_found_bytes(limits.found_bytes_max);
   for (ByteView rest = program.requests;
-       items.touched_bytes() < touched_bytes_enough && answers_.size() < answer_bytes_enough &&
-       work < work_enough;
+       items.touched_bytes() < limits.touched_bytes && answers_.size() < limits.answer_bytes &&
+       work < limits.work;
        ++done) {
     const std::optional<ByteView> bytes = read_string(rest);
     if (!bytes || !read_request(*bytes, request_)) {
@@ -321,7 +332,7 @@ std::uint64_t Executor::run_requests(const Program& program, Verb verb,
       break;
     }
     if (items.end()) {
-      answers_ += answer_;
+      move_answer_to(answers_);
       if (shortcuts != nullptr) {
         items.hand_over(shortcuts->commit);
       }
@@ -393,14 +404,27 @@ Changes Executor::execute_request(const Request& request, const Basis& basis,
   commands::run_request(request, workspace_, words_, answer_);
   if (workspace_.end()) {
     answers += answer_;
-    workspace_.hand_over(commit);
+    if (commit) {
+      workspace_.hand_over(commit);
+    }
   } else {
     commands::append_failure(request, refusal_for(budget.refusal()), answers);
   }
   Changes rest = workspace_.take_changes();
-  drop_absent_pages(rest);
+  if (!rest.writes.empty()) {
+    drop_absent_pages(rest);
+  }
   trim();
   return rest;
+}
+
+/// A long first answer changes its owner instead of being copied.
+void Executor::move_answer_to(Bytes& answers) {
+  if (answers.empty() && answer_.size() > answers.capacity()) [[unlikely]] {
+    answers.swap(answer_);
+  } else {
+    answers += answer_;
+  }
 }
 
 /// A large field gives a hash many new pages, and most of them are empty.

@@ -47,7 +47,7 @@ class Executor {
   /// The plan has only the changes that took no shortcut.
   Plan execute(const Command& command, const Basis& basis, const Shortcuts* shortcuts = nullptr);
   /// Executes a request outside a program, and appends its answer. The basis must have the time,
-  /// and no turns. Returns the changes that `commit` has not taken.
+  /// and no turns. Returns the changes that `commit` has not taken; it may be empty.
   Changes execute_request(const Request& request, const Basis& basis, const CommitRequest& commit,
                           Bytes& answers);
   /// The units of commands::Budget that the last command's program has spent.
@@ -59,6 +59,7 @@ class Executor {
   Reply run_program(const Command& command, const Shortcuts* shortcuts);
   std::uint64_t run_requests(const Program& program, Verb verb, const Shortcuts* shortcuts);
   bool write_in_place(const Shortcuts& shortcuts);
+  void move_answer_to(Bytes& answers);
   void drop_absent_pages(Changes& changes);
   void trim();
 

@@ -185,7 +185,12 @@ void scan(Call& call) {
   if (!request) {
     return;
   }
-  Scan wanted{.from = request->cursor, .keys_most = request->count};
+  // Each page hashes a whole subtable, of up to a thousand keys. Ten keys are not worth that.
+  constexpr std::uint64_t keys_without_count = 256;
+  const bool chooses_count =
+      !call.options.has("count") && call.items.basis().feature_level >= fourth_feature_level;
+  Scan wanted{.from = request->cursor,
+              .keys_most = chooses_count ? keys_without_count : request->count};
   const std::optional<ByteView> type = call.options["type"];
   for (std::size_t kind = 0; type && kind < item_kind_names.size(); ++kind) {
     if (in_small_letters(*type) == item_kind_names[kind]) {

@@ -35,6 +35,7 @@ void get_from(MemcacheCall& call, std::size_t first, std::optional<std::uint64_t
     return call.line(bad_format);
   }
   const bool with_unique = call[0].ends_with('s');
+  call.items.prefetch(std::span{call.words}.subspan(first));
   for (std::size_t i = first; i < call.size(); ++i) {
     const std::optional<Item> item = call.get(call[i]);
     if (!item || !call.items.budget().answer(call.out.size() + item->value.size())) {

@@ -9,7 +9,7 @@ namespace kv::commands {
 namespace {
 
 void answer_value(Call& call, const std::optional<Item>& item) {
-  call.answer(item ? std::optional{item->value} : std::nullopt);
+  item ? call.answer_string(item->value) : call.answer_null();
 }
 
 void get(Call& call) {
@@ -157,7 +157,7 @@ void mget(Call& call) {
   call.out.array(call.size() - 1);
   for (std::size_t i = 1; i < call.size(); ++i) {
     const std::optional<Item> item = call.items.get(call[i]);
-    answer_value(call, item && item->kind == ItemKind::string ? item : std::nullopt);
+    item && item->kind == ItemKind::string ? call.answer_string(item->value) : call.answer_null();
   }
 }
 

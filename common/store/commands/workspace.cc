@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <bit>
+#include <new>
 
 #include "common/core/hash.h"
 #include "common/core/varint.h"
@@ -39,6 +40,19 @@ std::size_t held_bytes(ByteView key, const PendingWrite::Content& content) {
 /// What an item counts when the store is full. Its head does not, so that EXPIRE still works.
 std::int64_t weight_of(ByteView key, const std::optional<ByteView>& stored) {
   return stored ? static_cast<std::int64_t>(key.size() + content_bytes(item_of(*stored))) : 0;
+}
+
+/// Builds the item where it stays. A copy would have to wait for the stores of its small fields,
+/// which takes longer than to find the item.
+[[gnu::always_inline]] inline void read_item(const std::optional<ByteView>& stored,
+                                             std::optional<Item>& item) {
+  if (!stored) {
+    item.reset();
+  } else if (has_head(*stored)) {
+    new (&item.emplace()) Item(item_with_head(*stored));
+  } else {
+    item.emplace().value = *stored;
+  }
 }
 
 /// Appends what stands before the item's value after the splice. That depends on its first bytes.
@@ -376,23 +390,24 @@ void Workspace::flush(std::uint32_t spaces) {
 
 const std::optional<Item>& Workspace::pin(ByteView key) {
   const std::optional<ByteView> name = stored_key(key);
-  const std::optional<ByteView> stored = name ? find(*name).stored : std::nullopt;
+  const Found found = name ? find(*name) : Found{};
   pinned_.key = key;
-  pinned_.item = stored ? std::optional{item_of(*stored)} : std::nullopt;
+  read_item(found.stored, pinned_.item);
   pinned_.stored_key_bytes = name.value_or("").size();
-  pinned_.stored_bytes = stored.value_or("").size();
+  pinned_.stored_bytes = found.stored ? found.stored->size() : 0;
   return pinned_.item;
 }
 
 std::optional<Item> Workspace::get(ByteView key) {
+  std::optional<Item> item;
   if (key.data() == pinned_.key.data() && key.size() == pinned_.key.size() && !key.empty() &&
       !has_failed()) {
     pay_for_finding(pinned_.stored_key_bytes, pinned_.stored_bytes);
-    return pinned_.item;
+    item = pinned_.item;
+  } else if (const std::optional<ByteView> name = stored_key(key)) {
+    read_item(find(*name).stored, item);
   }
-  const std::optional<ByteView> name = stored_key(key);
-  const std::optional<ByteView> stored = name ? find(*name).stored : std::nullopt;
-  return stored ? std::optional{item_of(*stored)} : std::nullopt;
+  return item;
 }
 
 void Workspace::put(ByteView key, Item item) {

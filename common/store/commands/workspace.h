@@ -17,6 +17,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <span>
 #include <utility>
 #include <vector>
 
@@ -128,6 +129,12 @@ class Workspace {
   /// To change a page without an allocation: get a copy, edit it, and move it back.
   Bytes copy_of_page(ByteView content);
   void move_page(ByteView key, std::uint32_t number, Bytes content);
+  /// Lets the cache misses of the first keys overlap. It changes no result, and costs no work.
+  void prefetch(std::span<const ByteView> keys) {
+    if (keys.size() > 1 && database_ == 0) {  // elsewhere the stored keys would have to be built
+      items_.prefetch(keys.first(std::min(keys.size(), Items::prefetched_keys_max)));
+    }
+  }
   void foresee(ByteView key) { items_.foresee(item_key(database_, key, key_buffer_)); }
 
   /// Sets the scan's database and time itself. The keys are valid until the next call.

@@ -1,6 +1,8 @@
 // Short commands about long strings.
 #include <algorithm>
+#include <set>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include <boost/algorithm/string/split.hpp>
@@ -116,6 +118,66 @@ BOOST_AUTO_TEST_CASE(each_level_executes_them_as_release_0_5_0_does) {
   BOOST_TEST(hash_of_random_requests(1) == 12400335640710234214U);
   BOOST_TEST(hash_of_random_requests(2) == 16973758507422537246U);
   BOOST_TEST(hash_of_random_requests(3) == 9612069680169183980U);
+}
+
+BOOST_AUTO_TEST_CASE(level_4_executes_them_as_release_0_7_0_does) {
+  BOOST_TEST(hash_of_random_requests(4) == 8457407745158524567U);
+}
+
+BOOST_AUTO_TEST_CASE(from_level_4_on_the_digest_of_an_edit_covers_only_what_the_edit_changes) {
+  const auto digest_of = [](FeatureLevel level, char last_byte, const std::string& edit) {
+    LongStrings world;
+    world.stamp.feature_level = level;
+    world.run({"SET k " + Bytes(5000, 'v') + last_byte});
+    world.run({edit});
+    return world.digest;
+  };
+  BOOST_TEST(digest_of(3, 'a', "EXPIRE k 9") != digest_of(3, 'b', "EXPIRE k 9"));
+  BOOST_TEST(digest_of(4, 'a', "EXPIRE k 9") == digest_of(4, 'b', "EXPIRE k 9"));
+  std::set<std::uint64_t> digests;
+  for (const char* edit :
+       {"EXPIRE k 9", "EXPIRE k 8", "SETRANGE k 1 x", "SETRANGE k 2 x", "SETRANGE k 1 y"}) {
+    BOOST_TEST(digests.insert(digest_of(4, 'a', edit)).second, edit);
+  }
+}
+
+BOOST_AUTO_TEST_CASE(from_level_4_on_writes_share_a_program_until_they_have_written_2_mib) {
+  LongStrings world;
+  world.run({"SET k " + Bytes(500'000, 'v')});
+  Texts scores;
+  for (int i = 0; i < 20'000; ++i) {
+    scores.push_back("ZADD z " + std::to_string(i * 7919 % 10'007) + " m" + std::to_string(i));
+    if (scores.size() == 50) {
+      BOOST_REQUIRE(world.run(std::exchange(scores, {})) == 50U);
+    }
+  }
+  for (int i = 0; i < 1000; ++i) {
+    scores.push_back("ZINCRBY z 5000 m" + std::to_string(i * 17));
+  }
+  BOOST_TEST(world.run(scores) > 150U);
+  BOOST_TEST(world.run(Texts(50, "SET k v NX")) == 50U);
+  BOOST_TEST(world.run(Texts(50, "EXPIRE k 900")) == 5U);
+  BOOST_TEST(world.run(Texts(50, "GETEX k")) == 1U);  // its answer is long
+  world.stamp.feature_level = 3;
+  BOOST_TEST(world.run(scores) < 30U);
+  BOOST_TEST(world.run(Texts(50, "SET k v NX")) == 1U);
+}
+
+BOOST_AUTO_TEST_CASE(from_level_4_on_a_scan_without_a_count_has_256_keys) {
+  LongStrings world;
+  Texts sets;
+  for (int i = 0; i < 1000; ++i) {
+    sets.push_back("SET " + std::to_string(i) + " v");
+  }
+  world.run(sets);
+  const auto has_keys = [&world](const std::string& scan, const std::string& count) {
+    world.run({scan});
+    return world.reply.value.find("\r\n*" + count + "\r\n") != Bytes::npos;
+  };
+  BOOST_TEST(has_keys("SCAN 0", "256"));
+  BOOST_TEST(has_keys("SCAN 0 COUNT 10", "10"));
+  world.stamp.feature_level = 3;
+  BOOST_TEST(has_keys("SCAN 0", "10"));
 }
 
 BOOST_AUTO_TEST_CASE(a_small_change_leaves_the_other_bytes_where_they_are) {

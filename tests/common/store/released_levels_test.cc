@@ -1,5 +1,5 @@
 // Replicas of different versions must execute a log alike. The expected numbers are those that this
-// file gives when it is compiled with release 0.4.0.
+// file gives when it is compiled with the release that each test names.
 #include <string>
 #include <vector>
 
@@ -113,6 +113,11 @@ BOOST_AUTO_TEST_CASE(levels_1_and_2_execute_as_in_release_0_4_0_up_to_their_limi
   BOOST_TEST(hash_of_a_log(2, 0) == 8703093740423629088U);
   BOOST_TEST(hash_of_a_log(1, 300'000) == 13645295438101364101U);
   BOOST_TEST(hash_of_a_log(2, 300'000) == 1542562115441583145U);
+}
+
+BOOST_AUTO_TEST_CASE(level_3_executes_as_in_release_0_6_0) {
+  BOOST_TEST(hash_of_a_log(3, 0) == 12427782636659453712U);
+  BOOST_TEST(hash_of_a_log(3, 300'000) == 9020410704705688706U);
 }
 
 BOOST_AUTO_TEST_SUITE_END()

@@ -37,6 +37,11 @@ std::uint32_t hash_of_name(ByteView name) {
   return static_cast<std::uint32_t>(hash_of(name));
 }
 
+std::uint32_t page_number_for(std::uint32_t hash, std::uint32_t pages) {
+  const std::uint32_t mask = std::bit_ceil(pages) - 1;
+  return (hash & mask) < pages ? hash & mask : hash & (mask / 2);
+}
+
 /// In this order of the hashes, each page is one range, and stays within it when it splits.
 std::uint32_t reversed(std::uint32_t bits) {
   std::uint32_t result = 0;
@@ -204,9 +209,8 @@ Hash::Hash(Workspace& items, ByteView key, ItemKind kind)
   size_ = read_varint(totals).value_or(0);
 }
 
-std::uint32_t Hash::number_of(std::uint32_t hash) const {
-  const std::uint32_t mask = std::bit_ceil(pages_) - 1;
-  return (hash & mask) < pages_ ? hash & mask : hash & (mask / 2);
+std::uint32_t Hash::page_number_of(ByteView name, std::uint32_t pages) {
+  return page_number_for(hash_of_name(name), pages);
 }
 
 Hash::Page& Hash::page_at(std::uint32_t number) {
@@ -223,7 +227,7 @@ Hash::Page& Hash::page_at(std::uint32_t number) {
 
 Hash::Page& Hash::page_of(ByteView name) {
   items_.budget().spend(name.size() / Budget::bytes_in_work);
-  return page_at(number_of(hash_of_name(name)));
+  return page_at(page_number_of(name, pages_));
 }
 
 Bytes& Hash::edit(Page& page) {
@@ -302,7 +306,8 @@ std::uint64_t Hash::scan(std::uint64_t cursor, std::uint64_t count, Fields& foun
   constexpr std::uint64_t end = std::uint64_t{1} << 32;
   constexpr int pages_max = 64;
   for (int i = 0; i < pages_max && cursor < end && found.size() < count; ++i) {
-    const std::uint32_t number = number_of(reversed(static_cast<std::uint32_t>(cursor)));
+    const std::uint32_t number =
+        page_number_for(reversed(static_cast<std::uint32_t>(cursor)), pages_);
     for (const Field& field : fields_at(number)) {
       if (reversed(hash_of_name(field.first)) >= cursor) {
         found.push_back(field);
@@ -397,7 +402,7 @@ void Hash::fill(const Fields& fields) {
   items_.budget().hold(0, static_cast<std::size_t>(bytes_));
   std::vector<Bytes> pages(pages_);
   for (const Field& each : fields) {
-    write_field(pages[number_of(hash_of_name(each.first))], each);
+    write_field(pages[page_number_of(each.first, pages_)], each);
   }
   for (std::uint32_t number = 0; number < pages_; ++number) {
     loaded_[number].changed = std::move(pages[number]);
@@ -411,7 +416,7 @@ void Hash::split() {
   Bytes& moved = loaded_[pages_++].changed.emplace();
   Bytes kept;
   for (const Field& field : fields) {
-    write_field(number_of(hash_of_name(field.first)) == pages_ - 1 ? moved : kept, field);
+    write_field(page_number_of(field.first, pages_) == pages_ - 1 ? moved : kept, field);
   }
   if (!moved.empty()) {
     from.changed = std::move(kept);

@@ -38,6 +38,8 @@ class Hash {
   static std::size_t least_bytes_of(ByteView name, ByteView value) {
     return 2 + name.size() + value.size();
   }
+  /// The page that has this name, or would get it, in a hash of so many pages.
+  static std::uint32_t page_number_of(ByteView name, std::uint32_t pages);
   std::optional<ByteView> find(ByteView name);
   /// All of them, sorted by name.
   Fields fields();
@@ -70,7 +72,6 @@ class Hash {
     ByteView content() const { return changed ? *changed : stored; }
   };
 
-  std::uint32_t number_of(std::uint32_t hash) const;
   Page& page_at(std::uint32_t number);
   Page& page_of(ByteView name);
   Bytes& edit(Page& page);
