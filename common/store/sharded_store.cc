@@ -1,6 +1,8 @@
 #include "common/store/sharded_store.h"
 
 #include <algorithm>
+#include <array>
+#include <bit>
 #include <bitset>
 #include <span>
 
@@ -67,6 +69,46 @@ std::uint64_t count_keys(ByteView keys) {
 
 }  // namespace
 
+/// All shards hash a key alike, so one hash chooses both the shard and the entry.
+[[gnu::always_inline]] inline HashedKey ShardedStore::hashed(ByteView key) const {
+  return {key, hash_of(key, hash_seed_)};
+}
+
+/// The product depends on all bits of the hash. If the shard depended on only a few, its keys would
+/// agree in those, and fill only a part of its table.
+[[gnu::always_inline]] inline std::size_t ShardedStore::number_of(const HashedKey& key) const {
+  constexpr std::uint64_t golden_ratio = 0x9e3779b97f4a7c15;
+  return static_cast<std::size_t>((key.hash * golden_ratio >> 32) * shards_.size() >> 32);
+}
+
+[[gnu::flatten]] std::size_t ShardedStore::number_of(ByteView key) const {
+  return number_of(hashed(key));
+}
+
+class ShardedStore::ShardSet {
+ public:
+  void add(std::size_t number) { words_[number / 64] |= std::uint64_t{1} << number % 64; }
+  bool has(std::size_t number) const { return (words_[number / 64] >> number % 64 & 1) != 0; }
+  std::size_t size() const {
+    std::size_t count = 0;
+    for (const std::uint64_t word : words_) {
+      count += word == 0 ? 0 : static_cast<std::size_t>(std::popcount(word));
+    }
+    return count;
+  }
+  /// Calls `visit` with the number of each shard, the lowest first.
+  void visit(const auto& visit) const {
+    for (std::size_t i = 0; i < words_.size(); ++i) {
+      for (std::uint64_t rest = words_[i]; rest != 0; rest &= rest - 1) {
+        visit(64 * i + static_cast<std::size_t>(std::countr_zero(rest)));
+      }
+    }
+  }
+
+ private:
+  std::array<std::uint64_t, shards_max / 64> words_{};
+};
+
 /// While it lives, the stores continue the revisions of all shards, if there is a feed.
 class ShardedStore::InOrder {
  public:
@@ -105,28 +147,60 @@ class ShardedStore::InOrder {
   std::unique_lock<std::mutex> lock_;
 };
 
-/// The shards of one command, while it has their locks.
+/// The shards of one command, while it has their locks. Clang can't follow a set of locks.
 class ShardedStore::Locked final : public Items {
  public:
-  // Clang can't follow a set of locks.
-  Locked(ShardedStore& home, const std::bitset<shards_max>& wanted) QUINTET_LOCKS_UNCHECKED
-      : home_(home),
-        has_(wanted) {
-    locks_.reserve(home.shards_.size());
-    stores_.reserve(home.shards_.size());
-    for (std::size_t number = 0; number < home.shards_.size(); ++number) {
-      if (wanted.test(number)) {  // always in the same order, so no deadlock
-        waited_[number] = home.lock_or_wait(home.shards_[number]->mutex);
-        locks_.emplace_back(home.shards_[number]->mutex, std::adopt_lock);
-        stores_.push_back(&home.shards_[number]->store);
+  explicit Locked(ShardedStore& home) : home_(home) {}
+  Locked(ShardedStore& home, const ShardSet& wanted) : home_(home) { lock(wanted); }
+
+  /// It must hold no lock yet.
+  void lock(const ShardSet& wanted) QUINTET_LOCKS_UNCHECKED {
+    has_ = wanted;
+    wanted.visit([this](std::size_t number) QUINTET_LOCKS_UNCHECKED {
+      Shard& shard = *home_.shards_[number];  // always in the same order, so no deadlock
+      const bool has_waited = home_.lock_or_wait(shard.mutex);
+      locks_.emplace_back(shard.mutex, std::adopt_lock);
+      stores_.push_back(&shard.store);
+      waited_[number] = has_waited;
+    });
+  }
+  void unlock() {
+    locks_.clear();
+    stores_.clear();
+    named_.clear();
+    found_named_ = 0;
+  }
+  /// Returns the shards of the request's keys; nothing if it is about all keys, or names none. The
+  /// request must live until unlock(), because find() reuses the hashes of its first keys. `words`
+  /// is a buffer of the caller.
+  std::optional<ShardSet> shards_of(const Request& request, std::vector<ByteView>& words) {
+    ShardSet wanted;
+    bool needs_all = false;
+    const auto add = [&](ByteView key) {
+      const HashedKey own = home_.hashed(key);
+      wanted.add(home_.number_of(own));
+      needs_all = needs_all || key.empty();
+      const bool is_in_request = request.dialect != Dialect::memcache && !is_marked(key);
+      if (is_in_request && named_.size() < named_.capacity()) {
+        named_.push_back(own);
       }
+    };
+    commands::visit_keys(request, words, std::cref(add));
+    return needs_all || wanted.size() == 0 ? std::nullopt : std::optional{wanted};
+  }
+  /// Passes each lock to the store's observer, if it has one.
+  void report_locks() const {
+    if (home_.lock_observer_) [[unlikely]] {
+      has_.visit([this](std::size_t number) { home_.report_lock(number, waited_.test(number)); });
     }
   }
 
   Basis basis(const Stamp& stamp) const {
-    Basis all{.now_ms = stores_.front()->basis(stamp).now_ms,
-              .used_bytes = home_.used_bytes_,
-              .memory_max = home_.memory_max_};
+    return basis_at(stores_.front()->basis(stamp).now_ms, stamp);
+  }
+  /// The same without a look at the clock.
+  Basis basis_at(std::uint64_t now_ms, const Stamp& stamp) const {
+    Basis all{.now_ms = now_ms, .used_bytes = home_.used_bytes_, .memory_max = home_.memory_max_};
     for (const Store* store : stores_) {
       const Basis one = store->basis_at(all.now_ms, stamp);
       all.now_ms = std::max(all.now_ms, one.now_ms);
@@ -138,7 +212,31 @@ class ShardedStore::Locked final : public Items {
     return all;
   }
 
-  Found find(ByteView key) override { return store_of(key).find(key); }
+  [[gnu::flatten]] Found find(ByteView key) override {
+    if (is_marked(key)) {  // it may belong to another key
+      return store_of(key).find(key);
+    }
+    const bool is_next = found_named_ < named_.size() &&
+                         named_[found_named_].key.data() == key.data() &&
+                         named_[found_named_].key.size() == key.size();
+    const HashedKey own{key, is_next ? named_[found_named_++].hash : home_.hashed(key).hash};
+    return store_at(home_.number_of(own)).find_hashed(own);
+  }
+
+  void prefetch(std::span<const ByteView> keys) override {
+    if (!home_.is_worth_prefetching(*stores_.front())) {
+      return;
+    }
+    boost::container::static_vector<const EntryTable*, prefetched_keys_max> tables;
+    boost::container::static_vector<HashedKey, prefetched_keys_max> hashed;
+    for (const ByteView key : keys) {
+      if (!key.empty() && !is_marked(key) && key.size() <= key_bytes_max) {  // its own stored key
+        hashed.push_back(home_.hashed(key));
+        tables.push_back(&store_at(home_.number_of(hashed.back())).table());
+      }
+    }
+    EntryTable::expect_in({tables.data(), tables.size()}, {hashed.data(), hashed.size()});
+  }
 
   void list(const Scan& scan, commands::Budget& budget, Listing& listing) override {
     if (scan.keys_most != 0 && scan.keys_most != Scan::every_key &&
@@ -170,38 +268,52 @@ class ShardedStore::Locked final : public Items {
     return sum;
   }
 
-  std::span<Store* const> stores() const { return stores_; }
-  bool has_waited_for(std::size_t number) const { return waited_.test(number); }
+  std::span<Store* const> stores() const { return {stores_.data(), stores_.size()}; }
 
   void commit(Changes changes, InOrder& order) {
     if (home_.feed_ != nullptr) {
       home_.recorder_->add(changes, *this);
     }
-    const std::uint64_t before = used_bytes();
     std::vector<Changes::Write> writes = std::exchange(changes.writes, {});
-    std::vector<const Store*> homes(writes.size());
-    std::ranges::transform(writes, homes.begin(),
-                           [this](const auto& write) { return &store_of(write.key); });
-    for (Store* store : stores_) {
-      for (std::size_t i = 0; i < writes.size(); ++i) {
-        if (homes[i] == store) {
-          changes.writes.push_back(std::move(writes[i]));
-        }
+    std::vector<std::pair<Store*, std::size_t>> homes;  // of each write, with its index
+    homes.reserve(writes.size());
+    for (std::size_t i = 0; i < writes.size(); ++i) {
+      homes.emplace_back(&store_of(writes[i].key), i);
+    }
+    std::ranges::sort(homes);
+    // Only the shards with writes need the changes, unless those are about all keys.
+    const bool is_wide = changes.flushed != 0 || changes.erases_expired || changes.settles_time;
+    Stores changed = is_wide || writes.empty() ? stores_ : Stores{};
+    for (const auto& [store, index] : homes) {
+      if (!is_wide && (changed.empty() || changed.back() != store)) {
+        changed.push_back(store);
+      }
+    }
+    const auto writes_of = [&homes](Store* store) {
+      return std::ranges::equal_range(homes, store, {}, &std::pair<Store*, std::size_t>::first);
+    };
+    const std::uint64_t before = used_bytes_of(changed);
+    for (Store* store : changed) {
+      for (const auto& [home, index] : writes_of(store)) {
+        changes.writes.push_back(std::move(writes[index]));
       }
       store->commit(changes);
       changes.writes.clear();
     }
-    for (Store* store : stores_) {
+    order.align();
+    for (Store* store : changed) {
       if (store->has_expired(changes.now_ms)) {  // a sweep needs only the number of the writes
-        changes.writes.resize(static_cast<std::size_t>(std::ranges::count(homes, store)));
+        changes.writes.resize(writes_of(store).size());
         store->sweep_after(changes);
         order.align();
       }
     }
-    home_.used_bytes_ += used_bytes() - before;
+    home_.used_bytes_ += used_bytes_of(changed) - before;
   }
 
  private:
+  using Stores = boost::container::static_vector<Store*, shards_max>;
+
   /// Goes from shard to shard until the page is full. A place is a shard's number, then the place
   /// in its store.
   void list_page(Scan scan, commands::Budget& budget, Listing& listing) {
@@ -230,25 +342,27 @@ class ShardedStore::Locked final : public Items {
     }
   }
 
-  std::uint64_t used_bytes() const {
+  static std::uint64_t used_bytes_of(const Stores& stores) {
     std::uint64_t bytes = 0;
-    for (const Store* store : stores_) {
+    for (const Store* store : stores) {
       bytes += store->used_bytes();
     }
     return bytes;
   }
 
-  Store& store_of(ByteView key) const QUINTET_LOCKS_UNCHECKED {
-    const std::size_t number = home_.number_of(owner_of(key));
-    check(has_.test(number));
+  Store& store_of(ByteView key) const { return store_at(home_.number_of(owner_of(key))); }
+  Store& store_at(std::size_t number) const QUINTET_LOCKS_UNCHECKED {
+    check(has_.has(number));
     return home_.shards_[number]->store;
   }
 
   ShardedStore& home_;
-  const std::bitset<shards_max> has_;
+  ShardSet has_;
   std::bitset<shards_max> waited_;
-  std::vector<std::unique_lock<std::mutex>> locks_;
-  std::vector<Store*> stores_;
+  boost::container::static_vector<std::unique_lock<std::mutex>, shards_max> locks_;
+  Stores stores_;
+  boost::container::static_vector<HashedKey, prefetched_keys_max> named_;  // see shards_of()
+  std::size_t found_named_ = 0;
 };
 
 ShardedStore::ShardedStore(std::size_t shards, std::uint64_t hash_seed) : hash_seed_{hash_seed} {
@@ -279,37 +393,52 @@ void ShardedStore::apply(const Command& command, Reply& reply) {
       [[likely]] {
     return apply_in(number_of(command.key), work);
   }
-  if (Request request; read_single_request(command, request)) {
-    if (const std::optional<Target> target = target_of(request)) {
-      return apply_in(target->shard, work);
-    }
+  Request request;
+  const bool is_one_request = read_single_request(command, request);
+  if (const std::optional<Target> target = is_one_request ? target_of(request) : std::nullopt) {
+    return apply_in(target->shard, work);
   }
   if (const char* why = refusal_of(command); why != nullptr) {
     reply = {.status = Status::bad_request, .why = why};
     return;
   }
-  const std::vector<std::string> keys = owners_of(command);
-  std::bitset<shards_max> wanted;
-  for (const std::string& key : keys) {
-    wanted.set(number_of(key));
+  Locked locked{*this};
+  std::vector<ByteView> words;
+  const std::optional<ShardSet> named =
+      is_one_request ? locked.shards_of(request, words) : std::nullopt;
+  const ShardSet wanted = named ? *named : shards_of(command);
+  if (wanted.size() == 1) {
+    return wanted.visit([&](std::size_t number) { apply_in(number, work); });
   }
-  if (keys.empty() || keys.front().empty() || asks_for_totals(command)) {
-    wanted.set();
-  } else if (wanted.count() == 1) {
-    return apply_in(number_of(keys.front()), work);
-  }
-  Locked locked{*this, wanted};
-  for (std::size_t number = 0; lock_observer_ && number < shards_.size(); ++number) {
-    if (wanted.test(number)) {
-      report_lock(number, locked.has_waited_for(number));
-    }
-  }
+  locked.lock(wanted);
+  locked.report_locks();
   InOrder order{*this, locked.stores()};
   Plan plan = execute(command, locked, locked.basis(command.stamp));
   if (!plan.changes.empty()) {
     locked.commit(std::move(plan.changes), order);
   }
   reply = std::move(plan.reply);
+}
+
+ShardedStore::ShardSet ShardedStore::all_shards() const {
+  ShardSet all;
+  for (std::size_t number = 0; number < shards_.size(); ++number) {
+    all.add(number);
+  }
+  return all;
+}
+
+/// The shards whose locks the command needs.
+ShardedStore::ShardSet ShardedStore::shards_of(const Command& command) const {
+  const std::vector<std::string> keys = owners_of(command);
+  if (keys.empty() || keys.front().empty() || asks_for_totals(command)) {
+    return all_shards();
+  }
+  ShardSet wanted;
+  for (const std::string& key : keys) {
+    wanted.add(number_of(key));
+  }
+  return wanted;
 }
 
 void ShardedStore::with_store_of(ByteView key, const std::function<void(Store&)>& work) {
@@ -319,6 +448,7 @@ void ShardedStore::with_store_of(ByteView key, const std::function<void(Store&)>
 
 std::size_t ShardedStore::try_requests(ByteView requests, Bytes& answers) {
   follow_demand();
+  const ByteView all_requests = requests;
   Few<Request> parsed;
   Few<Target> targets;
   for (ByteView bytes; parsed.size() < at_once_max && take_string(requests, bytes);) {
@@ -330,13 +460,53 @@ std::size_t ShardedStore::try_requests(ByteView requests, Bytes& answers) {
     }
     targets.push_back(*target);
   }
-  prefetch({targets.data(), targets.size()});
+  if (targets.empty()) {
+    return try_requests_on_several_keys(all_requests, answers);
+  }
+  if (targets.size() > 1 && targets[0].key.hash == targets[1].key.hash) {
+    prefetch_pages(targets[0].shard, all_requests);
+  } else {
+    prefetch({targets.data(), targets.size()});
+  }
   const std::size_t bytes_enough = answers.size() + answer_bytes_enough;
   std::size_t done = 0;
   for (bool goes_on = true; goes_on && done < targets.size() && answers.size() < bytes_enough;) {
     apply_in(targets[done].shard,
              [&](Store& store) { goes_on = store.try_request(parsed[done], answers); });
     done += goes_on ? 1 : 0;
+  }
+  return done;
+}
+
+/// As try_requests(), if the first request is no single command about one key. Each request holds
+/// only the locks that it needs. They share one Executor, so that its memory is allocated once.
+std::size_t ShardedStore::try_requests_on_several_keys(ByteView requests, Bytes& answers) {
+  const std::size_t bytes_enough = answers.size() + answer_bytes_enough;
+  Locked locked{*this};
+  Executor executor{locked};
+  Request request;
+  std::vector<ByteView> words;
+  Basis basis;  // the requests have all arrived, so one look at the clock will do
+  std::size_t done = 0;
+  for (ByteView bytes; memory_max_ == 0 && done < at_once_max && answers.size() < bytes_enough &&
+                       take_string(requests, bytes) && bytes.size() < program_bytes_max &&
+                       read_request(bytes, request);
+       ++done, locked.unlock()) {
+    const std::optional<ShardSet> wanted = locked.shards_of(request, words);
+    if (!wanted || (done > 0 && wanted->size() == 1)) {  // one shard's own routes are faster
+      break;
+    }
+    locked.lock(*wanted);
+    InOrder order{*this, locked.stores()};
+    basis = done == 0 ? locked.basis({}) : locked.basis_at(basis.now_ms, {});
+    if (basis.now_ms <= Stamp::time_unknown || basis.has_turns) {
+      break;
+    }
+    locked.report_locks();
+    executor.want_notices(feed_ != nullptr);
+    if (Changes changes = executor.execute_request(request, basis, {}, answers); !changes.empty()) {
+      locked.commit(std::move(changes), order);
+    }
   }
   return done;
 }
@@ -355,16 +525,16 @@ std::optional<ShardedStore::Target> ShardedStore::target_of(const Request& reque
     return std::nullopt;
   }
   Bytes buffer;
-  const ByteView key = item_key(request.database, *name, buffer);
-  return Target{number_of(key), {buffer.empty() ? key : ByteView{}, hash_of(key, hash_seed_)}};
+  const HashedKey key = hashed(item_key(request.database, *name, buffer));
+  return Target{number_of(key), {buffer.empty() ? key.key : ByteView{}, key.hash}};
 }
 
 void ShardedStore::expect(std::span<HashedKey> keys) {
   check(keys.size() <= at_once_max);
   Few<Target> targets;
   for (HashedKey& key : keys) {
-    key.hash = hash_of(key.key, hash_seed_);
-    targets.push_back({number_of(key.key), key});
+    key = hashed(key.key);
+    targets.push_back({number_of(key), key});
   }
   prefetch({targets.data(), targets.size()});
 }
@@ -386,7 +556,7 @@ void ShardedStore::prefetch(std::span<const Target> targets) QUINTET_LOCKS_UNCHE
       continue;
     }
     held[target.shard] = true;
-    if (shard.store.table().subtable_bytes() * shards_.size() < prefetched_bytes_least) {
+    if (!is_worth_prefetching(shard.store)) {
       return;
     }
     tables.push_back(&shard.store.table());
@@ -395,9 +565,22 @@ void ShardedStore::prefetch(std::span<const Target> targets) QUINTET_LOCKS_UNCHE
   EntryTable::expect_in({tables.data(), tables.size()}, {keys.data(), keys.size()});
 }
 
+/// Does nothing if the shard is busy.
+void ShardedStore::prefetch_pages(std::size_t number, ByteView requests) QUINTET_LOCKS_UNCHECKED {
+  Shard& shard = *shards_[number];
+  if (const std::unique_lock<std::mutex> lock{shard.mutex, std::try_to_lock}) {
+    shard.store.prefetch_pages(requests);
+  }
+}
+
+/// Judges the size of the whole store by one of its shards.
+bool ShardedStore::is_worth_prefetching(const Store& shard) const {
+  return shard.table().subtable_bytes() * shards_.size() >= prefetched_bytes_least;
+}
+
 void ShardedStore::run_alone(const std::function<void(Items&, const Basis&, Changes&)>& work) {
   follow_demand();
-  Locked locked{*this, std::bitset<shards_max>{}.set()};
+  Locked locked{*this, all_shards()};
   InOrder order{*this, locked.stores()};
   Changes changes;
   work(locked, locked.basis({}), changes);
@@ -446,7 +629,7 @@ void ShardedStore::apply_in(std::size_t number, const Work& work) {
 
 void ShardedStore::publish_to(ChangeFeed& feed, Revision revision) {
   first_revision_ = [revision] { return revision; };
-  begin_publishing(feed, Locked{*this, std::bitset<shards_max>{}.set()});
+  begin_publishing(feed, Locked{*this, all_shards()});
 }
 
 void ShardedStore::publish_on_demand(ChangeFeed& feed, std::function<std::uint64_t()> monotonic_ms,
@@ -458,7 +641,7 @@ void ShardedStore::publish_on_demand(ChangeFeed& feed, std::function<std::uint64
 
 /// Another thread may have been first.
 void ShardedStore::switch_publishing(ChangeFeed& feed) {
-  const Locked locked{*this, std::bitset<shards_max>{}.set()};
+  const Locked locked{*this, all_shards()};
   if (feed_ == nullptr && feed.wants_switch()) {
     begin_publishing(feed, locked);
   } else if (feed_ != nullptr && feed.try_pause()) {
@@ -510,14 +693,6 @@ std::size_t ShardedStore::memory_bytes() const {
 std::size_t ShardedStore::own_bytes() const {
   return sizeof(ShardedStore) + shards_.capacity() * sizeof(shards_[0]) +
          shards_.size() * (sizeof(Shard) - sizeof(Store));
-}
-
-/// It uses other bits of the hash than the store does. Otherwise the keys of a shard would fill
-/// only a part of its table.
-std::size_t ShardedStore::number_of(ByteView key) const {
-  const std::uint64_t hash = hash_of(key, ~hash_seed_);
-  const std::size_t count = shards_.size();
-  return (count & (count - 1)) == 0 ? hash & (count - 1) : hash % count;  // a division is slow
 }
 
 }  // namespace kv

@@ -84,12 +84,20 @@ class ShardedStore : public Shards {
     HashedKey key;  // only for prefetch(); it may be empty
   };
 
+  class ShardSet;
   class Locked;
   class InOrder;
 
+  HashedKey hashed(ByteView key) const;
+  std::size_t number_of(const HashedKey& key) const;
   std::size_t number_of(ByteView key) const;
   std::optional<Target> target_of(const Request& request) const;
+  ShardSet all_shards() const;
+  ShardSet shards_of(const Command& command) const;
+  std::size_t try_requests_on_several_keys(ByteView requests, Bytes& answers);
   void prefetch(std::span<const Target> targets);
+  void prefetch_pages(std::size_t number, ByteView requests);
+  bool is_worth_prefetching(const Store& shard) const;
   bool lock_or_wait(Mutex& mutex) const QUINTET_ACQUIRES(mutex);
   void report_lock(std::size_t number, bool has_waited) const;
   template <typename Work>

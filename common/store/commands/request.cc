@@ -72,21 +72,19 @@ void prepare_many_keys(std::vector<ByteView>& words, std::ptrdiff_t first,
   }
 }
 
-void add_resp_keys(std::vector<ByteView>& words, unsigned database,
-                   std::vector<std::string>& keys) {
-  const CommandInfo* const command = builtin_commands().find(words[0]);
+/// Calls `visit` with the stored keys of one of Redis's commands. `command` may be null.
+void visit_resp_keys(const CommandInfo* command, const std::vector<ByteView>& words,
+                     unsigned database, const auto& visit) {
   if (command == nullptr || command->keys == Keys::every) {
-    keys.emplace_back();
+    visit(ByteView{});
     return;
-  }
-  if (command->keys == Keys::all) {
-    prepare_many_keys(words, 1, keys);
   }
   const auto [first, last, step] = key_places(command->keys);
   const std::size_t end =
       last < 0 ? words.size() : std::min(words.size(), static_cast<std::size_t>(last) + 1);
+  Bytes buffer;
   for (auto i = static_cast<std::size_t>(first); i < end; i += static_cast<std::size_t>(step)) {
-    keys.push_back(item_key(database, words[i].substr(0, key_bytes_max)));
+    visit(item_key(database, words[i].substr(0, key_bytes_max), buffer));
   }
 }
 
@@ -112,7 +110,28 @@ void add_keys(const Request& request, std::vector<ByteView>& words,
     keys.emplace_back(watched.key);
   }
   for (ByteView rest = request.commands; read_words(rest, words);) {
-    add_resp_keys(words, request.database, keys);
+    const CommandInfo* const command = builtin_commands().find(words[0]);
+    if (command != nullptr && command->keys == Keys::all) {
+      prepare_many_keys(words, 1, keys);
+    }
+    visit_resp_keys(command, words, request.database,
+                    [&](ByteView key) { keys.emplace_back(key); });
+  }
+}
+
+void visit_keys(const Request& request, std::vector<ByteView>& words,
+                const std::function<void(ByteView)>& visit) {
+  if (request.dialect == Dialect::memcache) {  // a meta command's key may have to be decoded
+    std::vector<std::string> keys;
+    add_keys(request, words, keys);
+    std::ranges::for_each(keys, visit);
+    return;
+  }
+  for (const WatchedKey& watched : request.watched) {
+    visit(watched.key);
+  }
+  for (ByteView rest = request.commands; read_words(rest, words);) {
+    visit_resp_keys(builtin_commands().find(words[0]), words, request.database, visit);
   }
 }
 

@@ -1,6 +1,7 @@
 // One request of a program (program.h), in either dialect. `words` is a buffer of the caller.
 #pragma once
 
+#include <functional>
 #include <string>
 #include <vector>
 
@@ -17,6 +18,11 @@ void run_request(const Request& request, Workspace& items, std::vector<ByteView>
 
 /// Adds the stored keys that it may use; the empty key for all.
 void add_keys(const Request& request, std::vector<ByteView>& words, std::vector<std::string>& keys);
+
+/// Calls `visit` with the same keys, without copying them. For Redis's requests, a key that is not
+/// marked (stored_key.h) points into the request. Any other key is valid only during its call.
+void visit_keys(const Request& request, std::vector<ByteView>& words,
+                const std::function<void(ByteView)>& visit);
 
 /// The error for a request that failed, as its client expects it.
 void append_failure(const Request& request, const ReplyView& reply, Bytes& out);

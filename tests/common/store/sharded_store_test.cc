@@ -1,5 +1,6 @@
 #include "common/store/sharded_store.h"
 
+#include <atomic>
 #include <string>
 #include <thread>
 #include <vector>
@@ -7,6 +8,8 @@
 #include <boost/test/unit_test.hpp>
 
 #include "common/core/random.h"
+#include "common/core/varint.h"
+#include "common/kv/program.h"
 
 namespace kv {
 namespace {
@@ -59,6 +62,18 @@ bool move_one(ShardedStore& store, const std::string& from, const std::string& t
       .writes = {{.key = from, .value = std::to_string(std::stoi(from_value) - 1)},
                  {.key = to, .value = std::to_string(std::stoi(to_value) + 1)}}};
   return applied(store, batch).status == Status::ok;
+}
+
+/// As Program::requests.
+Bytes requests_of(const std::vector<std::vector<ByteView>>& commands) {
+  Bytes requests;
+  for (const std::vector<ByteView>& words : commands) {
+    Bytes request;
+    begin_request(request, {});
+    append_words(request, words);
+    write_string(requests, request);
+  }
+  return requests;
 }
 
 }  // namespace
@@ -161,6 +176,40 @@ BOOST_AUTO_TEST_CASE(a_batch_is_seen_whole_by_other_threads) {
     }
   });
   BOOST_TEST(torn[0] + torn[1] + torn[2] + torn[3] == 0);
+}
+
+BOOST_AUTO_TEST_CASE(an_mget_outside_a_program_sees_all_keys_of_one_mset) {
+  ShardedStore store;
+  store.set_clock([] { return 1'700'000'000'000; });
+  std::atomic<int> wrong{0};
+  on_threads([&](int number) {
+    const std::string own = std::to_string(number);
+    const Bytes requests = requests_of(
+        {{"MSET", "a", own, "b", own, "c", own, "d", own}, {"MGET", "d", "c", "b", "a", "d"}});
+    for (int i = 0; i < 2'000; ++i) {
+      Bytes answers;
+      const std::size_t done = store.try_requests(requests, answers);
+      Bytes expected = "+OK\r\n*5\r\n";
+      for (int key = 0; key < 5; ++key) {
+        expected += answers.substr(answers.size() - std::min<std::size_t>(answers.size(), 7));
+      }
+      wrong += done == 2 && answers == expected ? 0 : 1;
+    }
+  });
+  BOOST_TEST(wrong == 0);
+}
+
+BOOST_AUTO_TEST_CASE(a_flush_under_all_locks_empties_the_shards_that_get_no_write) {
+  ShardedStore store;
+  for (std::uint64_t i = 0; i < 200; ++i) {
+    put(store, account(i), "v");
+  }
+  store.run_alone([](Items&, const Basis& basis, Changes& changes) {
+    changes = {.revision = basis.revision + 1, .flushed = all_databases};
+    changes.writes.push_back({"new", "v", changes.revision});
+  });
+  BOOST_TEST(store.size() == 1U);
+  BOOST_TEST(value_of(store, "new") == "v");
 }
 
 BOOST_AUTO_TEST_CASE(each_thread_finds_its_own_items_while_others_fill_and_empty_theirs) {
