@@ -1,14 +1,14 @@
 #include "common/store/service/evictor.h"
 
 #include <algorithm>
-#include <set>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "common/core/check.h"
+#include "common/core/varint.h"
 #include "common/kv/change.h"
 #include "common/kv/command_bytes.h"
-#include "common/kv/program.h"
 #include "common/store/commands/execute.h"
 
 namespace kv::sockets {
@@ -35,11 +35,52 @@ class TouchedItems final : public Items {
   }
   bool has_expired(std::uint64_t now_ms) const override { return items_.has_expired(now_ms); }
   Totals totals() override { return items_.totals(); }
+  void prefetch(std::span<const ByteView> keys) override { items_.prefetch(keys); }
 
  private:
   Items& items_;
   KeyAges& ages_;
 };
+
+/// Returns the stored keys of the next page of the store, or of several short pages, each key with
+/// its length. `from` moves on, and starts again after the last page.
+Bytes sample_keys(Items& items, std::uint64_t& from) {
+  const std::uint64_t wanted = std::min(items.totals().items(), keys_least);
+  Bytes keys;
+  std::uint64_t found = 0;
+  for (int ends = 0; ends < 2 && found < wanted; ends += from == 0 ? 1 : 0) {
+    commands::Budget budget{newest_feature_level};
+    Listing page;
+    items.list({.from = from, .keys_most = scan_keys_max, .database = Scan::every_database}, budget,
+               page);
+    from = page.next;
+    for (ByteView rest = page.keys; found < wanted && read_string(rest);) {
+      ++found;
+    }
+    keys += page.keys;
+  }
+  return keys;
+}
+
+/// Returns the third of `sample` that was unused for longest, but at most `count_max` keys. They
+/// are sorted, and each comes once.
+std::vector<ByteView> oldest_keys(ByteView sample, const KeyAges& ages, std::size_t count_max) {
+  std::vector<ByteView> keys;
+  std::vector<std::uint64_t> by_age;  // the age in the upper half, the key's index in the lower one
+  while (const std::optional<ByteView> key = read_string(sample)) {
+    by_age.push_back(std::uint64_t{ages.age(*key)} << 32 | keys.size());
+    keys.push_back(*key);
+  }
+  const auto count = static_cast<std::ptrdiff_t>(std::min((keys.size() + 2) / 3, count_max));
+  std::ranges::nth_element(by_age, by_age.begin() + count, std::greater{});
+  std::vector<ByteView> oldest;
+  for (const std::uint64_t number : std::span{by_age.begin(), by_age.begin() + count}) {
+    oldest.push_back(keys[number & UINT32_MAX]);
+  }
+  std::ranges::sort(oldest);
+  oldest.erase(std::unique(oldest.begin(), oldest.end()), oldest.end());
+  return oldest;
+}
 
 }  // namespace
 
@@ -115,35 +156,26 @@ bool Evictor::has_memory_for(std::uint64_t bytes) const {
 /// Erases the oldest third of the next page of the store, or fewer if items are long. False if the
 /// store has no items.
 bool Evictor::evict_some() {
-  ReplyView reply;
-  std::set<std::pair<std::uint16_t, Bytes>> keys;  // the oldest first
-  std::uint64_t items = keys_least;
-  for (int ends = 0; ends < 2 && keys.size() < std::min(items, keys_least);) {
-    check(inner_.try_now(
-        command_of({.from = place_, .keys_most = scan_keys_max, .database = Scan::every_database}),
-        reply));
-    const ScanPage page = page_of(reply.value).value_or(ScanPage{});
-    for (const ByteView key : page.keys) {
-      keys.emplace(UINT16_MAX - ages_.age(key), key);
+  std::size_t count = 0;
+  const Work evict = [&, &place = place_](Items& items, const Basis& basis, Changes& changes) {
+    const Bytes sample = sample_keys(items, place);
+    const std::vector<ByteView> keys =
+        oldest_keys(sample, ages_, 1 + items.totals().items() / evicted_share);
+    changes.now_ms = basis.now_ms;
+    changes.revision = basis.revision + 1;
+    changes.writes.reserve(keys.size());
+    for (const ByteView key : keys) {
+      changes.writes.push_back({Bytes{key}, std::nullopt, changes.revision});
+      ChangeView notice = change_of(key, std::nullopt, changes.revision);
+      notice.kind = ChangeKind::notice;
+      notice.notice = Notice::evicted;
+      append_change(changes.events, notice);
     }
-    items = page.items;
-    place_ = page.next;
-    ends += place_ == 0 ? 1 : 0;
-  }
-  const std::size_t most = std::min<std::size_t>((keys.size() + 2) / 3, 1 + items / evicted_share);
-  Program program{.attempt = {.ignores_turns = true}, .is_guarded = true};
-  for (auto key = keys.begin(); program.changes.writes.size() < most; ++key) {
-    program.changes.writes.push_back({.key = key->second, .stored = std::nullopt});
-    ChangeView notice = change_of(key->second, std::nullopt, 0);
-    notice.kind = ChangeKind::notice;
-    notice.notice = Notice::evicted;
-    append_change(program.changes.events, notice);
-  }
-  Command command{.verb = Verb::update};
-  append_program(command.value, program);
-  check(inner_.try_now(command, reply));
-  evicted_ += most;
-  return items > 0;
+    count = keys.size();
+  };
+  check(inner_.run_alone(evict) == Alone::done);
+  evicted_ += count;
+  return count > 0;
 }
 
 }  // namespace kv::sockets
