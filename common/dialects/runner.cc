@@ -46,6 +46,21 @@ RunCost run_once(Job& job, Workspace& items, Duration utc) {
   return {.work = budget.work(), .has_written = has_written};
 }
 
+/// As run_once(), and ends the job's part of the workspace's recording. A job that has failed or
+/// has changed nothing leaves no commands there.
+RunCost run_and_mark(Job& job, Workspace& items, Duration utc) {
+  Bytes* const recording = items.recording();
+  const std::size_t recorded_bytes = recording != nullptr ? recording->size() : 0;
+  const Revision revision = items.revision();
+  const RunCost cost = run_once(job, items, utc);
+  if (recording != nullptr && items.revision() == revision) {
+    recording->resize(recorded_bytes);
+  } else if (recording != nullptr) {
+    record_end_of_job(*recording);
+  }
+  return cost;
+}
+
 /// Returns all jobs of the pipelines that begin with these.
 std::vector<Job*> with_followers(const std::vector<Job*>& firsts) {
   std::vector<Job*> jobs;
@@ -318,6 +333,8 @@ std::optional<Changes> Runner::run_jobs(Group& group) {
   if (service_.gives_views() && service_.store_level() >= third_feature_level) {
     items.record_in(&group.recording);
   }
+  const bool records_all_jobs = service_.store_level() >= fourth_feature_level;
+  group.may_choose_commands = records_all_jobs && !group.needs_writes;
   CommitSize commit_size{group.items->guard_bytes(),
                          {.may_hold_commands = items.recording() != nullptr,
                           .is_of_one_command = group.jobs.front()->is_long_command}};
@@ -330,12 +347,15 @@ std::optional<Changes> Runner::run_jobs(Group& group) {
   for (std::size_t i = 0; i < group.jobs.size(); ++i) {
     std::size_t answer_bytes = 0;
     for (Job* job = group.jobs[i]; job != nullptr; job = job->next) {
-      if (job != group.jobs.front()) {  // a store replays only the commit of a single job
-        items.record_in(nullptr);
-        group.recording.clear();
+      if (job != group.jobs.front()) {
         items.count_commit_in(nullptr);  // alone, this job may fit
+        if (!records_all_jobs) {
+          items.record_in(nullptr);
+          group.recording.clear();
+        }
       }
-      const RunCost cost = run_once(*job, items, utc++);
+      const RunCost cost =
+          records_all_jobs ? run_and_mark(*job, items, utc++) : run_once(*job, items, utc++);
       if (job->is_eval && !items.misses()) {
         writer_like(*job) = cost.has_written ? job->script : 0;
       }
@@ -350,7 +370,11 @@ std::optional<Changes> Runner::run_jobs(Group& group) {
       postpone(group, i + 1);
     }
   }
+  if (group.recording.find_first_not_of('\0') == Bytes::npos) {
+    group.recording.clear();  // it has only the ends of jobs, and no command
+  }
   work_ += work;
+  group.work = work;
   group.items->end_run();
   return items.misses() ? std::nullopt : std::optional{items.take_changes()};
 }
@@ -393,14 +417,32 @@ bool Runner::plan(Group& group) {
   return true;
 }
 
+/// Every replica must run the commands of such a commit. So a run that has worked long for few
+/// bytes, such as the intersection of large sets, sends its writes.
+bool Runner::prefers_commands(const Group& group, const Changes& changes) {
+  constexpr std::size_t frame_bytes = 12;  // the length of the commands, and the hash of the writes
+  constexpr std::uint64_t little_work = Budget::work_max / 64;
+  constexpr std::uint64_t work_of_a_sent_byte = 16;
+  if (!group.may_choose_commands || group.recording.empty()) {
+    return false;
+  }
+  const std::size_t write_bytes = replaced_bytes_of(changes);
+  const std::size_t command_bytes = frame_bytes + group.recording.size();
+  return command_bytes < write_bytes && group.recording.size() <= program_bytes_max &&
+         group.work <= little_work + work_of_a_sent_byte * (write_bytes - command_bytes);
+}
+
 void Runner::plan_command(Group& group, Program program) const {
   const bool writes = !program.changes.empty() || !program.attempt.turn_keys.empty() ||
                       program.attempt.wants_all_keys;
   group.command.verb = writes ? Verb::update : Verb::view;
   group.command.value.clear();
-  append_program(group.command.value, program);
-  if (group.command.value.size() > loop_.replay_above_bytes && !group.recording.empty() &&
-      !program.changes.empty()) {
+  group.has_chosen_commands = prefers_commands(group, program.changes);
+  if (!group.has_chosen_commands) {
+    append_program(group.command.value, program);
+  }
+  if (group.has_chosen_commands || (group.command.value.size() > loop_.replay_above_bytes &&
+                                    !group.recording.empty() && !program.changes.empty())) {
     replace_writes(program, group.recording);
     free_bytes(group.command.value);
     append_program(group.command.value, program);
@@ -443,6 +485,11 @@ bool Runner::hear(Group& group, const ReplyView& reply, const std::shared_ptr<St
 bool Runner::hear_refusal(Group& group, const ReplyView& reply) {
   if (group.commits && group.is_optional) {
     return true;
+  }
+  if (reply.status == Status::bad_request && group.has_chosen_commands) {
+    group.needs_writes = true;  // the commands may have given other writes
+    start_anew(group);
+    return false;
   }
   if (reply.status == Status::aborted && group.attempts.after_abort(reply, loop_.now())) {
     return false;

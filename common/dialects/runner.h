@@ -64,7 +64,7 @@ class Runner {
     std::uint64_t seed = 0;  // differs between loops, and between their starts
     /// This machine's UTC since 1970. The default leaves jobs the store's time.
     std::function<Duration()> utc = [] { return Duration{}; };
-    /// A longer commit of one job holds its commands instead: see common/store/commands/replay.h.
+    /// A longer commit must hold its commands instead: see common/store/commands/replay.h.
     std::size_t replay_above_bytes = program_bytes_max;
   };
 
@@ -91,13 +91,17 @@ class Runner {
     std::unique_ptr<DoorItems> items;
     Attempts attempts;
     Instant attempt_began{};
-    Duration utc{};   // what its first job sees; 0: not chosen yet
-    Command command;  // under way
-    Bytes recording;  // of the last run, if the store can replay it
+    Duration utc{};          // what its first job sees; 0: not chosen yet
+    Command command;         // under way
+    Bytes recording;         // of the last run, if the store can replay it
+    std::uint64_t work = 0;  // of the last run
     std::vector<Question> asked;
     bool has_news = false;  // the store has given something for the next run
     bool commits = false;
-    bool is_optional = false;  // the answers are right even if the commit fails
+    bool may_choose_commands = false;  // as the shorter form of its commit
+    bool has_chosen_commands = false;  // for the commit under way
+    bool needs_writes = false;         // the store has refused such a commit
+    bool is_optional = false;          // the answers are right even if the commit fails
   };
   using Place = std::list<Group>::iterator;
 
@@ -114,6 +118,7 @@ class Runner {
   Duration time_of_run(Group& group, const Basis& basis);
   std::optional<Changes> run_jobs(Group& group);
   bool plan(Group& group);
+  static bool prefers_commands(const Group& group, const Changes& changes);
   void plan_command(Group& group, Program program) const;
   bool hear(Group& group, const ReplyView& reply, const std::shared_ptr<StoreView>& view);
   bool hear_refusal(Group& group, const ReplyView& reply);

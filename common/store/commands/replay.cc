@@ -1,10 +1,12 @@
 #include "common/store/commands/replay.h"
 
+#include <optional>
 #include <utility>
 #include <vector>
 
 #include "common/core/hash.h"
 #include "common/core/varint.h"
+#include "common/kv/items/page_bytes.h"
 #include "common/store/commands/request.h"
 
 namespace kv::commands {
@@ -45,16 +47,42 @@ std::uint64_t hash_of_writes(const Changes& changes) {
   return hash;
 }
 
-void run_recording(ByteView recording, Workspace& items) {
+/// Runs the commands of the first job, and takes them from `recording`. Returns whether another job
+/// follows.
+bool run_job(ByteView& recording, Workspace& items) {
   Request request;
   std::vector<ByteView> words;
   Bytes answer;
-  while (!items.has_failed() && read_request(read_string(recording).value_or(""), request)) {
+  ByteView bytes;
+  while (!items.has_failed() && take_string(recording, bytes) && read_request(bytes, request)) {
     items.select(request.database);
     items.reseed(request.seed);
     answer.clear();
     run_request(request, items, words, answer);
   }
+  return bytes.empty() && !recording.empty() && items.basis().feature_level >= fourth_feature_level;
+}
+
+/// Returns the writes of all jobs, with the revisions that they had at the front door. Nothing if
+/// the budget refuses a job.
+std::optional<Changes> run_jobs(ByteView recording, Workspace& items, Budget& budget) {
+  // A job that only publishes takes a revision at the front door, but none here.
+  std::vector<Revision> at_door;  // for each revision here
+  bool has_more = true;
+  for (std::size_t job = 1; has_more && job <= program_steps_max; ++job) {
+    items.begin(budget);
+    at_door.resize(static_cast<std::size_t>(items.revision() - oldest_revision));
+    at_door.back() = oldest_revision + job;
+    has_more = run_job(recording, items);
+    if (!items.end()) {
+      return std::nullopt;
+    }
+  }
+  Changes changes = items.take_changes();
+  for (Changes::Write& write : changes.writes) {
+    write.revision = at_door.at(static_cast<std::size_t>(write.revision - oldest_revision - 1));
+  }
+  return changes;
 }
 
 }  // namespace
@@ -70,6 +98,20 @@ void record_command(Workspace& items, std::span<const ByteView> words, std::uint
   write_string(*recording, request);
 }
 
+void record_end_of_job(Bytes& recording) {
+  write_string(recording, {});
+}
+
+std::size_t replaced_bytes_of(const Changes& changes) {
+  std::size_t bytes = 0;
+  for (const Changes::Write& write : changes.writes) {
+    if (is_replayed(write)) {
+      bytes += 2 + write.key.size() + (write.stored ? 1 + write.stored->size() : 0);
+    }
+  }
+  return bytes;
+}
+
 void replace_writes(Program& program, ByteView recording) {
   program.requests = recording;
   program.writes_hash = hash_of_writes(program.changes);
@@ -81,19 +123,17 @@ void replay_writes(Program& program, Workspace& items) {
   UnexpiredItems store{items};
   Workspace run{store, {.now_ms = program.run_ms, .feature_level = level}, Workspace::Place::door};
   Budget budget{level};
-  run.begin(budget);
-  run_recording(program.requests, run);
+  std::optional<Changes> changes = run_jobs(program.requests, run, budget);
   items.budget().count_nested(budget);
-  if (!run.end()) {
+  if (!changes) {
     items.budget().refuse(budget.refusal());
     return;
   }
-  Changes changes = run.take_changes();
-  if (hash_of_writes(changes) != program.writes_hash) {
+  if (hash_of_writes(*changes) != program.writes_hash) {
     items.budget().refuse(why_too_much_is_written);
     return;
   }
-  for (Changes::Write& write : changes.writes) {
+  for (Changes::Write& write : changes->writes) {
     program.changes.writes.push_back(std::move(write));
   }
 }

@@ -1,5 +1,6 @@
-// A script's writes as commands, for a commit that would be too long with whole values and pages.
-// This belongs to feature level 3.
+// A script's writes as commands. From feature level 3 on, a commit has this form if it would be too
+// long with whole values and pages. From level 4 on, it has this form whenever that is shorter, and
+// it may hold the commands of several jobs.
 //
 // The front door records the writing commands that a script calls. Under the script's guards, each
 // store runs them again, with the time and the random numbers of the script's run. So SPOP takes
@@ -21,7 +22,14 @@ namespace kv::commands {
 /// If the command has drawn random numbers, `seed` is the workspace's seed before it.
 void record_command(Workspace& items, std::span<const ByteView> words, std::uint64_t seed = 0);
 
-/// Replaces the items and pages among the writes of one job. `recording` must outlive `program`.
+/// Call it after each job that has taken a revision, from level 4 on. The writes of the commands so
+/// far get that revision.
+void record_end_of_job(Bytes& recording);
+
+/// Returns how many bytes replace_writes() would take out of the program, at least.
+std::size_t replaced_bytes_of(const Changes& changes);
+
+/// Replaces the items and pages among the writes. `recording` must outlive `program`.
 void replace_writes(Program& program, ByteView recording);
 
 /// Undoes replace_writes(), after the guards have held in `items`. If it can't, the budget of

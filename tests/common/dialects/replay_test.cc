@@ -1,6 +1,9 @@
 // Commits that hold a script's commands instead of its values and pages.
+#include <algorithm>
 #include <array>
 #include <string>
+#include <utility>
+#include <vector>
 
 #include <boost/test/unit_test.hpp>
 
@@ -44,6 +47,24 @@ struct World {
     return all;
   }
 
+  /// Sends the scripts in one pipeline. Returns the size of each commit that they needed.
+  std::vector<std::size_t> commits_of(const std::vector<std::string>& scripts) {
+    std::string pipeline;
+    for (const std::string& script : scripts) {
+      pipeline += request(script);
+    }
+    std::vector<std::size_t> sizes;
+    answers = talk.send(pipeline);
+    for (; !store.waiting.empty(); store.answer_next()) {
+      if (const Command& command = store.waiting.front().first; command.verb == Verb::update) {
+        sizes.push_back(command.value.size());
+      }
+    }
+    answers += std::exchange(talk.answered, {});
+    return sizes;
+  }
+
+  std::string answers;  // to the last such pipeline
   Server server;
   WorldStore store{true};
   RespTalk talk{store, server};
@@ -76,11 +97,16 @@ std::string any_script(Random& random) {
   return script;
 }
 
+constexpr const char* fill_board = "for i = 1, 5000 do call('zadd', 'z', i, 'player' .. i) end";
+constexpr const char* raise_score =
+    "return call('zincrby', 'z', 1000, 'player' .. math.random(5000))";
+
 }  // namespace
 
 BOOST_AUTO_TEST_CASE(commands_give_the_items_and_events_that_values_and_pages_give) {
   World replayed;
   World whole{program_bytes_max};
+  whole.store.level = third_feature_level;  // which sends values and pages whenever they fit
   replayed.store.tick_ms = whole.store.tick_ms = 1;
   Random random{64};
   for (int i = 0; i < 400; ++i) {
@@ -92,6 +118,56 @@ BOOST_AUTO_TEST_CASE(commands_give_the_items_and_events_that_values_and_pages_gi
                              "GET k\nPEXPIRETIME s\nPEXPIRETIME k\n";
     BOOST_TEST_REQUIRE((replayed.talk.ask(look) == whole.talk.ask(look)), script);
   }
+}
+
+BOOST_AUTO_TEST_CASE(scripts_that_share_a_commit_of_commands_keep_their_own_revisions_and_events) {
+  World replayed;
+  World whole{program_bytes_max};
+  whole.store.level = third_feature_level;
+  Random random{65};
+  for (int i = 0; i < 150; ++i) {
+    std::vector<std::string> scripts(random.between(2, 6));
+    std::ranges::generate(scripts, [&random] { return any_script(random); });
+    replayed.store.now = whole.store.now += 7;
+    const std::size_t commits = replayed.commits_of(scripts).size();
+    BOOST_REQUIRE_EQUAL(commits, whole.commits_of(scripts).size());  // the store refused none
+    BOOST_REQUIRE_EQUAL(replayed.answers, whole.answers);
+    BOOST_REQUIRE(replayed.changes() == whole.changes());
+    const std::string look = "SELECT " + std::to_string(i % 2) +
+                             "\nSMEMBERS s\nSMEMBERS t\nZRANGE z 0 -1\nHGETALL h\nGET k\n";
+    BOOST_REQUIRE(replayed.talk.ask(look) == whole.talk.ask(look));
+  }
+}
+
+BOOST_AUTO_TEST_CASE(from_level_4_on_a_commit_holds_the_commands_if_those_are_shorter) {
+  World world{program_bytes_max};
+  world.eval(fill_board);
+  world.eval(raise_score);  // stores the script's text
+  BOOST_TEST(world.commits_of({raise_score}).at(0) < 150U);
+  const std::vector<std::size_t> together = world.commits_of({20, raise_score});
+  BOOST_TEST(together.size() == 1U);
+  BOOST_TEST(together.at(0) < 20 * 100U);
+  world.store.level = third_feature_level;
+  BOOST_TEST(world.commits_of({raise_score}).at(0) > 3000U);
+}
+
+BOOST_AUTO_TEST_CASE(a_commit_holds_the_writes_if_the_commands_work_long_for_few_bytes) {
+  World world{program_bytes_max};
+  world.eval("for i = 1, 30000 do call('sadd', 'a', i) call('sadd', 'b', i + 29900) end");
+  const std::string intersect = "return call('sinterstore', 'both', 'a', 'b')";
+  world.eval(intersect);
+  BOOST_TEST(world.commits_of({intersect}).at(0) > 700U);
+  BOOST_TEST(world.answers == ":100\r\n");
+}
+
+BOOST_AUTO_TEST_CASE(if_the_store_refuses_the_shorter_commands_the_writes_are_sent) {
+  World world{program_bytes_max};
+  world.eval(fill_board);
+  world.store.store.put("k", stored({.value = "1", .flags = 7}));  // a replay would drop the flags
+  const std::string script = "call('zadd', 'z', 0, 'new') return call('incrbyfloat', 'k', 1)";
+  BOOST_TEST(world.commits_of({script}).size() == 2U);
+  BOOST_TEST(world.answers == "$1\r\n2\r\n");
+  BOOST_TEST(item_of(world.store.store.get("k").value_or("")).flags == 7U);
 }
 
 BOOST_AUTO_TEST_CASE(from_level_3_on_a_script_changes_more_than_its_commit_can_hold) {
