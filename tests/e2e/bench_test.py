@@ -184,6 +184,8 @@ def published(box, tables):
     run = report.Report()
     run.line = lambda text: None
     run.fact("Load average at the start", "0.25")
+    for version in "Redis 8.8.0", "memcached 1.6.18", "etcd 3.4.23":
+        run.fact("Versions", version)
     run.duration_s = 1200
     run.judge("writes", 4, report.at_least(5))
     for figure, system in figures_of(tables, size=5000):
@@ -238,6 +240,7 @@ def test_each_claim_of_the_readme_is_a_ratio_and_links_to_a_section_with_a_chart
     claims = places_in(published[0])["headlines"]
     assert "and 25 times" in claims and "76 % of Redis's; 84 % if" in claims and "25,360" not in claims, claims
     assert "100 and 47 % if it falls silent" in claims, claims
+    assert "| Quintet beside Redis 8.8.0 and etcd 3.4.23 |" in claims, claims
     sections = {text.partition("\n")[0].lower().replace(" ", "-"): text for text in published[1].split("\n## ")}
     whiskers = []
     for anchor in re.findall(r"BENCHMARKS.md#([\w-]+)", claims):

@@ -53,8 +53,9 @@ def _headlines(report: Report) -> str:
         return " and ".join(_two_digits(100 * median(ratios(claim, figure, system))) for system in systems) + " %"
 
     page = PAGES[1]
+    peers = [version for version in report.facts.get("Versions", []) if version.startswith(("Redis", "etcd"))]
     return markdown([
-        ["Measured with default flags, unless the row names one", "Quintet beside its peer"],
+        ["Measured with default flags, unless the row names one", f"Quintet beside {' and '.join(peers) or 'its peer'}"],
         [f"[Pipelined requests]({page}#pipelined-requests), one core and `--threads 1`, in its own protocol",
          f"{rate('pipelined', 'ops_per_s', 'ours')} the rate of Redis, while it logs each request; "
          f"{rate('pipelined', 'ops_per_s', 'quiet')} Redis's with `--log-level warn`"],

@@ -122,7 +122,8 @@ TABLES = CLAIMS | {
           for load, words in (("resp", "GET and SET by `quintet bench`"), ("get", "GET"), ("set", "SET"))),
         Row("HSET, 1 in flight", "commands.hset"), Row("A one-line script, 1 in flight", "commands.script")]),
     "commands": Table("Processor time for a command, µs", ("ours", "ours*8", "redis"), [
-        Row(test.upper(), f"pipelines.{test}", 2) for test in ("set", "incr", "hset", "sadd", "zadd")]),
+        *(Row(test.upper(), f"pipelines.{test}", 2) for test in ("set", "incr", "hset", "sadd", "zadd", "zincrby")),
+        Row("MGET of 10 keys", "pipelines.mget", 2)]),
     "memcache": Table("Requests a second", ("ours", "memcached"), [
         Row("memcached's protocol", "clients.memcache.ops_per_s")]),
     "rpc": Table("", ("ours", "asleep", "pool", "grpc", "thrift", "thrift_pool", "capnp", "asio"), [
