@@ -29,10 +29,11 @@ bool store_spoke(Status status) {
   return status == Status::ok || status == Status::not_found || status == Status::conflict;
 }
 
-/// What does not fit into one value goes to the keys KEY.1, KEY.2 … What does not fit into a batch
-/// goes to the command's own value, which a batch carries and ignores.
+/// Pads the put to `bytes`. If one value can't hold that many, the put becomes a batch that also
+/// writes KEY.1, KEY.2 and so on. If a batch can't hold them either, the rest goes into the
+/// command's own value, which a batch carries and ignores.
 void pad_put(Command& put, std::size_t bytes) {
-  constexpr std::size_t written_bytes_max = batch_bytes_max - 4096;  // leaves room for the keys
+  constexpr std::size_t written_bytes_max = batch_bytes_max - 4096;  // leaves space for the keys
   if (bytes <= value_bytes_max) {
     return put.value.resize(std::max(bytes, put.value.size()), '.');
   }
@@ -121,7 +122,7 @@ void Clients::calm(bool serves, std::optional<Duration> within) {
       world_.counts.operations_left_out += std::exchange(client.operations_left, 0);
     }
     if (!client.busy && client.operations_left == 0) {
-      plan_issue(number, Duration{});  // it may have waited for the end of the faults
+      plan_issue(number, Duration{});  // the client may have been waiting for the faults to end
     }
   }
 }
@@ -137,7 +138,7 @@ void Clients::issue(std::uint32_t number) {
     return begin(number, client);
   }
   if (!calm_) {
-    return;  // calm() starts it again
+    return;  // calm() starts this client again
   }
   if (client.reads_left == 0) {
     client.finished = true;
@@ -179,8 +180,8 @@ void Clients::draw_command(Client& client) {
   }
 }
 
-/// Turns the put that was drawn into one for up to several keys. If the first key's value is known,
-/// it may become a condition.
+/// Turns the drawn put into a batch that writes several keys. If the first key's value is known,
+/// the batch may get a guard on that value.
 void Clients::draw_batch(Client& client) {
   Command& command = client.command;
   command.verb = Verb::batch;
@@ -197,7 +198,8 @@ void Clients::draw_batch(Client& client) {
   }
 }
 
-/// Only for a put, whose value can make it another command than the last one.
+/// Decides whether the client reuses its previous operation's ID by mistake. Only a put does so,
+/// because a changed value makes sure that the command differs from the previous one.
 bool Clients::draw_reuse(Client& client) const {
   const std::uint32_t reuses = scenario_.load.reuses.ppm;
   if (!std::exchange(client.may_reuse, false) || reuses == 0 || client.command.verb != Verb::put ||
@@ -259,7 +261,8 @@ void Clients::record_end(const Client& client, Status status, const std::string&
   for (std::size_t i = 0; i < count; ++i) {
     Operation& operation = history_[client.operation + i];
     operation.returned = world_.now();
-    // The conflict of a batch does not tell whether its key has another value or none.
+    // A batch's conflict doesn't say whether the guarded key had another value or was absent, so
+    // the history records the batch as aborted.
     operation.result = batch && status == Status::conflict ? Status::aborted : status;
     if (status == Status::ok && operation.verb == Verb::get) {
       operation.value = value;
@@ -285,8 +288,9 @@ void Clients::attempt(std::uint32_t number, Client& client) {
   plan_look(number, client);
 }
 
-/// Mostly the node that answered last; a random one after a failure, and sometimes otherwise. After
-/// the last fault, each node gets its turn: perhaps only one of them is still a member.
+/// A client usually stays with the node that answered last. It picks a random node after a failure,
+/// and sometimes without one. After the last fault, retries go to each node in order, because
+/// perhaps only one node is still a member.
 void Clients::choose_node(Client& client) {
   const bool first = client.requests == client.first_request;
   if (client.asked_for) {
@@ -326,7 +330,7 @@ void Clients::on_answer(std::uint32_t number, const Told& told) {
   }
   client.maybe_done = client.maybe_done || !certainly_not_done(status);
   if (request + 1 != client.requests || !client.attempt_open) {
-    return;  // for an earlier attempt: the current one may still succeed
+    return;  // the answer is for an earlier attempt, and the current one may still succeed
   }
   client.attempt_open = false;
   if (client.once) {
@@ -389,7 +393,8 @@ void Clients::end(std::uint32_t number, Client& client, Status status, const std
   plan_issue(number, client.random.between(scenario_.load.think.low, scenario_.load.think.high));
 }
 
-/// Its level is debug, so that a scenario's `when event=request` means the arrival at a node.
+/// Logs at the level debug, which triggers ignore. So a scenario's `when event=request` matches
+/// only the arrival of the request at a node.
 void Clients::note_request(const Client& client) {
   if (!world_.noting()) {
     return;

@@ -1,12 +1,15 @@
-// The clients of a run. Each has one operation at a time, retries when no answer comes, and gives
-// up after its timeout. The history records everything for the checker.
+// The clients of a simulated run. Each client has one operation at a time. It retries when no
+// answer comes, and gives up after its timeout. The history records every operation for the
+// checker.
 //
-// An outcome is definite (the store's answer, or certainly not executed) or indefinite: an attempt
-// timed out, so the operation may still take effect at any later time. All attempts have the same
-// origin, so a retry is never executed twice. Every second operation that is sent only once has no
-// origin: then only the protocol itself can prevent a second execution.
+// An outcome is definite if the store answered, or if the operation was certainly not executed. It
+// is indefinite if an attempt timed out, because the operation may still take effect at any later
+// time. All attempts of an operation have the same ID (origin), so a retry is never executed twice.
+// Half of the operations that are never retried have no ID. For those, only the protocol itself can
+// prevent a second execution.
 //
-// In the history, a batch is one operation for each key, with the call and return of the batch.
+// The history records a batch as one operation for each key. All of them have the batch's times of
+// call and return.
 #pragma once
 
 #include <cstdint>
@@ -28,50 +31,52 @@ class Clients {
   Clients& operator=(const Clients&) = delete;
 
   void start();
-  /// A new client sends this one operation to `node`.
+  /// Creates a new client, which sends this one operation to `node`.
   void ask(NodeId node, const Asked& asked);
   /// Handles an event for a client: an answer, a new operation, or a check of its timeouts.
   void handle(const Event& event);
 
-  /// The last fault has ended. If the remaining nodes can serve, each operation must now be
-  /// answered within `within`, and no client gives up (nothing: no new requirement). If they can't
-  /// serve, clients only read.
+  /// Tells the clients that the last fault has ended. If `serves`, the remaining nodes can serve:
+  /// each operation must now be answered within `within`, and no client gives up. An empty `within`
+  /// adds no such requirement. If the nodes can't serve, the clients only read.
   void calm(bool serves, std::optional<Duration> within);
 
-  /// All operations have ended, and after the last fault every client has read every key.
+  /// True when all operations have ended, and every client has read every key after the last fault.
   bool done() const { return busy_or_more_ == 0; }
   const std::vector<Operation>& history() const { return history_; }
-  /// How many operations of the load were not begun.
+  /// Returns how many operations of the load have not begun.
   std::uint64_t operations_left() const;
 
  private:
   struct Client {
     explicit Client(Random seeded) : random(seeded) {}
-    /// The name of the current operation in the log, also if it has no ID.
+    /// Returns the current operation's name for the log. An operation without an ID has a name too.
     std::string op() const { return name + "." + std::to_string(sequence); }
 
     Random random;
     std::string name;
-    std::uint32_t names = 0;     // a client that gave up may return under a new name
-    std::uint64_t sequence = 0;  // of the current or the last operation
+    std::uint32_t names = 0;     // how often the client has taken a new name after giving up
+    std::uint64_t sequence = 0;  // the number of the current or the last operation
     Command command;
-    std::size_t key = 0;  // index in keys_; of a scenario's operation: none
+    std::size_t key = 0;  // an index in keys_; out of range for an operation of the scenario
     bool busy = false;
-    bool maybe_done = false;  // an attempt got no answer
-    bool asked_for = false;   // for one operation of the scenario
-    bool once = false;        // never retries
-    bool may_reuse = false;   // the last outcome is unknown, and its ID was used once
-    bool reuses = false;      // this operation has the ID of the last one
+    bool maybe_done = false;  // an attempt got no answer, so it may have been executed
+    bool asked_for = false;   // the client exists only for one operation of the scenario
+    bool once = false;        // the current operation is never retried
+    /// The last operation's outcome is unknown, and its ID has been used only once.
+    bool may_reuse = false;
+    bool reuses = false;  // the current operation has the ID of the previous one
     bool attempt_open = false;
     Instant called{};
     Instant look_at{};  // when the attempt times out, or the next one is due
     Instant look_planned = never;
-    std::uint64_t requests = 0;       // attempts of all operations
-    std::uint64_t first_request = 0;  // of this operation
+    std::uint64_t requests = 0;       // counts the attempts of all operations
+    std::uint64_t first_request = 0;  // the number of the current operation's first attempt
     NodeId node;
-    std::size_t operation = 0;  // its index in the history; a batch has one entry for each key
+    /// The current operation's index in the history. A batch has one entry there for each key.
+    std::size_t operation = 0;
     std::uint32_t operations_left = 0;
-    std::uint32_t reads_left = 0;  // after the last fault
+    std::uint32_t reads_left = 0;  // the reads that remain to be done after the last fault
     bool finished = false;
   };
 
@@ -98,7 +103,8 @@ class Clients {
   const Scenario& scenario_;
   std::vector<Client> clients_;
   std::vector<std::string> keys_;
-  std::vector<std::string> last_seen_;  // for each key: the value in an answer, for compare and set
+  /// For each key, the value that a read returned last. A compare-and-set expects that value.
+  std::vector<std::string> last_seen_;
   std::vector<Operation> history_;
   std::size_t busy_or_more_ = 0;
   bool calm_ = false;

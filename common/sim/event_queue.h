@@ -1,8 +1,9 @@
-// The queue of events by virtual time. Events at the same time come in the order in which they were
-// added.
+// The queue of events, ordered by virtual time. Events with the same time keep the order in which
+// they were added.
 //
-// Events that the scenario plans have fixed places, before all other events at the same time. So a
-// run doesn't depend on whether they were known from the beginning or added later.
+// The exception is the events that the scenario plans. Each has a fixed rank (its `place`), and
+// comes before all unplanned events with the same time. So a run is the same whether a planned
+// event was known from the beginning or added later.
 #pragma once
 
 #include <cstdint>
@@ -15,34 +16,36 @@
 namespace kv::sim {
 
 enum class EventKind : std::uint8_t {
-  message,       // reaches node `target`; `item` is its envelope
-  request,       // reaches node `target`; `item` is its ask
+  message,       // a message reaches node `target`; `item` is its index in World::envelopes
+  request,       // a request reaches node `target`; `item` is its index in World::asks
   run,           // node `target` processes its collected input
   sync_done,     // the disk of node `target` has finished its sync
   wake,          // node `target` wakes up, as its replica asked
-  snapshot,      // node `target` writes the next piece of its snapshot
+  snapshot,      // node `target` writes the next chunk of its snapshot
   start,         // node `target` restarts
-  answer,        // reaches client `target`; `item` is the reply
+  answer,        // an answer reaches client `target`; `item` is its index in World::tells
   issue,         // client `target` begins its next operation
   patience,      // client `target` checks its timeouts
-  fault_begins,  // `item` is its index in the scenario
-  fault_ends,    // the same
-  link_heals,    // `item` is a link that was cut
+  fault_begins,  // `item` is the fault's index in the scenario
+  fault_ends,    // `item` is the fault's index in the scenario
+  link_heals,    // a cut link works again; `item` identifies the link
   calm,          // the last fault has ended
   ask,           // the scenario's operation number `item` begins
   segment,       // node `target` creates or frees a segment of its journal
-  connect,       // the replicas look after their connections
+  connect,       // the replicas dial and poll their peers
   operate,       // the operator looks at the cluster
-  busy,          // node `target` looks whether its turn is long, as a server's thread does
+  busy,          // node `target` checks whether its turn is taking long, as a server's thread does
 };
 
-/// Planned events have places below this.
+/// The ranks of planned events are below this number, and those of all other events begin at it.
 inline constexpr std::uint64_t planned_places = std::uint64_t{1} << 32;
 
 struct Event {
   Instant at{};
   std::uint64_t order = 0;  // set by the queue
-  std::uint64_t boot = 0;  // of the node that asked for it; ignored if the node has restarted since
+  /// The boot of the node that scheduled the event. The node ignores the event if it has restarted
+  /// since.
+  std::uint64_t boot = 0;
   EventKind kind = EventKind::run;
   std::uint32_t target = 0;
   std::uint32_t item = 0;
@@ -59,7 +62,8 @@ class EventQueue {
     events_.push(event);
   }
 
-  /// No two at the same time have the same place.
+  /// Adds a planned event with the rank `place`. Events with the same time must have different
+  /// ranks.
   void plan(Event event, std::uint64_t place) {
     check(place < planned_places);
     event.order = place;

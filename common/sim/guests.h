@@ -1,5 +1,6 @@
-// Further clients of a run, which the simulator does not know: common/sim/dialects. They share the
-// faults of the scenario's own clients, and must leave their keys alone.
+// Guests are additional clients of a run, which the simulator knows only through this interface.
+// common/sim/dialects implements them. Guests meet the same faults as the scenario's own
+// clients, and must not touch the keys of those clients.
 #pragma once
 
 #include <cstdint>
@@ -11,7 +12,7 @@
 
 namespace kv::sim {
 
-/// The client of their requests, and the target of their events.
+/// The client number of all guests' requests, and the target of their events.
 inline constexpr std::uint32_t guest_client = 0x7fffff;
 
 class Guests {
@@ -21,16 +22,17 @@ class Guests {
   Guests& operator=(const Guests&) = delete;
   virtual ~Guests() = default;
 
-  /// Before the first event. Both live until judge() has returned.
+  /// Called before the first event. `world` and `scenario` live until judge() has returned.
   virtual void start(World& world, const Scenario& scenario) = 0;
-  /// After start(). Not null: the cluster is restored from it, unless it may lose disks.
+  /// Called after start(). If it returns a backup, the cluster is restored from that backup, unless
+  /// the run may lose disks.
   virtual const RestoredState* backup() const { return nullptr; }
-  /// EventKind::answer, or an EventKind::issue that they have planned.
+  /// Handles an EventKind::answer, or an EventKind::issue that the guests have scheduled.
   virtual void handle(const Event& event) = 0;
-  /// The scenario's own clients are done, so they begin nothing more. The run goes on until this
-  /// returns true.
+  /// Called when the scenario's own clients are done. The guests must begin nothing new from then
+  /// on. The run continues until this function returns true.
   virtual bool wind_down() { return true; }
-  /// At the end of the run.
+  /// Called at the end of the run. Returns the first invariant of the guests that is broken.
   virtual std::optional<Violation> judge() = 0;
 };
 

@@ -20,7 +20,7 @@ std::optional<Violation> JournalingProtocol::check(std::span<const Replica* cons
   if (replica == nullptr || replica->applied() == applied_) {
     return std::nullopt;
   }
-  // Unsynced records may be lost, and others take their numbers.
+  // A crash may lose unsynced records. New records then take their numbers.
   for (; applied_ > replica->applied(); --applied_) {
     checksums_.erase(applied_);
   }

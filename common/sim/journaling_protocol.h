@@ -1,5 +1,5 @@
-// Tells the simulator about the simplest protocol: after a restart, the replica must have the same
-// state as before.
+// Describes the simplest protocol, JournalingReplica, to the simulator. Its invariant is that the
+// replica has the same state after a restart as before.
 #pragma once
 
 #include <unordered_map>

@@ -18,7 +18,7 @@ void JournalingReplica::recover(ByteView record) {
   }
   const auto entry = wire::decode<Entry>(record);
   check(entry.has_value());
-  Reply reply;  // the client has the reply, or will retry
+  Reply reply;  // ignored: the client already has the reply, or will retry
   machine_.apply(*entry, reply);
 }
 
@@ -31,7 +31,7 @@ void JournalingReplica::receive(Instant, NodeId, ByteView, Effects&) {}
 void JournalingReplica::request(Instant now, RequestId id, const Command& command, Effects& out) {
   Reply& reply = out.answers.emplace_back(Answer{id, {}}).reply;
   if (!changes_something(command.verb)) {
-    machine_.read(command, reply);  // what it reads is durable before the answer leaves
+    machine_.read(command, reply);  // the host sends the answer only when the value is durable
     return;
   }
   entry_.command = command;

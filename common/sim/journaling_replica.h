@@ -1,6 +1,6 @@
 // The simplest protocol: one replica that records each change, applies it and answers.
 //
-// It tests the hosts and the journal: if something is lost, one of them lost it.
+// This replica tests the hosts and the journal: if data is lost, one of them has lost it.
 #pragma once
 
 #include "common/kv/replica.h"
@@ -25,18 +25,18 @@ class JournalingReplica final : public Replica {
   std::optional<Footprint> footprint() const override {
     return Footprint{.state_bytes = machine_.snapshot_bytes(), .work = machine_.work()};
   }
-  /// No entry is a single byte.
+  /// Recovery can tell this record from an entry, because every entry is longer than one byte.
   Bytes neutral_record() const override { return "-"; }
   void check_invariants() const override;
 
-  /// Records applied since the first start, and the checksum of all of them.
+  /// The number of records applied since the first start, and the checksum of all of them.
   std::uint64_t applied() const { return machine_.applied(); }
   std::uint64_t checksum() const { return machine_.checksum(); }
 
  private:
   StateMachine machine_;
   Stamper stamper_;
-  Entry entry_;  // kept for its capacity
+  Entry entry_;  // a member, so that its memory is reused
   bool restoring_ = false;
 };
 

@@ -31,8 +31,8 @@ NoteFiles::NoteFiles(const std::string& folder, std::string_view context, std::u
     const std::string path = std::string{folder}.append("/").append(name).append(".log");
     files_.at(node).reset(std::fopen(path.c_str(), "w"));
     if (files_.at(node)) {
-      std::setvbuf(files_.at(node).get(), nullptr, _IOLBF,
-                   1 << 16);  // so that no line is lost when a check() fails
+      // Line buffering, so that no line is lost when a check() fails.
+      std::setvbuf(files_.at(node).get(), nullptr, _IOLBF, 1 << 16);
     }
   }
 }

@@ -13,7 +13,7 @@
 
 namespace kv::sim {
 
-/// Appends the time since the run's start as `2000-01-01T00:00:00.000000Z` and so on.
+/// Appends `at` as a timestamp. A run starts at `2000-01-01T00:00:00.000000Z`.
 void append_virtual_time(std::string& line, Instant at);
 
 class NoteFiles final : public NoteSink {

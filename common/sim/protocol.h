@@ -1,5 +1,5 @@
-// What the simulator needs to know about a protocol: how to create its replicas, and which
-// invariants hold among them.
+// Describes a protocol to the simulator: how to create its replicas, and which invariants hold
+// among them.
 #pragma once
 
 #include <cstdint>
@@ -22,7 +22,7 @@ class Store;
 
 namespace kv::sim {
 
-/// Exists for one run, so it may remember what it saw.
+/// Each run has its own Protocol object, so the object may remember earlier steps of the run.
 class Protocol {
  public:
   Protocol() = default;
@@ -30,80 +30,94 @@ class Protocol {
   Protocol& operator=(const Protocol&) = delete;
   virtual ~Protocol() = default;
 
-  /// Creates replica `self` of nodes 1 to `nodes`, at each start of the node with another seed.
+  /// Creates the replica of node `self` in a cluster of nodes 1 to `nodes`. The simulator calls it
+  /// at each start of the node, each time with another seed.
   virtual std::unique_ptr<Replica> make(NodeId self, std::uint32_t nodes, std::uint64_t seed) = 0;
 
-  /// Called after each step of node `stepped`. `replicas[i]` belongs to node i + 1, and is null
-  /// while the node is down. After a restart it is another object.
+  /// Checks the invariants after each step of node `stepped`. `replicas[i]` belongs to node i + 1,
+  /// and is null while that node is down. After a restart it points to another object.
   virtual std::optional<Violation> check(std::span<const Replica* const> replicas,
                                          NodeId stepped) = 0;
 
-  /// Whether requests can be served while only `up` of `nodes` run permanently.
+  /// Whether the cluster can serve requests if only `up` of its `nodes` run, and the rest stay
+  /// down.
   virtual bool serves_with(std::uint32_t up, std::uint32_t nodes) const = 0;
 
-  /// A fault is about to erase that node's disk. False: only the process ends. The protocols of
-  /// this project never say that.
+  /// Called before a fault erases that node's disk. Return false to keep the disk, so that only the
+  /// process ends. The protocols of this project always return true.
   virtual bool may_lose_disk(NodeId) { return true; }
 
-  /// That node is about to restart without its disk's latest state. A running member has its former
-  /// disk in the member list, and will certainly reach it at once.
+  /// Called before that node restarts on a disk that has lost its latest state, if the loss is
+  /// certain to be noticed: a running member has the node's former disk in its member list, and
+  /// will reach the node at once.
   virtual void will_be_reached(NodeId) {}
 
-  /// The scenario waits for lines of the log. Replicas that are made from now on must note at least
-  /// this level.
+  /// Called if the scenario has triggers, which wait for log lines. Replicas that are created from
+  /// now on must log the lines of this level and above.
   virtual void note_at_least(Level) {}
 
-  /// The disks have a server's sizes, divided by this. Replicas that are made from now on should
-  /// divide the sizes of their messages too.
+  /// Called if the simulated disks have a server's sizes divided by `factor`. Replicas that are
+  /// created from now on should divide the sizes of their messages by it too.
   virtual void scale_down(std::size_t /*factor*/) {}
 
-  /// Replicas that are made from now on must have a server's timeouts, and keep as much of the log.
+  /// Replicas that are created from now on must use a server's timeouts, and keep as much of their
+  /// log as a server does.
   virtual void use_default_timeouts() {}
-  /// The scenario has a `flood`. Those replicas must move as many bytes at once as a server does.
+  /// Called if the scenario has a `flood`. Replicas that are created from now on must move as many
+  /// bytes at once as a server does.
   virtual void use_default_limits() {}
-  /// Reads take virtual time. A turn of those replicas has time for this much work: see TurnBudget.
+  /// Called if reads take virtual time. Replicas that are created from now on have time for this
+  /// much work in one turn: see TurnBudget.
   virtual void limit_turn_work(std::uint64_t /*work*/) {}
-  /// For the faults `burst` and `damage`. They are skipped if this returns null.
+  /// Returns the replica's store, for the faults `burst` and `damage`. The simulator skips these
+  /// faults if the result is null.
   virtual const Store* store_of(const Replica&) const { return nullptr; }
 
-  /// What the log must say so that its steps can be told: "acceptor diskless, leader none".
+  /// Returns the protocol's options that a reader of the log needs to explain its steps, such as
+  /// "acceptor diskless, leader none".
   virtual std::string choices() const { return {}; }
 
-  /// Passes on the pieces of a restored founder's first snapshot. Without any, the cluster is new.
+  /// Passes each chunk of a restored founder's first snapshot to the callback. If there is no
+  /// chunk, the cluster starts empty.
   virtual void write_first_snapshot(const RestoredState&, const OnPiece&) {}
 
-  std::unique_ptr<Guests> guests;  // null: none
+  std::unique_ptr<Guests> guests;  // null if the run has no guests
 };
 
 /// A limit or a rare branch that random runs must reach.
 struct RareBranch {
   std::string_view name;
-  std::string_view mark;  // a part of one of the run's Marks
+  std::string_view mark;  // a run has reached the branch if one of its Marks contains this text
 };
 
-/// What random scenarios may include for a protocol, and the beginning of its log lines.
+/// Says which faults and loads a random scenario may have for a protocol, and how the protocol's
+/// log lines begin.
 struct ProtocolTraits {
   std::string_view name;
-  std::string_view context;  // fields of each log line before node=N: "phase=5"
+  std::string_view context;  // the fields before node=N in each log line, such as "phase=5"
   std::vector<std::uint32_t> cluster_sizes;
-  std::vector<std::string_view> roles;  // that can crash alone
-  bool survives_wiped_disk = false;     // of one node, which may then stay away for good
-  Share clock_off_max{};  // not 0: no clock is faster or slower than by this, and none jumps
-  bool tells_the_certain = false;  // answers "certainly not executed" before clients give up
-  /// An operator replaces lost disks, so several may be lost one after another.
+  std::vector<std::string_view> roles;  // the roles that can crash alone
+  /// The cluster survives the loss of one node's disk. That node may then stay away for good.
+  bool survives_wiped_disk = false;
+  /// If not 0, no clock runs faster or slower by more than this share, and no clock jumps.
+  Share clock_off_max{};
+  /// The protocol answers "certainly not executed" before its clients give up.
+  bool tells_the_certain = false;
+  /// An operator replaces lost disks, so a run may lose several disks one after another.
   bool members_change = false;
-  /// The operator removes silent members that are alive. So some stay cut off or paused for
-  /// seconds.
+  /// The operator removes members that are silent but alive. So some runs cut off or pause a member
+  /// for seconds.
   bool removes_the_living = false;
-  /// It serves at any bandwidth, so some runs have long commands on narrow links.
+  /// The protocol serves at any bandwidth, so some runs send long commands over narrow links.
   bool survives_narrow_links = false;
-  bool one_disk_is_enough = false;  // for the operator to repair the cluster; or else a majority
+  /// The operator can repair the cluster from one disk. If false, a repair needs a majority.
+  bool one_disk_is_enough = false;
   std::vector<RareBranch> branches{};
-  /// It serves with long turns, and with one slow link. So some runs have these, and no other
-  /// fault.
+  /// The protocol keeps serving during long turns, and with one slow link. So some runs have these
+  /// faults and no others.
   bool survives_delays = false;
-  bool elects_leader = false;  // one replica keeps the role `leader` while all is well
-  bool restores = false;       // the operator loses the cluster, and restores it
+  bool elects_leader = false;  // one replica keeps the role `leader` while nothing fails
+  bool restores = false;       // the cluster is lost, and the operator restores it from a backup
 };
 
 }  // namespace kv::sim

@@ -38,7 +38,7 @@
 namespace kv::sim {
 namespace {
 
-constexpr unsigned run_seconds_max = 600;  // real time: after that a run counts as endless
+constexpr unsigned run_seconds_max = 600;  // in real time; a longer run counts as endless
 constexpr int interrupt_poll_ms = 100;
 
 /// A child's report to its parent, in shared memory, so that it survives an abort().
@@ -88,7 +88,7 @@ class Runner {
                             "the log cannot be written there: is it a folder, with free space?");
       }
       if (report.broken) {
-        interrupts.reset();  // the failure is printed first, so a signal may end the shrinking
+        interrupts.reset();  // the failure is printed before shrinking, so a signal may end that
         tell_broken(run, seed, report);
         return exit_broken;
       }
@@ -118,7 +118,8 @@ class Runner {
   void tell(fmt::format_string<const Values&...> text, const Values&... values) const {
     tell_for_copying(host::fitted_for(::fileno(options_.out), fmt::format(text, values...)));
   }
-  /// Prints a command or a scenario, in which a further line end would change the meaning.
+  /// Prints a command or a scenario without wrapping, because a line break would change its
+  /// meaning.
   void tell_for_copying(const std::string& lines) const { std::fputs(lines.c_str(), options_.out); }
   void tell_left_out() const;
   void add(const Report& report, Features features);
@@ -155,12 +156,14 @@ bool Runner::load_scenario() {
   }
   if (source_.named.has(Feature::restores) &&
       source_.named.has_any({Feature::commands, Feature::operated})) {
-    scenario_->follows_restore = true;  // they need one cluster
+    // these features need a single cluster, so they run after the restore.
+    scenario_->follows_restore = true;
   }
   return true;
 }
 
-/// What a child says until it ends. Nothing if a signal comes first.
+/// Returns all that a child writes to `descriptor` until it ends, or nothing if a signal comes
+/// first.
 std::optional<std::string> read_all(int descriptor, const Interrupts* interrupts) {
   std::string text;
   char buffer[4096];
@@ -178,7 +181,7 @@ std::optional<std::string> read_all(int descriptor, const Interrupts* interrupts
   return std::nullopt;
 }
 
-/// The system has no process or descriptor for a run.
+/// Thrown if the system can't provide a process or a file descriptor for a run.
 struct NoProcess : std::system_error {
   using system_error::system_error;
 };
@@ -189,7 +192,7 @@ void throw_unless(bool done, const char* call) {
   }
 }
 
-/// Runs in its own child process.
+/// Plays one run in a child process, and waits for its report.
 Report Runner::run_one(const DrawnRun& run, std::uint64_t seed, const std::string& log,
                        const Interrupts* interrupts) {
   const boost::interprocess::mapped_region shared =
@@ -221,7 +224,7 @@ Report Runner::run_one(const DrawnRun& run, std::uint64_t seed, const std::strin
   return report;
 }
 
-/// For `quintet check`. False if it can't be written.
+/// Writes the history for `quintet check`. Returns false if the file can't be written.
 bool write_history(const std::string& folder, const std::vector<Operation>& history) {
   Bytes lines;
   for (const Operation& operation : history) {
@@ -232,7 +235,8 @@ bool write_history(const std::string& folder, const std::vector<Operation>& hist
   return file.good();
 }
 
-/// A run frees and allocates long values all the time. Fresh pages would cost a fifth of its time.
+/// A run frees and allocates long values all the time. If malloc returned that memory to the
+/// kernel, getting fresh pages would cost a fifth of the run's time.
 void keep_freed_memory() {
   ::mallopt(M_MMAP_THRESHOLD, 32 * 1024 * 1024);
   ::mallopt(M_TRIM_THRESHOLD, 512 * 1024 * 1024);
@@ -304,7 +308,8 @@ void Runner::tell_broken(const DrawnRun& run, std::uint64_t seed, const Report& 
   }
 }
 
-/// The same invariant, and for a check() the same line. Otherwise it is a different failure.
+/// Two failures are the same if they break the same invariant. Two failed calls of check() must
+/// also be on the same line.
 bool same_failure(const Report& one, const Report& other) {
   return other.broken && std::string_view{one.invariant} == other.invariant &&
          (std::string_view{one.invariant} != "check" ||
@@ -352,7 +357,7 @@ void Runner::tell_good(std::uint64_t seeds) const {
   }
 }
 
-/// Requirements in the scenario that the verdict does not cover.
+/// Prints the parts of the scenario that the runs skipped, which the verdict does not cover.
 void Runner::tell_left_out() const {
   const auto left_out = [this](std::uint64_t count, std::string_view what) {
     if (count > 0) {
@@ -392,7 +397,8 @@ std::string Runner::log_folder(std::uint64_t seed) const {
                                        : options_.log + "/seed-" + std::to_string(seed);
 }
 
-/// For one fixed protocol, the options alone decide the features.
+/// Draws a scenario for one fixed protocol. Here the options alone decide the features, not the
+/// seed.
 Scenario draw_by_options(const ProtocolTraits& traits, const MakeProtocol& make,
                          const RunnerOptions& options, std::uint64_t seed) {
   Scenario scenario = draw_scenario(traits, seed);

@@ -1,8 +1,8 @@
 // The main function of `phaseN_sim`: runs seeds or a scenario. If one fails, it shrinks the failure
 // and prints how to repeat it.
 //
-// Only this part of common/sim uses processes and files. Each run is a child process, so a check()
-// that stops it is a result like any other, and can be shrunk.
+// Only this part of common/sim uses processes and files. Each run is a child process. So a failed
+// check(), which aborts the run, is a result like any other, and can be shrunk.
 #pragma once
 
 #include <cstdint>
@@ -18,15 +18,15 @@ namespace kv::sim {
 
 struct RunnerOptions {
   std::string program;                // the command's name, for the line that repeats a failure
-  std::uint64_t seed = 1;             // the first
-  std::uint64_t seeds = 1;            // how many
+  std::uint64_t seed = 1;             // the first seed
+  std::uint64_t seeds = 1;            // how many seeds to run
   std::string scenario;               // a file; empty: each seed draws its own scenario
   std::string log;                    // a folder for the logs of all nodes; empty: no logs
   std::string failures = "logs/sim";  // a folder for the shrunk scenarios of failures
   std::uint32_t shrink_runs_max = 300;
   std::FILE* out = stdout;
   bool reach_all = false;  // fail if no run reaches one of ProtocolTraits::branches
-  bool restores = false;   // each run is a RestoreDrill; only for an OperatedProtocol
+  bool restores = false;   // each run is a RestoreDrill; this needs an OperatedProtocol
   bool volumes = false;    // see machine/volumes.h
   bool ailing = false;     // see machine/ailments.h
 };
@@ -35,10 +35,11 @@ using MakeProtocol = std::function<std::unique_ptr<Protocol>()>;
 
 inline constexpr int exit_all_hold = 0;
 inline constexpr int exit_broken = 1;
-inline constexpr int exit_wrong_use = 2;      // an invalid scenario, or a log that can't be written
-inline constexpr int exit_interrupted = 130;  // by Ctrl-C or SIGTERM; it says how far it came
+inline constexpr int exit_wrong_use = 2;  // an invalid scenario, or a log that can't be written
+/// After Ctrl-C or SIGTERM. The program first prints how many seeds it has finished.
+inline constexpr int exit_interrupted = 130;
 
-/// Returns the exit status. Prints to `out`, and errors of use to standard error.
+/// Returns the exit status. Prints results to `options.out`, and usage errors to standard error.
 int run_simulations(const ProtocolTraits& traits, const MakeProtocol& make,
                     const RunnerOptions& options);
 

@@ -7,7 +7,8 @@
 
 namespace kv::sim {
 
-// `flags` is a host::Flags. These are templates because the simulator must not include the host.
+// `flags` is a host::Flags. The functions are templates, because the simulator must not include the
+// host's headers.
 
 void add_seed_flags(auto& flags, RunnerOptions& options) {
   flags.add("--seed", options.seed, {}, "the first seed");

@@ -86,7 +86,8 @@ class Shrinker {
     }
   }
 
-  /// Starts everything earlier: before a fault there are mostly operations that are not needed.
+  /// Moves all faults to earlier times, because the failure rarely needs the operations before a
+  /// fault.
   void hasten_faults() {
     for (int halvings = 0; halvings < 12; ++halvings) {
       Scenario candidate = best_;

@@ -1,7 +1,7 @@
 // Makes a failing scenario as small as possible: fewer faults, fewer operations, better links.
 //
-// It uses delta debugging (Zeller and Hildebrandt 2002) for the list of faults, and then reduces
-// each number.
+// The shrinker uses delta debugging (Zeller and Hildebrandt 2002) for the list of faults, and then
+// reduces each number.
 #pragma once
 
 #include <cstdint>
@@ -16,8 +16,8 @@ struct Shrunk {
   std::uint32_t runs = 0;
 };
 
-/// `fails` tells whether a scenario still breaks the same invariant. It is called at most
-/// `runs_max` times. The result is a scenario that failed, or `failing` itself.
+/// `fails` must return whether a scenario still breaks the same invariant. It is called at most
+/// `runs_max` times. The result is a smaller scenario that failed, or else `failing` itself.
 Shrunk shrink(const Scenario& failing, const std::function<bool(const Scenario&)>& fails,
               std::uint32_t runs_max);
 

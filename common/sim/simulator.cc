@@ -19,18 +19,18 @@
 namespace kv::sim {
 namespace {
 
-/// After this time, new replicas can certainly serve.
+/// A new cluster can certainly serve after this time.
 constexpr Duration time_to_begin = std::chrono::seconds{1};
-/// An operator changes the members for so long, even without faults.
+/// An operator changes the members for at least this long, even in a run without faults.
 constexpr Duration operated_least = std::chrono::milliseconds{1500};
 constexpr std::uint64_t judging_steps_max = 20'000'000;  // about two seconds
 
-// Places of what is planned: see EventQueue.
+// The ranks of planned events: see EventQueue.
 constexpr std::uint64_t first_fault = nodes_max + 1;
 constexpr std::uint64_t first_asked = first_fault + 2 * faults_max;
 static_assert(first_asked + asked_max < planned_places);
 
-/// Without a disk if the replica is down, or has no introduction.
+/// Returns the replica's handshake. Its disk is 0 if the replica is down, or has no handshake.
 Introduction introduction_of(const Replica* replica) {
   const auto* const members = dynamic_cast<const Members*>(replica);
   return members != nullptr && members->may_change() ? members->members().introduction
@@ -47,7 +47,7 @@ std::string first_line_of(const Protocol& protocol, const Scenario& scenario) {
   return std::move(fields).text();
 }
 
-/// Several such times can be added without an overflow.
+/// Whether `time` is not negative, and so small that adding several such times can't overflow.
 bool is_in_reach(Duration time) {
   return time >= Duration::zero() && time <= Duration::max() / 4;
 }
@@ -56,7 +56,8 @@ void check_time(Duration at, Instant now) {
   check_argument(is_in_reach(at) && Instant{} + at >= now, "`at` has passed, or is out of reach");
 }
 
-/// `who` may also be a role, or empty. If the event may never happen, resolve() checks it later.
+/// Checks that the node `who` exists. `who` may also be a role, or empty. If the event may never
+/// happen, the check is left to resolve().
 void check_node(std::string_view who, const auto& event, const Scenario& scenario) {
   const bool will_happen = event.when.empty() && (!scenario.ends || event.at <= *scenario.ends);
   if (NodeId node; will_happen && text::read_node(who, node)) {
@@ -79,7 +80,7 @@ void check_playable(const Fault& fault, const Scenario& scenario, Instant now) {
   check_argument(fault.kind != FaultKind::flood || is_playable_flood(fault), why_flood_is_wrong);
 }
 
-/// A program can build a scenario that parse_scenario() would refuse.
+/// Validates the scenario, because a program can build one that parse_scenario() would refuse.
 Scenario playable(Scenario scenario) {
   check_argument(scenario.nodes > 0, "a scenario needs a node");
   check_argument(scenario.ends || !has_triggers(scenario), "a scenario with triggers needs `ends`");
@@ -134,13 +135,14 @@ void Simulator::prepare_ailments() {
     const auto bytes = static_cast<std::uint64_t>(1024 * turn / read_kib);
     protocol_.limit_turn_work(1 + bytes / commands::Budget::bytes_in_work);
   }
-  // Only a command with a stamp adds its result to the checksum.
+  // Commands need a stamp here, because only then do their results enter the store's checksum.
   if (std::ranges::count(scenario_.faults, FaultKind::damage, &Fault::kind) > 0) {
     world_.stamp = [] { return Stamp{.now_ms = 1'000'000}; };
   }
 }
 
-/// A restored cluster needs the disks of all its founders to begin.
+/// Restores all nodes from the guests' backup, unless the run may lose a disk: a restored cluster
+/// can begin only with the disks of all its founders.
 void Simulator::restore(const RestoredState* backup) {
   const auto harms_disk = [](const Fault& fault) { return fault.damage != DiskDamage::none; };
   if (backup == nullptr || world_.has_operator ||
@@ -204,7 +206,8 @@ void Simulator::plan_ask(std::uint32_t index) {
   world_.plan(asked.at, asks, first_asked + index);
 }
 
-/// A trigger that has fired becomes a time. So the run equals one whose scenario has these times.
+/// Replaces each trigger that has fired by its time. So the run equals that of a scenario which had
+/// these times from the beginning.
 void Simulator::plan_triggered() {
   for (const Event& event : triggers_.take_fired()) {
     const Duration at = event.at.time_since_epoch();
@@ -342,7 +345,8 @@ void Simulator::step(const Event& event) {
   }
 }
 
-/// Nobody plays that role now: nobody is asked.
+/// Sends the scenario's operation. If it is addressed to a role that no node has now, it is
+/// skipped.
 void Simulator::ask(std::uint32_t index) {
   const Asked& asked = scenario_.asked[index];
   const NodeId node = resolve(asked.who);
@@ -408,7 +412,7 @@ bool Simulator::has_connections() const {
   return ended_drill_ || (operated_ && operated_->has_connections());
 }
 
-/// As with sockets: when a connection begins, each side gets the other's introduction.
+/// Gives each of the two nodes the other's handshake, as a new socket connection would.
 void Simulator::connect(NodeId one, NodeId other) {
   if (has_connections()) {
     return;
@@ -423,7 +427,7 @@ void Simulator::connect(NodeId one, NodeId other) {
 
 // --- the end -------------------------------------------------------------------------------------
 
-/// The run has left what the manual promises, so it ends.
+/// True if the run has gone beyond the faults that the manual promises to survive. It then ends.
 bool Simulator::is_void() const {
   return has_damaged_majority_ || (operated_ && operated_->is_void());
 }
@@ -435,7 +439,8 @@ std::uint32_t Simulator::nodes_up() const {
   }));
 }
 
-/// Clients can demand answers: after the operator's repair, or now if enough nodes remain.
+/// Begins to require answers for the clients. With an operator, that waits until the repair is
+/// over. Otherwise it begins now, if enough nodes remain.
 void Simulator::become_calm() {
   if (operated_ && now() < began_ + operated_least) {
     return world_.after(began_ + operated_least - now(), {.kind = EventKind::calm});
@@ -444,7 +449,7 @@ void Simulator::become_calm() {
     return operated_->begin_repair(scenario_.expect.answers_within.value_or(Duration{}));
   }
   const bool serves = protocol_.serves_with(nodes_up(), scenario_.nodes);
-  if (!serves && now() < began_ + time_to_begin) {  // they may still be starting
+  if (!serves && now() < began_ + time_to_begin) {  // the nodes may still be starting
     return world_.after(began_ + time_to_begin - now(), {.kind = EventKind::calm});
   }
   demand_answers(serves);
@@ -460,8 +465,9 @@ void Simulator::demand_answers(bool serves) {
   clients_.calm(serves, scenario_.expect.answers_within);
 }
 
-/// A node may still be catching up when the clients end. So it gets a second rest, and more while
-/// a disk works.
+/// Lets the nodes rest, and then checks their volumes. A node may still be catching up when the
+/// clients end. So a failed check is repeated after a second rest, and after further rests as long
+/// as a disk keeps syncing.
 void Simulator::judge_volumes() {
   constexpr int rests_max = 6;
   const auto goes_on = [this] { return !violation() && !is_void(); };
@@ -472,7 +478,7 @@ void Simulator::judge_volumes() {
     }
     return syncs;
   };
-  // Returns whether a disk has worked meanwhile.
+  // Runs the cluster for `length`. Returns whether any disk has synced meanwhile.
   const auto rest = [&](Duration length) {
     const std::uint64_t syncs = count_syncs();
     const Instant end = now() + length;
@@ -495,7 +501,8 @@ void Simulator::judge_volumes() {
   if (wrong && goes_on()) {
     world_.fail(wrong->invariant, wrong->detail);
   }
-  // Once no disk works anymore, a neighbour that shares the quota needs all the rest of it.
+  // Once all disks are idle, a neighbour that shares the quota takes all that is left of it. The
+  // nodes' files must not grow after that.
   if (scenario_.disk.limit == SpaceLimit::quota && !rest(volumes_rest / 2)) {
     for (const auto& each : nodes_) {
       each->leave_rest_to_neighbour();
@@ -515,7 +522,8 @@ void Simulator::judge_history() {
   }
 }
 
-/// Whether every message arrives in time, and no other fault strikes, for a while after this one.
+/// Whether this fault is the only trouble for a while: every message arrives in time, and no other
+/// fault strikes shortly before or after it.
 bool Simulator::is_undisturbed(const Fault& fault) const {
   const NetworkConfig& weather = scenario_.weather;
   const auto is_apart = [&](const Fault& other) {

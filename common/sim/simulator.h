@@ -30,15 +30,16 @@ struct Outcome {
   Instant ended{};
   Counts counts;
   std::uint64_t fingerprint = 0;  // a hash of everything that happened
-  Excuse excuse = Excuse::none;   // only with an operator
+  Excuse excuse = Excuse::none;   // only a run with an operator can have an excuse
 };
 
-/// Combines the fingerprints of several runs as phaseN_sim prints them. `all` is 0 at first.
+/// Adds one run's fingerprint to that of all runs, which phaseN_sim prints. Begin with `all` = 0.
 constexpr std::uint64_t add_fingerprint(std::uint64_t all, std::uint64_t run) {
   return (all ^ run) * 0x9e3779b97f4a7c15;
 }
 
-/// How far a run is. It is in shared memory, so that the parent process knows where a run died.
+/// Shows how far a run has come. The runner keeps it in shared memory, so that the parent process
+/// knows where a run died.
 struct Progress {
   Instant now{};
   std::uint64_t steps = 0;
@@ -46,28 +47,31 @@ struct Progress {
 
 class Simulator {
  public:
-  /// Everything except the scenario must outlive the simulator. `notes` and `progress` may be null.
-  /// Throws std::invalid_argument if the scenario has no node, a negative or endless time, or a
-  /// missing node in a `who` or `to`. For an event with a trigger or after `ends`, and for
-  /// `answers_from`, run() and run_until() throw instead, if they reach the missing node.
+  /// The simulator copies the scenario. All other arguments must outlive it; `notes` and `progress`
+  /// may be null.
+  ///
+  /// Throws std::invalid_argument if the scenario has no node, has a negative or endless time, or
+  /// names a node that does not exist in a `who` or `to`. Some nodes are checked only when the run
+  /// reaches them, so run() or run_until() throws instead: those in `answers_from`, and those of an
+  /// event that has a trigger or comes after `ends`.
   Simulator(Protocol& protocol, Scenario scenario, std::uint64_t seed, NoteSink* notes = nullptr,
             Progress* progress = nullptr);
   ~Simulator();
 
-  /// Runs to the end: every operation has ended and, after the last fault, every key was read; or
-  /// an invariant broke. The outcome includes the verdict on the history.
+  /// Runs until an invariant breaks, or until every operation has ended and every key has been read
+  /// after the last fault. The outcome includes the verdict on the history.
   Outcome run();
 
-  /// Runs up to `end`. False if the run ended before.
+  /// Runs up to the time `end`. Returns false if the run ended before that.
   bool run_until(Instant end);
 
-  // Extend the scenario while it runs. The run is the same as if the scenario had contained the
-  // addition from the beginning. They throw std::invalid_argument if its time has passed, if it
-  // has a trigger, or if the constructor would refuse it.
+  // The next three functions extend the scenario while it runs. The run is the same as if the
+  // scenario had contained the addition from the beginning. They throw std::invalid_argument if the
+  // addition's time has passed, if it has a trigger, or if the constructor would refuse it.
 
-  /// Returns the fault's number, from 0 on.
+  /// Returns the fault's index in the scenario.
   std::uint32_t add(const Fault& fault);
-  /// Sets the end of a fault that has none.
+  /// Sets the end time of a fault that has no end yet.
   void end(std::uint32_t fault, Duration at);
   void add(const Asked& asked);
 
@@ -77,21 +81,21 @@ class Simulator {
   const Marks& marks() const { return world_.marks; }
   std::uint64_t fingerprint() const { return world_.fingerprint(); }
   const std::vector<Operation>& history() const { return clients_.history(); }
-  /// Null while the node is down.
+  /// Returns null while the node is down.
   const Replica* replica(NodeId node) const { return nodes_.at(node.value - 1)->replica(); }
-  /// When the clock of that node will show `local`.
+  /// Returns the run's time at which that node's clock will show `local`.
   Instant time_of(NodeId node, Instant local) const {
     return now() + nodes_.at(node.value - 1)->until(local);
   }
 
  private:
-  struct Active {  // what to undo when a fault ends
+  struct Active {  // the state that is needed to undo a fault when it ends
     NodeId node;
     std::vector<Link> links;
     bool skipped = false;
   };
 
-  struct Healing {  // a link that returns later than its fault ends
+  struct Healing {  // a cut link that heals some time after its fault has ended
     std::uint32_t fault = 0;
     Link link;
   };
@@ -148,7 +152,7 @@ class Simulator {
   Node& node(NodeId id) { return *nodes_.at(id.value - 1); }
   void note_fault(const char* event, const Fault& fault, const Active& active);
 
-  Scenario scenario_;  // first, because the others refer to it
+  Scenario scenario_;  // declared first, because the other members refer to it
   Triggers triggers_;
   World world_;
   Protocol& protocol_;
@@ -156,18 +160,21 @@ class Simulator {
   Random random_;  // for faults
   std::vector<std::unique_ptr<Node>> nodes_;
   Clients clients_;
-  std::unique_ptr<Scenario> waiting_scenario_;  // during the restore that it follows
-  Instant began_{};                             // when the scenario began
-  /// It keeps the nodes' flags and connections. The run had several clusters, so
-  /// Protocol::check() does not apply.
+  /// Holds the scenario while the restore drill before it runs.
+  std::unique_ptr<Scenario> waiting_scenario_;
+  Instant began_{};  // when the scenario began
+  /// The restore drill after it has ended. It still owns the nodes' flags and connections. Such a
+  /// run had several clusters, so Protocol::check() does not apply.
   std::unique_ptr<OperatorDriver> ended_drill_;
   std::unique_ptr<OperatorDriver> operated_;  // null without an operator
   std::unique_ptr<Flood> flood_;
   std::vector<const Replica*> replicas_;
   std::vector<Active> active_;
   std::vector<Healing> healing_;
-  NodeId lasting_leader_;            // see Expectations::same_leader_after
-  std::set<NodeId> may_be_damaged_;  // by a fault, or by a snapshot that the manual allows
+  NodeId lasting_leader_;  // see Expectations::same_leader_after
+  /// Nodes whose data may be damaged, either by a fault or by a snapshot that the manual allows a
+  /// damaged replica to send.
+  std::set<NodeId> may_be_damaged_;
   bool has_damaged_majority_ = false;
   bool ended_ = false;
 };

@@ -1,8 +1,8 @@
 // Judges a run in which a replica's memory is damaged.
 //
-// Damage excuses the answers to that replica's own guests (Node::hides_from_guests()), and
-// snapshots that it gives before a digest has shown the damage. All checks stay on for the other
-// replicas and their clients.
+// The damage excuses two things: the damaged replica's answers to guests (see
+// Node::hides_from_guests()), and the snapshots that it sends before a digest has revealed the
+// damage. All checks stay on for the other replicas and their clients.
 #include <algorithm>
 
 #include "common/core/quorum.h"
@@ -28,7 +28,8 @@ bool Simulator::begin_damage(Node& victim) {
   return true;
 }
 
-/// Another fault, or a conflict, may have stopped the write that depends on the damaged value.
+/// Repeats the write that depends on the damaged value until a node has executed it, or is found to
+/// be damaged. Another fault or a conflict may have stopped the earlier attempts.
 void Simulator::expose_damage() {
   const auto has_met_write = [](const auto& each) {
     return each->has_executed_dependent_write() || each->verdict() == DataVerdict::damaged;
@@ -62,7 +63,7 @@ void Simulator::check_damage(const Node& stepped) {
   has_damaged_majority_ = damaged >= majority(nodes_.size());
 }
 
-/// For the protocol's invariants, a damaged node is down.
+/// Checks the protocol's invariants, and treats each damaged node as if it were down.
 std::optional<Violation> Simulator::check_sound_replicas(NodeId stepped) {
   if (may_be_damaged_.empty()) {
     return protocol_.check(replicas_, stepped);
@@ -74,7 +75,8 @@ std::optional<Violation> Simulator::check_sound_replicas(NodeId stepped) {
   return protocol_.check(sound, stepped);
 }
 
-/// The nodes that run must have their verdicts by now. A restart may have undone the damage.
+/// Checks that each running node has reached the right verdict on its data by now. A restart may
+/// have undone the damage.
 void Simulator::judge_damage() {
   const auto runs = [](const auto& each) { return each->up() && !each->paused(); };
   const auto sound = static_cast<std::size_t>(std::ranges::count_if(

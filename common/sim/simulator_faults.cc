@@ -84,7 +84,7 @@ void Simulator::begin_node_fault(std::uint32_t index, Active& active) {
   }
 }
 
-/// A run has one flood at most.
+/// Returns false if the run has had a flood already, because it may have only one.
 bool Simulator::begin_flood(const Fault& fault, NodeId first) {
   if (flood_) {
     return false;
@@ -208,7 +208,8 @@ void Simulator::end_node_fault(std::uint32_t index, const Active& active) {
   }
 }
 
-/// Links return at once, or one by one in a random order.
+/// Heals the fault's links: all at once, or one by one in a random order if the fault has
+/// `healing`.
 void Simulator::heal(std::uint32_t index) {
   const Duration over = scenario_.faults[index].healing;
   for (const Link& link : active_[index].links) {
@@ -255,7 +256,8 @@ NodeId Simulator::resolve(const std::string& who) {
 }
 
 void Simulator::note_fault(const char* event, const Fault& fault, const Active& active) {
-  // A fault that a trigger or the playground ends gets its length late. That must change no run.
+  // The log line omits the fault's length, because the line is part of the fingerprint. A fault
+  // that a trigger or the playground ends gets its length only later, and must give the same run.
   Fault without_end = fault;
   without_end.lasts.reset();
   world_.note({0}, Level::warn, fault_fields(event, without_end, active.node, active.links));

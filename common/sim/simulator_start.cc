@@ -19,7 +19,7 @@ OperatorHabits habits_for(const OperatedProtocol& protocol, const Scenario& scen
     habits.founders = scenario.nodes;
     habits.upgrades = false;  // the first feature level has no digests
   }
-  if (scenario.follows_restore) {  // which has decided these
+  if (scenario.follows_restore) {  // the restore drill has already decided these habits
     habits.founders = 0;
     habits.has_addresses = habits.upgrades = false;
   }
@@ -76,7 +76,8 @@ void Simulator::call_operator(std::uint64_t seed) {
   operated_ = std::move(cluster);
 }
 
-/// The restore meets those of the scenario's faults that suit it. The rest waits for its end.
+/// Begins the restore drill, with those of the scenario's faults that suit a restore. The scenario
+/// itself waits until the drill has ended.
 void Simulator::begin_restore(std::uint64_t seed) {
   check(dynamic_cast<OperatedProtocol&>(protocol_).restores());
   waiting_scenario_ = std::make_unique<Scenario>(scenario_);
@@ -87,7 +88,7 @@ void Simulator::begin_restore(std::uint64_t seed) {
   call_operator(seed);
 }
 
-/// All nodes are stopped, and all faults have ended.
+/// Begins the waiting scenario. The drill has stopped all nodes, and all its faults have ended.
 void Simulator::end_restore(std::uint64_t seed) {
   ended_drill_ = std::move(operated_);
   dynamic_cast<OperatedProtocol&>(protocol_).end_restores();

@@ -18,14 +18,14 @@ using std::chrono::microseconds;
 using std::chrono::milliseconds;
 
 constexpr Duration first_fault_at = milliseconds{50};
-/// Before a cluster has met for the first time, a node that lost its disk looks like a new one.
-/// Paxos then waits for an operator.
+/// No disk is wiped before this time. Until the replicas have met for the first time, a node that
+/// lost its disk looks like a new one, and Paxos then waits for an operator.
 constexpr Duration wiped_at_least = milliseconds{2500};
 constexpr std::uint32_t relapse_value_bytes = 2000;      // several sectors
 constexpr Duration per_kib_drawn_max = milliseconds{2};  // half a MB a second
 constexpr std::uint32_t long_writes_max = 300;
 constexpr Duration quiet_around_loss = std::chrono::seconds{1};
-/// By then most clusters have been founded.
+/// Most clusters have been founded by this time.
 constexpr Duration founded_at = milliseconds{700};
 constexpr std::uint32_t operations_drawn_max = 4000;
 constexpr std::uint32_t faults_drawn_max = 12;
@@ -33,10 +33,11 @@ constexpr double small_limits_chance = 0.25;
 constexpr double slow_port_chance = 0.25;
 constexpr std::uint32_t unheard_starts_max = 3;
 constexpr double narrow_links_chance = 0.04;
-constexpr Duration narrow_per_kib_least = microseconds{150};  // 6.8 MB/s, and up to 256 times less
+/// The fastest narrow link carries 6.8 MB/s. The slowest is 256 times slower.
+constexpr Duration narrow_per_kib_least = microseconds{150};
 constexpr Duration long_transfer_max = std::chrono::seconds{8};
-/// How often a long command may cross a link before all clients are answered: to the leader, to the
-/// followers, and again after an election or as part of a snapshot.
+/// The number of times that a long command may cross a link before all clients have their answers:
+/// to the leader, to the followers, and again after an election or as part of a snapshot.
 constexpr int long_transfers_allowed = 8;
 
 class Swarm {
@@ -101,7 +102,7 @@ class Swarm {
     }
     return number(low, top);
   }
-  /// Zero for half of the seeds.
+  /// Returns 0 for half of the seeds, and a share of up to `hundredths_max` percent for the others.
   Share sometimes(std::uint32_t hundredths_max) {
     return random_.chance(0.5) ? Share{} : Share{number(0, hundredths_max * 10'000)};
   }
@@ -114,7 +115,7 @@ class Swarm {
   Duration horizon_{};
   std::vector<FaultKind> kinds_;
   bool rots_ = false;
-  bool damaged_ = false;  // at most one disk in each run
+  bool damaged_ = false;  // a run damages at most one disk
 };
 
 void Swarm::draw_load() {
@@ -128,8 +129,8 @@ void Swarm::draw_load() {
   load.swaps = number(0, 30);
   load.think.high = random_.between(Duration{}, milliseconds{10});
   load.timeout = random_.between(milliseconds{20}, milliseconds{300});
-  load.patience = load.timeout *
-                  number(3, 12);  // few clients give up, because unknown results are hard to judge
+  // Few clients may give up, because a history with many unknown results is hard to judge.
+  load.patience = load.timeout * number(3, 12);
   const auto pace = load.think.high / 2 + milliseconds{1};
   const auto each = static_cast<std::uint64_t>(horizon_ / pace);
   load.operations = static_cast<std::uint32_t>(
@@ -137,12 +138,12 @@ void Swarm::draw_load() {
   if (protocol_.tells_the_certain) {
     load.once = percent(static_cast<std::uint32_t>(Random{seed_}.between(0, 30)));
   }
-  // Its own generator, so that the seed's other draws do not change.
+  // This draw has its own generator, so that the seed's other draws do not change.
   Random batches{wire::checksum("batches", seed_)};
   if (load.keys > 1 && batches.chance(0.5)) {
     load.batches = percent(static_cast<std::uint32_t>(batches.between(5, 50)));
   }
-  // Most of the time would pass after the last fault, where little is found.
+  // Limit the operations after the last fault. They would take most of the time, and find few bugs.
   Random after{wire::checksum("after", seed_)};
   if (after.chance(0.9)) {
     load.after = static_cast<std::uint32_t>(after.between(5, 50));
@@ -166,15 +167,16 @@ void Swarm::draw_disk() {
   disk.segment_bytes = magnitude(8, 512) * 512;
   disk.segment_bytes = std::max<std::uint32_t>(disk.segment_bytes, 4096);
   disk.snapshot_after = random_.chance(0.2) ? 0 : magnitude(4096, 1024 * 1024);
-  // Its own generator, so that the seed's other draws do not change.
+  // This draw has its own generator, so that the seed's other draws do not change.
   Random growth{wire::checksum("growth", seed_)};
   if (growth.chance(0.3)) {
-    disk.first_segment_bytes = 3 * 4096;  // the least; 48 and 96 KiB follow
+    disk.first_segment_bytes = 3 * 4096;  // the smallest size; the next are 48 and 96 KiB
     disk.segment_bytes = static_cast<std::uint32_t>(growth.between(4, 32)) * 4096;
   }
 }
 
-/// In some runs, requests arrive together. In some, limits are so small that the load reaches them.
+/// In some runs, the host reads its sockets rarely, so requests arrive together. In some runs, its
+/// limits are so small that the load reaches them.
 void Swarm::draw_host() {
   if (Random port{wire::checksum("port", seed_)}; port.chance(slow_port_chance)) {
     scenario_.host.reads_every = port.between(milliseconds{2}, milliseconds{30});
@@ -269,7 +271,8 @@ Fault Swarm::draw_fault() {
   return fault;
 }
 
-/// At any time, at the points where most can be lost, or at any of them.
+/// Draws one of three cases: an immediate crash, a crash where most data can be lost, or a crash at
+/// any of the named points.
 CrashPoint Swarm::draw_point() {
   switch (random_.below(3)) {
     case 0:
@@ -287,7 +290,7 @@ void Swarm::draw_crash(Fault& fault) {
   if (rots_ && !damaged_ && random_.chance(0.5)) {
     damaged_ = true;
     fault.point = CrashPoint::now;
-    // Nobody else knows what one that is alone had on its disk.
+    // A single node must keep its disk, because no other node knows what was on it.
     const bool may_be_wiped = protocol_.survives_wiped_disk && scenario_.nodes > 1;
     fault.damage = may_be_wiped && random_.chance(0.5) ? DiskDamage::wiped : DiskDamage::rot;
     if (fault.damage == DiskDamage::wiped) {
@@ -296,9 +299,9 @@ void Swarm::draw_crash(Fault& fault) {
   }
 }
 
-/// In a quarter of the seeds, crashes come in pairs, both during writes of many sectors. So the
-/// second one strikes right after the first was repaired. The random numbers are separate, so that
-/// the seed's other faults do not change.
+/// In a quarter of the seeds, crashes come in pairs, and both strike during writes of many sectors.
+/// So the second crash comes right after the recovery from the first. The function has its own
+/// generator, so that the seed's other faults do not change.
 void Swarm::draw_relapses() {
   Random random{wire::checksum("relapses", seed_)};
   if (!random.chance(0.25)) {
@@ -321,7 +324,8 @@ void Swarm::draw_relapses() {
   }
 }
 
-/// Nodes are cut off or paused for long enough to be removed, while clients still reach them.
+/// Cuts off or pauses nodes for so long that the operator removes them, while clients can still
+/// reach them.
 void Swarm::draw_long_absence() {
   Random random{wire::checksum("absence", seed_)};
   if (!protocol_.removes_the_living || scenario_.nodes < 3 || !random.chance(0.4)) {
@@ -340,8 +344,8 @@ void Swarm::draw_long_absence() {
   scenario_.faults.push_back(fault);
 }
 
-/// If an operator replaces lost disks, disks are lost often, on links that are slow for a
-/// whole state, and during long writes.
+/// Adds faults for runs in which an operator replaces lost disks: frequent losses of disks, links
+/// that are too slow to carry a whole state quickly, and long writes.
 void Swarm::draw_member_faults() {
   if (!protocol_.members_change) {
     return;
@@ -356,26 +360,27 @@ void Swarm::draw_member_faults() {
     Load& load = scenario_.load;
     load.value_bytes = static_cast<std::uint32_t>(random.between(20'000, 200'000));
     load.operations = std::min(load.operations, long_writes_max);
-    // A lost message of that length is sent again after half a second. By then clients have sent
-    // more than the cluster can do, if their timeouts are short.
+    // A lost message of that length is sent again only after half a second. By then, clients with
+    // short timeouts have sent more than the cluster can handle. So no answer time is required.
     if (scenario_.weather.loss > Share{}) {
       scenario_.expect.answers_within.reset();
     }
   }
-  if (random.chance(0.4)) {  // so that transfers and crashes meet snapshots
+  if (random.chance(0.4)) {  // slow snapshots, so that transfers and crashes happen during them
     scenario_.disk.snapshot_piece.high = random.between(milliseconds{1}, milliseconds{500});
   }
   scenario_.load.reuses = random.chance(0.5) ? percent(50) : Share{};
   draw_losses(random);
 }
 
-/// Mostly no more losses than the operator's smallest cluster survives at once. Runs with more are
-/// often excused, so they are rare.
+/// Draws how many disks are lost. Usually the operator's smallest cluster could survive losing them
+/// all at once. Runs with more losses are often excused, so they are drawn rarely.
 void Swarm::draw_losses(Random& random) {
   const std::uint32_t least = draw_habits(scenario_.nodes, seed_).members_least;
   const std::uint32_t spare = protocol_.one_disk_is_enough ? least - 1 : (least - 1) / 2;
   const auto drawn = static_cast<std::uint32_t>(random.between(std::min(spare, 1U), spare));
-  // Where writes need all members, the operator removes missing ones early, and has fewer left.
+  // If writes need all members, the operator removes missing members early, and so has fewer left.
+  // Such runs get losses less often.
   const double often = protocol_.one_disk_is_enough ? 0.55 : 0.8;
   const std::uint32_t tolerated = random.chance(often) ? drawn : 0;
   const std::uint32_t losses = tolerated + (random.chance(0.01) ? 1 : 0);
@@ -391,8 +396,8 @@ void Swarm::draw_losses(Random& random) {
   }
 }
 
-/// Links stay narrow for the whole run, and one or two commands need seconds to cross them. The
-/// other load is light, and lasts until those commands are through.
+/// Makes all links narrow for the whole run, and adds one or two commands that need seconds to
+/// cross them. The other load is light, and lasts until those commands have arrived.
 void Swarm::draw_narrow_links() {
   Random random{wire::checksum("narrow", seed_)};
   if (!protocol_.survives_narrow_links || scenario_.nodes == 1 ||
@@ -445,8 +450,8 @@ void Swarm::draw_loss(Random& random) {
   scenario_.faults.push_back(fault);
 }
 
-/// Some nodes die for good, and others restart at that moment. The rest must continue with what is
-/// on their disks.
+/// Lets `deaths` nodes die for good, while others restart at the same moment. The survivors must
+/// continue with the data on their disks.
 void Swarm::draw_last_deaths(Random& random, std::uint32_t deaths) {
   const Duration at = founded_at + random.between(Duration{}, horizon_ * 3 / 2);
   for (std::uint32_t node = 1; node <= scenario_.nodes; ++node) {
@@ -462,11 +467,11 @@ void Swarm::draw_last_deaths(Random& random, std::uint32_t deaths) {
   }
 }
 
-/// A node, often the first founder, returns on an older copy or an empty disk. Only while
-/// everything else works: what the disk said before it forgot counts until this is noticed, so the
-/// others must have all of it. Later the process crashes once more.
+/// Lets a node, often the first founder, return on an older copy of its disk or on an empty disk.
+/// Later its process crashes once more. Everything else works meanwhile: the lost disk's earlier
+/// messages still count until the loss is noticed, so the other nodes must have received them all.
 void Swarm::draw_quiet_loss(Random& random) {
-  if (random.chance(0.3)) {  // then a founder's old flags must do no harm
+  if (random.chance(0.3)) {  // on a reliable network, a founder's old flags must do no harm
     scenario_.weather.loss = scenario_.weather.flip = scenario_.weather.late = {};
   }
   Fault first;
@@ -484,7 +489,7 @@ void Swarm::draw_quiet_loss(Random& random) {
   }
 }
 
-/// After `loss`, the node's first processes end before anybody hears of them.
+/// Crashes the node's first few processes after `loss`, before any peer hears from them.
 void Swarm::draw_unheard_starts(Random& random, const Fault& loss) {
   Fault crash = loss;
   crash.damage = DiskDamage::none;
@@ -496,8 +501,8 @@ void Swarm::draw_unheard_starts(Random& random, const Fault& loss) {
   }
 }
 
-/// A machine that stays up refuses connections for its dead process, and a firewall for a living
-/// one.
+/// Lets some broken links refuse connections. A machine that stays up refuses them when its process
+/// is dead, and a firewall refuses them for a living process.
 void Swarm::draw_refusals() {
   Random random{wire::checksum("refusals", seed_)};
   if (random.chance(0.5)) {
@@ -513,7 +518,8 @@ void Swarm::draw_refusals() {
 
 void Swarm::draw_clock(Fault& fault) {
   fault.who = any_node();
-  // A wrong clock excuses the removal of a living member, so most such runs have good clocks.
+  // A wrong clock excuses a run that removes a living member. So in most such runs, the clocks stay
+  // accurate enough for leases.
   const bool fit_leases =
       protocol_.removes_the_living && Random{wire::checksum("clocks", seed_)}.chance(0.85);
   if (const std::uint64_t off = (fit_leases ? percent(5) : protocol_.clock_off_max).ppm; off != 0) {

@@ -1,5 +1,5 @@
-// Draws a scenario from a seed. Each seed has its own sizes and link faults, and only some kinds of
-// faults: a fault that is always there would hide rare ones.
+// Draws a scenario from a seed (swarm testing). Each seed has its own sizes and link faults, and
+// only some kinds of faults, because a fault that occurred in every run would hide rare cases.
 #pragma once
 
 #include <cstdint>

@@ -8,7 +8,7 @@
 namespace kv::sim {
 namespace {
 
-/// Each `name=value` of a log line. A blank within quotes belongs to its value.
+/// Splits a log line into its `name=value` fields. A space within quotes belongs to the value.
 std::vector<std::string_view> split_log_fields(std::string_view line) {
   std::vector<std::string_view> fields;
   std::size_t begin = 0;

@@ -15,17 +15,19 @@ namespace kv::sim {
 
 class Triggers final : public NoteSink {
  public:
-  /// Lower levels exist only with --log, and a run must be the same without it.
+  /// Triggers see only lines of this level and above. Lower levels exist only with --log, and a run
+  /// must be the same without that flag.
   static constexpr Level level_least = Level::info;
 
-  /// Passes everything on to `next`, which may be null.
+  /// Passes every call on to `next`, which may be null.
   explicit Triggers(NoteSink* next) : next_(next) {}
 
-  /// Watches the lines from `from` on. `trigger` must not be empty. It fires once.
+  /// Fires `event` once, when the log has shown the trigger's lines. Lines before the time `from`
+  /// are ignored. `trigger` must not be empty.
   void arm(const Trigger& trigger, Instant from, Event event);
   bool has_fired() const { return !fired_.empty(); }
-  /// The events of the triggers that have fired. Each is due after its trigger's delay, and at
-  /// least a microsecond after the line.
+  /// Returns and forgets the events of the triggers that have fired. Each event is due after its
+  /// trigger's delay, and at least a microsecond after the matching line.
   std::vector<Event> take_fired() { return std::exchange(fired_, {}); }
 
   void line(Instant at, NodeId node, Level level, std::string_view fields) override;

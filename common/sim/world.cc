@@ -78,7 +78,7 @@ void World::send(NodeId from, const Send& send, std::uint64_t connection, const 
   }
 }
 
-/// As the real transport does while a message is incomplete.
+/// Signals to the receiver that a long message is still arriving, as the real transport does.
 void World::report_parts(NodeId from, NodeId to, const Fate& fate, std::uint64_t connection) {
   const Duration interval = std::max(fate.per_part, wire::arriving_interval);
   for (Duration at = fate.delay - fate.passing + interval; at < fate.delay; at += interval) {
@@ -105,7 +105,8 @@ std::uint32_t World::enclose(NodeId from, const Send& send, std::uint64_t msg) {
   envelope.frame.clear();
   wire::append_frame(envelope.frame,
                      {.from = from, .to = send.to, .msg = msg, .body = send.message});
-  witness(ByteView{envelope.frame}.substr(0, wire::frame_header_bytes));  // with its checksum
+  // The header has the checksum.
+  witness(ByteView{envelope.frame}.substr(0, wire::frame_header_bytes));
   envelope.flipped = envelope.is_local = false;
   return item;
 }

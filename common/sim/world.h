@@ -1,5 +1,5 @@
-// What all parts of a run share: virtual time, the event queue, random numbers, messages in flight,
-// and counts.
+// The state that all parts of a run share: virtual time, the event queue, random numbers, messages
+// in flight, and counts.
 #pragma once
 
 #include <cstdint>
@@ -33,7 +33,7 @@ namespace kv::sim {
 
 /// A broken invariant.
 struct Violation {
-  std::string invariant;  // its name, snake_case
+  std::string invariant;  // the invariant's name, in snake_case
   std::string detail;
 
   bool operator==(const Violation&) const = default;
@@ -46,7 +46,7 @@ struct Departure {
   NodeId to;
   std::uint64_t msg = 0;
   ByteView message;
-  std::optional<Instant> arrives;  // nothing: the network loses it
+  std::optional<Instant> arrives;  // empty if the network loses the message
 };
 
 /// Receives the log lines of nodes. Node 0 is the simulator itself.
@@ -55,26 +55,26 @@ class NoteSink {
   virtual ~NoteSink() = default;
   virtual void line(Instant at, NodeId node, Level level, std::string_view fields) = 0;
 
-  // For programs that show a run.
+  // The remaining calls are for programs that display a run.
   virtual void departs(const Departure&) {}
   /// The replica of that node gets the message with this number.
   virtual void arrives(Instant, NodeId, std::uint64_t /*msg*/) {}
-  /// The node appends a record to its journal. It has this number, from 0 on.
+  /// The node appends a record to its journal. Records are numbered from 0.
   virtual void records(Instant, NodeId, std::uint64_t /*number*/, ByteView /*record*/) {}
-  /// The numbers of records that the node has written and synced since its start.
+  /// Reports how many records the node has written and synced since its start.
   virtual void writes(Instant, NodeId, std::uint64_t /*written*/, std::uint64_t /*synced*/) {}
   /// The scenario's fault with this number begins or ends. The node is 0 if the fault has none.
   virtual void strikes(Instant, std::uint32_t /*fault*/, NodeId, bool /*begins*/) {}
-  /// That fault cuts a link, or no longer does.
+  /// The fault with this number cuts a link, or stops cutting it.
   virtual void cuts(Instant, std::uint32_t /*fault*/, Link, bool /*begins*/) {}
   /// A new client sends the scenario's operation with this number to that node.
   virtual void asks(Instant, std::uint32_t /*asked*/, NodeId) {}
 };
 
-/// How often each thing happened.
+/// Counts what happened in a run.
 struct Counts {
   std::uint64_t steps = 0;  // events
-  std::uint64_t calls = 0;  // of a replica; invariants are checked after each
+  std::uint64_t calls = 0;  // calls of a replica; its invariants are checked after each
   std::uint64_t messages = 0;
   std::uint64_t messages_lost = 0;
   std::uint64_t messages_repeated = 0;
@@ -92,8 +92,8 @@ struct Counts {
   std::uint64_t operations_unknown = 0;
   std::uint64_t histories_not_judged = 0;  // the checker could not decide
   std::uint64_t operations_left_out = 0;  // too few nodes could serve them, or the run ended before
-  std::uint64_t faults_skipped = 0;       // no node had that role, or the run ended before
-  std::uint64_t requests_grouped = 0;     // a replica got them in a group
+  std::uint64_t faults_skipped = 0;       // no node had the fault's role, or the run ended before
+  std::uint64_t requests_grouped = 0;     // requests that a replica got as part of a group
 
   bool operator==(const Counts&) const = default;
   static void fields(auto& self, auto& visit) {
@@ -121,16 +121,18 @@ struct Counts {
   }
 };
 
-/// What a run has shown, each once: `event=NAME;` for a log line, `REASON;` for a refusal.
+/// The set of things that have happened in a run, for coverage. A log line adds `event=NAME;`, and
+/// a refusal adds `REASON;`.
 using Marks = std::set<std::string, std::less<>>;
 
-/// The largest sizes that any node has seen so far. Planned volumes follow them.
+/// The largest sizes that any node has seen so far. The size of a planned volume is computed from
+/// them.
 struct PeakSizes {
   std::uint64_t state_bytes = 0;
-  std::uint64_t write_bytes = 0;  // of one request
+  std::uint64_t write_bytes = 0;  // the most that one request has written
 };
 
-/// Objects in flight. They are reused, so their strings keep their capacity.
+/// Holds objects in flight, by index. The objects are reused, so their strings keep their capacity.
 template <typename T>
 class Pool {
  public:
@@ -155,15 +157,16 @@ class Pool {
 struct Envelope {
   Bytes frame;
   bool flipped = false;
-  bool is_local = false;         // from the receiver's own transport, so it needs no link
-  std::uint64_t connection = 0;  // see Connections; 0: the run has none
+  bool is_local = false;  // the receiver's own transport made the message, so it needs no link
+  std::uint64_t connection = 0;  // see Connections; 0 if the run does not simulate connections
 };
 
 /// A client's request in flight.
 struct Ask {
   RequestId id;
   Command command;
-  std::optional<MemberChange> change;  // instead of the command
+  /// if set, the request is this change instead of `command`.
+  std::optional<MemberChange> change;
 };
 
 /// An answer in flight.
@@ -190,40 +193,45 @@ class World {
   World& operator=(const World&) = delete;
 
   Instant now() const { return now_; }
-  /// A generator for one part of the run, so that its draws don't change what other parts get.
+  /// Returns a separate generator for one part of the run, so that the draws of that part don't
+  /// change the numbers of other parts.
   Random random_for(std::string_view part, std::uint64_t number) const;
 
   void after(Duration delay, Event event);
-  /// Adds an event of the scenario: see EventQueue. check() that its time has not passed.
+  /// Adds an event of the scenario with a fixed rank: see EventQueue. A check() fails if its time
+  /// has passed.
   void plan(Duration at, Event event, std::uint64_t place);
-  /// Removes the next event and advances the time to it. Nothing if there is none until `end`.
+  /// Removes the next event, and advances the time to it. Returns nothing if no event is due by
+  /// `end`.
   std::optional<Event> next(Instant end);
 
-  /// Sends a message: frames it and lets the network decide what happens to it. `sender` names it
-  /// in the log.
+  /// Puts a message into a frame, and lets the network decide what happens to it. `sender` supplies
+  /// the message's description for the log.
   void send(NodeId from, const Send& send, std::uint64_t connection = 0,
             const Replica* sender = nullptr);
-  /// The link has broken. With this chance, `link.from` dials again, is refused, and tells its
-  /// replica.
+  /// Call it when a link has broken. With this chance, `link.from` dials again and is refused, and
+  /// its replica gets a signal that says so.
   void refuse_redial(Link link, Share chance);
-  /// When the last of the messages arrives that this node has sent so far.
+  /// Returns the latest arrival time of all messages that this node has sent so far.
   Instant last_arrival_from(NodeId node) const { return last_arrivals_.at(node.value - 1); }
   void answer(const Answer& answer);
   /// Sends a client's request to the front door of `to`.
   void ask(NodeId to, RequestId id, const Command& command,
            const std::optional<MemberChange>& change = std::nullopt);
 
+  /// Writes a log line that is part of the fingerprint.
   void note(NodeId node, Level level, std::string_view fields);
-  /// A log line that is not part of the fingerprint, because it depends on the log level.
+  /// Writes a log line that is not part of the fingerprint, because it depends on the log level.
   void trace(NodeId node, Level level, std::string_view fields);
   bool noting() const { return notes_ != nullptr; }
-  /// check() noting().
+  /// A check() fails unless noting() is true.
   NoteSink& notes() const {
     check(noting());
     return *notes_;
   }
 
-  /// Reports a violation. The first one ends the run; later ones would be its consequences.
+  /// Reports a violation. The first one ends the run, and later ones are ignored as its
+  /// consequences.
   void fail(std::string_view invariant, std::string detail);
   const std::optional<Violation>& violation() const { return violation_; }
 
@@ -242,19 +250,21 @@ class World {
   Counts counts;
   Marks marks;
   PeakSizes peaks;
-  bool hosts_drop_messages = true;  // false: their queues for messages have a server's size
-  /// For the hosts. Without guests, commands have no time.
+  bool hosts_drop_messages = true;  // if false, the hosts' message queues have a server's size
+  /// Returns the stamp that a host adds to a command. Without guests, the stamp has no time.
   std::function<Stamp()> stamp = [] { return Stamp{}; };
-  /// As in HostDriver. `is_first`: the node's process has published nothing before.
+  /// Receives a node's changes, as HostDriver::publish() does. `is_first` is true for the first
+  /// call of each process of the node.
   std::function<void(NodeId, bool is_first, std::vector<ChangeBatch>&)> publish = [](auto&&...) {};
   std::function<bool(NodeId)> is_watched = [](NodeId) { return false; };
-  /// A process of the node begins, with the counts for its front door. Null: it has ended.
+  /// Called when a process of the node begins, with the subscriber counts for its front door.
+  /// Called with null when the process has ended.
   std::function<void(NodeId, std::shared_ptr<SubscriberCounts>)> see_process = [](auto&&...) {};
-  /// The same, with its host.
+  /// Called like see_process, but with the process's host.
   std::function<void(NodeId, const host::HostCore*)> see_host = [](auto&&...) {};
-  /// For the log: the clients' names of requests without an ID that are on their way.
+  /// For each request in flight that has no operation ID, the name that its client uses in the log.
   std::map<std::uint64_t, std::string> request_names;
-  bool has_operator = false;  // it changes members and stops nodes, beside the scenario's faults
+  bool has_operator = false;  // an operator changes members and stops nodes, besides the faults
 
  private:
   void mark_event(std::string_view fields);
@@ -266,7 +276,7 @@ class World {
   Duration door_delay(RequestId id);
 
   std::uint64_t seed_;
-  Duration reads_every_;  // HostSpec's
+  Duration reads_every_;  // copied from HostSpec
   NoteSink* notes_;
   Instant now_{};
   EventQueue queue_;

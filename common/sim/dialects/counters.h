@@ -1,10 +1,12 @@
-// Clients that count by scripts while a replica's memory is damaged, one at each node.
+// Clients that increment counters by scripts while a replica's memory is damaged. Each node has one
+// such client.
 //
-// A script's write is guarded by revisions. Those differ at a replica that has missed a write, so
-// it gets other results, also for keys that are whole. The replicas notice that within a fraction
-// of a second, in which the other clients may well be idle.
+// A script's write is guarded by revisions. A replica that has missed a write has other revisions,
+// so its scripts get other results, even for undamaged keys. The replicas notice the difference
+// within a fraction of a second. The other clients may well be idle during that time, so these
+// clients make sure that scripts run then.
 //
-//   an_acknowledged_increment_counts_once
+// The invariant is an_acknowledged_increment_counts_once.
 #pragma once
 
 #include <cstdint>
@@ -17,17 +19,18 @@ namespace kv::commands_sim {
 
 class Counters {
  public:
-  /// `world` and `doors` must outlive it. Without a `damage` fault, it does nothing.
+  /// `world` and `doors` must outlive this object. It does nothing unless the scenario has a
+  /// `damage` fault.
   Counters(sim::World& world, Doors& doors, const sim::Scenario& scenario);
 
  private:
-  /// Only one client writes the key.
+  /// A key that only one client writes.
   struct Counter {
     Doors::Connection* connection = nullptr;
     std::string key;
     Instant until;
-    std::uint64_t least = 0;  // the last answer
-    std::uint64_t most = 0;   // the increments that may have taken effect
+    std::uint64_t least = 0;  // the value in the last answer
+    std::uint64_t most = 0;   // the number of increments that may have taken effect
   };
 
   void increment(Counter& counter);

@@ -73,7 +73,8 @@ class Doors::Door final : public Service {
   bool healthy() const override { return true; }
   ChangeFeed* feed() override { return &feeds_.back(); }
 
-  /// A process begins without history. The clients of the one before lose their connections.
+  /// A new process begins with an empty history of changes. The clients of the previous process
+  /// lose their connections.
   void restart() {
     if (!feeds_.empty()) {
       feeds_.back().suspend("the process has ended");
@@ -234,7 +235,8 @@ void Doors::handle(const sim::Event& event) {
   finish(told.id.value, told.reply);
 }
 
-/// Every clock reports at once, with a little jitter. Sometimes too few have.
+/// Computes a stamp from the clocks of all nodes, which report at once, each with a little jitter.
+/// Sometimes the time is unknown, as if too few clocks had reported.
 Stamp Doors::stamp() {
   if (random_.chance(0.02)) {
     return {.now_ms = Stamp::time_unknown};

@@ -1,5 +1,5 @@
-// The front doors of a simulated cluster, with the production code of common/dialects: a Runner for
-// each node, and a RespConversation for each client. They also give the nodes their time of day.
+// The front doors of a simulated cluster. They run the production code of common/dialects: a Runner
+// for each node, and a RespConversation for each client. They also supply the nodes' time of day.
 #pragma once
 
 #include <cstdint>
@@ -18,19 +18,21 @@ namespace kv::commands_sim {
 
 /// An answer in RESP2.
 struct Answer {
-  char kind = 0;  // its first byte; 0: null
+  char kind = 0;  // the answer's first byte, or 0 for a null answer
   std::string text;
   std::vector<Answer> elements;
 };
 using Words = std::vector<std::string>;
 
-/// Takes one from the front. A conversation writes only whole answers.
+/// Removes the first answer from `bytes`, and returns it. The answer must be complete, which holds
+/// for all output of a conversation.
 Answer read_answer(ByteView& bytes);
 Bytes requests_of(const std::vector<Words>& commands);
 
 class Doors {
  public:
-  /// The right clocks differ by so much at most. Those of a minority are wrong by up to two days.
+  /// Correct clocks differ by at most this much. A minority of the clocks may be wrong by up to two
+  /// days.
   static constexpr Duration skew_max = std::chrono::milliseconds{4};
   /// A command without a reply ends as unknown after this time.
   static constexpr Duration timeout = std::chrono::seconds{2};
@@ -45,22 +47,24 @@ class Doors {
   ~Doors();
 
   Connection& connect(NodeId node);
-  /// To a door of its own. `observer` sees each command that this door sends, with its reply.
+  /// Connects to a new door that has no other client. `observer` sees each command that this door
+  /// sends, with its reply.
   Connection& connect_alone(NodeId node, Observer observer);
-  /// Sends the commands at once. One call at a time for each connection. The run fails if they
-  /// take longer than the manual says.
+  /// Sends the commands as one pipeline, and calls `then` with their answers. A connection may have
+  /// only one such call open. The run fails if the answers take longer than the manual allows.
   void ask(Connection& connection, const std::vector<Words>& commands, Then then);
-  /// For a connection that another class owns.
+  /// Returns the runner of the node's door, for a connection that another class owns.
   commands::Runner& runner_of(NodeId node);
-  /// As UDP and RPC do. With sim::in_process_bit, as a connection of the line protocol does.
+  /// Sends one command as the UDP and RPC doors do. With sim::in_process_bit in `id_bits`, it sends
+  /// the command as a connection of the line protocol does: in order, and without loss.
   void submit(NodeId node, const Command& command, Service::Done done, std::uint64_t id_bits = 0);
   struct Process {
     const host::HostCore* host = nullptr;  // null while the node is down
-    std::uint64_t number = 0;              // changes at each start and each end
+    std::uint64_t number = 0;              // changes whenever a process of the node starts or ends
   };
   const Process& process_of(NodeId node) { return processes_[node]; }
   void after(Duration delay, std::function<void()> task);
-  /// See sim::Guests.
+  /// These two functions implement sim::Guests.
   void handle(const sim::Event& event);
   bool wind_down();
   /// Whether a script has run at the first feature level.
@@ -75,11 +79,11 @@ class Doors {
 
   sim::World& world_;
   Random random_;
-  Duration utc_at_start_;  // after a restore, the cluster already has a time
+  Duration utc_at_start_;  // after a restore, the clocks continue from the cluster's time
   commands::Server server_;
   ClusterClock clock_;
-  std::vector<Duration> skews_;               // of each node
-  std::size_t wrong_clocks_;                  // the first so many jump now and then
+  std::vector<Duration> skews_;  // the error of each node's clock
+  std::size_t wrong_clocks_;     // the clocks of this many first nodes jump now and then
   std::vector<std::unique_ptr<Door>> doors_;  // one for each node, then those of connect_alone()
   std::vector<std::unique_ptr<Connection>> connections_;
   std::map<std::uint32_t, std::function<void()>> tasks_;

@@ -17,7 +17,7 @@ constexpr std::uint64_t line_keys = 3;
 
 }  // namespace
 
-/// One connection to one process.
+/// A client with one connection to one process of a node.
 class LinePipelines::Client final : public sockets::LineOwner {
  public:
   Client(LinePipelines& home, NodeId node, Duration pause_max)
@@ -41,7 +41,7 @@ class LinePipelines::Client final : public sockets::LineOwner {
     }
   }
 
-  // The conversation calls these.
+  // The conversation calls the next three functions.
   bool may_go_on() override { return true; }
   void malformed(std::size_t /*bytes*/) override { check(false); }
   void submit(std::uint64_t number, Command& command) override {
@@ -61,7 +61,8 @@ class LinePipelines::Client final : public sockets::LineOwner {
     return process_.host != nullptr && home_.doors_.process_of(node_).number == process_.number;
   }
 
-  /// Reads and writes come in runs, because each kind waits for the other.
+  /// Draws several reads or several writes in a row, because in a pipeline reads wait for writes,
+  /// and writes wait for reads.
   Command draw_request() {
     Random& random = home_.random_;
     reads_ = reads_ != random.chance(reads_ ? 0.2 : 0.1);
@@ -127,7 +128,7 @@ class LinePipelines::Client final : public sockets::LineOwner {
   std::deque<Command> asked_;
   bool reads_ = false;
   std::uint64_t last_sequence_ = 0;
-  std::map<std::string, Revision> revisions_;  // the last one of each key
+  std::map<std::string, Revision> revisions_;  // the latest revision of each key
   Revision highest_ = 0;
 };
 

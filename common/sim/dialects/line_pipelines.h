@@ -1,9 +1,10 @@
-// Clients that pipeline in the line protocol, through the production LineConversation. They share a
-// few keys, give each write a value of its own, and ask for every revision.
+// Clients that pipeline requests in the line protocol, through the production LineConversation.
+// The clients share a few keys, write a unique value each time, and ask for the revision in every
+// answer. The invariant is:
 //
-//   a_connection_keeps_its_order   the revisions of a connection's answers rise: for each key, and
-//                                  across keys in Paxos and Raft at feature level 3. Each value has
-//                                  one revision, and a refused value has none.
+//   a_connection_keeps_its_order
+//     The revisions in a connection's answers rise for each key. In Paxos and Raft at feature level
+//     3, they also rise across keys. Each value has one revision, and a refused value has none.
 #pragma once
 
 #include <cstdint>
@@ -19,13 +20,13 @@ namespace kv::commands_sim {
 
 class LinePipelines {
  public:
-  /// `world` and `doors` must outlive it. Its clients connect within `duration`.
+  /// `world` and `doors` must outlive this object. The clients connect within `duration`.
   LinePipelines(sim::World& world, Doors& doors, std::uint32_t nodes, Duration duration);
   LinePipelines(const LinePipelines&) = delete;
   LinePipelines& operator=(const LinePipelines&) = delete;
   ~LinePipelines();
 
-  /// Returns the first wrong answer.
+  /// Describes the first wrong answer, if there was one.
   const std::optional<std::string>& judge() const { return wrong_; }
 
  private:
@@ -38,7 +39,7 @@ class LinePipelines {
   Doors& doors_;
   Random random_;
   std::vector<std::unique_ptr<Client>> clients_;
-  std::map<std::string, Revision> revisions_;  // of each value; 0: its write was refused
+  std::map<std::string, Revision> revisions_;  // for each value; 0 if its write was refused
   std::uint64_t last_request_ = 0;
   std::optional<std::string> wrong_;
 };

@@ -12,17 +12,18 @@ namespace {
 constexpr int asks_in_a_run = 8;
 constexpr int races_in_a_run = 4;
 constexpr int reads_in_a_race = 3;  // at each node
-/// Where a cluster of the first level was. No run counts so far.
+/// The revision that a past cluster of the first feature level had counted up to. No run counts
+/// that far.
 constexpr Revision counted_in_the_past = 1'000'000;
 
 constexpr const char* unchanged_key = "past:unchanged";
 constexpr const char* contested_key = "contested";
 constexpr std::array past_keys{unchanged_key, "past:other"};
 
-/// Of a MULTI that ends with EXISTS and REVISION.
+/// The result of a MULTI that ends with EXISTS and REVISION.
 struct KeyState {
   bool exists = false;
-  Revision revision = 0;  // 0: it failed
+  Revision revision = 0;  // 0 if the transaction failed
 };
 
 KeyState state_in(const std::vector<Answer>& answers) {
@@ -33,7 +34,7 @@ KeyState state_in(const std::vector<Answer>& answers) {
   return {all[all.size() - 2].text == "1", wire::integer_of<Revision>(all.back().text).value_or(0)};
 }
 
-/// Reads the key after `first`, in one transaction.
+/// Returns one transaction that runs the command `first`, if there is one, and then reads the key.
 std::vector<Words> reading(const char* key, const Words& first = {}) {
   std::vector<Words> commands{{"MULTI"}, first, {"EXISTS", key}, {"REVISION", key}, {"EXEC"}};
   std::erase(commands, Words{});
@@ -50,7 +51,8 @@ std::vector<std::string> neighbours_of(ByteView key) {
     store.commit({.revision = revision, .writes = {{other, std::nullopt, revision}}});
     return store.find(key).revision == revision;
   };
-  // Each round finds the key that raises the last of its cells.
+  // An absent key's revision rises only when all its cells in the table of erasures have risen.
+  // Each round finds a key that raises the last of these cells.
   while (std::ranges::none_of(neighbours, raises)) {
     int number = 0;
     while (!raises("n" + std::to_string(number))) {
@@ -148,7 +150,8 @@ void PositionTrials::ask_after_past(int asks_left) {
   });
 }
 
-/// Only the backup or the first of these calls writes the key.
+/// Watches the unchanged key from its own revision. The key is written only once: by the backup, or
+/// by the first call of this function.
 void PositionTrials::ask_after_unchanged(int asks_left) {
   const auto go_on = [=, this] {
     if (asks_left > 1) {
@@ -173,7 +176,8 @@ void PositionTrials::ask_after_unchanged(int asks_left) {
 
 // --- an absent key beside erasures ---------------------------------------------------------------
 
-/// One client creates the key. Another erases its neighbours, and then all replicas are read.
+/// One client creates the contested key. Meanwhile another client erases its neighbours, and then
+/// the key is read at all replicas.
 void PositionTrials::race(int races_left) {
   const auto end = [=, this] {
     if (--racers_ == 0) {
@@ -206,7 +210,8 @@ void PositionTrials::read_contested(std::size_t node, int reads_left,
   });
 }
 
-/// A DEL that has no certain outcome could come at any later time, so it ends the races.
+/// Checks the contested key's revision, and erases the key for the next race. If that DEL has no
+/// certain outcome, the races end, because it could take effect at any later time.
 void PositionTrials::judge_race(int races_left) {
   const auto next = [=, this](const std::vector<Answer>& answers) {
     if (answers.front().kind != '-' && races_left > 1) {
@@ -216,7 +221,7 @@ void PositionTrials::judge_race(int races_left) {
   doors_.ask(any_of(creators_), reading(contested_key), [=, this](const auto& answers) {
     const KeyState state = state_in(answers);
     world_.witness(state.revision);
-    // At the first level, a new cluster counts from 1.
+    // At the first feature level, a new cluster counts from 1, so it need not exceed the past.
     const Revision least = std::max(
         absent_highest_, state.revision < counted_in_the_past ? Revision{0} : past_.back());
     if (state.exists && state.revision <= least) {

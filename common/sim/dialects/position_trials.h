@@ -1,11 +1,16 @@
-// What a position means: in which history, and for a key that is absent.
+// Clients that check the positions of watches and the revisions of keys: across different
+// histories, and for a key that is absent.
 //
-// Each run has a past: a cluster that was backed up and lost, and an earlier restore of that
-// backup. The run's own cluster is founded anew, or restored from the same backup.
+// Each run invents a past: a cluster that was backed up and lost, and an earlier restore of that
+// backup. The run's own cluster is founded anew, or restored from the same backup. The invariants
+// are:
 //
-//   a_position_belongs_to_one_history   those of the past get GONE, at every replica and time
-//   an_unchanged_key_is_never_gone      after its own revision
-//   a_revision_rises                    above those of the past, and above what an absent key had
+//   a_position_belongs_to_one_history
+//     A watch from a position of the past gets GONE, at every replica and at any time.
+//   an_unchanged_key_is_never_gone
+//     A watch from a key's current revision never gets GONE.
+//   a_revision_rises
+//     A new key's revision is above those of the past, and above those that it had while absent.
 #pragma once
 
 #include <cstdint>
@@ -19,20 +24,20 @@
 
 namespace kv::commands_sim {
 
-/// Erasing these three keys raises the revision of the absent `key`, as erasing thousands does: see
-/// store/table/erasures.h.
+/// Returns three keys whose erasure raises the revision of the absent `key`, as the erasure of
+/// thousands of keys would: see store/table/erasures.h.
 std::vector<std::string> neighbours_of(ByteView key);
 
 class PositionTrials {
  public:
-  /// `world` and `doors` must outlive it. Its trials begin within `duration`.
+  /// `world` and `doors` must outlive this object. The trials begin within `duration`.
   PositionTrials(sim::World& world, Doors& doors, std::uint32_t nodes, Duration duration);
 
-  /// As in sim::Guests.
+  /// Implements sim::Guests::backup().
   const RestoredState* backup() const { return is_restored_ ? &backup_ : nullptr; }
 
  private:
-  using Connections = std::vector<Doors::Connection*>;  // to each node
+  using Connections = std::vector<Doors::Connection*>;  // one connection to each node
 
   void draw_past(std::uint32_t nodes);
   void write_past(Store& store, const Stamp& stamp);
@@ -54,14 +59,15 @@ class PositionTrials {
   Connections creators_;
   Connections erasers_;
 
-  std::vector<Revision> past_;  // in rising order
+  std::vector<Revision> past_;  // the revisions of the invented past, in rising order
   std::vector<Bytes> backup_pieces_;
   RestoredState backup_;
   bool is_restored_ = false;
 
-  std::vector<std::string> neighbours_;  // of the contested key
-  Revision absent_highest_ = 0;          // of the contested key, in this race
-  std::size_t racers_ = 0;               // who have not ended
+  std::vector<std::string> neighbours_;  // neighbours_of() the contested key
+  /// The highest revision that the contested key has shown in this race while it was absent.
+  Revision absent_highest_ = 0;
+  std::size_t racers_ = 0;  // the clients of this race that have not finished
 };
 
 }  // namespace kv::commands_sim

@@ -23,12 +23,12 @@ using Answers = std::vector<Answer>;
 using Result = Observed::Result;
 
 constexpr int clients = 5;
-constexpr int rounds = 24;  // of each client
+constexpr int rounds = 24;  // for each client
 constexpr milliseconds lock_life{150};
 constexpr Duration lock_slack = Doors::skew_max + milliseconds{2};
-constexpr std::size_t field_bytes = 300;  // so that collections get pages
+constexpr std::size_t field_bytes = 300;  // so long that hashes and sets are split into pages
 
-/// Reads its key and one that it has not declared, and appends by SET.
+/// Reads its declared key and an undeclared one, and then appends to the declared key by SET.
 constexpr const char* append_script =
     "local old = redis.call('get', KEYS[1]) or '' local other = redis.call('get', ARGV[2]) "
     "redis.call('set', KEYS[1], old .. ARGV[1]) return {old, other}";
@@ -39,7 +39,7 @@ constexpr const char* seat_script =
 constexpr const char* hash_script =
     "local all = redis.call('hkeys', KEYS[1]) redis.call('hset', KEYS[1], ARGV[1], ARGV[2]) "
     "return all";
-/// What it has read names the list that it reads next.
+/// Reads a list, and computes from its value the name of the list that it reads next.
 constexpr const char* pointer_script =
     "local old = redis.call('get', ARGV[1]) or '' local name = 'list' .. #old % 3 "
     "local other = redis.call('get', name) "
@@ -49,7 +49,7 @@ constexpr const char* members_script =
     "local all = {redis.call('smembers', 'set'), redis.call('zrange', 'zset', 0, -1)} "
     "redis.call(unpack(ARGV)) return all";
 
-/// A transaction's number, as it writes it.
+/// Returns the text that the transaction with this number writes.
 std::string token_of(std::size_t number) {
   return std::to_string(number) + ",";
 }
@@ -66,7 +66,7 @@ ObjectRead list_read(const std::string& key, const Answer& value) {
   return {key, numbers_in(value.text)};
 }
 
-/// From names that end with a token.
+/// Builds the read of a set from the names of its members, each of which ends with a token.
 ObjectRead set_read(const std::string& object, const Answer& names) {
   std::string tokens;
   for (const Answer& name : names.elements) {
@@ -93,13 +93,14 @@ class RespClients final : public sim::Guests {
     Doors::Connection* connection = nullptr;
     int rounds_left = rounds;
   };
-  /// The commands of one transaction. `see` gets its last answer, if it was done.
+  /// The commands of one transaction. If the transaction succeeds, the callback gets its last
+  /// answer.
   struct Step {
     std::size_t number;
     std::vector<Words> commands;
     std::function<void(const Answer&)> see = [](const Answer&) {};
   };
-  /// A SET NX that succeeded, or a GET.
+  /// An observation of the lock: a SET NX that succeeded, or a GET.
   struct LockSeen {
     std::size_t number;
     std::optional<std::size_t> holder;
@@ -153,7 +154,7 @@ void RespClients::start(sim::World& world, const sim::Scenario& scenario) {
   // Where every request must succeed, the load stays light. Otherwise it overruns the few KiB of
   // log that a simulated leader keeps, and a follower behind a slow link needs a snapshot.
   is_light_ = scenario.expect.successes_after.has_value();
-  if (!is_light_ && !scenario.follows_restore) {  // they invent the past of the cluster
+  if (!is_light_ && !scenario.follows_restore) {  // these trials invent a past for the cluster
     positions_ =
         std::make_unique<PositionTrials>(world, *doors_, scenario.nodes, pause_max_ * rounds / 8);
   }
@@ -170,7 +171,8 @@ void RespClients::start(sim::World& world, const sim::Scenario& scenario) {
   }
 }
 
-/// Rounds come in bursts that begin together, and with the same kind of step, so that clients meet.
+/// Begins a client's next round. Rounds come in bursts. All clients begin a burst at the same time
+/// and with the same kind of step, so that their transactions conflict.
 void RespClients::begin_round(Client& client) {
   if (client.rounds_left-- == 0) {
     return;
@@ -240,7 +242,8 @@ void RespClients::end(const Step& step, const Answer& answer) {
 
 // --- what clients do -----------------------------------------------------------------------------
 
-/// For an answer whose first elements are the values of these lists.
+/// Returns a callback that records reads of these lists. The first elements of its answer must be
+/// the lists' values.
 auto RespClients::reads(std::size_t number, std::vector<std::string> lists) {
   return [this, number, lists = std::move(lists)](const Answer& answer) {
     for (std::size_t i = 0; i < lists.size(); ++i) {
@@ -382,13 +385,14 @@ RespClients::Step RespClients::flag_step() {
     step.commands.push_back({"DEL", "flag"});
   }
   if (random_->chance(0.3)) {
-    step.commands.push_back({"PING"});  // then it runs at the door
+    step.commands.push_back({"PING"});  // with PING, the transaction runs at the front door
   }
   step.commands.push_back({"EXEC"});
   return step;
 }
 
-/// If EXEC succeeds, what it has read after WATCH was still true. So that read counts as its own.
+/// Reads a key after WATCH, and then runs a transaction. If EXEC succeeds, the value read was still
+/// current. So the history counts that read as part of the transaction.
 void RespClients::watch(Client& client) {
   const std::string list = any_list();
   const bool by_flag = random_->chance(0.5);
@@ -410,7 +414,8 @@ void RespClients::watch(Client& client) {
       }
     };
     std::vector<Step> steps{{number, {{"MULTI"}, write, {"EXEC"}}, see}};
-    if (random_->chance(0.5)) {  // then it runs at the door, behind a script's writes
+    // With PING, the transaction runs at the front door, behind a script's writes.
+    if (random_->chance(0.5)) {
       steps[0].commands.insert(steps[0].commands.begin() + 1, Words{"PING"});
       steps.insert(steps.begin(), script_step());
     }

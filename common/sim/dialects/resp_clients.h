@@ -3,13 +3,13 @@
 // expire under wrong clocks. counters.h, line_pipelines.h, script_trials.h, position_trials.h and
 // subscribers.h have further invariants.
 //
-//   transactions_are_strictly_serializable   see serializability.h
-//   a_transaction_is_whole                   all its writes happen
-//   a_lock_lasts_as_long_as_asked            and it never returns
-//   watchers_see_the_committed_history       see watchers.h
-//   other_keys_end_no_watch                  see watchers.h
-//   every_request_ends                       within its stated time
-//   no_command_is_called_bad
+//   transactions_are_strictly_serializable   See serializability.h.
+//   a_transaction_is_whole                   All writes of a transaction happen, or none does.
+//   a_lock_lasts_as_long_as_asked            A lock expires on time, and never reappears.
+//   watchers_see_the_committed_history       See watchers.h.
+//   other_keys_end_no_watch                  See watchers.h.
+//   every_request_ends                       Each request is answered within its stated time.
+//   no_command_is_called_bad                 No valid command is rejected as invalid.
 #pragma once
 
 #include <memory>
@@ -22,10 +22,10 @@ namespace kv::commands_sim {
 inline constexpr const char* flag_help =
     "further clients send Redis's commands, and some clocks are wrong";
 
-/// Gives the protocol these guests, if they are `wanted`.
+/// Adds these clients to the protocol as its guests, if `wanted` is true.
 std::unique_ptr<sim::Protocol> with_resp_clients(std::unique_ptr<sim::Protocol> protocol,
                                                  bool wanted);
-/// Adds what their runs must reach.
+/// Adds the rare branches that runs with these clients must reach, if `wanted` is true.
 std::vector<sim::RareBranch> with_resp_branches(std::vector<sim::RareBranch> branches, bool wanted);
 
 }  // namespace kv::commands_sim

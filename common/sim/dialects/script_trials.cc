@@ -9,12 +9,13 @@ namespace {
 
 constexpr int trials = 2;
 constexpr int puts_max = 400;  // for each trial
-/// One barrier, three more for undecided keys, and a few for views that a crash has lost.
+/// A script may need one read barrier, three more for undecided keys, and a few more for views that
+/// a crash has lost.
 constexpr int reads_max = 7;
 constexpr int losses_max = 20;
 
-/// Follows a chain of 40 keys, each named by the value of the one before, to the key that the puts
-/// change. That one sorts last. With an argument it also writes.
+/// Reads the key that the puts change, and follows a chain of 40 keys, each named by the value of
+/// the one before. The puts' key sorts after all of them. With an argument, the script also writes.
 constexpr const char* chain_script =
     "local value = redis.call('get', 'trial:z') or '' "
     "for i = 1, 40 do value = redis.call('get', 'trial:' .. i .. ':' .. value) or value end "
@@ -57,7 +58,7 @@ void ScriptTrials::begin_trial() {
   });
 }
 
-/// One put after another, until the trial ends.
+/// Sends one put after another to this node, until the trial ends.
 void ScriptTrials::put_on(NodeId node, int trial) {
   if (trial == trials_ended_ && ++puts_ <= puts_max) {
     doors_.submit(node, {.verb = Verb::put, .key = "trial:z", .value = std::to_string(puts_)},

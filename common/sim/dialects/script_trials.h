@@ -1,9 +1,13 @@
-// One client with a front door of its own, whose scripts meet plain puts at all nodes. It counts
-// what the door sends for each script, so its verdicts hold under any fault and at any speed.
+// One client with its own front door, whose scripts compete with plain puts at all nodes. The
+// client counts the commands that the door sends for each script, and measures no time. So its
+// verdicts hold under any fault and at any speed. The invariants are:
 //
-//   a_script_reads_its_own_replica   however many keys it follows, it needs few read barriers
-//   a_reading_script_never_loses     no write makes it run again
-//   a_writing_script_gets_its_turn   puts overtake it only a few times, however its keys sort
+//   a_script_reads_its_own_replica
+//     A script needs few read barriers, however many keys it follows.
+//   a_reading_script_never_loses
+//     No write makes a script run again that only reads.
+//   a_writing_script_gets_its_turn
+//     Puts overtake a writing script only a few times, in whatever order its keys sort.
 #pragma once
 
 #include <cstdint>
@@ -15,7 +19,7 @@ namespace kv::commands_sim {
 
 class ScriptTrials {
  public:
-  /// `world` and `doors` must outlive it. Its trials begin within `duration`.
+  /// `world` and `doors` must outlive this object. The trials begin within `duration`.
   ScriptTrials(sim::World& world, Doors& doors, std::uint32_t nodes, Duration duration);
 
  private:
@@ -31,13 +35,14 @@ class ScriptTrials {
   Doors::Connection& connection_;
 
   int trials_ended_ = 0;
-  /// A failed script may leave its reservation behind, and the next one must wait for its end. A
-  /// restarted host does not know of it, so puts pass meanwhile. They don't count as losses.
+  /// A failed script may leave its reservation behind, and the next script must wait until that
+  /// ends. A restarted host does not know of the reservation, so puts pass meanwhile. Until this
+  /// time, such puts don't count as losses.
   Instant reserved_until_{};
-  // Of the current trial.
+  // The state of the current trial:
   bool writes_ = false;
   int puts_ = 0;
-  int reads_ = 0;  // since its last update
+  int reads_ = 0;  // the script's reads since its last update
   int losses_ = 0;
 };
 

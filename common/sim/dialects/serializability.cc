@@ -18,7 +18,8 @@ class Orders {
     }
   }
 
-  /// What a single read shows to be wrong. It also learns which unknown transactions happened.
+  /// Returns the first error that a single read reveals. It also finds out which transactions with
+  /// an unknown result took effect.
   std::optional<std::string> check_reads() {
     for (std::size_t reader = 0; reader < history_.size(); ++reader) {
       for (const ObjectRead& read : history_[reader].reads) {
@@ -95,7 +96,8 @@ class Orders {
     }
   }
 
-  /// Returns the transaction at which a cycle closes, while `cycle` lacks some of its lines.
+  /// Searches depth first for a cycle, and writes its lines to `cycle`. While some of these lines
+  /// are still missing, it returns the transaction at which the cycle closes.
   std::optional<std::size_t> walk(std::size_t from, std::vector<Mark>& marks, std::string& cycle) {
     if (marks[from] != Mark::fresh) {
       return marks[from] == Mark::open ? std::optional{from} : std::nullopt;
@@ -116,7 +118,8 @@ class Orders {
 
   const std::vector<Observed>& history_;
   std::vector<bool> took_effect_;
-  std::vector<std::map<std::size_t, std::string>> later_;  // for each: what follows it, and why
+  // For each transaction, the transactions that must follow it, each with the reason.
+  std::vector<std::map<std::size_t, std::string>> later_;
 };
 
 }  // namespace

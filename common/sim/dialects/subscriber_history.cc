@@ -54,7 +54,7 @@ std::optional<std::string> find_lost(const Subscribed& subscribed, const Message
   return std::nullopt;
 }
 
-/// The ordered messages of `one` that `other` has too.
+/// Returns the ordered messages that both subscriptions got, in the order in which `one` got them.
 std::vector<std::size_t> shared_with(const Subscribed& one, const Subscribed& other,
                                      const Messages& messages) {
   std::vector<std::size_t> shared;

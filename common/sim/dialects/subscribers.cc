@@ -15,12 +15,12 @@ constexpr int publisher_count = 2;
 constexpr int subscriber_steps = 24;
 constexpr std::array channel_names{"a", "b1", "b2"};
 constexpr std::array pattern_names{"b*", "*2"};
-constexpr std::size_t long_value_bytes = 3000;  // two of them push a short history out
-/// So long after a fault, or after a connection's end, counts may be wrong.
+constexpr std::size_t long_value_bytes = 3000;  // two such values overflow a short history
+/// Counts may be wrong for this long after a fault, and for close_settles after a connection ends.
 constexpr Duration counts_settle = std::chrono::seconds{4};
 constexpr Duration close_settles = std::chrono::seconds{1};
 
-/// Whether a message and its answer nearly always take less than a retry or two.
+/// Whether a message and its answer nearly always get through within one or two retries.
 bool is_reliable(const sim::NetworkConfig& network) {
   const Duration late = network.late == sim::Share{} ? Duration{} : network.late_by;
   return network.loss.ppm + network.flip.ppm <= sim::percent(5).ppm &&
@@ -49,10 +49,10 @@ class Subscribers::Socket final : private commands::Owner {
       feed({});
     });
   }
-  /// Not while a write is under way.
+  /// Must not be called while a write is under way.
   void close() { conversation_.reset(); }
 
-  std::function<void()> on_close = [] {};  // by the server
+  std::function<void()> on_close = [] {};  // called when the server closes the connection
 
  private:
   void feed(ByteView bytes) {
@@ -121,7 +121,7 @@ Subscribers::Subscribers(sim::World& world, Doors& doors, const sim::Scenario& s
     }
     pass_on(node, is_first, changes);
   };
-  // The first steps come early, since a run has its faults later.
+  // The clients take their first steps early, so that they have subscribed before the faults begin.
   for (int i = 0; i < subscriber_count; ++i) {
     doors.after(random_.between(Duration{}, step_ / 4),
                 [this, &client = clients_.emplace_back()] { go_on(client); });
@@ -346,7 +346,7 @@ void Subscribers::end_publish(std::size_t number, const SubscriberHistory::Count
   }
   message.done = tick();
   judge_count(count, answer);
-  // Now a subscriber's replica is most likely behind.
+  // Right after a publish, a subscriber's replica is most likely to lag. So unsubscribe now.
   Client& client = clients_[random_.below(clients_.size())];
   for (Subscribed* each : client.subscriptions) {
     if (!is_over() && client.command.empty() && each->fits(message.channel) &&
@@ -386,10 +386,10 @@ void Subscribers::judge_count(const SubscriberHistory::Count& count, const Answe
   }
 }
 
-/// Whether all replicas have reached each other from before `since` until now.
+/// Whether all replicas could reach each other the whole time, from before `since` until now.
 bool Subscribers::are_counts_certain(Instant since) const {
   if (!doors_.has_run_script() || doors_.has_met_first_level()) {
-    return false;  // each replica may count only its own
+    return false;  // each replica may count only its own subscribers
   }
   if (world_.has_operator || sim::has_triggers(scenario_) || !is_reliable(scenario_.weather) ||
       scenario_.host.input_bytes < sim::HostSpec{}.input_bytes) {

@@ -1,10 +1,15 @@
-// Clients that subscribe, leave and publish at all replicas. Some stop reading for a while, beside
-// long writes to other keys. Their connections end with their replica's process.
+// Clients that subscribe, unsubscribe and publish at all replicas. Some stop reading for a while,
+// during long writes to other keys. A client's connection ends with its replica's process. The
+// invariants are:
 //
-//   subscribers_get_their_messages      see subscriber_history.h
-//   subscribers_are_counted             always those of the same process, and all others unless a
-//                                       recent fault may hide a replica. One cut link hides none
-//   a_subscriber_is_closed_for_a_reason a gap in its replica's history, or its reads have failed
+//   subscribers_get_their_messages
+//     See subscriber_history.h.
+//   subscribers_are_counted
+//     A count always includes the subscribers of the same process. It includes all others too,
+//     unless a recent fault may hide a replica. A single cut link hides none.
+//   a_subscriber_is_closed_for_a_reason
+//     A server closes a subscriber only after a gap in its replica's history, or after the
+//     subscriber's reads have failed.
 #pragma once
 
 #include <cstddef>
@@ -21,13 +26,14 @@ namespace kv::commands_sim {
 
 class Subscribers {
  public:
-  /// All three must outlive it. It begins new steps for about `duration`.
+  /// `world`, `doors` and `scenario` must outlive this object. The clients begin new steps for
+  /// about `duration`.
   Subscribers(sim::World& world, Doors& doors, const sim::Scenario& scenario, Duration duration);
   Subscribers(const Subscribers&) = delete;
   Subscribers& operator=(const Subscribers&) = delete;
   ~Subscribers();
 
-  /// See sim::Guests.
+  /// Implements sim::Guests::wind_down().
   bool wind_down();
   std::optional<std::string> judge() const;
 
@@ -37,7 +43,7 @@ class Subscribers {
     NodeId node;
     std::shared_ptr<SubscriberCounts> counts;
     commands::Server server{};
-    Tick gap_at = 0;  // its feed has begun again
+    Tick gap_at = 0;  // when the process's feed of changes last began anew
   };
   struct Client {
     Socket* socket = nullptr;
@@ -78,7 +84,7 @@ class Subscribers {
   const Duration step_;
   const Instant until_;
   std::deque<Process> processes_;
-  std::vector<std::optional<std::size_t>> running_;  // for each node
+  std::vector<std::optional<std::size_t>> running_;  // for each node, its index in processes_
   std::vector<std::unique_ptr<Socket>> sockets_;
   std::deque<Client> clients_;
   SubscriberHistory history_;

@@ -66,7 +66,7 @@ std::string Watchers::any_key() {
   return keys[random_.below(keys.size())];
 }
 
-// --- what they do --------------------------------------------------------------------------------
+// --- the clients' steps --------------------------------------------------------------------------
 
 void Watchers::begin_polling(NodeId node) {
   poller_ = {node, &doors_.connect(node)};
@@ -115,7 +115,7 @@ void Watchers::go_on(Watcher& watcher) {
   doors_.after(pause, [this, &watcher] { random_.chance(0.15) ? read(watcher) : ask(watcher); });
 }
 
-/// A watcher of one key may begin at the revision that it has read.
+/// Reads a key with its revision. A watcher of that one key may then watch from this revision.
 void Watchers::read(Watcher& watcher) {
   const std::string key = watcher.key.empty() ? any_key() : watcher.key;
   const auto see = [this, &watcher, key](const std::vector<Answer>& answers) {
@@ -215,7 +215,7 @@ std::optional<std::string> Watchers::find_broken_chain(const Span& span) const {
   return std::nullopt;
 }
 
-/// It must have all that others have seen or read between its positions.
+/// A span must contain every change between its positions that any watcher has seen or read.
 std::optional<std::string> Watchers::find_missed(const Span& span) const {
   const auto is_inside = [&span](const Change& change) {
     return (span.key.empty() || span.key == change.key) && change.position > span.from &&

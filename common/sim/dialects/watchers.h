@@ -1,12 +1,13 @@
 // Clients that watch the keys of resp_clients.h by CHANGES. They pause, fall behind, and move from
 // replica to replica.
 //
-// Their judge needs no history of the servers. A list only grows, by one token a write, so its
-// values show each gap, repeat and reordering. A lock is set only while it is absent, so a missing
-// expiry shows too. Reads of a value with its revision pin the ends of what a watcher saw.
+// The checker needs no history from the servers. A list only grows, by one token for each write, so
+// its values reveal each gap, repetition and reordering. A lock is set only while it is absent, so
+// a missing expiry shows too. Reads of a value with its revision confirm the first and last changes
+// that a watcher saw.
 //
-// One more client polls a prefix that nobody writes, always at one replica. It may only fall behind
-// when that replica begins a new history.
+// One more client polls a prefix that nobody writes, always at the same replica. That client may
+// fall behind only when its replica begins a new history.
 #pragma once
 
 #include <cstddef>
@@ -23,22 +24,22 @@ namespace kv::commands_sim {
 
 class Watchers {
  public:
-  /// `world` and `doors` must outlive it. It watches for about `duration`.
+  /// `world` and `doors` must outlive this object. The clients watch for about `duration`.
   Watchers(sim::World& world, Doors& doors, std::uint32_t nodes, Duration duration);
 
-  /// What is wrong; nothing if each watcher saw the committed history.
+  /// Describes the first error. Returns nothing if each watcher saw the committed history.
   std::optional<std::string> judge() const;
 
  private:
-  /// What one watcher got between two positions, without a GONE.
+  /// The changes that one watcher got between two positions, with no GONE in between.
   struct Span {
-    std::string key;  // empty: all keys
+    std::string key;  // empty if the watcher watches all keys
     Position from;
     Position to;
     std::vector<Change> changes{};
   };
   struct Watcher {
-    std::vector<Doors::Connection*> connections;  // to each node
+    std::vector<Doors::Connection*> connections;  // one connection to each node
     Doors::Connection* connection = nullptr;
     std::string key{};
     Span* span = nullptr;
@@ -47,9 +48,9 @@ class Watchers {
   struct Poller {
     NodeId node;
     Doors::Connection* connection = nullptr;
-    std::string position{};       // empty: none
-    std::uint64_t histories = 0;  // that its replica has begun
-    std::uint64_t asked_in = 0;   // the same when it asked for its position
+    std::string position{};       // empty if the poller has no position yet
+    std::uint64_t histories = 0;  // how many histories its replica has begun
+    std::uint64_t asked_in = 0;   // the value of `histories` when the poller asked for `position`
   };
 
   void begin_polling(NodeId node);
@@ -70,7 +71,7 @@ class Watchers {
   std::deque<Watcher> watchers_;
   Poller poller_;
   std::deque<Span> spans_;
-  std::vector<Change> reads_;  // the positions have only revisions
+  std::vector<Change> reads_;  // the results of reads; their positions have only a revision
 };
 
 }  // namespace kv::commands_sim

@@ -13,7 +13,7 @@ namespace {
 using std::chrono::milliseconds;
 using std::chrono::seconds;
 
-/// By then a cluster without faults is founded, and has its leader.
+/// By this time, a cluster without faults is founded and has its leader.
 constexpr Duration settled_at = seconds{2};
 
 class DelayDraws {
@@ -37,7 +37,8 @@ class DelayDraws {
   }
 
  private:
-  /// A sound network, disk and host, and a light load that lasts until the last fault has ended.
+  /// Resets the scenario to a healthy network, disk and host, and to a light load that lasts until
+  /// the last fault has ended.
   void clear(std::uint32_t clients) {
     scenario_ = {.title = scenario_.title, .nodes = scenario_.nodes, .disk = scenario_.disk};
     Load& load = scenario_.load;
@@ -53,8 +54,9 @@ class DelayDraws {
     return {.kind = FaultKind::busy, .at = at, .lasts = lasts, .who = std::move(who)};
   }
 
-  /// A read keeps one node busy, and a write all, one shortly after the other. Without a leader to
-  /// keep, the run demands that the only client's requests succeed, so its turns are shorter.
+  /// A long read keeps one node busy. A long write keeps all nodes busy, one shortly after the
+  /// other. If the protocol has a leader, that leader must stay. Otherwise all requests of the only
+  /// client must succeed, so the turns are shorter.
   void only_long_turns() {
     const bool elects = protocol_.elects_leader;
     clear(elects ? 3 : 1);
@@ -72,14 +74,15 @@ class DelayDraws {
       }
       at += lasts + random_.between(milliseconds{elects ? 1 : 1000}, milliseconds{1500});
     }
-    if (elects && random_.chance(0.2)) {  // many commands in one turn are no hang
+    if (elects && random_.chance(0.2)) {  // a turn with many commands must not count as a hang
       Fault row = busy(at, host::hang_after + seconds{1}, "leader");
       row.command = milliseconds{200};
       scenario_.faults.push_back(row);
     }
   }
 
-  /// Several clients may lose conflicts, so they only have to get through in the end.
+  /// A single client's requests must all succeed. Several clients may lose conflicts, so they only
+  /// have to get an answer in the end.
   void only_one_slow_link() {
     const bool is_alone = random_.chance(0.5);
     clear(is_alone ? 1 : 3);
@@ -92,7 +95,8 @@ class DelayDraws {
                                 .to = std::to_string(other + 1),
                                 .delay = delay});
     if (is_alone) {
-      // A round trip near a timeout of one second must be measured before it is allowed for.
+      // If a round trip takes about as long as the timeout of one second, the replicas must measure
+      // it before they allow for it.
       const bool is_long = 2 * delay > milliseconds{900};
       scenario_.expect.successes_after = settled_at + (is_long ? 3 * delay : Duration{});
     } else {
@@ -107,7 +111,8 @@ class DelayDraws {
     scenario_.expect.answers_within = host::hang_after + seconds{5};
   }
 
-  /// The others elect a leader and write. Then the old one wakes up, and finds reads waiting.
+  /// While the leader is busy and cut off, the other nodes elect a new leader and write. Then the
+  /// old leader wakes up, and finds reads waiting.
   void busy_leader_is_cut_off() {
     clear(8);
     Load& load = scenario_.load;

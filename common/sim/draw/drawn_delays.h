@@ -1,7 +1,7 @@
-// Draws long turns, hung threads and one slow link into a scenario.
+// Adds random delays to a scenario: long turns, hung threads, or one slow link.
 //
-// The random numbers are separate, so most seeds keep the scenario that they have without them. A
-// few seeds get only these faults, and demand that the cluster works on as before.
+// The draws have their own generator, so most seeds keep the scenario that they would have without
+// delays. A few seeds get only these faults, and require that the cluster works as before.
 #pragma once
 
 #include <cstdint>
@@ -11,7 +11,7 @@
 
 namespace kv::sim {
 
-/// Changes nothing unless the protocol survives_delays.
+/// Changes nothing unless `protocol.survives_delays` is set.
 void draw_delays(const ProtocolTraits& protocol, std::uint64_t seed, Scenario& scenario);
 
 }  // namespace kv::sim

@@ -20,7 +20,8 @@ constexpr double workload_chance = 0.2;
 constexpr double defaults_chance = 0.7;
 constexpr double full_load_chance = 0.1;
 constexpr double faults_chance = 0.85;
-/// The restore alone is short, and most of its bugs are rare.
+/// Disk faults add a scenario after the restore. Most runs go without, because the restore alone is
+/// short, and most of its bugs need many seeds.
 constexpr double disk_faults_after_restore_chance = 0.2;
 constexpr double threads_without_defaults_chance = 0.2;
 
@@ -58,7 +59,8 @@ NetworkConfig without_faults(const NetworkConfig& network) {
   return {.delay = network.delay, .late_by = network.late_by};
 }
 
-/// The restore has few clients, and loses disks itself. So other features come after it.
+/// Whether a scenario follows the restore drill. The drill has few clients and loses disks itself,
+/// so the other features can only come after it.
 bool continues_after_restore(Features features) {
   return features.has(Feature::restores) &&
          features.has_any({Feature::commands, Feature::operated, Feature::volumes, Feature::ailing,
@@ -72,7 +74,8 @@ ProtocolTraits traits_of_run(const DrawOptions& options, Features features) {
                                            : usual;
 }
 
-/// Long values, and operations after the last fault, take most of the time and find little.
+/// Shortens long values, and limits the operations after the last fault. Both take most of a run's
+/// time, and find few bugs.
 void lighten(Scenario& scenario, Features features) {
   constexpr std::uint32_t after_max = 15;
   constexpr std::uint32_t long_value_bytes = 16 * 1024;
@@ -158,8 +161,9 @@ DrawnRun draw_run(const DrawOptions& options, std::uint64_t seed) {
   return {features, std::move(scenario)};
 }
 
-/// Without a leader, a client can lose conflicts to guests that lock all keys. That is likely
-/// while slow links, slow disks or a burst of reads make transactions long.
+/// In a protocol without a leader, a client can lose conflicts to guests that lock all keys. That
+/// is likely while slow links, slow disks or a burst of reads make transactions long. So such runs
+/// only require answers, and no successes.
 Scenario beside_guests(Scenario scenario, const ProtocolTraits& traits) {
   const auto slows_down = [](const Fault& fault) {
     return fault.kind == FaultKind::slow || fault.kind == FaultKind::disk ||

@@ -12,11 +12,14 @@
 namespace kv::sim {
 
 struct DrawOptions {
-  /// Returns what the protocol survives in a run with these features.
+  /// Returns the faults that the protocol survives in a run with these features.
   std::function<ProtocolTraits(Features)> traits;
-  bool has_fixed_members = false;  // so it contradicts `operated` and `restores`
-  bool has_role_threads = false;   // in a server by default, so `defaults` includes `apart`
-  /// Not empty: each run has these. Beside them, it draws only the defaults and the faults.
+  bool has_fixed_members = false;  // rules out the features `operated` and `restores`
+  /// A server runs its roles on separate threads by default, so the feature `defaults` implies
+  /// `apart`.
+  bool has_role_threads = false;
+  /// If not empty, each run has these features. Besides them, a run draws only `defaults` and the
+  /// faults.
   Features named{};
 };
 
@@ -25,12 +28,12 @@ struct DrawnRun {
   Scenario scenario;
 };
 
-/// All that draw_run() can give. Each pair of them occurs.
+/// Returns all features that draw_run() can draw. Each pair of them occurs in some run.
 Features possible_features(const DrawOptions& options);
 
 DrawnRun draw_run(const DrawOptions& options, std::uint64_t seed);
 
-/// Adapts the demands of a scenario from draw_scenario() to a run with Guests.
+/// Adapts the expectations of a scenario from draw_scenario() to a run with Guests.
 Scenario beside_guests(Scenario scenario, const ProtocolTraits& traits);
 
 }  // namespace kv::sim

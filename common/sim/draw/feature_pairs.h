@@ -16,13 +16,15 @@ class FeaturePairs {
 
   void add(Features of_run);
 
-  /// One line, with a count for each possible feature. Empty if there is none.
+  /// Returns one line with the count of each possible feature, or nothing if no feature is
+  /// possible.
   std::string text() const;
-  /// One line for each pair of possible features that no run had.
+  /// Returns one line for each pair of possible features that no run had.
   std::string shortfall() const;
 
  private:
-  /// A feature's own count is that of its pair with itself.
+  /// The number of runs with each pair. The pair of a feature with itself counts that feature's
+  /// runs.
   std::map<std::pair<Feature, Feature>, std::uint64_t> runs_;
 };
 

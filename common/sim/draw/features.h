@@ -60,7 +60,8 @@ class Features {
   unsigned bits_ = 0;
 };
 
-/// A scenario file can't hold these, so a command that plays one needs their flags.
+/// A scenario file can't express these features, so a command that plays the file needs their
+/// flags.
 inline constexpr Features features_beside_scenario{Feature::commands, Feature::operated,
                                                    Feature::restores, Feature::apart};
 

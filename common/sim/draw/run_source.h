@@ -1,4 +1,5 @@
-// Runs whose protocol depends on their seed. runner.h has the form for one fixed protocol.
+// Plays runs in which the seed also chooses the protocol's features. For one fixed protocol, use
+// runner.h.
 #pragma once
 
 #include <cstdint>
@@ -12,14 +13,15 @@ namespace kv::sim {
 struct RunnerOptions;
 
 struct RunSource {
-  ProtocolTraits traits;  // of all runs together, for logs, scenario files and the summary
-  Features named{};       // by flags that RunnerOptions::program lacks
-  Features counted{};     // in the summary; `reach_all` demands each pair
+  /// The traits of all runs together, for logs, scenario files and the summary.
+  ProtocolTraits traits;
+  Features named{};    // the features named by flags that RunnerOptions::program does not contain
+  Features counted{};  // the features that the summary counts; `reach_all` requires each pair
   std::function<DrawnRun(std::uint64_t seed)> draw;
   std::function<std::unique_ptr<Protocol>(Features)> make;
 };
 
-/// As in runner.h. The source decides the features.
+/// Works like run_simulations() of runner.h, but the source decides the features.
 int run_simulations(const RunSource& source, const RunnerOptions& options);
 
 }  // namespace kv::sim

@@ -15,7 +15,8 @@ namespace {
 using std::chrono::milliseconds;
 using std::chrono::seconds;
 
-/// Such a run moves a server's bytes, so it takes as long as dozens of others.
+/// An overload run moves as many bytes as a real server, so it takes as long as dozens of other
+/// runs.
 constexpr double overload_chance = 0.04;
 
 class AilmentDraws {
@@ -26,7 +27,8 @@ class AilmentDraws {
         random_(random),
         scenario_{.title = drawn.title, .nodes = drawn.nodes, .disk = drawn.disk} {
     scenario_.has_default_timeouts = true;
-    // Writes wait while a segment is nearly full, and the shortest ones always are.
+    // Writes wait while a segment is nearly full, and the shortest segments are always nearly full.
+    // So use the size of a server's first segment.
     scenario_.disk.segment_bytes = storage::SegmentSizes::first_bytes_default;
     scenario_.disk.first_segment_bytes = 0;
     Load& load = scenario_.load;
@@ -44,14 +46,15 @@ class AilmentDraws {
     if (elects_ && scenario_.nodes >= 3 && random_.chance(0.4)) {
       replace_leader();
     } else if (elects_ && !are_all_slow) {
-      expect.successes_after = begins + seconds{8};  // a slow leader may give way first
+      expect.successes_after = begins + seconds{8};  // a slow leader may step down first
     } else {
       expect.successes_after = begins;
     }
     return scenario_;
   }
 
-  /// Writes must succeed during the burst, and reads after its deadline.
+  /// A burst of reads swamps one node. Writes must succeed during the burst, and reads must succeed
+  /// after its deadline.
   Scenario burst() {
     add_burst();
     scenario_.load.gets = 0;
@@ -63,7 +66,8 @@ class AilmentDraws {
     return scenario_;
   }
 
-  /// Slow disks limit the capacity, and the flood judges the writes. The other clients only read.
+  /// A flood of writes meets slow disks, which limit the capacity. The Flood checks the outcomes of
+  /// its writes. The other clients only read.
   Scenario overload() {
     constexpr Duration lasts = seconds{40};
     scenario_.nodes = std::min(scenario_.nodes, 5U);
@@ -93,12 +97,13 @@ class AilmentDraws {
     return scenario_;
   }
 
-  /// Simulator::judge_damage() runs when the fault ends.
+  /// Damages one replica's memory. Simulator::judge_damage() checks the verdicts when the fault
+  /// ends.
   Scenario damage() {
     put_value(0);
     scenario_.load.timeout = milliseconds{500};
     if (random_.chance(0.4)) {
-      scenario_.load.operations = 3;  // no more writes come
+      scenario_.load.operations = 3;  // the cluster gets no further writes
     } else if (random_.chance(0.1)) {
       scenario_.load.think = {{}, milliseconds{2}};
       scenario_.load.operations = 10'000;
@@ -106,16 +111,16 @@ class AilmentDraws {
     scenario_.weather.loss = elects_ && random_.chance(0.3) ? percent(1) : Share{};
     const std::string last = std::to_string(scenario_.nodes);
     const std::uint64_t percentile = random_.below(100);
-    if (percentile < 30 && elects_) {  // a tie, until the missing nodes return
+    if (percentile < 30 && elects_) {  // the digests tie until the paused nodes return
       for (std::uint32_t node = 1; node <= (scenario_.nodes - 1) / 2; ++node) {
         add(FaultKind::pause, std::to_string(node), begins - milliseconds{500}, seconds{6});
       }
       add(FaultKind::damage, last, begins + seconds{1}, seconds{random_.chance(0.5) ? 4 : 9});
-    } else if (percentile < 60) {  // it restarts, before or after the verdict
+    } else if (percentile < 60) {  // the damaged node restarts, before or after the verdict
       add(FaultKind::damage, last, begins, seconds{6});
       const Duration later = random_.between(milliseconds{50}, milliseconds{1000});
       add(FaultKind::crash, last, begins + later, milliseconds{200});
-      if (elects_ && random_.chance(0.5)) {  // and a laggard may ask it for its snapshot
+      if (elects_ && random_.chance(0.5)) {  // a lagging node may ask for its snapshot
         add(FaultKind::partition, "1", begins - milliseconds{500}, milliseconds{700} + later)
             .shape = Shape::alone;
       }
@@ -127,7 +132,8 @@ class AilmentDraws {
     return scenario_;
   }
 
-  /// Slow disks or a burst, during the passing faults of `drawn`. Those make requests fail.
+  /// Adds slow disks or a burst to the temporary faults of `drawn`. Those faults make requests
+  /// fail, so only answers are required.
   Scenario among_faults(const Scenario& drawn) {
     if (random_.chance(0.5)) {
       add_slow_disks(seconds{5});
@@ -137,7 +143,8 @@ class AilmentDraws {
     }
     scenario_.weather = drawn.weather;
     for (Fault fault : drawn.faults) {
-      // A lost disk is harmless only if the others have heard its last words in time.
+      // Leave out lost disks. They are harmless only if the other nodes have received the disk's
+      // last messages in time.
       if (fault.lasts && fault.damage == DiskDamage::none) {
         fault.at += begins;
         scenario_.faults.push_back(std::move(fault));
@@ -149,7 +156,7 @@ class AilmentDraws {
   }
 
  private:
-  /// By then the cluster is founded, and has its leader.
+  /// The ailments begin at this time, when the cluster is founded and has its leader.
   static constexpr Duration begins = seconds{4};
 
   std::uint64_t slowest_sync_ms() const { return elects_ ? 1000 : 450; }
@@ -166,7 +173,8 @@ class AilmentDraws {
                                .value = "sound",
                                .padded_bytes = bytes});
   }
-  /// The network may lose one request, and its node may be no member.
+  /// Sends the last put to every node, because the network may lose a single request, or its node
+  /// may not be a member.
   void repeat_put_at_all_nodes() {
     Asked put = scenario_.asked.back();
     for (std::uint32_t node = 1; node <= scenario_.nodes; ++node) {
@@ -174,7 +182,7 @@ class AilmentDraws {
       scenario_.asked.push_back(put);
     }
   }
-  /// Returns whether all disks are slow.
+  /// Slows down the disks of all nodes or of some. Returns true if it has chosen all.
   bool add_slow_disks(Duration lasts) {
     scenario_.disk.sync = {random_.between(Duration{500}, Duration{1000}), milliseconds{1}};
     const auto factor = static_cast<std::uint32_t>(
@@ -194,7 +202,7 @@ class AilmentDraws {
     add(FaultKind::burst, victim(), begins, seconds{5}).reads =
         static_cast<std::uint32_t>(random_.between(100, 900));
   }
-  /// The leader ends for good, and the disks stay slow.
+  /// Crashes the leader for good, and keeps the disks slow for the rest of the run.
   void replace_leader() {
     const Duration at = begins + random_.between(milliseconds{0}, milliseconds{5000});
     add(FaultKind::crash, "leader", at, {}).refusals = percent(random_.chance(0.5) ? 100 : 0);

@@ -11,7 +11,7 @@ namespace kv::sim {
 namespace {
 
 constexpr Duration look_interval = std::chrono::milliseconds{10};
-constexpr std::uint32_t repeats = 1;  // the item of the event that comes at this interval
+constexpr std::uint32_t repeats = 1;  // Event::item of the event that repeats at look_interval
 
 constexpr Duration redial_max = std::chrono::milliseconds{150};
 constexpr Duration connect_timeout = std::chrono::milliseconds{500};
@@ -21,13 +21,14 @@ constexpr Duration link_silence_max = std::chrono::seconds{2};
 constexpr std::uint64_t second_cluster_id = 0x5ec0d;
 constexpr double second_cluster_chance = 0.3;
 constexpr double old_machine_boots_chance = 0.6;
-constexpr double stranger_boots_chance = 0.05;  // at each look
+constexpr double stranger_boots_chance = 0.05;  // at each look_interval
 
 std::string address_of_machine(const std::string& name, std::size_t number) {
   return name + std::to_string(number) + ":7111";
 }
 
-/// Whether `list` shows that this process is no member: it is of another cluster, or replaced.
+/// Whether `list` shows that the process with this handshake is not a member: the process belongs
+/// to another cluster, or has been replaced.
 bool excludes(const DisksOfCluster& list, const Introduction& its) {
   const bool is_listed =
       std::ranges::find(list.members, its.disk, &DiskOfMember::disk) != list.members.end();
@@ -35,7 +36,8 @@ bool excludes(const DisksOfCluster& list, const Introduction& its) {
          (list.cluster != its.list.cluster || list.version > its.list.version);
 }
 
-/// A joining node exchanges only introductions, until a cluster invites it.
+/// Whether the message may pass. A joining node exchanges only handshakes until a cluster invites
+/// it.
 bool passes(const PeerTable& table, ByteView message) {
   return !table.awaits_invitation() || message.starts_with(wire::introduction_tag);
 }
@@ -93,7 +95,8 @@ std::string Connections::wrong_address_of(NodeId node) {
                                               : unused_.at(random_.below(unused_.size()));
 }
 
-/// It has the same node numbers, and by a typing error some of this cluster's addresses.
+/// Draws a member of a second cluster. That cluster has the same node numbers, and by a typing
+/// error some of this cluster's addresses.
 Connections::Machine Connections::draw_second_cluster() {
   const NodeId self{static_cast<std::uint32_t>(random_.between(1, machines_.size()))};
   Machine stranger{.node = self, .address = address_of_machine("other", self.value)};
@@ -110,7 +113,8 @@ Connections::Machine Connections::draw_second_cluster() {
   return stranger;
 }
 
-/// A stranger can't take part in a protocol. So it boots when the cluster has a list without it.
+/// A stranger has no replica, and so can't take part in a protocol. Therefore it boots only when
+/// some node has a member list that excludes it.
 void Connections::boot_strangers() {
   std::erase_if(strangers_, [this](const Machine& stranger) {
     const auto is_without_it = [&stranger](const Machine& machine) {
@@ -156,7 +160,7 @@ void Connections::close(NodeId node) {
   for (auto& [address, process] : running_) {
     const auto link = process.dials.find(node);
     if (link != process.dials.end() && link->second.connection != 0) {
-      link->second.due = {};  // its kernel closes the connection
+      link->second.due = {};  // the kernel of the ended process closes the connection
     }
   }
 }
@@ -167,7 +171,7 @@ void Connections::meet(NodeId node, const MemberList& members) {
   process.table.meet(members);
   for (const Member& invited : members.invited) {
     if (const auto link = process.dials.find(invited.node); link != process.dials.end()) {
-      link->second.due = {};  // an invitation travels in a poll
+      link->second.due = {};  // poll at once, because a poll carries the invitation
     }
   }
   look_soon();
@@ -248,7 +252,8 @@ Connections::Process* Connections::process_at(const std::string& address) {
   return found == running_.end() ? nullptr : &found->second;
 }
 
-/// The scenario's faults only strike the nodes.
+/// Whether the two processes can reach each other. The scenario's faults strike only nodes, and
+/// never strangers.
 bool Connections::has_path(const Process& one, const Process& other) const {
   if (!other.is_stranger && callbacks_.is_paused(other.node)) {
     return false;
@@ -275,14 +280,15 @@ void Connections::dial(Process& caller, NodeId node, Dial& link) {
                       .add("at", link.address())
                       .text());
     }
-    return poll(caller, node, link);  // before any message, because it may have an invitation
+    // Poll before any message is sent, because the poll may carry an invitation.
+    return poll(caller, node, link);
   }
   lose(caller, node, link, why);
   ++link.attempts;
   link.due += is_silent ? connect_timeout : Duration{};
 }
 
-/// Hello and welcome. Returns the refusal of either side, or an empty text.
+/// Exchanges hello and welcome. Fails with the reason if either side refuses.
 std::string Connections::greet(Process& caller, Process& callee, Dial& link) {
   const auto descent_of = [](const Process& process) {
     return PeerDescent{process.node, process.descent.is_founder, process.descent.restored_from,
@@ -358,7 +364,8 @@ void Connections::introduce(const Process& to, const Process& from) {
 
 // --- invariants ----------------------------------------------------------------------------------
 
-/// A caller that the callee's list excludes must not change whom it dials.
+/// Delivers the hello, and checks that a caller whom the callee's list excludes does not change the
+/// addresses that the callee dials.
 PeerTable::Verdict Connections::say_hello(const Process& caller, Process& callee,
                                           Connection connection) {
   const bool is_excluded = caller.is_stranger && !callee.is_stranger &&
@@ -374,7 +381,8 @@ PeerTable::Verdict Connections::say_hello(const Process& caller, Process& callee
   return verdict;
 }
 
-/// The callee has accepted a poll, so the caller would now send its messages.
+/// Checks that the callee may listen to this caller, and can answer it. The callee has accepted a
+/// poll, so the caller would now send its messages.
 void Connections::check_polled(const Process& caller, const Process& callee,
                                Connection connection) {
   if (callee.is_stranger || !admits(callee.node, caller.node, connection, {})) {

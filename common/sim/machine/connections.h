@@ -1,12 +1,12 @@
-// The connections between simulated replicas. Each process has an address, flags and the real
-// PeerTable, which decides whom it dials and hears.
+// The connections between simulated replicas. Each process has an address, flags, and the real
+// PeerTable, which decides which peers the process dials and accepts messages from.
 //
-// It is to the table what replica_server/peers/peer_link.cc and peer_intake.cc are in a server,
-// with their times. A hello or a poll takes no time, and only needs an open path. Messages travel
-// through the Network, and arrive only if the table then accepts their connection.
+// This class drives the PeerTable as replica_server/peers/peer_link.cc and peer_intake.cc do in a
+// server, with the same intervals. A hello or a poll takes no time, and only needs an open path.
+// Messages travel through the Network, and arrive only if the table then accepts their connection.
 //
-// Strangers are on the network too: a replaced machine that boots again, and a member of a second
-// cluster. They have a table and an introduction, but no replica.
+// The network also has strangers: a replaced machine that boots again, and a member of a second
+// cluster. A stranger has a PeerTable and a handshake, but no replica.
 #pragma once
 
 #include <cstdint>
@@ -28,40 +28,44 @@ class Connections {
 
   struct Callbacks {
     std::function<bool(NodeId)> is_paused;
-    /// The replica of `to` gets this as a message.
+    /// Delivers a handshake to the replica of `to`, as a message.
     std::function<void(NodeId to, NodeId from, const Introduction&)> introduce;
   };
 
-  /// `world` must outlive it.
+  /// `world` must outlive this object.
   Connections(World& world, std::uint32_t nodes, Callbacks callbacks);
 
-  /// EventKind::connect: dials, polls, and notices lost links.
+  /// Handles EventKind::connect: dials, polls, and notices lost links.
   void handle(const Event& event);
 
-  // For a node's process.
+  // A node's process calls the following functions.
 
   void open(NodeId node);
   void close(NodeId node);
   void meet(NodeId node, const MemberList& members);
-  /// Nothing: the message is dropped, or goes to a stranger.
+  /// Returns the connection that carries the message. Returns nothing if the message is dropped, or
+  /// goes to a stranger.
   std::optional<Connection> route(NodeId from, const Send& send) const;
   /// Whether a message that has arrived reaches the replica.
   bool admits(NodeId to, NodeId from, Connection connection, ByteView message);
 
-  // For the operator.
+  // The operator calls the following functions.
 
   const std::string& address_of(NodeId node) const { return machines_.at(node.value - 1).address; }
-  /// An address that the node had, a stranger's, another node's, or one where nothing runs.
+  /// Returns a wrong address for the node: its former address, a stranger's, another node's, or one
+  /// where nothing runs.
   std::string wrong_address_of(NodeId node);
-  /// The --peers of its next start. Their addresses stay as they were first written …
+  /// Sets --peers for the node's next start. A peer that is already in the flags keeps the address
+  /// that was first written there.
   void write_flags(NodeId node, const std::vector<NodeId>& peers);
-  /// … unless this comes in between.
+  /// Clears the node's --peers, so that the next write_flags() uses the peers' current addresses.
   void forget_flags(NodeId node) { machines_.at(node.value - 1).flags.clear(); }
-  /// The node, which is down, moves to another address. The old machine may boot again.
+  /// Moves the node, which must be down, to another address. The old machine may boot again.
   void replace_machine(NodeId node);
-  /// How the directory of its next start began: see descent.h.
+  /// Sets how the directory for the node's next start was created: see descent.h.
   void set_descent(NodeId node, bool is_founder, std::string restored_from);
-  /// Why the last attempt of `from` to connect has failed. Empty if it is connected, or down.
+  /// Returns why the last attempt of `from` to connect to `to` failed. The text is empty if `from`
+  /// is connected, or down.
   std::string why_unreached(NodeId from, NodeId to) const;
 
  private:
@@ -70,10 +74,10 @@ class Connections {
   struct Dial {  // a link, or the attempts to open one
     std::vector<std::string> addresses;
     std::size_t attempts = 0;
-    Connection connection = 0;  // 0: it is down
+    Connection connection = 0;  // 0 while the link is down
     Instant due{};
     Instant answered{};
-    std::string told;  // the last reason in the log
+    std::string told;  // the last reason for a failure that was logged
 
     const std::string& address() const { return addresses.at(attempts % addresses.size()); }
   };
@@ -88,13 +92,13 @@ class Connections {
     bool is_stranger = false;
     PeerTable table;
     std::map<NodeId, Dial> dials;
-    std::map<Connection, std::string> callers;  // their addresses
+    std::map<Connection, std::string> callers;  // the address of each peer that has called
   };
   struct Machine {
     NodeId node;
     std::string address;
     PeerTable::Addresses flags;
-    MemberList members;  // of its last process
+    MemberList members;  // the member list of the machine's last process
     Descent descent;
   };
 
@@ -116,8 +120,8 @@ class Connections {
   World& world_;
   const Callbacks callbacks_;
   Random random_;
-  std::vector<Machine> machines_;    // of the nodes
-  std::vector<Machine> strangers_;   // that have not booted yet
+  std::vector<Machine> machines_;    // one for each node
+  std::vector<Machine> strangers_;   // the strangers that have not booted yet
   std::vector<std::string> unused_;  // addresses that no node has
   std::map<std::string, Process> running_;
   Connection last_connection_ = 0;

@@ -124,7 +124,7 @@ std::string Disk::rot(Random& random) {
   return name;
 }
 
-/// Null if that file is gone or was replaced.
+/// Returns the name of the file that was synced last, or null if that file is gone or was replaced.
 const std::string* Disk::name_of_youngest() const {
   const FileRef youngest = youngest_.file.lock();
   const auto found =
@@ -187,8 +187,8 @@ void Disk::Content::put(std::size_t offset, ByteView what, std::size_t zeros) {
   length = std::max(length, end + zeros);
 }
 
-/// Copies from `begin` to `end`, or to the end of `from`. Earlier parts that were never written are
-/// zeros.
+/// Copies the bytes from `begin` to `end`, or to the end of `from` if that comes first. Bytes
+/// before `begin` that were never written become zeros.
 void Disk::Content::copy(const Content& from, std::size_t begin, std::size_t end) {
   end = std::min(end, from.length);
   if (begin >= end) {
@@ -231,7 +231,8 @@ void Disk::crash_file(File& file, Loss loss, Random& random) {
   file.seen = std::move(medium);
 }
 
-/// The power failed while this sector's unit was written. It has its old content, or nothing.
+/// Simulates a power failure during the write of this sector's unit. The unit keeps its content, or
+/// reads as all zeros or all ones.
 void Disk::cut_off(Content& medium, std::size_t sector, Random& random) {
   const std::size_t begin = sector * sector_bytes / unit_bytes * unit_bytes;
   const std::size_t end = std::min(begin + unit_bytes, medium.length);

@@ -1,10 +1,12 @@
 // The disk of one node. Synced data survives a crash; data that was only written may not.
 //
-// A file has two states: what its process sees, and what the medium holds. It is stored as the
-// first, with what each unsynced write replaced. At a crash, each unsynced sector of 512 bytes is
-// either written or not, independently of the others. The same holds for the end of the folder's
-// list of changes. A sector is never half written. But a disk writes units of eight sectors: if the
-// power fails during such a write, the whole unit may read as zeros or ones, synced data included.
+// A file has two states: what its process sees, and what the medium holds. The class stores the
+// first state, and the bytes that each unsynced write replaced.
+//
+// At a crash, each unsynced sector of 512 bytes is either written or not, independently of the
+// others, and never half written. Any number of the folder's latest unsynced changes may be lost
+// too. But a disk writes units of eight sectors. If the power fails during such a write, the whole
+// unit may read as zeros or ones, including synced data.
 #pragma once
 
 #include <algorithm>
@@ -31,15 +33,16 @@ class Disk {
   /// An open file. It keeps its content when it is renamed or removed.
   using FileRef = std::shared_ptr<File>;
 
-  FileRef create(const std::string& name);  // empty; replaces a file of that name
+  /// The new file is empty, and replaces any file of that name.
+  FileRef create(const std::string& name);
   FileRef open(const std::string& name) const { return folder_.at(name); }
   static std::size_t length(const FileRef& file) { return file->seen.length; }
-  /// Up to `count` bytes: fewer only at the end of the file.
+  /// Returns `count` bytes, or fewer at the end of the file.
   static Bytes read(const FileRef& file, std::size_t offset, std::size_t count);
   static void write(const FileRef& file, std::size_t offset, ByteView bytes, std::size_t zeros);
   /// Appends zeros that take no space until they are written.
   static void append_hole(const FileRef& file, std::size_t bytes);
-  /// How much of the file takes space. Only its end can be a hole.
+  /// Returns how many bytes of the file take space. Only the end of a file can be a hole.
   static std::size_t allocated_bytes(const FileRef& file) {
     return std::min(file->seen.length, file->hole_begins);
   }
@@ -47,8 +50,8 @@ class Disk {
   /// Syncs the file, and durably cuts off its end or appends zeros.
   void resize(const FileRef& file, std::size_t length);
 
-  /// Creates the file if necessary. `offset` is at most its length. Zeros after the bytes, as in a
-  /// preallocated file, cost nothing.
+  /// Writes `bytes` and then `zeros` zero bytes, and creates the file if necessary. `offset` must
+  /// not exceed the file's length. The zeros take no memory, so a preallocated file is cheap.
   void write(const std::string& name, std::size_t offset, ByteView bytes, std::size_t zeros = 0);
   void sync(const std::string& name) { sync(open(name)); }
   void rename(const std::string& from, const std::string& to);  // replaces `to` if it exists
@@ -56,19 +59,22 @@ class Disk {
   void sync_folder();
 
   bool holds(const std::string& name) const { return folder_.contains(name); }
-  ByteView read(const std::string& name);  // valid until the next write to it
+  ByteView read(const std::string& name);  // the result is valid until the next write to the file
   std::vector<std::string> names(std::string_view prefix = {}) const;  // sorted
   std::uint64_t used_bytes() const;  // the space that all files take
 
-  /// The process or the machine ends: decides for each unsynced sector whether it was written.
+  /// Simulates the end of the process or the machine: decides for each unsynced sector whether it
+  /// was written.
   void crash(Random& random);
-  /// Flips one bit on the medium. Returns the file's name, or nothing if there is no data. Half of
-  /// the time it is a bit of the last sync, where damage looks most like a torn write.
+  /// Flips one bit on the medium. Returns the file's name, or an empty text if there is no data.
+  /// Half of the time, the bit is in the data that was synced last, where damage looks most like a
+  /// torn write.
   std::string rot(Random& random);
-  /// The files with flipped bits: a replica may refuse to start on them.
+  /// Returns the files with flipped bits. A replica may refuse to start on them.
   const std::set<std::string>& rotten() const { return rotten_; }
   void wipe();
-  /// Everything on the medium, to replace this disk later. check() that nothing is unsynced.
+  /// Returns a copy of the medium, which can replace this disk later. A check() fails if anything
+  /// is unsynced.
   Disk copy() const;
 
  private:
@@ -81,15 +87,15 @@ class Disk {
     Bytes bytes;
     std::size_t length = 0;
 
-    ByteView stored(Extent extent) const;  // without the zeros after it
+    ByteView stored(Extent extent) const;  // omits the trailing zeros that `bytes` lacks
     void put(std::size_t offset, ByteView what, std::size_t zeros);
     void copy(const Content& from, std::size_t begin, std::size_t end);
-    Bytes& laid_out();  // all of it, zeros included
+    Bytes& laid_out();  // returns the whole content, including the trailing zeros
   };
   struct Write {
     Extent extent;
-    Bytes replaced;      // then zeros
-    std::size_t length;  // of the file before it
+    Bytes replaced;      // the old content of the extent, without its trailing zeros
+    std::size_t length;  // the file's length before this write
   };
   struct File {
     Content seen;
@@ -104,7 +110,7 @@ class Disk {
     FileRef file;
   };
   using Folder = std::map<std::string, FileRef, std::less<>>;
-  /// Where the last sync wrote last. The folder may no longer have that file.
+  /// The last write of the latest sync. Its file may have been removed from the folder since.
   struct Youngest {
     std::weak_ptr<File> file;
     Extent extent{0, 0};
@@ -120,7 +126,7 @@ class Disk {
 
   Folder folder_;
   Folder folder_on_medium_;
-  std::vector<FolderChange> folder_changes_;  // unsynced
+  std::vector<FolderChange> folder_changes_;  // the changes that are not synced yet
   Youngest youngest_;
   std::set<std::string> rotten_;
 };

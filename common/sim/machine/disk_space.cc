@@ -10,14 +10,14 @@
 namespace kv::sim {
 namespace {
 
-/// The volume that a node sees under a quota.
+/// The size of the volume that a node sees when a quota is its real limit.
 constexpr std::uint64_t ample_volume_bytes = std::uint64_t{1} << 40;
 
 std::uint64_t part_of(std::uint64_t bytes, Share share) {
   return bytes * share.ppm / percent(100).ppm;
 }
 
-/// As the manual counts them: without the values that the request only compares.
+/// Returns the bytes of a write as the manual counts them: without values that are only compared.
 std::uint64_t bytes_written_by(const Command& command) {
   if (command.verb != Verb::batch) {
     return changes_something(command.verb) ? command.key.size() + command.value.size() : 0;

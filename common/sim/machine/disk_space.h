@@ -1,7 +1,9 @@
-// How many bytes the files of one node may take: its volume or quota, less what faults take away.
+// Limits how many bytes the files of one node may take: the size of its volume or quota, minus the
+// space that faults take away.
 //
-// A planned size follows the largest state and the longest write of the whole cluster so far. So it
-// is the least that the manual allows, with any load, and also after a failure has been shrunk.
+// A planned size is computed from the largest state and the longest write that the whole cluster
+// has had so far. So it is always the smallest size that the manual allows, with any load, and also
+// after a failure has been shrunk.
 #pragma once
 
 #include <cstdint>
@@ -18,26 +20,27 @@ namespace kv::sim {
 
 class DiskSpace {
  public:
-  /// It keeps the limit of `mounted` up to date. All nodes share `peaks`.
+  /// The object keeps the limit of `mounted` up to date. All nodes share `peaks`.
   DiskSpace(const DiskSpec& spec, PeakSizes& peaks, Disk& disk, MountedDisk& mounted);
 
   void see_request(const Command& command);
   void see_replica(const Replica& replica);
   void see_state(std::uint64_t bytes);
 
-  /// `awaits_snapshot`: a snapshot is being written, or can't begin. That lasts until
-  /// see_snapshot().
+  /// Reports the journal's size. `awaits_snapshot` is true if a snapshot is being written, or can't
+  /// begin. That state lasts until see_snapshot().
   void see_journal(std::uint64_t written_bytes, bool awaits_snapshot);
   void see_snapshot();
   void see_dead_role() { had_dead_role_ = true; }
 
-  /// From now on, a neighbour needs all the space that the files leave.
+  /// From now on, a neighbour needs all the space that the files leave, so they must not grow.
   void leave_rest_to_neighbour() { has_neighbour_ = true; }
-  /// Compares the most that the files have taken since the last call with the manual. `is_new`: the
-  /// node has no record yet.
+  /// Checks that the files' peak size since the last call is within the manual's limit. `is_new` is
+  /// true if the node has no record yet.
   std::optional<Violation> judge_files(bool is_new);
 
-  /// See takes_space(). Of several small sizes the smallest counts, and neighbours' files add up.
+  /// Begins a fault for which takes_space() is true. If several faults make the volume `small`, the
+  /// smallest size counts. The files of several neighbours add up.
   void take_space(std::uint32_t number, const Fault& fault);
   void return_space(std::uint32_t number);
   bool has_faults() const { return !small_sizes_.empty() || !neighbour_bytes_.empty(); }
@@ -57,7 +60,7 @@ class DiskSpace {
   std::uint64_t unapplied_bytes_max_ = 0;
   std::uint64_t journal_bytes_ = 0;
   bool awaits_snapshot_ = false;
-  std::uint64_t late_bytes_ = 0;  // the journal has grown so much meanwhile
+  std::uint64_t late_bytes_ = 0;  // how much the journal has grown while awaits_snapshot_ was true
   std::uint64_t late_bytes_max_ = 0;
   bool had_dead_role_ = false;
   bool has_neighbour_ = false;

@@ -11,14 +11,15 @@ namespace {
 using std::chrono::milliseconds;
 using std::chrono::seconds;
 
-/// The clients that measure the capacity have about so many bytes open.
+/// The clients that measure the capacity keep about this many bytes of writes in flight.
 constexpr std::uint32_t measuring_bytes = 8 * 1024 * 1024;
-/// A key is used again only after so many bytes, when its locks are certainly free.
+/// A key is used again only after this many bytes of other writes, when its locks are certainly
+/// free.
 constexpr std::uint32_t key_space_bytes = 3 * measuring_bytes;
-/// A faster cluster would make the run take hours, for example after shrinking has removed its slow
-/// disks. The flood then ends without a verdict.
+/// If the cluster is faster than this, the flood ends without a verdict, because the run would take
+/// hours. That happens, for example, after shrinking has removed the slow disks.
 constexpr double bytes_per_second_max = 32e6;
-/// All writes must have their answers this long after the end.
+/// All writes must have their answers this long after the flood's end.
 constexpr Duration answers_within = seconds{30};
 constexpr Duration probe_pause = milliseconds{100};
 

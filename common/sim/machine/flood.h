@@ -1,8 +1,9 @@
 // The fault `flood`: clients offer a cluster more writes than it can take.
 //
 // During the first quarter of the fault, a few clients measure the cluster's capacity. Then writes
-// arrive at a multiple of that rate, whatever the answers are. Open writes have different keys, and
-// nobody retries. The run fails unless the cluster does what docs/operations/ailing.md promises.
+// arrive at a multiple of that rate, whatever the answers are. Unanswered writes have different
+// keys, and no write is retried. The run fails unless the cluster does what
+// docs/operations/ailing.md promises.
 #pragma once
 
 #include <cstdint>
@@ -45,14 +46,14 @@ class Flood {
 
   Command write_;
   std::uint64_t sent_ = 0;
-  std::map<RequestId, std::uint32_t> open_;  // with their keys
+  std::map<RequestId, std::uint32_t> open_;  // the unanswered writes, with their keys
   std::deque<std::uint32_t> free_keys_;
   std::uint32_t keys_ = 0;
-  RequestId probe_{};  // the last write after the end
+  RequestId probe_{};  // the latest write that tests for recovery after the overload
 
   std::uint64_t measured_ = 0;  // successes before the overload
   std::uint64_t served_ = 0;    // successes in the last two thirds of the overload
-  std::uint64_t offered_ = 0;   // during the overload
+  std::uint64_t offered_ = 0;   // writes sent during the overload
   std::uint64_t unknown_ = 0;
   bool has_recovered_ = false;
   bool is_over_ = false;

@@ -46,7 +46,7 @@ class MountedDisk::OpenFile final : public storage::File {
   OpenFile(MountedDisk& owner, sim::Disk::FileRef file) : owner_(owner), file_(std::move(file)) {}
 
   std::error_code write_at(std::uint64_t offset, ByteView bytes) override {
-    const std::size_t zeros = is_all_zeros(bytes) ? bytes.size() : 0;  // they take no memory
+    const std::size_t zeros = is_all_zeros(bytes) ? bytes.size() : 0;  // zeros take no memory
     const auto write = [&] {
       sim::Disk::write(file_, static_cast<std::size_t>(offset), bytes.substr(zeros), zeros);
       owner_.written_bytes_ += bytes.size();
@@ -125,7 +125,7 @@ std::error_code MountedDisk::sync_directory(const std::string& /*path*/) {
   });
 }
 
-/// One process at a time runs on a simulated disk.
+/// Always succeeds, because only one process at a time runs on a simulated disk.
 std::unique_ptr<storage::DirectoryLock> MountedDisk::lock(const std::string& /*path*/) {
   return std::make_unique<storage::DirectoryLock>();
 }

@@ -17,26 +17,28 @@
 
 namespace kv::sim {
 
-/// It has one directory. `disk` must outlive it, and it must outlive its open files.
+/// The disk has one directory. `disk` must outlive this object, and this object must outlive its
+/// open files.
 class MountedDisk final : public storage::Disk {
  public:
   explicit MountedDisk(sim::Disk& disk) : disk_(disk) {}
 
-  /// So many more writes, syncs and changes of names succeed. Then the power fails.
+  /// Lets this many more writes, syncs and changes of names succeed. Then the power fails.
   void lose_power_after(std::uint64_t changes) { changes_left_ = changes; }
   void restore_power() { changes_left_.reset(); }
   bool lost_power() const { return changes_left_ == 0; }
-  /// No file can grow. Space that a file has stays usable.
+  /// While the disk is full, no file can grow. Space that a file already has stays usable.
   void set_full(bool full) { full_ = full; }
-  /// Without it, File::reserve() only gives a file its length.
+  /// If `allocates` is false, File::reserve() sets a file's length without taking space.
   void set_allocates(bool allocates) { allocates_ = allocates; }
   /// Limits the space of all files together; 0: no limit.
   void set_volume_bytes(std::uint64_t bytes) { volume_bytes_ = bytes; }
-  /// The same, but free_bytes() does not show this limit, and the error is EDQUOT.
+  /// Limits the space like set_volume_bytes(), but free_bytes() does not show this limit, and the
+  /// error is EDQUOT.
   void set_quota_bytes(std::uint64_t bytes) { quota_bytes_ = bytes; }
-  /// Nothing can be changed or synced.
+  /// While the disk is read-only, nothing can be changed or synced.
   void set_read_only(bool read_only) { read_only_ = read_only; }
-  /// Each read fails with EIO.
+  /// While the disk is unreadable, each read fails with EIO.
   void set_unreadable(bool unreadable) { unreadable_ = unreadable; }
 
   /// How many syncs of files and of the directory have succeeded.
@@ -44,7 +46,8 @@ class MountedDisk final : public storage::Disk {
   std::uint64_t written_bytes() const { return written_bytes_; }
   /// How many writes, syncs and changes of names have succeeded.
   std::uint64_t changes() const { return changes_; }
-  /// The most that the files have grown to, or asked for in vain, since the last call.
+  /// Returns the largest total size that the files have reached, or tried to reach, since the last
+  /// call.
   std::uint64_t take_peak_bytes() { return std::exchange(peak_bytes_, 0); }
 
   std::error_code open(const std::string& path, Open how,

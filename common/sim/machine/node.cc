@@ -20,7 +20,8 @@ using std::chrono::hours;
 using std::chrono::microseconds;
 
 constexpr Duration wake_ahead_max = hours{24};
-constexpr std::uint64_t link_signal_msg = 0;  // the transport makes them, so they have no number
+/// link signals come from the transport, and have no message number.
+constexpr std::uint64_t link_signal_msg = 0;
 
 }  // namespace
 
@@ -149,7 +150,7 @@ void Node::take_turn() {
     return begin_long_turn();
   }
   if (random_.chance(0.5)) {
-    process.core->tick_if_due();  // a protocol must be right in any order
+    process.core->tick_if_due();  // a protocol must be correct whether the tick comes first or not
   }
   process.queue.release_budget(process.core->turn(process.input, host::HostCore::Pace::any));
   finish_event();
@@ -176,7 +177,7 @@ void Node::end_busy() {
   }
 }
 
-/// The disk waits meanwhile, as if the journal's thread had taken the turn.
+/// The disk's jobs wait during a long turn, as if the journal's thread had taken that turn.
 void Node::begin_long_turn() {
   Process& process = *process_;
   process.long_turn_at = process.command_began_at = now();
@@ -186,7 +187,8 @@ void Node::begin_long_turn() {
   }
 }
 
-/// Does the work of a server's thread `busy`.
+/// Does what a server's thread `busy` does: while the turn lasts, it tells the peers that this node
+/// is busy.
 void Node::monitor_long_turn() {
   Process& process = *process_;
   process.monitor_planned = process.long_turn_at.has_value();
@@ -212,7 +214,8 @@ void Node::monitor_long_turn() {
   schedule(EventKind::busy, until(reading.next));
 }
 
-/// Often the next turn begins before the sockets are read, as if their thread had taken this one.
+/// Runs the long turn. Often another turn follows before any new input is read, as if the sockets'
+/// thread had taken the long turn.
 void Node::end_long_turn() {
   Process& process = *process_;
   process.runs_long_turn = true;
@@ -230,7 +233,7 @@ void Node::end_long_turn() {
 
 // --- after an event ------------------------------------------------------------------------------
 
-/// The production code has returned. Only now can its process end.
+/// Ends an event after the production code has returned. Only now can the process be destroyed.
 void Node::finish_event() {
   Process& process = *process_;
   if (std::exchange(process.released, false)) {
@@ -315,7 +318,8 @@ void Node::answer(RequestId id, const Reply& reply, const Service::Done& /*done*
   world_.answer({id, reply});
 }
 
-/// An effect that waited for the disk is about to leave. True if the process is dead by then.
+/// Call it before an effect leaves that waited for the disk. Returns true if the process has died
+/// by then.
 bool Node::dies_releasing() {
   if (is_armed(CrashPoint::during_send) && random_.chance(0.5)) {
     dies_at(CrashPoint::during_send);
@@ -324,8 +328,8 @@ bool Node::dies_releasing() {
   return process_->struck.has_value();
 }
 
-/// Rule 4 of common/replica/members/disk_identity.h. Only a message that waited for the records
-/// shows the disk.
+/// Checks rule 4 of common/replica/members/disk_identity.h: a refused disk never founds a cluster.
+/// Only a message that waited for the records shows what the disk holds.
 void Node::check_standing(const Send& send) {
   const auto said = send.after_records ? wire::introduction_in(send.message) : std::nullopt;
   if (said && said->standing == DiskStanding::waiting) {
@@ -335,7 +339,8 @@ void Node::check_standing(const Send& send) {
   }
 }
 
-/// A server only suspects an outage. So its answers must be right whenever it does.
+/// Reports an outage at random. A server can only suspect an outage, so its answers must be correct
+/// whenever it suspects one.
 host::Outage Node::outage() {
   if (!may_be_in_outage() || random_.below(percent(100).ppm) >= scenario_.host.outages.ppm) {
     return {};
@@ -343,7 +348,8 @@ host::Outage Node::outage() {
   return {.why = "replicas seem to be missing", .refuses = random_.chance(0.5)};
 }
 
-/// While it has power, the simulated disk only gives errors that pass.
+/// A fatal error of the files breaks an invariant, unless the power has failed. With power, the
+/// simulated disk gives only temporary errors.
 void Node::fail(const std::string& why) {
   if (!mounted_.lost_power()) {
     world_.fail("the_files_work_on_a_sound_disk", why);
@@ -354,7 +360,8 @@ void Node::note(Level level, std::string_view fields) {
   if (!process_->struck) {
     world_.note(self_, level, fields);
   }
-  // Only lost disks excuse this event, and such a run has ended before it.
+  // Only lost disks can excuse a contradicted replica, and a run with that excuse has already
+  // ended.
   if (level == Level::error && fields.find(why_contradicted) != std::string_view::npos) {
     world_.fail("no_replica_is_contradicted", "node " + std::to_string(self_.value));
   }

@@ -43,9 +43,10 @@ class Node final : private host::HostDriver, private storage::DiskDriver {
   /// Handles an event for this node: message, request, run, wake, or a step of its disk.
   void handle(const Event& event);
 
-  /// From its next start on, its messages need these connections. They must outlive its processes.
+  /// Routes the node's messages through these connections, from its next start on. The connections
+  /// must outlive the node's processes.
   void use(Connections& connections) { connections_ = &connections; }
-  /// A connection has begun, and brings the introduction of its other end.
+  /// Delivers the handshake of a peer whose connection has just begun.
   void hear(NodeId from, const Introduction& introduction);
 
   /// Writes a first snapshot, as `quintet restore` does. The node must be down, on an empty disk.
@@ -53,31 +54,33 @@ class Node final : private host::HostDriver, private storage::DiskDriver {
 
   // Faults:
   void start();
-  /// Fault number `fault`: the node crashes now, or when it reaches `point`, and stays down until
-  /// lift(). Several faults may be armed.
+  /// Begins the crash fault with the number `fault`. The node crashes now, or when it reaches
+  /// `point`, and stays down until lift(). Several faults may be armed at once.
   void arm(std::uint32_t fault, CrashPoint point, DiskDamage damage);
-  /// That fault has ended, whether it struck or not. The node restarts if no other fault keeps it
+  /// Ends that fault, whether it has struck or not. The node restarts if no other fault keeps it
   /// down.
   void lift(std::uint32_t fault);
   void pause() { ++pauses_; }
   void resume();
-  /// The node's next turn lasts until end_busy(). It begins a new command each `command`; 0: never.
+  /// Makes the node's next turn last until end_busy(). The turn begins a new command at the
+  /// interval `command`, or never if that is 0.
   void begin_busy(Duration command);
   void end_busy();
   void set_clock_rate(Share rate);
   void jump_clock(Duration forward);
   void set_disk(DiskState state, std::uint32_t factor);
-  /// See takes_space(). `number` names the fault, because several may overlap.
+  /// Begins a fault for which takes_space() is true. `number` identifies the fault, because several
+  /// may overlap.
   void take_space(std::uint32_t number, const Fault& fault) { space_.take_space(number, fault); }
   void return_space(std::uint32_t number);
   bool kill_role(const std::string& role);
   void start_role(const std::string& role);
-  // These two return false if the node lacks the value that they need: see ailments.h.
+  // The next two functions return false if the node lacks the value of ailing_key: see ailments.h.
   bool begin_burst(std::uint32_t reads);
   bool damage();
-  /// A snapshot may bring the damage of that node here.
+  /// Lets this node recognize the victim's damaged value, which a snapshot may bring here.
   void expect_damage_of(const Node& victim) { damaged_value_ = victim.damaged_value_; }
-  /// No digest sees the damage without the write that damage() has asked for.
+  /// Sends the write of damage() again. No digest shows the damage until that write is executed.
   void repeat_dependent_write();
 
   bool up() const { return process_ != nullptr; }
@@ -88,15 +91,15 @@ class Node final : private host::HostDriver, private storage::DiskDriver {
   bool refused() const { return refused_; }
   const Replica* replica() const { return up() ? process_->replica.get() : nullptr; }
   bool plays(std::string_view role) const;
-  /// Call it after a rest: see volumes.h.
+  /// Checks the node's free space and the size of its files. Call it after a rest: see volumes.h.
   std::optional<Violation> judge_volume() const;
   void leave_rest_to_neighbour() { space_.leave_rest_to_neighbour(); }
   std::uint64_t disk_syncs() const { return mounted_.syncs(); }
-  /// True while its store has the value that damage() made.
+  /// True while the node's store holds the value that damage() has made.
   bool is_damaged() const;
   bool was_damaged() const { return was_damaged_; }
   bool has_executed_dependent_write() const;
-  /// True while it is damaged, and has no reason to withhold its snapshots.
+  /// True while the node is damaged, and has no reason yet to withhold its snapshots.
   bool may_spread_damage() const;
   DataVerdict verdict() const;
   NodeId id() const { return self_; }
@@ -109,10 +112,10 @@ class Node final : private host::HostDriver, private storage::DiskDriver {
     CrashPoint point;
     DiskDamage damage;
   };
-  /// `held`: its event has come, but the disk hangs or the process is paused.
+  /// A job is `held` if its event has come, but the disk hangs or the process is paused.
   enum class JobState : std::uint8_t { idle, planned, held };
 
-  /// What a crash loses.
+  /// The state of one process, which a crash loses.
   struct Process {
     explicit Process(host::InputQueue::Limits limits) : queue(limits) {}
 
@@ -120,38 +123,42 @@ class Node final : private host::HostDriver, private storage::DiskDriver {
     std::unique_ptr<storage::Journal> journal;
     std::unique_ptr<storage::SnapshotFiles> snapshot_files;
     std::unique_ptr<storage::SnapshotWriter> snapshot_writer;
-    std::shared_ptr<SubscriberCounts> subscribers;  // guests keep them after the process
-    std::shared_ptr<Node*> wakes;                   // when those change
+    std::shared_ptr<SubscriberCounts> subscribers;  // guests keep these after the process ends
+    /// Lets a change of `subscribers` wake the node while the process lives.
+    std::shared_ptr<Node*> wakes;
     std::unique_ptr<host::HostCore> core;
     host::InputQueue queue;
     host::TurnInput input;
 
-    /// A long turn has taken `input` at this time, by the node's clock. It runs when its fault
-    /// ends, and sees that time until it has its effects.
+    /// The time, by the node's clock, at which a long turn has taken `input`. The turn runs only
+    /// when its fault ends, and its clock shows this time until it has produced its effects.
     std::optional<Instant> long_turn_at;
     Instant command_began_at{};
     bool runs_long_turn = false;
     host::WorkMeter meter;
-    std::uint64_t read_work = 0;  // of its store, at the last turn
-    Instant reads_until{};        // by the world's clock
+    std::uint64_t read_work = 0;  // the store's read work at the last turn
+    Instant reads_until{};  // costly reads keep the node busy until then, by the world's clock
 
     bool run_planned = false;
     bool monitor_planned = false;  // a reading of `meter` is scheduled
     Instant wake_planned = never;
     std::array<JobState, storage::disk_jobs> jobs{};
-    /// A step runs at once. Its job then waits for the time of its syncs, one after the other.
+    /// For each job, the syncs whose time has not passed yet. A step runs at once, and its job then
+    /// waits for the time of these syncs, one after the other.
     std::array<std::uint64_t, storage::disk_jobs> owed_syncs{};
     bool records_wait = false;  // the journal may have a batch to write
     bool syncing = false;       // a batch is written and not synced
     bool released = false;      // effects that waited for the disk have left in this event
     bool has_published = false;
     bool was_damaged = false;
-    Instant unconfirmed_until{};  // if it has started from damaged files
-    /// The process has reached this crash point. Nothing that it still does has an effect.
+    Instant unconfirmed_until{};  // set if the process has started from damaged files
+    /// The crash point that the process has reached. Nothing that the process does after that has
+    /// an effect.
     std::optional<Armed> struck;
 
-    boost::unordered_flat_set<std::uint64_t> unanswered;  // requests that the replica has
-    std::map<std::uint64_t, std::string> ops;             // those requests' operations, for the log
+    /// the requests that the replica has not answered yet.
+    boost::unordered_flat_set<std::uint64_t> unanswered;
+    std::map<std::uint64_t, std::string> ops;  // the operation of each such request, for the log
   };
 
   // node.cc: input, turns, and what the core asks for.
@@ -235,15 +242,16 @@ class Node final : private host::HostDriver, private storage::DiskDriver {
   const Scenario& scenario_;
   const NodeId self_;
   Random random_;
-  Connections* connections_ = nullptr;  // null: each message goes straight to its node
+  Connections* connections_ = nullptr;  // if null, each message goes straight to its node
 
   Disk disk_;
   MountedDisk mounted_{disk_};
   DiskSpace space_{scenario_.disk, world_.peaks, disk_, mounted_};
-  std::optional<Disk> older_disk_;  // at the last start; only if a fault will bring it back
+  /// A copy of the disk at the last start. It is kept only if a fault will bring it back.
+  std::optional<Disk> older_disk_;
   RecordLedger ledger_;
   std::vector<Armed> armed_;
-  std::vector<std::uint32_t> held_down_by_;  // faults
+  std::vector<std::uint32_t> held_down_by_;  // the faults that keep the node down
   std::uint64_t boot_ = 0;
   std::uint32_t pauses_ = 0;
   std::uint32_t busy_faults_ = 0;
@@ -253,16 +261,17 @@ class Node final : private host::HostDriver, private storage::DiskDriver {
   Share clock_rate_ = percent(100);
   Instant clock_anchor_{};  // when this node's clock showed local_anchor_
   Instant local_anchor_{};
-  bool was_filled_ = false;      // by a fault, so it may have dropped its spare copy
-  bool lost_only_copy_ = false;  // a snapshot has rotted after that
+  /// A fault has filled the disk, so the node may have dropped its spare copy.
+  bool was_filled_ = false;
+  bool lost_only_copy_ = false;  // a snapshot without a spare copy has rotted
   bool refused_ = false;
-  bool awaits_disk_ = false;  // its start failed, because the disk is full or read-only
-  bool disk_waited_ = false;  // it has told others that it waits to become a member
+  bool awaits_disk_ = false;  // the node's start failed, because the disk is full or read-only
+  bool disk_waited_ = false;  // the node has told its peers that its disk waits to become a member
   std::uint64_t hung_up_requests_ = 0;
   std::optional<Bytes> damaged_value_;
-  std::optional<Command> dependent_write_;  // on that value
-  bool was_damaged_ = false;                // in any process on this disk
-  bool was_marked_ = false;                 // as damaged, on this disk
+  std::optional<Command> dependent_write_;  // the write whose result depends on damaged_value_
+  bool was_damaged_ = false;                // some process on this disk has held the damaged value
+  bool was_marked_ = false;                 // this disk has been marked as damaged
   std::unique_ptr<Process> process_;
 };
 

@@ -1,4 +1,4 @@
-// What bursts of reads and damaged memory do to a node: see ailments.h.
+// The effects of read bursts and of damaged memory on a node: see ailments.h.
 #include <utility>
 
 #include "common/kv/items/budget.h"
@@ -38,7 +38,7 @@ bool Node::begin_burst(std::uint32_t reads) {
   return true;
 }
 
-/// The reads of this turn take their time in the next one, which is long for that.
+/// Charges virtual time for the reads of this turn, by making the next turn last that long.
 void Node::charge_reads() {
   const Store* const its = scenario_.host.read_kib > Duration{} ? store() : nullptr;
   if (its == nullptr) {
@@ -56,8 +56,9 @@ void Node::charge_reads() {
   }
 }
 
-/// The sound replicas execute the write, and this one finds a conflict. From then on, it gives
-/// other revisions to all keys. Below feature level 3, no majority would judge it.
+/// Flips a bit of the value, and sends a compare-and-set that expects the old value. The sound
+/// replicas execute that write, and this replica finds a conflict. From then on, it gives all keys
+/// other revisions. The fault is skipped below feature level 3, where no majority would judge it.
 bool Node::damage() {
   const ByteView value = ailing_value().value_or("");
   if (value.empty() || process_->core->feature_level() < third_feature_level) {
@@ -100,8 +101,8 @@ bool Node::may_spread_damage() const {
 }
 
 /// A damaged process may tell its guests anything, and their scripts would copy that to the other
-/// replicas. So they get neither its replies nor its changes. The scenario's own clients use no
-/// revisions, so their answers must still be right.
+/// replicas. So the guests get neither its replies nor its changes. The scenario's own clients use
+/// no revisions, so their answers must still be right.
 bool Node::hides_from_guests() const {
   return process_->was_damaged || is_damaged();
 }

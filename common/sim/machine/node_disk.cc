@@ -1,5 +1,5 @@
-// The disk of a node in virtual time: it takes the steps of the journal and of snapshots as events,
-// and cuts the power during them.
+// Drives a node's disk in virtual time. Each step of the journal and of a snapshot is an event, and
+// the power may fail during a step.
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -14,7 +14,7 @@ using storage::DiskJob;
 using storage::DiskStep;
 
 constexpr Duration disk_retry = std::chrono::milliseconds{20};
-/// What a step of DiskJob::segments takes besides its syncs, if those are timed.
+/// The time that a step of DiskJob::segments takes in addition to its syncs, if those are timed.
 constexpr Span segment_step{std::chrono::microseconds{20}, std::chrono::milliseconds{2}};
 constexpr std::array<EventKind, storage::disk_jobs> event_of_job{
     EventKind::sync_done, EventKind::segment, EventKind::snapshot};
@@ -68,7 +68,8 @@ void Node::watch_files() {
   }
 }
 
-/// A batch is written as soon as the turn has ended. The other steps take a drawn time.
+/// A batch of records is written as soon as the turn has ended. The other jobs' steps come after a
+/// random time.
 void Node::wake(DiskJob job) {
   if (job == DiskJob::records) {
     process_->records_wait = true;
@@ -105,7 +106,7 @@ void Node::plan_after(DiskJob job, DiskStep step) {
   }
 }
 
-/// The reason may be gone. If not, the event notices it.
+/// Schedules the held jobs again. If a job must still wait, take_step() holds it again.
 void Node::continue_held_jobs() {
   for (const DiskJob job : {DiskJob::records, DiskJob::segments, DiskJob::snapshot}) {
     if (up() && state_of(job) == JobState::held) {
@@ -123,11 +124,13 @@ Duration Node::draw_sync() {
   return random_.between(scenario_.disk.sync.low, scenario_.disk.sync.high) * disk_factor_;
 }
 
-/// Each job has a thread of its own in a server, so it waits only for its own syncs.
+/// Runs one step of a job, and counts the syncs that the job must then wait for. In a server each
+/// job has its own thread, so it waits only for its own syncs.
 template <typename Step>
 DiskStep Node::run_step(DiskJob job, Step step) {
   const auto count_syncs = [&] {
-    // A snapshot stands for one that is `scale` times as long. The disk sees the syncs of one part.
+    // A simulated snapshot stands for a real one that is scale_of() times as long. The disk counts
+    // the syncs of only one such part, so add those of the other parts.
     const std::uint64_t other_parts = job == DiskJob::snapshot ? scale_of(scenario_.disk) - 1 : 0;
     return mounted_.syncs() +
            other_parts * mounted_.written_bytes() / process_->snapshot_writer->sync_bytes();
@@ -137,14 +140,16 @@ DiskStep Node::run_step(DiskJob job, Step step) {
   if (scenario_.disk.timed_syncs == TimedSyncs::all) {
     owed_syncs(job) += count_syncs() - before;
   }
-  if (owed_syncs(job) > 0 && job != DiskJob::records) {  // those come before the batch's own sync
+  // The job for records needs no extra step: it waits for these syncs before the batch's own sync.
+  if (owed_syncs(job) > 0 && job != DiskJob::records) {
     plan_step(job, Duration{1});
   }
   return result;
 }
 
 void Node::take_step(DiskJob job) {
-  // No thread takes a turn in the middle of a step, and the thread for segments takes none at all.
+  // A long turn holds a job only if the job's thread could have taken that turn. No thread takes a
+  // turn in the middle of a step, and the thread for segments never takes one.
   const bool works_on = owed_syncs(job) > 0 ||
                         (job == DiskJob::segments && scenario_.disk.timed_syncs == TimedSyncs::all);
   const bool awaits_turn = process_->long_turn_at && !works_on;
@@ -180,7 +185,8 @@ void Node::write_records() {
   }
   const bool has_records = journal.durable_records() < journal.next_record();
   if (has_records && is_armed(CrashPoint::after_write)) {
-    plan_power_loss(CrashPoint::after_write, 1, 14);  // the changes for a new, longer segment
+    // up to 14 changes, which are enough to create a new, longer segment.
+    plan_power_loss(CrashPoint::after_write, 1, 14);
     journal.write();
     journal.prepare_segments();
     note_writes();
@@ -238,7 +244,8 @@ void Node::write_snapshot() {
   if (!writer.finishes_next()) {
     return plan_after(DiskJob::snapshot, run_step(DiskJob::snapshot, write));
   }
-  // It writes, cuts a reserved file, syncs, renames, and syncs the folder. The earlier point wins.
+  // The last step writes, cuts a reserved file to its length, syncs, renames, and syncs the folder.
+  // If both crash points are armed, the earlier one wins.
   const std::uint64_t until_renamed = snapshot_rule_of(scenario_.disk) ? 4 : 3;
   plan_power_loss(CrashPoint::after_rename, until_renamed, until_renamed);
   plan_power_loss(CrashPoint::before_rename, 0, until_renamed - 1);

@@ -18,7 +18,8 @@ using std::chrono::milliseconds;
 
 constexpr std::int64_t million = 1'000'000;
 constexpr const char* data_directory = "data";
-/// Each chunk is pulled when the one before is written, so that a snapshot stays open for long.
+/// The next chunk is fetched only when the previous one is written, so a snapshot stays open for
+/// long.
 constexpr std::size_t pieces_waiting_max = 1;
 
 bool is_snapshot_file(const std::string& file) {
@@ -38,7 +39,8 @@ bool may_be_rolled_back(const Scenario& scenario, NodeId node) {
   });
 }
 
-/// In other runs, watching the syncs would only add empty turns.
+/// Whether the host should watch the time of its syncs. If no sync can be slow, that would only add
+/// empty turns.
 bool may_have_slow_syncs(const Scenario& scenario) {
   const auto is_slow = [&](std::uint32_t factor) {
     return scenario.disk.sync.high * factor > host::SlowDisks::fast_sync_max;
@@ -49,7 +51,8 @@ bool may_have_slow_syncs(const Scenario& scenario) {
          });
 }
 
-/// The host learns of each sync for a new segment only when that sync's time has passed.
+/// A journal that reports each sync of a new segment to the host only when the sync's virtual time
+/// has passed.
 class TimedJournal final : public storage::Journal {
  public:
   TimedJournal(storage::JournalFiles files, Limits limits, storage::DiskDriver& driver,
@@ -174,8 +177,8 @@ Result<host::HostCore::Recovery> Node::recover() {
 }
 
 host::HostCore::Options Node::core_options() {
-  // Not the size on the disk: most of that is padding here. And a large snapshot is only worthwhile
-  // after many changes.
+  // Count the bytes of the records, because most of the size on the disk is padding here. A large
+  // snapshot is only worthwhile after at least as many bytes of changes.
   const std::function<bool(const host::JournalGrowth&)> is_due =
       [after = std::uint64_t{scenario_.disk.snapshot_after}](const host::JournalGrowth& growth) {
         return after > 0 && growth.record_bytes + growth.batches * wire::journal_block_bytes >=
@@ -245,7 +248,8 @@ bool Node::is_armed(CrashPoint point) const {
   return std::ranges::find(armed_, point, &Armed::point) != armed_.end();
 }
 
-/// Whether the process has died, here or before. finish_event() must follow.
+/// Lets the process die if a crash is armed for `point`. Returns whether it has died, here or
+/// earlier. The caller must then call finish_event().
 bool Node::dies_at(CrashPoint point) {
   const auto armed = std::ranges::find(armed_, point, &Armed::point);
   if (armed != armed_.end() && !process_->struck) {
@@ -255,8 +259,9 @@ bool Node::dies_at(CrashPoint point) {
   return process_->struck.has_value();
 }
 
-/// If a crash is armed for `point`, the power fails during the next step: after a drawn number of
-/// changes to the disk, or at its end. dies_at() must follow the step.
+/// If a crash is armed for `point`, makes the power fail during the next step: after a random
+/// number of changes to the disk, or at the step's end. The caller must call dies_at() after the
+/// step.
 void Node::plan_power_loss(CrashPoint point, std::uint64_t changes_least,
                            std::uint64_t changes_max) {
   if (is_armed(point)) {
@@ -271,7 +276,8 @@ void Node::crash(const Armed& armed) {
     note_event(Level::warn, "crash", "point", name_of(armed.point));
     end_process();
     disk_.crash(random_);
-    const bool is_planned = armed.fault < scenario_.faults.size();  // or else the operator's
+    // otherwise the operator has stopped the node.
+    const bool is_planned = armed.fault < scenario_.faults.size();
     for (std::uint32_t peer = 1; is_planned && peer <= scenario_.nodes; ++peer) {
       if (peer != self_.value) {
         world_.refuse_redial({{peer}, self_}, scenario_.faults[armed.fault].refusals);
@@ -295,9 +301,10 @@ void Node::crash(const Armed& armed) {
   }
 }
 
-/// Only the servers' rule may let the spare copy go, and only where space can run short. Damage to
-/// the newest snapshot then loses the disk, as damage to the journal does. A restored directory
-/// begins without a spare copy.
+/// Flips a bit on the disk, and notes whether that hit a snapshot without a spare copy. Such damage
+/// loses the disk, as damage to the journal does. The spare copy may be missing in only two cases:
+/// the servers' snapshot rule has dropped it because space can run short, or the directory was
+/// restored.
 void Node::rot_disk() {
   const DiskSpec& spec = scenario_.disk;
   const bool may_lack_spare =
@@ -307,7 +314,8 @@ void Node::rot_disk() {
   note_event(Level::warn, "disk_rot", "file", file);
 }
 
-/// Its destructors change nothing on the disk, so an unfinished snapshot stays.
+/// Destroys the process without power, so that its destructors change nothing on the disk. An
+/// unfinished snapshot therefore stays.
 void Node::end_process() {
   mounted_.lose_power_after(0);
   process_.reset();

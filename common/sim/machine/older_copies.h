@@ -1,5 +1,5 @@
 // Checks rule 5 of common/replica/members/disk_identity.h. A replica that has met a disk never
-// accepts an older copy of it, and a disk that lost nothing is never taken for a copy.
+// accepts an older copy of it, and a disk that lost nothing is never mistaken for a copy.
 #pragma once
 
 #include <cstdint>
@@ -17,13 +17,14 @@ namespace kv::sim {
 
 class OlderCopies {
  public:
-  /// A process of `node` begins. What the last one knew may not have reached its disk.
+  /// Call it when a process of `node` begins. The previous process's knowledge is forgotten,
+  /// because it may not have reached the disk.
   void restart(NodeId node) {
     own_.erase(node);
     known_.erase(node);
   }
 
-  /// The node's disk is replaced by one that lacks its last start.
+  /// Call it when the node's disk is replaced by one that lacks the node's last start.
   void lose_disk(NodeId node) {
     damaged_.insert(node);
     if (const auto own = own_.find(node); own != own_.end()) {
@@ -31,13 +32,13 @@ class OlderCopies {
     }
   }
 
-  /// After a step of `node`, which runs as `own`. `start_of(other)` is the last start of another
-  /// node that it knows.
+  /// Call it after each step of `node`, whose current start is `own`. `start_of(other)` must return
+  /// the last start of `other` that `node` knows.
   template <typename StartOf>
   std::optional<Violation> check(NodeId node, const DiskStart& own, const StartOf& start_of) {
     const DiskStart before = std::exchange(own_[node], own);
     if (before.id != own.id) {
-      known_.erase(node);  // its role has restarted
+      known_.erase(node);  // the node's role has restarted
     } else if (before.disk != own.disk && !damaged_.contains(node)) {
       return Violation{.invariant = "an_intact_disk_is_no_older_copy",
                        .detail = "node " + std::to_string(node.value)};
@@ -60,7 +61,8 @@ class OlderCopies {
 
  private:
   std::map<NodeId, DiskStart> own_;
-  std::map<NodeId, std::map<NodeId, DiskStart>> known_;  // by each node, of the damaged ones
+  /// For each node, the last start that it knows of each damaged node.
+  std::map<NodeId, std::map<NodeId, DiskStart>> known_;
   std::set<NodeId> damaged_;
   std::set<std::uint64_t> lost_;  // the IDs of starts that their nodes' disks no longer have
 };

@@ -17,21 +17,24 @@ class RecordLedger {
   /// The journal says that all records below this number are durable.
   void see_synced(std::uint64_t records) { synced_ = records; }
 
-  /// A recovery begins, passes on records, and has succeeded: its first record had number `from`.
-  /// The error is one that the journal did not notice.
+  /// Call these three when a recovery begins, for each record that it finds, and when it has
+  /// succeeded. `from` is the number of its first record. end_recovery() returns an error if
+  /// records were lost or changed without the journal noticing it.
   void begin_recovery() { recovered_.clear(); }
   void see_recovered(ByteView record);
   Result<> end_recovery(std::uint64_t from);
 
-  /// The disk was lost, so nothing is expected of it. What the next recovery finds, perhaps on an
-  /// older copy, becomes the truth.
+  /// Call it when the disk was lost. The ledger then accepts whatever the next recovery finds,
+  /// perhaps on an older copy.
   void forget();
 
  private:
-  std::vector<std::optional<std::uint64_t>> checksums_;  // of all records; unknown after forget()
-  std::vector<std::uint64_t> recovered_;                 // checksums too
+  /// The checksum of each record. After forget(), those of earlier records are unknown.
+  std::vector<std::optional<std::uint64_t>> checksums_;
+  /// The checksums of the records that this recovery has found.
+  std::vector<std::uint64_t> recovered_;
   std::uint64_t synced_ = 0;
-  bool believes_ = false;  // what the next recovery finds is taken as the truth
+  bool believes_ = false;  // the ledger accepts whatever the next recovery finds
 };
 
 }  // namespace kv::sim

@@ -10,8 +10,8 @@
 namespace kv::sim {
 namespace {
 
-/// The record at which the first segment after the file `after` begins. It is the highest number if
-/// there is none, or its header can't be read.
+/// Returns the number of the first record in the first segment after the file `after`. Returns
+/// UINT64_MAX if there is no such segment, or if its header can't be read.
 std::uint64_t first_record_in(const Disk& disk, const std::string& directory,
                               const std::string& after = {}) {
   const auto segments = disk.names(directory + '/' + std::string{storage::segment_prefix});

@@ -1,4 +1,4 @@
-// Tells from a node's files alone whether they have a spare copy of the newest snapshot.
+// Finds out from a node's files alone whether the node has a spare copy of its newest snapshot.
 #pragma once
 
 #include <string>
@@ -7,8 +7,8 @@
 
 namespace kv::sim {
 
-/// True if `file` is a snapshot that no other files replace: the journal reaches back neither to
-/// another snapshot, nor to record 0.
+/// True if `file` is a snapshot that the other files can't replace: the journal reaches back
+/// neither to another snapshot nor to record 0.
 bool is_only_copy(const Disk& disk, const std::string& directory, const std::string& file);
 
 /// True if `file` is a segment whose records the newest snapshot covers.

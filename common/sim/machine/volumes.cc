@@ -21,7 +21,8 @@ constexpr std::uint32_t scaled(std::uint64_t bytes) {
   return static_cast<std::uint32_t>(bytes / volumes_scale);
 }
 
-/// Narrow links, and the demand that every request succeeds, are drawn for a light load.
+/// Whether the scenario must keep its light load: it has narrow links, or requires that every
+/// request succeeds.
 bool needs_its_load(const Scenario& scenario) {
   return scenario.expect.successes_after ||
          std::ranges::any_of(scenario.faults, [](const Fault& fault) {
@@ -29,8 +30,9 @@ bool needs_its_load(const Scenario& scenario) {
          });
 }
 
-/// The first batch of a segment takes four syncs. A request may wait for several such batches, so
-/// it can time out on very slow disks (docs/operations/ailing.md).
+/// Whether the scenario can still meet its expectations if the syncs of segments take time. The
+/// first batch of a segment takes four syncs. A request may wait for several such batches, so it
+/// can time out on very slow disks (docs/operations/ailing.md).
 bool has_time_for_segments(const Scenario& scenario) {
   constexpr int syncs_of_a_request_max = 16;
   const auto is_too_slow = [&](const Fault& fault) {
@@ -56,7 +58,8 @@ class VolumeDraws {
     if (load == VolumeLoad::kept || needs_its_load(scenario_)) {
       return;
     }
-    // A restore needs sound disks, and a leader with a full disk gives way.
+    // No disk may fill up during a restore, which needs sound disks. The same holds if the leader
+    // must stay, because a leader with a full disk steps down.
     const bool may_fill = !protocol_.restores && !scenario_.expect.same_leader_after;
     const bool grows = may_fill && random_.chance(0.25);
     if (grows) {
@@ -83,7 +86,8 @@ class VolumeDraws {
     }
   }
 
-  /// The data outweighs the fixed part of the planned size, and is overwritten about ten times.
+  /// Draws a store that is larger than the fixed part of the planned size, and that is overwritten
+  /// about ten times.
   void draw_large_store() {
     Load& load = scenario_.load;
     load.value_bytes = number(scaled(value_bytes_max) / 2, scaled(value_bytes_max));
@@ -113,8 +117,9 @@ class VolumeDraws {
     load.think = {{}, random_.between({}, is_large ? pace / 2 : 2 * pace)};
   }
 
-  /// All steps begin at once, and the smallest ends first. So the volume only grows, whichever
-  /// steps a shrunk scenario keeps.
+  /// Lets the volume begin small and grow in steps. All these faults begin at once, and the one
+  /// with the smallest size ends first. So the volume only grows, whichever faults a shrunk
+  /// scenario keeps.
   void enlarge_in_steps() {
     const bool on_all_nodes = random_.chance(0.6);
     const std::uint32_t victim = number(1, scenario_.nodes);
@@ -150,10 +155,10 @@ class VolumeDraws {
     draw_large_store();
     Load& load = scenario_.load;
     // A follower forwards one such value at a time, so more clients would time out on any volume.
-    // Without a leader, they would lose conflicts.
+    // Without a leader, several clients would lose conflicts.
     load.clients = protocol_.elects_leader ? number(2, 4) : 1;
     load.think = {{}, 2 * begins * load.clients / (4 * load.keys)};
-    load.operations += 4 * load.keys;  // these fill the store before
+    load.operations += 4 * load.keys;  // these operations fill the store before the disks slow down
     load.timeout = load.patience = scenario_.host.timeout + seconds{1};
     load.after = 5;
     add({.at = begins, .lasts = seconds{60}, .factor = number(20, 100)}, true, 0);
@@ -170,7 +175,7 @@ std::optional<host::SnapshotRule> snapshot_rule_of(const DiskSpec& disk) {
   if (disk.snapshot_least == 0) {
     return std::nullopt;
   }
-  // So little work that some of the clients' plain writes reach it first.
+  // work_least is so low that some of the clients' plain writes reach it before the limit of bytes.
   return host::SnapshotRule{.journal_bytes_least = disk.snapshot_least,
                             .work_least = disk.snapshot_least / 32,
                             .idle_after = volumes_rest / 3};

@@ -1,9 +1,9 @@
-// Runs on volumes of limited size, with the servers' snapshot rule, scaled down.
+// Draws runs on volumes of limited size, with the servers' snapshot rule, scaled down.
 //
-// The store grows, churns and shrinks on a volume that the manual's formula calls large enough.
-// For a while it may be too small, or a neighbour's file may crowd it.
-// After the clients have ended, the nodes rest. Then each must have space, and must have given back
-// what the manual promises.
+// The store grows, is overwritten and shrinks, on a volume that is large enough by the manual's
+// formula. For a while the volume may be too small, or a neighbour's file may take its space. After
+// the clients have ended, the nodes rest. Then each node must have free space, and must have
+// released as much space as the manual promises.
 #pragma once
 
 #include <chrono>
@@ -16,25 +16,26 @@
 
 namespace kv::sim {
 
-/// How long the nodes rest. A server has 30 s for it.
+/// The time that the nodes rest before their volumes are checked. A real server gets 30 s.
 inline constexpr Duration volumes_rest = std::chrono::seconds{3};
 
 /// Returns nothing if the nodes take snapshots at a fixed interval.
 std::optional<host::SnapshotRule> snapshot_rule_of(const DiskSpec& disk);
 
-/// How many bytes of a server one simulated byte stands for; 1 without the servers' rule.
+/// Returns how many bytes of a real server one simulated byte stands for. The result is 1 without
+/// the servers' snapshot rule.
 std::size_t scale_of(const DiskSpec& disk);
 
-/// Gives a drawn scenario the servers' rule and sizes, scaled down, and lets each sync take its
-/// time, unless its demands rule that out. Its load, faults and demands stay, and its disks get no
-/// limit.
+/// Gives a drawn scenario the servers' snapshot rule and sizes, scaled down. Every sync then takes
+/// time, unless the scenario's expectations rule that out. The load, faults and expectations stay,
+/// and the disks get no size limit.
 Scenario with_snapshot_rule(Scenario scenario);
 
-/// How much of a scenario on_volumes() may draw anew.
+/// Says how much of a scenario on_volumes() may replace.
 enum class VolumeLoad : std::uint8_t {
-  alone,   // as `shared`, but some seeds replace all faults by slow syncs
+  alone,   // like `shared`, but some seeds replace all faults by slow syncs
   shared,  // the plain clients get a heavy load, and further faults take space away
-  kept,    // the load, the faults and the demands stay
+  kept,    // the load, the faults and the expectations stay
 };
 
 /// Like with_snapshot_rule(), but on volumes or under quotas of the planned size.

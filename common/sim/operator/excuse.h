@@ -1,4 +1,4 @@
-// The closed list of events after which a cluster need not recover. It is the one of
+// The complete list of events after which a cluster need not recover. It is the same list as in
 // docs/operations/recovery.md.
 #pragma once
 

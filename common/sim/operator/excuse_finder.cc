@@ -82,8 +82,9 @@ void ExcuseFinder::replace_directory(NodeId node) {
   }
 }
 
-/// Other founders refuse a second disk, while enough of them have met the first and have their own.
-/// Otherwise only a member that reaches the node in time stops it.
+/// Notes which replaced founders may found a second cluster. The other founders refuse a node's
+/// second disk, as long as enough of them have met its first disk and still have their own.
+/// Otherwise the node is stopped only by a member that reaches it in time.
 void ExcuseFinder::start_as_founder(NodeId node, bool is_reached) {
   const std::size_t refused_up_to = founders_ == 1 || cluster_ == 0 ? 0 : majority(founders_ - 1);
   if (!is_reached && replaced_founders_.size() > refused_up_to) {
@@ -120,8 +121,9 @@ void ExcuseFinder::look_for_removal(const DisksOfCluster& before, const DisksOfC
   }
 }
 
-/// Members that were down at a forced change run again. If they are several, and half of their
-/// list, they grant each other's leases. They can't tell the rest from members that are down.
+/// Excuses the run if members that were down during a forced change run again, are at least two,
+/// and make up half of their old list. They then grant each other's leases, because to them the
+/// other members merely seem to be down.
 void ExcuseFinder::look_for_return() {
   const auto have_returned = [this](const DisksOfCluster& list, const DisksOfCluster& forced) {
     const auto is_unaware = [&](const DiskOfMember& member) {
@@ -141,8 +143,9 @@ void ExcuseFinder::look_for_return() {
   }
 }
 
-/// An empty disk is silent, so a majority of them only stops the cluster. But older copies can
-/// outvote the rest. And where one disk is enough, a former member can take over from lost ones.
+/// Excuses the run if lost disks can cause wrong answers. An empty disk does not vote, so a
+/// majority of empty disks only stops the cluster. But older copies can outvote the other disks.
+/// And in a protocol where one disk is enough, a former member can take over from lost members.
 void ExcuseFinder::look_for_lost_data(const Seen& seen) {
   if (seen.standing != DiskStanding::member) {
     return;
@@ -165,7 +168,8 @@ void ExcuseFinder::look_for_lost_data(const Seen& seen) {
   }
 }
 
-/// An older copy brings back an outdated list. That needs a quorum that knows no later one.
+/// Whether an older copy can bring this outdated list back into force. That needs a quorum of the
+/// list's members that knows no later list.
 bool ExcuseFinder::may_be_revived(const DisksOfCluster& list) const {
   const auto knows_no_later = [&](const DiskOfMember& member) {
     const Seen* const holder = holder_of(member);
@@ -181,7 +185,7 @@ std::size_t ExcuseFinder::disks_needed(const DisksOfCluster& list) const {
   return protocol_.needs_majority() ? majority(list.members.size()) : 1;
 }
 
-/// Null if the member's node is on another disk.
+/// Returns the node that runs on the member's disk, or null if the member's node has another disk.
 const ExcuseFinder::Seen* ExcuseFinder::holder_of(const DiskOfMember& member) const {
   const auto seen = seen_.find(member.node);
   const bool holds = seen != seen_.end() && (member.disk == 0 || member.disk == seen->second.disk);
@@ -192,8 +196,9 @@ bool ExcuseFinder::is_lost(const DiskOfMember& member) const {
   return member.disk == 0 ? lost_founders_.contains(member.node) : lost_.contains(member.disk);
 }
 
-/// A founder's disk becomes a member's through the other founders. After a loss among them, it
-/// counts only if that has happened.
+/// Whether losses have left this list too few disks. A founder's disk becomes a member's disk only
+/// with the help of the other founders. So after a loss, it counts only if it has already become
+/// one.
 bool ExcuseFinder::lacks_disks(const DisksOfCluster& list) const {
   std::size_t left = 0;
   std::size_t members_left = 0;
@@ -210,7 +215,8 @@ bool ExcuseFinder::lacks_disks(const DisksOfCluster& list) const {
   return has_loss && (left < disks_needed(list) || members_left == 0);
 }
 
-/// Older lists are needless, because a disk that is left knows their successor.
+/// Returns the version of the oldest list that still matters. Older lists don't, because a
+/// remaining disk knows their successor.
 std::uint64_t ExcuseFinder::oldest_version_in_use() const {
   std::uint64_t version = 0;
   for (const auto& [node, seen] : seen_) {
@@ -237,7 +243,8 @@ std::vector<DisksOfCluster> ExcuseFinder::lists_in_use() const {
 bool ExcuseFinder::lacks_disks() const {
   std::vector<DisksOfCluster> lists = lists_in_use();
   if (!protocol_.needs_majority() && newest_.version != 0) {
-    lists.push_back(newest_);  // only a lost disk may know it, and the others may be former members
+    // Perhaps only a lost disk knows the newest list, and all remaining disks are former members.
+    lists.push_back(newest_);
   }
   return lists.empty()
              ? !lost_.empty()

@@ -1,7 +1,7 @@
 // Watches an operated run for the events of excuse.h. It sees everything, and changes nothing.
 //
-// Only faults lose disks. If the operator empties a directory after the cluster has let it go, and
-// the cluster then needs it, that is no excuse.
+// Only faults count as losing a disk. If the operator empties a directory after the cluster has
+// removed it, and the cluster then still needs that directory, the run has no excuse.
 #pragma once
 
 #include <cstdint>
@@ -19,27 +19,28 @@ class ExcuseFinder {
   ExcuseFinder(const OperatedProtocol& protocol, std::uint32_t founders)
       : protocol_(protocol), founders_(founders) {}
 
-  /// After a step of that node, which has members. Null: it is down.
+  /// Call it after each step of that node. `replica` must implement Members, or be null if the node
+  /// is down.
   void see(NodeId node, const Replica* replica);
   /// A fault has emptied, damaged or rolled back the node's disk, or its machine is dead.
   void lose_disk(NodeId node, bool is_rolled_back);
-  /// The operator empties the node's directory. That is a loss only if no list in use has the disk:
-  /// its last words may still be on their way, and get it added.
+  /// The operator empties the node's directory. The disk counts as lost only if no member list in
+  /// use has it. Such a disk's last messages may still be in flight, and get it added to a list.
   void give_up_disk(NodeId node);
   /// The node's directory is replaced, by a fault or by the operator.
   void replace_directory(NodeId node);
-  /// The node starts with a founder's flags. `is_reached`: see Protocol::will_be_reached().
+  /// The node starts with a founder's flags. For `is_reached`, see Protocol::will_be_reached().
   void start_as_founder(NodeId node, bool is_reached);
   /// The operator has used --force, or a clock is too wrong for a lease.
   void void_leases() { leases_are_void_ = true; }
 
-  /// The ID of the node's directory; 0: none yet.
+  /// Returns the disk ID of the node's directory, or 0 if it has none yet.
   std::uint64_t disk_of(NodeId node) const {
     return seen_.contains(node) ? seen_.at(node).disk : 0;
   }
-  /// An event after which answers may be wrong, so that the run proves nothing more.
+  /// Returns the event, if any, after which answers may be wrong. The run then proves nothing more.
   Excuse for_wrong_answers() const { return for_wrong_answers_; }
-  /// Whether too few disks are left for any operator to continue.
+  /// Whether so few disks are left that no operator could repair the cluster.
   bool lacks_disks() const;
 
  private:
@@ -49,9 +50,9 @@ class ExcuseFinder {
     std::uint64_t disk = 0;
     DiskStanding standing = DiskStanding::founding;
     std::vector<DisksOfCluster> lists;
-    std::uint64_t oldest = 0;  // the version before which it needs no list
+    std::uint64_t oldest = 0;  // the replica needs no member list with a lower version
     bool may_found_again = false;
-    bool has_waited = false;  // so it founds nothing
+    bool has_waited = false;  // the disk has waited to become a member, so it founds no cluster
   };
 
   void look_for_founding(const Seen& seen, std::uint64_t cluster);
@@ -67,14 +68,14 @@ class ExcuseFinder {
   std::vector<DisksOfCluster> lists_in_use() const;
 
   const OperatedProtocol& protocol_;
-  const std::uint32_t founders_;  // nodes 1 to this one
+  const std::uint32_t founders_;  // the founders are nodes 1 to this number
   std::map<NodeId, Seen> seen_;
   std::set<std::uint64_t> lost_;
   std::set<std::uint64_t> rolled_back_;
-  std::set<NodeId> lost_founders_;      // a fault took one of their disks
-  std::set<NodeId> replaced_founders_;  // no longer on their first directory
-  DisksOfCluster newest_;               // of the lists that a member had in force
-  std::vector<DisksOfCluster> forced_;  // lists that kept no majority of the one before
+  std::set<NodeId> lost_founders_;      // founders that have lost a disk through a fault
+  std::set<NodeId> replaced_founders_;  // founders that no longer run on their first directory
+  DisksOfCluster newest_;               // the newest list that has been in force at a member
+  std::vector<DisksOfCluster> forced_;  // lists that kept no majority of the previous list
   std::uint64_t cluster_ = 0;
   bool leases_are_void_ = false;
   Excuse for_wrong_answers_ = Excuse::none;

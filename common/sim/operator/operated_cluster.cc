@@ -109,7 +109,8 @@ void OperatedCluster::look() {
   world_.after(pause, {.kind = EventKind::operate});
 }
 
-/// As docs/operations/ailing.md says. The operator then replaces them like any lost disk.
+/// Empties each replica with damaged data, as docs/operations/ailing.md says. The operator then
+/// replaces it like any lost disk.
 void OperatedCluster::empty_damaged_replicas() {
   for (const auto& each : nodes_) {
     if (each->verdict() == DataVerdict::damaged) {
@@ -175,8 +176,9 @@ DisksOfCluster OperatedCluster::newest_list() const {
   return newest;
 }
 
-/// The replica that said ok must show the change, and no later list may have undone it before. An
-/// `add` may be ok for an emptied disk only if its last messages were still on their way.
+/// Checks a change that was answered with ok. The replica that answered must show the change, and
+/// no newer list may have undone it before it was asked. An `add` may succeed with an emptied disk
+/// only if that disk's last messages were still in flight.
 void OperatedCluster::check_done(const Change& change) {
   const auto* const replica = dynamic_cast<const Members*>(node(change.at).replica());
   if (replica == nullptr || moves_leadership(change.what.verb)) {
@@ -214,8 +216,9 @@ void OperatedCluster::note_excuse(Excuse excuse) {
               wire::LogFields{}.add("event", "excused").add("why", name_of(excuse)).text());
 }
 
-/// The manual says --join. A founder's old flags are a mistake, which is drawn more often where it
-/// must do no harm.
+/// Chooses the flags for a node's start. The manual prescribes --join for a new directory. Using a
+/// founder's old flags is a mistake, which is drawn more often in the cases where it must do no
+/// harm.
 OperatedProtocol::Flags OperatedCluster::flags_of(NodeId self, std::uint64_t seed) {
   Machine& starting = machine(self);
   const bool is_reached = std::exchange(starting.is_reached, false);
@@ -291,7 +294,8 @@ void OperatedCluster::start(NodeId id) {
 }
 
 void OperatedCluster::start_empty(NodeId id) {
-  static_cast<void>(protocol_.may_lose_disk(id));  // so that its invariants know
+  // tells the protocol's invariants about the loss.
+  static_cast<void>(protocol_.may_lose_disk(id));
   node(id).arm(stopped_by_operator, CrashPoint::now, DiskDamage::wiped);
   callbacks_.after_step(id);
   see_emptied(id);
@@ -332,10 +336,12 @@ void OperatedCluster::change(NodeId at, std::uint64_t number, const MemberChange
   }
 }
 
-/// A change takes milliseconds, so the scenario's faults rarely meet one.
+/// Crashes a node during this change of the members, at random. A change takes only milliseconds,
+/// so the scenario's own faults rarely strike during one.
 void OperatedCluster::strike_during_change(NodeId at, const MemberChange& change) {
   using std::chrono::microseconds;
-  // Where one disk is enough, the hardest loss is that of the only member that was to stay.
+  // If one disk is enough for a repair, the hardest case is losing the only member that was to
+  // stay.
   const auto voters =
       std::ranges::count(status(at).members, MemberStanding::voter, &Member::standing);
   const bool strikes_last =

@@ -1,5 +1,6 @@
-// Joins the Operator to a run: its console acts on the nodes, and their flags are those that it
-// would write. After the last fault, every member must answer in time, unless the run is excused.
+// Connects the Operator to a run. The operator's console acts on the simulated nodes, and the nodes
+// start with the flags that the operator would write. After the last fault, every member must
+// answer in time, unless the run is excused.
 #pragma once
 
 #include <cstdint>
@@ -15,21 +16,21 @@
 
 namespace kv::sim {
 
-/// For this last part of repair_time_max, no message is lost. Losses and small limits together can
-/// slow a cluster below the pace of its clients, and then all requests time out.
+/// No message is lost during this last part of repair_time_max. Losses and small limits together
+/// can make a cluster slower than its clients, and then all requests time out.
 inline constexpr Duration lossless_repair_time = repair_time_max / 2;
 
 class RestoreDrill;
 
 class OperatedCluster final : public OperatorDriver, private Console {
  public:
-  /// The first three must outlive it.
+  /// `world`, `protocol` and `nodes` must outlive this object.
   OperatedCluster(World& world, OperatedProtocol& protocol,
                   const std::vector<std::unique_ptr<Node>>& nodes, const OperatorHabits& habits,
                   Callbacks callbacks);
 
-  /// Takes over the stopped cluster that `drill` has left, which must outlive it. The habits must
-  /// have neither founders nor addresses.
+  /// Takes over the stopped cluster that `drill` has left. `drill` must outlive this object. The
+  /// operator's habits must have neither founders nor addresses.
   void take_over(RestoreDrill& drill);
 
   void handle(const Event& event) override;
@@ -45,21 +46,21 @@ class OperatedCluster final : public OperatorDriver, private Console {
  private:
   enum class Flags : std::uint8_t { undecided, founder, join, restored };
   struct Machine {
-    Flags flags = Flags::undecided;  // they belong to the directory
+    Flags flags = Flags::undecided;  // the flags belong to the node's current directory
     Flags flags_at_last_start = Flags::undecided;
     std::uint64_t first_seed = 0;
-    std::uint64_t emptied_disk = 0;  // the ID that its directory had before it was emptied
-    Instant emptied_until{};         // messages of that directory arrive until then
+    std::uint64_t emptied_disk = 0;  // the disk ID of the node's directory before it was emptied
+    Instant emptied_until{};         // messages from that directory may arrive until then
     bool is_reached = false;
     bool was_refused = false;
-    std::vector<std::uint32_t> deaths;  // the faults that keep it down for good
+    std::vector<std::uint32_t> deaths;  // the faults that keep the node down for good
   };
   struct Change {
     RequestId id;
     NodeId at;
     MemberChange what;
     Instant asked{};
-    DisksOfCluster newest;  // of the lists that were committed by then
+    DisksOfCluster newest;  // the newest member list that was committed when it was asked
   };
 
   NodeStatus status(NodeId id) const override;
@@ -93,10 +94,10 @@ class OperatedCluster final : public OperatorDriver, private Console {
   Operator operator_;
   RestoreDrill* drill_ = nullptr;
   std::unique_ptr<Connections> own_connections_;
-  Connections* connections_ = nullptr;  // its own, the drill's, or none
+  Connections* connections_ = nullptr;  // own_connections_, those of the drill, or null
   bool awaits_damage_ = habits_.awaits_damage;
-  const bool strikes_;      // changes of the members meet crashes, in this run
-  bool strike_loses_disk_;  // one of them loses the disk
+  const bool strikes_;      // in this run, nodes crash during changes of the members
+  bool strike_loses_disk_;  // one of these crashes is still to wipe its disk
   Change last_change_;
   Instant repair_until_ = never;
   Excuse excuse_ = Excuse::none;

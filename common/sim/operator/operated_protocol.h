@@ -14,30 +14,32 @@ namespace kv::sim {
 class OperatedProtocol : public Protocol {
  public:
   struct Flags {
-    std::vector<NodeId> nodes;  // the founders, or the nodes to ask if it joins
+    std::vector<NodeId> nodes;  // the founders, or for a joining node the peers to ask
     std::uint64_t seed = 0;
     FeatureLevel feature_level_max = newest_feature_level;
   };
   using FlagsOf = std::function<Flags(NodeId self, std::uint64_t seed)>;
 
-  /// Without `operated` there is no operator.
+  /// If `operated` is false, the run has no operator.
   explicit OperatedProtocol(bool operated) : operated_(operated), changes_members_(operated) {}
   bool operated() const { return operated_; }
-  /// Before the run: its operator is a RestoreDrill.
+  /// Makes a RestoreDrill the run's operator. Call it before the run.
   void operate_by_restores() { operated_ = restores_ = true; }
   bool restores() const { return restores_; }
   /// The RestoreDrill has ended, and the run continues on its cluster.
   void end_restores() { restores_ = false; }
-  /// Whether it was made for an operator who changes the members at will.
+  /// Whether the protocol was created for an operator who keeps changing the members.
   bool changes_members() const { return changes_members_; }
   void take_flags_from(FlagsOf flags_of) { flags_of_ = std::move(flags_of); }
 
-  // The rest tells whether a run is excused. The operator never sees it.
+  // The next three functions help to decide whether a run is excused. The operator never sees their
+  // results.
 
-  /// Each list of voters whose quorum this replica needs or may come to need, oldest first. Empty
-  /// if it can't tell. Changes only with Members::members_version().
+  /// Returns each list of voters whose quorum this replica needs or may come to need, oldest first.
+  /// The result is empty if the replica can't tell. It changes only when Members::members_version()
+  /// does.
   virtual std::vector<DisksOfCluster> voters_in_use(const Replica& replica) const = 0;
-  /// False: one disk has all data, and its member can force the others out.
+  /// Returns false if a single disk has all data, and its member can force the other members out.
   virtual bool needs_majority() const { return true; }
   /// Whether the replica would answer from its own copy, as long as it has a lease.
   virtual bool reads_alone(const Replica&) const { return false; }
@@ -46,7 +48,8 @@ class OperatedProtocol : public Protocol {
   /// Whether new processes may get limits so small that clients reach them.
   bool has_drawn_limits() const { return changes_members_ || restores_; }
 
-  /// For make(), with its arguments. Without an operator all nodes are founders, at every start.
+  /// Returns a node's flags. Call it from make(), with the same arguments. Without an operator, all
+  /// nodes are founders at every start.
   Flags flags_of(NodeId self, std::uint32_t nodes, std::uint64_t seed) const {
     if (operated_) {
       return flags_of_(self, seed);

@@ -12,16 +12,16 @@ namespace {
 
 using State = NodeStatus::State;
 
-/// After so many failed commands about a node, the operator tries another way.
+/// After this many failed commands for a node, the operator tries another way.
 constexpr std::uint32_t failures_max = 3;
 constexpr Duration command_timeout = std::chrono::seconds{1};
 constexpr Duration repair_command_timeout = std::chrono::seconds{2};
 
-/// After the last fault, a machine that is down for so long is dead.
+/// After the last fault, the operator considers a machine dead if it is down for this long.
 constexpr Duration dead_after = std::chrono::seconds{1};
 
-/// The low bits of a request's number say what it is: 0 for a change, or else the member that is
-/// tried, and whether by a write.
+/// The low bits of a request's number encode its purpose. They are 0 for a change of the members.
+/// For a test of a member, they hold the member's number, and a lowest bit that is set for a write.
 constexpr unsigned purpose_bits = 8;
 
 bool has_no_process(const NodeStatus& status) {
@@ -70,7 +70,7 @@ Duration Operator::look(Instant now) {
   return voters() < habits_.members_least ? soon : soon * 2;
 }
 
-// --- what it sees --------------------------------------------------------------------------------
+// --- what the operator sees ----------------------------------------------------------------------
 
 void Operator::survey() {
   for (const NodeId node : nodes_) {
@@ -95,7 +95,8 @@ bool Operator::may_lead(NodeId node) const {
   return seen.status.state == State::running && seen.status.leader == node && !seen.is_removed;
 }
 
-/// Mostly the same one as before. A node that may have been removed is the last choice.
+/// Chooses the node that gets the operator's commands, usually the same one as before. A node that
+/// may have been removed is the last choice. Returns false if there is none.
 bool Operator::choose_leader() {
   const auto is_doubtful = [this](NodeId node) {
     return known(node).unfinished == MemberVerb::remove;
@@ -119,7 +120,8 @@ bool Operator::choose_leader() {
   return true;
 }
 
-/// Nothing if the leader does not list the node, or only until it has left.
+/// Returns the node's member state at the leader, or nothing if the node is not listed or is
+/// leaving.
 std::optional<MemberStanding> Operator::standing_of(NodeId node) const {
   const std::vector<Member>& members = known(leader_).status.members;
   const auto member = std::ranges::find(members, node, &Member::node);
@@ -145,9 +147,10 @@ bool Operator::needs_repair(NodeId node) const {
   return seen.missing_since && (repairs_ || now_ - *seen.missing_since > habits_.missing_max);
 }
 
-// --- what it does --------------------------------------------------------------------------------
+// --- what the operator does ----------------------------------------------------------------------
 
-/// An `add` finishes an interrupted one, or replaces a lost disk. All else begins with `remove`.
+/// Takes one step to repair the node. An `add` finishes an interrupted `add`, or replaces a lost
+/// disk. Every other repair begins with `remove`.
 void Operator::repair(NodeId node) {
   Known& seen = known(node);
   const bool is_dead = repairs_ && seen.status.state == State::down &&
@@ -158,10 +161,10 @@ void Operator::repair(NodeId node) {
     return console_.start_empty(node);  // phase 3 may need to hear that the disk is gone
   }
   if (seen.status.state == State::refused && std::exchange(seen.is_refused_removal, false)) {
-    return console_.stop(node);  // phase 3 forces out only what has stopped
+    return console_.stop(node);  // phase 3 forces out only a node that has stopped
   }
   if (std::exchange(seen.is_blamed, false) && !has_no_process(seen.status)) {
-    return console_.stop(node);  // then it is missing, and is removed like others
+    return console_.stop(node);  // the node is then missing, and is removed like any other
   }
   const bool may_add = standing_of(node) && !seen.missing_since && !has_no_process(seen.status) &&
                        seen.failures % (3 * failures_max) < failures_max;
@@ -197,7 +200,8 @@ void Operator::change_at_will() {
   }
 }
 
-/// Every start of node 1 but its first has the new program.
+/// Restarts node 1 at the first call, and raises the feature level at later ones. Every start of
+/// node 1 except its first runs the new program.
 void Operator::upgrade() {
   if (std::exchange(has_installed_, true)) {
     return ask(MemberVerb::raise, nodes_.front());
@@ -208,7 +212,8 @@ void Operator::upgrade() {
   }
 }
 
-/// By a transfer, or as with SIGTERM. Another member often gets the signal at the same time.
+/// Moves the leadership by a transfer, or by a resignation as after SIGTERM. Often another member
+/// gets that signal at the same time.
 void Operator::move_leader() {
   const NodeId other = nodes_[random_.below(nodes_.size())];
   const bool is_follower =
@@ -225,7 +230,8 @@ void Operator::move_leader() {
   stopping_.push_back(leader_);
 }
 
-/// The leader has answered, or has taken too long.
+/// Restarts the nodes that were asked to resign, once the leader has answered or has taken too
+/// long.
 void Operator::restart_resigned() {
   for (const NodeId node : std::exchange(stopping_, {})) {
     console_.stop(node);
@@ -233,7 +239,8 @@ void Operator::restart_resigned() {
   }
 }
 
-/// A directory is emptied only after the cluster has said that it does without it.
+/// Adds the node. The operator empties a directory only after the cluster has confirmed its
+/// removal.
 void Operator::add(NodeId node) {
   Known& seen = known(node);
   if (!seen.is_removed && (seen.status.state != State::refused || seen.failures >= failures_max)) {
@@ -251,7 +258,7 @@ void Operator::add(NodeId node) {
 }
 
 void Operator::ask(MemberVerb verb, NodeId node) {
-  // In phase 3 no member changes its own place in the list.
+  // In phase 3 no member changes its own entry in the list, so another member gets the command.
   const auto other = std::ranges::find_if(nodes_, [&](NodeId each) {
     return each != node && may_lead(each) && standing_of(each) == MemberStanding::voter;
   });
@@ -282,7 +289,8 @@ void Operator::ask(MemberVerb verb, NodeId node) {
   console_.change(leader_, open_->number, change);
 }
 
-/// As `quintet ctl`: the nodes without a process. Nothing is --force.
+/// Returns the nodes without a process, as `quintet ctl` reports them. No list at all means
+/// --force.
 std::optional<std::vector<NodeId>> Operator::dead_for(NodeId removed) {
   if (std::exchange(known(removed).is_refused_removal, false) && habits_.forces && !repairs_) {
     return std::nullopt;
@@ -319,7 +327,8 @@ void Operator::try_members() {
   }
 }
 
-/// While faults strike, the unfinished change may still end by itself.
+/// Notes the node that a refusal names as blocking the change. That counts only during the repair,
+/// because while faults strike, the unfinished change may still end by itself.
 void Operator::see_blame(const std::string& why) {
   for (const NodeId node : nodes_) {
     known(node).is_blamed |= repairs_ && why.starts_with(node_text(node) + ' ') &&
@@ -338,7 +347,7 @@ void Operator::on_answer(std::uint64_t number, const Reply& reply) {
     return;
   }
   if (!open_ || open_->number != number) {
-    return;  // it has stopped waiting
+    return;  // the operator has stopped waiting for this answer
   }
   const Open ended = *open_;
   open_.reset();
@@ -357,7 +366,7 @@ void Operator::on_answer(std::uint64_t number, const Reply& reply) {
   seen.unfinished.reset();
   seen.failures = 0;
   seen.is_removed = removes;
-  if (removes && random_.chance(0.6)) {  // otherwise it forgets to
+  if (removes && random_.chance(0.6)) {  // otherwise the operator forgets to stop the node
     console_.stop(ended.node);
   }
 }

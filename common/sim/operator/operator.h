@@ -1,8 +1,9 @@
 // A simulated person who runs the cluster, with the same commands for every protocol.
 //
 // While faults strike, the operator adds, removes and replaces members all the time, and makes
-// ordinary mistakes. Afterwards it repairs the cluster as docs/operations/recovery.md says, and
-// then writes and reads at every member. It knows only what Console shows, and what it did itself.
+// ordinary mistakes. Afterwards the operator repairs the cluster as docs/operations/recovery.md
+// says, and then writes and reads at every member. The operator knows only the Console's output and
+// its own earlier commands.
 #pragma once
 
 #include <cstdint>
@@ -17,7 +18,7 @@
 
 namespace kv::sim {
 
-/// The operator's commands, as `quintet ctl` calls them.
+/// Returns the name that `quintet ctl` has for this command.
 constexpr std::string_view command_of(MemberVerb verb) {
   if (verb == MemberVerb::resign || verb == MemberVerb::raise) {
     return verb == MemberVerb::resign ? "resign" : "raise";
@@ -25,22 +26,22 @@ constexpr std::string_view command_of(MemberVerb verb) {
   return verb == MemberVerb::add ? "add" : verb == MemberVerb::remove ? "remove" : "transfer";
 }
 
-/// A node as `quintet ctl status`, `members.list` and its standard error show it.
+/// A node's state, as shown by `quintet ctl status`, by `members.list` and on its standard error.
 struct NodeStatus {
   enum class State : std::uint8_t {
     down,
-    damaged,  // it refuses to start
-    silent,   // its process gives no answer
-    refused,  // its disk is no member's
+    damaged,  // the node refuses to start
+    silent,   // the node's process does not answer
+    refused,  // the node's disk does not belong to any member
     running,
   };
   State state = State::down;
   NodeId leader;  // in phase 3 each member names itself
   std::vector<Member> members;
-  std::vector<NodeId> missing;  // the nodes that it does not reach
+  std::vector<NodeId> missing;  // the nodes that this node can't reach
 };
 
-/// All that an operator can see and do. Answers come through Operator::on_answer().
+/// Everything that an operator can see and do. Answers arrive through Operator::on_answer().
 class Console {
  public:
   virtual ~Console() = default;
@@ -48,7 +49,7 @@ class Console {
   virtual void stop(NodeId node) = 0;
   /// Undoes stop().
   virtual void start(NodeId node) = 0;
-  /// Starts the node on an empty directory. A dead machine is replaced for that.
+  /// Starts the node on an empty directory. If the node's machine is dead, it is replaced first.
   virtual void start_empty(NodeId node) = 0;
   virtual void change(NodeId at, std::uint64_t number, const MemberChange& change) = 0;
   virtual void request(NodeId at, std::uint64_t number, const Command& command) = 0;
@@ -61,28 +62,28 @@ class Operator {
   /// Looks at the cluster, and gives at most one command. Returns the time until the next look.
   Duration look(Instant now);
   void on_answer(std::uint64_t number, const Reply& reply);
-  /// The faults have stopped: from now on the operator only repairs.
+  /// Tells the operator that the faults have stopped. From now on the operator only repairs.
   void begin_repair() { repairs_ = true; }
 
   /// Whether the repair is over, and every member has answered a write and a read.
   bool is_done() const { return is_done_; }
-  /// Why it is not done.
+  /// Says what the operator is still waiting for.
   const std::string& waits_for() const { return waits_for_; }
 
  private:
-  /// What the operator sees and remembers of a node.
+  /// The operator's view and memory of one node.
   struct Known {
     NodeStatus status;
     std::optional<Instant> missing_since;
-    std::optional<MemberVerb> unfinished;  // its last change, which was not answered with ok
-    std::uint32_t failures = 0;            // changes in a row that were not
-    bool is_removed = false;               // the cluster has said that it does without it
-    bool is_refused_removal = false;       // the last one was refused for good
-    bool is_blamed = false;                // a refusal has said that it must be removed too
-    bool has_old_directory = false;        // it was removed, and then started on that
+    std::optional<MemberVerb> unfinished;  // the node's last change, if it did not get ok
+    std::uint32_t failures = 0;            // how many changes of this node in a row did not get ok
+    bool is_removed = false;               // the cluster has confirmed the node's removal
+    bool is_refused_removal = false;       // the node's last removal was refused for good
+    bool is_blamed = false;                // a refusal has said that this node must be removed too
+    bool has_old_directory = false;  // the node was removed, and then started on its old directory
     bool has_written = false;
     bool has_read = false;
-    Instant try_ends{};  // until then it waits for the answer of that write or read
+    Instant try_ends{};  // the operator waits until then for the answer to that write or read
   };
   struct Open {  // the command that waits for its answer
     std::uint64_t number = 0;
@@ -116,13 +117,13 @@ class Operator {
   std::vector<NodeId> nodes_;
   std::vector<Known> known_;
   Instant now_{};
-  NodeId leader_;  // where it reads the member list, and sends its commands
+  NodeId leader_;  // the node from which the operator reads the member list, and that gets commands
   std::optional<Open> open_;
-  bool moves_leader_ = false;     // once more, as in a rolling restart
-  std::vector<NodeId> stopping_;  // they were asked to resign
+  bool moves_leader_ = false;  // the operator will move the leader again, as in a rolling restart
+  std::vector<NodeId> stopping_;  // the nodes that were asked to resign
   std::uint64_t commands_ = 0;
-  std::size_t turn_ = 0;        // the nodes in trouble take turns
-  bool has_installed_ = false;  // the new program, if it upgrades
+  std::size_t turn_ = 0;        // rotates through the nodes that need repair
+  bool has_installed_ = false;  // during an upgrade: the new program is installed
   bool has_raised_ = false;
   bool repairs_ = false;
   bool is_done_ = false;

@@ -1,5 +1,5 @@
-// What kind of operator a seed has. The scenario of the same seed is drawn to fit: disks are lost
-// often where the operator keeps members to spare, and rarely elsewhere.
+// The habits of the operator that a seed draws. The scenario of the same seed is drawn to fit them:
+// disks are lost often if the operator keeps spare members, and rarely otherwise.
 #pragma once
 
 #include <algorithm>
@@ -12,17 +12,18 @@
 namespace kv::sim {
 
 struct OperatorHabits {
-  std::uint32_t founders = 1;       // nodes 1 to this one
-  std::uint32_t members_least = 1;  // it adds members up to so many, and keeps them
-  Duration missing_max{};           // it removes a member that is missing for longer
-  bool keeps_seed = false;          // it gives a node the same --seed at every start
-  bool forces = false;              // it repeats a refused removal with --force
-  bool has_addresses = false;       // its replicas have addresses, and Connections
-  /// Node 1 begins with a program of feature level 1. The operator replaces it, and raises the
-  /// level.
+  std::uint32_t founders = 1;  // the founders are nodes 1 to this number
+  /// The operator adds members up to this number, and keeps that many.
+  std::uint32_t members_least = 1;
+  Duration missing_max{};      // the operator removes a member that is missing for longer
+  bool keeps_seed = false;     // the operator gives a node the same --seed at every start
+  bool forces = false;         // the operator repeats a refused removal with --force
+  bool has_addresses = false;  // the replicas have addresses, and use Connections
+  /// Node 1 begins with a program of feature level 1. The operator replaces that program, and then
+  /// raises the level.
   bool upgrades = false;
-  /// It changes nothing until a replica reports damaged data. Before that, a new member could copy
-  /// the damage, and a removal could cause a tie.
+  /// The operator changes nothing until a replica reports damaged data. Before that, a new member
+  /// could copy the damage, and a removal could cause a tie.
   bool awaits_damage = false;
 };
 

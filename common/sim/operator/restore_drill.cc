@@ -28,7 +28,7 @@ bool harms_disk_or_lasts(const Fault& fault) {
   return fault.damage != DiskDamage::none || fault.kind == FaultKind::disk || !fault.lasts;
 }
 
-/// The backup has one key, whose value is its name.
+/// Returns the chunks of a backup with one key, whose value is the backup's name.
 std::vector<Bytes> pieces_of_backup(const std::string& name) {
   Store store;
   Command put;
@@ -70,7 +70,8 @@ ProtocolTraits traits_of_restores(const ProtocolTraits& usual) {
 
 ProtocolTraits traits_after_restore(ProtocolTraits usual) {
   usual.cluster_sizes = traits_of_restores(usual).cluster_sizes;
-  usual.survives_wiped_disk = usual.members_change;  // an empty disk needs other flags
+  // A node on an empty disk needs other flags, which only an operator can give it.
+  usual.survives_wiped_disk = usual.members_change;
   return usual;
 }
 
@@ -138,7 +139,8 @@ void RestoreDrill::handle(const Event& event) {
   probes_.on_answer(told);
 }
 
-/// A server asks this after its recovery, before it opens its ports.
+/// Refuses the start of a node that was restored without --peers, if a server would. A server makes
+/// this check after its recovery, before it opens its ports.
 void RestoreDrill::see(NodeId id) {
   Machine& stepped = machine(id);
   const auto* const replica = dynamic_cast<const Members*>(node(id).replica());
@@ -165,9 +167,10 @@ void RestoreDrill::begin_repair(Duration within) {
   world_.hosts_drop_messages = false;
 }
 
-// --- the night -----------------------------------------------------------------------------------
+// --- the disaster and the restores ---------------------------------------------------------------
 
-/// A machine that boots on an empty disk starts its replica, as the units do.
+/// Plans which machines lose their disks or stop. A machine that boots on an empty disk starts its
+/// replica, as the systemd units do.
 void RestoreDrill::plan_disaster() {
   const double loses_disk = 0.5 * static_cast<double>(random_.below(3));
   plan_.emplace_back([this, loses_disk] {
@@ -193,7 +196,7 @@ void RestoreDrill::plan_restores() {
                                                       : all_.size());
 }
 
-/// Restores at so many machines, in any order.
+/// Plans a restore at this many machines, in a random order.
 void RestoreDrill::plan_round(std::size_t machines) {
   const double errs = random_.chance(0.5) ? 1 : 0.4;
   const bool starts_at_once = random_.chance(0.8);
@@ -249,7 +252,8 @@ void RestoreDrill::look() {
   world_.after(drill_look_interval, {.kind = EventKind::operate});
 }
 
-/// A scenario that follows takes all nodes for voters.
+/// Whether every node has served. If a scenario follows, all nodes must also be voters, because the
+/// scenario assumes that.
 bool RestoreDrill::is_done() const {
   const auto lists_all = [this](NodeId id) {
     const std::vector<Member> members = status(id).value_or(MemberList{}).members;
@@ -269,7 +273,7 @@ void RestoreDrill::hand_over() {
 
 // --- the advice ----------------------------------------------------------------------------------
 
-/// False if no replica advises anything.
+/// Follows one piece of advice. Returns false if no replica gives any.
 bool RestoreDrill::follow_advice() {
   for (const NodeId id : all_) {
     if (!machine(id).refusal.empty()) {
@@ -286,7 +290,7 @@ bool RestoreDrill::follow_advice() {
   return cluster.empty() ? found_anew() : bring_into(cluster);
 }
 
-/// It has two remedies.
+/// The refusal offers two remedies: restore again with --peers, or begin alone and add the others.
 bool RestoreDrill::follow_refusal_of_start(NodeId id) {
   if (random_.chance(0.8)) {
     restore_rightly(id);
@@ -304,7 +308,8 @@ bool RestoreDrill::follow_refusal_of_start(NodeId id) {
   return true;
 }
 
-/// The members of a cluster that can do without the other nodes, or replace them.
+/// Returns the members of a cluster that can work without the other nodes, or can replace them. The
+/// result is empty if there is no such cluster.
 std::vector<NodeId> RestoreDrill::surviving_cluster() const {
   std::map<std::uint64_t, std::vector<NodeId>> members;
   std::map<std::uint64_t, std::size_t> needed;
@@ -327,8 +332,8 @@ std::vector<NodeId> RestoreDrill::surviving_cluster() const {
   return found == members.end() ? std::vector<NodeId>{} : found->second;
 }
 
-/// A replica that the cluster refuses gets an empty directory, and one with an empty directory is
-/// added.
+/// Takes one step to bring another node into `cluster`. A replica that the cluster refuses gets an
+/// empty directory, and a replica with an empty directory is added.
 bool RestoreDrill::bring_into(const std::vector<NodeId>& cluster) {
   const auto leads = [this](NodeId id) { return status(id).value_or(MemberList{}).leader == id; };
   const auto leader = std::ranges::find_if(cluster, leads);
@@ -348,7 +353,7 @@ bool RestoreDrill::bring_into(const std::vector<NodeId>& cluster) {
       const MemberChange add{.verb = MemberVerb::add,
                              .node = id,
                              .address = connections_.address_of(id),
-                             .dead = std::vector{id}};  // its former process
+                             .dead = std::vector{id}};  // the node's former process is dead
       world_.ask(*leader, probes_.next_id(), {}, add);
       return true;
     }
@@ -364,7 +369,7 @@ bool RestoreDrill::bring_into(const std::vector<NodeId>& cluster) {
   return false;
 }
 
-/// No cluster is left, so all advice is about restoring.
+/// Follows the advice when no cluster is left. All such advice is about restoring again.
 bool RestoreDrill::found_anew() {
   for (const NodeId id : all_) {
     const std::optional<MemberList> seen = status(id);
@@ -389,7 +394,7 @@ bool RestoreDrill::found_anew() {
   return false;
 }
 
-/// All that the node prints about peers that it does not reach.
+/// Returns everything that the node prints about the peers that it can't reach.
 std::string RestoreDrill::mismatch_at(NodeId id) const {
   std::string printed;
   for (const NodeId peer : all_) {
@@ -398,7 +403,7 @@ std::string RestoreDrill::mismatch_at(NodeId id) const {
   return printed;
 }
 
-/// Nothing if the node does not answer.
+/// Returns nothing if the node does not answer.
 std::optional<MemberList> RestoreDrill::status(NodeId id) const {
   const auto* const replica = dynamic_cast<const Members*>(node(id).replica());
   return replica == nullptr || node(id).paused() ? std::nullopt : std::optional{replica->members()};
@@ -421,7 +426,7 @@ void RestoreDrill::start(NodeId id) {
   callbacks_.after_step(id);
 }
 
-/// The replica stays stopped.
+/// Stops the replica and empties its directory. The replica stays stopped.
 void RestoreDrill::empty(NodeId id) {
   stop(id);
   node(id).arm(stopped_by_operator, CrashPoint::now, DiskDamage::wiped);
@@ -449,7 +454,7 @@ void RestoreDrill::note_command(std::string_view verb, NodeId on) {
 
 // --- directories and flags -----------------------------------------------------------------------
 
-/// The node's disk is empty.
+/// Creates the node's directory. The node's disk must be empty.
 void RestoreDrill::write_directory(NodeId id, const Directory& directory) {
   machine(id) = {.directory = directory, .is_stopped = machine(id).is_stopped};
   const bool is_founder = !directory.founders.empty();

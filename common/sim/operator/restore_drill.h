@@ -8,7 +8,7 @@
 // - if a restore without a mistake needs any advice;
 // - if the advice does not end with one store that serves at every node.
 //
-// If a scenario follows the restore, the operator at last stops all nodes. The simulator starts
+// If a scenario follows the restore, the operator finally stops all nodes. The simulator starts
 // them again, with the drill's flags and connections.
 #pragma once
 
@@ -30,16 +30,18 @@ namespace kv::sim {
 inline constexpr const char* restores_help =
     "the cluster is lost, and an operator restores it from a backup, with mistakes";
 
-/// What runs with a RestoreDrill may draw, and must reach.
+/// Returns the traits of runs with a RestoreDrill: what they may draw, and which branches they must
+/// reach.
 ProtocolTraits traits_of_restores(const ProtocolTraits& usual);
-/// What a scenario may draw that follows the restore.
+/// Returns the traits for drawing a scenario that follows the restore.
 ProtocolTraits traits_after_restore(ProtocolTraits usual);
-/// Leaves only short faults that end and spare the disks: the drill loses disks itself.
+/// Keeps only the faults that end soon and leave the disks alone, because the drill loses disks
+/// itself.
 Scenario scenario_of_restores(Scenario drawn);
 
 class RestoreDrill final : public OperatorDriver {
  public:
-  /// The first three must outlive it.
+  /// `world`, `protocol` and `nodes` must outlive this object.
   RestoreDrill(World& world, OperatedProtocol& protocol,
                const std::vector<std::unique_ptr<Node>>& nodes, const Scenario& scenario,
                Callbacks callbacks);
@@ -51,32 +53,32 @@ class RestoreDrill final : public OperatorDriver {
   bool has_connections() const override { return true; }
   bool has_one_cluster() const override { return false; }
 
-  // For the operator who takes the cluster over.
+  // The next two functions are for the OperatedCluster that takes over after the drill.
   Connections& connections() { return connections_; }
   OperatedProtocol::Flags flags_of(NodeId self, std::uint64_t seed);
 
  private:
   enum class Mistake : std::uint8_t {
     none,
-    no_peers,  // at some founders, or at all
+    no_peers,  // the restore lacks --peers, at some founders or at all
     two_backups,
     one_member_alone,
     forgets_a_machine,
     twice,
   };
   struct Directory {
-    std::vector<NodeId> founders;  // empty: it began empty, and joins
+    std::vector<NodeId> founders;  // empty if the directory began empty, and its node joins
     std::string restored_from;
-    bool is_restored_alone = false;  // without --peers
+    bool is_restored_alone = false;  // the directory was restored without --peers
   };
   struct Machine {
     Directory directory;
     bool is_stopped = false;
-    bool names_only_itself = false;  // in --peers
-    std::string refusal;             // of its last start
+    bool names_only_itself = false;  // the node's --peers has no other node
+    std::string refusal;             // why the node's last start was refused
   };
 
-  // The night, until the operator believes that it is done.
+  // The disaster and the restores, until the operator believes that the work is done.
   void plan_disaster();
   void plan_restores();
   void plan_round(std::size_t machines);
@@ -84,7 +86,7 @@ class RestoreDrill final : public OperatorDriver {
   bool is_done() const;
   void hand_over();
 
-  // The advice.
+  // Following the advice that the replicas print.
   bool follow_advice();
   bool follow_refusal_of_start(NodeId id);
   bool bring_into(const std::vector<NodeId>& cluster);
@@ -93,7 +95,7 @@ class RestoreDrill final : public OperatorDriver {
   std::string mismatch_at(NodeId id) const;
   std::optional<MemberList> status(NodeId id) const;
 
-  // What the operator types.
+  // The commands that the operator types.
   void stop(NodeId id);
   void start(NodeId id);
   void empty(NodeId id);
@@ -117,11 +119,12 @@ class RestoreDrill final : public OperatorDriver {
   Connections connections_;
   StoreProbes probes_;
   const bool hands_over_;
-  /// Longer than a redial and an election, so that what the replicas say is about the present.
+  /// The operator waits this long before reading advice. That is longer than a redial and an
+  /// election, so the advice describes the present state.
   const Duration reads_advice_after_;
   bool has_stopped_all_ = false;
   const Mistake mistake_;
-  const FeatureLevel feature_level_;  // of the backups
+  const FeatureLevel feature_level_;  // the feature level of the backups
   std::deque<std::function<void()>> plan_;
   Instant acts_at_{};
   Instant repair_until_ = never;

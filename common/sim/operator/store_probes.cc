@@ -14,7 +14,7 @@ constexpr Duration probe_timeout = std::chrono::seconds{2};
 
 }  // namespace
 
-/// Requests that are under way may be answered by either store, so they no longer count.
+/// Resets all probes, because the old or the new store may answer the requests that are under way.
 void StoreProbes::see_directory(NodeId node, std::optional<std::string> backup) {
   probes_.at(node.value - 1).backup = std::move(backup);
   for (Probe& probe : probes_) {

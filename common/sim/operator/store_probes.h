@@ -1,7 +1,8 @@
 // Clients that find out, from answers alone, which store serves at each node.
 //
 // The first client that reaches a store gives it a name, by a write that succeeds only once. No
-// backup has a name. So two names are two stores, which would both grant the same lock.
+// backup contains such a name. So two different names prove that two stores serve, and both would
+// grant the same lock.
 #pragma once
 
 #include <cstdint>
@@ -13,22 +14,23 @@
 
 namespace kv::sim {
 
-/// In each backup, this key has the backup's name.
+/// In each backup, the value of this key is the backup's name.
 inline constexpr const char* backup_key = "backup";
 
 class StoreProbes {
  public:
-  /// `world` must outlive it.
+  /// `world` must outlive this object.
   StoreProbes(World& world, std::uint32_t nodes) : world_(world), probes_(nodes) {}
 
-  /// The node has got another directory, so another store may serve from now on. Its store must
-  /// come from `backup`, or from none if that is empty. Nothing: it joins, and takes any.
+  /// Call it when the node has got another directory, so that another store may serve from now on.
+  /// The node's store must come from the backup with this name, or from no backup if the name is
+  /// empty. With std::nullopt, the node joins a cluster, and may serve any store.
   void see_directory(NodeId node, std::optional<std::string> backup);
   /// Sends the node's next request, unless one is under way.
   void ask(NodeId node);
   /// Ignores answers to other requests.
   void on_answer(const Told& told);
-  /// A number for a request of operator_client.
+  /// Returns a new ID for a request of operator_client.
   RequestId next_id();
   /// Whether the node has answered reads and a write since any directory was last replaced.
   bool has_served(NodeId node) const { return probes_.at(node.value - 1).has_served; }
@@ -38,7 +40,7 @@ class StoreProbes {
   struct Probe {
     std::optional<std::string> backup;
     Step step = Step::read_name;
-    RequestId open;  // 0: none
+    RequestId open;  // the unanswered request, or 0
     Instant gives_up_at{};
     bool has_served = false;
   };
@@ -48,7 +50,7 @@ class StoreProbes {
   World& world_;
   std::vector<Probe> probes_;
   std::uint64_t requests_ = 0;
-  std::string name_;  // of the store that serves; empty: none has yet
+  std::string name_;  // the name of the store that serves; empty until one has answered
   NodeId named_at_;
 };
 

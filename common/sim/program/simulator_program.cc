@@ -15,7 +15,7 @@
 namespace kv::sim {
 namespace {
 
-/// Its branches are those of all these features.
+/// Returns traits whose branches are those of all the possible features together.
 ProtocolTraits traits_of_all_runs(const DrawOptions& draw, Features possible) {
   ProtocolTraits traits = draw.traits(possible);
   std::vector<RareBranch>& branches = traits.branches;

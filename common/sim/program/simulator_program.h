@@ -1,4 +1,4 @@
-// All that the programs `phaseN_sim` share: their flags, and how features become a run.
+// The code that all programs `phaseN_sim` share: their flags, and how features become a run.
 #pragma once
 
 #include <functional>
@@ -12,22 +12,24 @@
 
 namespace kv::sim {
 
-/// A protocol with the choices of its own flags.
+/// A protocol, as configured by its own flags.
 struct ChosenProtocol {
-  /// The program adds to `named`. The traits' branches are those of runs with an operator.
+  /// SimulatorProgram adds the features of its flags to `draw.named`. The branches in the traits
+  /// must be those of runs with an operator.
   DrawOptions draw;
-  /// Returns an OperatedProtocol. The program adds the guests and the restore.
+  /// Must return an OperatedProtocol. SimulatorProgram adds the guests and the restore.
   std::function<std::unique_ptr<Protocol>(Features)> make;
-  std::string flags{};  // for the command that repeats a failure: " --leader none"
+  std::string flags{};  // the flags for the command that repeats a failure: " --leader none"
 };
 
 class SimulatorProgram {
  public:
   SimulatorProgram(const std::string& name, const std::string& purpose);
 
-  /// For the protocol's own flags, before parse(). The open topic is that of the features.
+  /// Add the protocol's own flags here, before parse(). Unless you begin a new topic, the help
+  /// lists them under the features.
   host::Flags& flags() { return flags_; }
-  /// As host::Flags::parse().
+  /// Works like host::Flags::parse().
   std::optional<int> parse(int argc, const char* const* argv);
   bool writes_logs() const { return !options_.log.empty(); }
 

@@ -12,7 +12,7 @@ std::string format_duration(Duration duration);
 
 namespace text {
 
-/// `value / scale` as a decimal number. `scale` is a power of ten.
+/// Returns `value / scale` as a decimal number. `scale` must be a power of ten.
 std::string format_decimal(std::uint64_t value, std::uint64_t scale);
 
 }  // namespace text

@@ -1,4 +1,4 @@
-// A fault in a log. The simulator and `quintet cluster` write the same fields.
+// Describes a fault for a log. The simulator and `quintet cluster` write the same fields.
 #pragma once
 
 #include <string>
@@ -11,10 +11,12 @@
 
 namespace kv::sim {
 
-/// As in a scenario, without its time and the usual settings: "crash leader".
+/// Returns the fault as a scenario spells it, without its time and default settings: "crash
+/// leader".
 std::string fault_text(const Fault& fault);
 
-/// `event=fault_begins fault=cut on=1 what="cut 1 2" links=1>2,2>1`. `on` may be 0.
+/// Returns log fields such as `event=fault_begins fault=cut on=1 what="cut 1 2" links=1>2,2>1`. If
+/// `on` is 0, its field is left out.
 std::string fault_fields(std::string_view event, const Fault& fault, NodeId on,
                          const std::vector<Link>& links);
 

@@ -28,14 +28,14 @@ inline constexpr Duration link_queue_max = std::chrono::seconds{5};
 /// A narrow link delivers a message in parts of this size, as TLS does.
 inline constexpr std::size_t link_part_kib = 16;
 
-/// What happens to one message.
+/// The network's decision about one message.
 struct Fate {
   bool lost = false;
   bool flipped = false;
   Duration delay{};
-  std::optional<Duration> repeated;  // it arrives again after this time
-  Duration passing{};                // the end of `delay`, during which its parts arrive …
-  Duration per_part{};               // … this far apart
+  std::optional<Duration> repeated;  // if set, a copy of the message arrives after this time
+  Duration passing{};   // the last part of `delay`, during which the message's parts arrive
+  Duration per_part{};  // the time between two of these parts
 };
 
 class Network {
@@ -63,7 +63,7 @@ class Network {
     std::uint32_t cuts = 0;
     Duration delay{};
     Duration per_kib{};
-    Instant free_at{};  // when the earlier messages are through
+    Instant free_at{};  // when the link has finished carrying the earlier messages
   };
 
   bool happens(Share share) { return share.ppm > 0 && random_.below(1'000'000) < share.ppm; }
@@ -76,10 +76,10 @@ class Network {
   std::array<std::array<Line, nodes_max + 1>, nodes_max + 1> lines_{};
 };
 
-/// The links among nodes 1 to `nodes` that a partition of this shape cuts. `chosen` is the node
-/// that is alone, deaf or the bridge; if it is 0, the choice is random.
+/// Returns the links among nodes 1 to `nodes` that a partition of this shape cuts. `chosen` is the
+/// node that is alone, receives nothing, or is the bridge. If it is 0, a random node is chosen.
 std::vector<Link> links_cut_by(Shape shape, std::uint32_t nodes, NodeId chosen, Random& random);
-/// The links between nodes that have no group in common.
+/// Returns the links between nodes that have no group in common.
 std::vector<Link> links_between(const std::vector<std::vector<NodeId>>& groups,
                                 std::uint32_t nodes);
 

@@ -24,10 +24,10 @@ inline constexpr std::uint32_t keys_max = 1'000'000;
 inline constexpr std::size_t faults_max = 10'000;
 inline constexpr std::size_t asked_max = 10'000;
 inline constexpr std::size_t asked_value_bytes_max = 4096;
-inline constexpr std::uint32_t asked_padded_bytes_max = 5'230'000;  // leaves room for the keys
+inline constexpr std::uint32_t asked_padded_bytes_max = 5'230'000;  // leaves space for the keys
 
-/// A probability or a rate, in parts per million. So converting it to text and back changes
-/// nothing.
+/// A probability or a rate, in parts per million. It is an integer, so that converting it to text
+/// and back is exact.
 struct Share {
   std::uint32_t ppm = 0;
   auto operator<=>(const Share&) const = default;
@@ -36,7 +36,7 @@ constexpr Share percent(std::uint32_t hundredths) {
   return {hundredths * 10'000};
 }
 
-/// Each draw is uniform in [low, high].
+/// A range of durations. Each draw from it is uniform in [low, high].
 struct Span {
   Duration low{};
   Duration high{};
@@ -45,22 +45,26 @@ struct Span {
 
 struct Load {
   std::uint32_t clients = 3;
-  std::uint32_t operations = 1000;  // of all clients together
+  std::uint32_t operations = 1000;  // the total for all clients
   std::uint32_t keys = 5;
-  std::uint32_t value_bytes = 16;  // at least: a value also contains its writer's name
-  std::uint32_t gets = 40;         // from here on: the mix, as weights
+  std::uint32_t value_bytes = 16;  // the least size; a value also contains its writer's name
+  std::uint32_t gets = 40;         // this and the next three fields are the weights of the mix
   std::uint32_t puts = 40;
   std::uint32_t deletes = 10;
   std::uint32_t swaps = 10;  // compare and set
   Span think{std::chrono::milliseconds{0}, std::chrono::milliseconds{2}};
-  Duration timeout = std::chrono::milliseconds{200};  // of one attempt; then the client retries
-  Duration patience = std::chrono::seconds{2};        // then the client gives up: unknown
-  Share once;     // of the operations: sent only once, without a retry
-  Share batches;  // of the puts: several keys at once, sometimes on condition that one has the
-                  // value seen before
-  std::uint32_t after = 0;  // operations of each client after the last fault; 0: the rest
-  Share reuses;  // of the writes after an unknown outcome: by mistake they have the same ID
-  /// Not 0: after so many operations, as many write only short values, and so on in turns.
+  Duration timeout = std::chrono::milliseconds{200};  // for one attempt; then the client retries
+  Duration patience = std::chrono::seconds{2};  // then the client gives up: the outcome is unknown
+  Share once;  // the share of the operations that are sent only once, without a retry
+  /// The share of the puts that write several keys at once. Some of these batches require that one
+  /// key still has the value that was read before.
+  Share batches;
+  /// The most operations that each client begins after the last fault. 0 means all that are left.
+  std::uint32_t after = 0;
+  /// The share of the writes after an unknown outcome that reuse that operation's ID by mistake.
+  Share reuses;
+  /// If not 0, the load alternates: this many operations write normal values, and then as many
+  /// write only short ones.
   std::uint32_t shrinks_every = 0;
 
   bool operator==(const Load&) const = default;
@@ -84,13 +88,13 @@ struct Load {
   }
 };
 
-/// What every link does to every message. Different delays change the order.
+/// The faults that every link applies to every message. Different delays reorder the messages.
 struct NetworkConfig {
   Span delay{std::chrono::microseconds{50}, std::chrono::milliseconds{1}};
-  Share loss;  // requests and answers too: the client's connection breaks
+  Share loss;  // also applies to requests and answers: the client's connection breaks
   Share repeat;
   Share flip;  // one bit of the frame changes
-  Share late;  // of the messages: delayed by up to `late_by` more
+  Share late;  // the share of the messages that are delayed by up to `late_by` more
   Duration late_by = std::chrono::milliseconds{100};
 
   bool operator==(const NetworkConfig&) const = default;
@@ -104,20 +108,22 @@ struct NetworkConfig {
   }
 };
 
-/// What limits a node's files. The free space that a node can ask for does not show a quota.
+/// The kind of limit on a node's files. A quota does not show in the free space that a node can
+/// query.
 enum class SpaceLimit : std::uint8_t { volume, quota };
 constexpr SpaceLimit last_of(SpaceLimit) {
   return SpaceLimit::quota;
 }
 
-/// Which syncs take time: those of records, or also those of snapshots, segments and directories.
+/// Says which syncs take time: only those of records, or also those of snapshots, segments and
+/// directories.
 enum class TimedSyncs : std::uint8_t { records, all };
 constexpr TimedSyncs last_of(TimedSyncs) {
   return TimedSyncs::all;
 }
 
-/// What reserving space does to a file. Without fallocate(), the file only gets its length, and
-/// each write takes its space.
+/// The effect of reserving space for a file. `length` is a file system without fallocate(): the
+/// file only gets its length, and each write takes its space later.
 enum class Reserves : std::uint8_t { space, length };
 constexpr Reserves last_of(Reserves) {
   return Reserves::length;
@@ -125,15 +131,17 @@ constexpr Reserves last_of(Reserves) {
 
 struct DiskSpec {
   Span sync{std::chrono::microseconds{50}, std::chrono::microseconds{500}};
-  std::uint32_t segment_bytes = 64 * 1024;    // of the journal
-  std::uint32_t snapshot_after = 256 * 1024;  // bytes of journal since the last one; 0: never
+  std::uint32_t segment_bytes = 64 * 1024;  // the size of a journal segment
+  /// A snapshot is due after this many bytes of journal since the last snapshot. 0 means never.
+  std::uint32_t snapshot_after = 256 * 1024;
   Span snapshot_piece{std::chrono::microseconds{20}, std::chrono::microseconds{500}};
   std::uint32_t first_segment_bytes = 0;  // segments grow from this to segment_bytes; 0: no growth
-  /// Not 0: the servers' rule replaces snapshot_after, with this as its least interval.
+  /// If not 0, the servers' snapshot rule replaces snapshot_after, and this is its smallest
+  /// interval.
   std::uint32_t snapshot_least = 0;
-  std::uint32_t volume_bytes = 0;  // of all files together; 0: unlimited
-  /// Not 0: it replaces volume_bytes by this share of the size that the manual plans for the run's
-  /// largest state and longest write so far. It needs snapshot_least.
+  std::uint32_t volume_bytes = 0;  // the limit for all files together; 0: unlimited
+  /// If not 0, this replaces volume_bytes. The limit is then this share of the size that the manual
+  /// plans for the run's largest state and longest write so far. It needs snapshot_least.
   Share planned{};
   SpaceLimit limit = SpaceLimit::volume;
   TimedSyncs timed_syncs = TimedSyncs::records;
@@ -157,18 +165,23 @@ struct DiskSpec {
 
 /// The limits of each node's host. The defaults are those of a server.
 struct HostSpec {
-  std::uint32_t requests = 64 * 1024;              // accepted and not answered; more are refused
-  std::uint32_t input_bytes = 64 * 1024 * 1024;    // of waiting requests, and of waiting messages
-  std::uint32_t journal_bytes = 16 * 1024 * 1024;  // that wait for the disk; then input waits too
-  std::uint32_t turn_requests = 512;               // the most input of one turn
+  /// The most requests that are accepted and not yet answered. The host refuses further ones.
+  std::uint32_t requests = 64 * 1024;
+  /// The most bytes of waiting requests, and the most bytes of waiting messages.
+  std::uint32_t input_bytes = 64 * 1024 * 1024;
+  /// The most bytes that wait for the disk. At this limit, all input waits too.
+  std::uint32_t journal_bytes = 16 * 1024 * 1024;
+  std::uint32_t turn_requests = 512;  // the most requests that one turn takes
   std::uint32_t turn_bytes = 1024 * 1024;
   Duration timeout = std::chrono::seconds{5};  // then the host answers a request itself
-  Share outages;  // of its turns: it believes that replicas are missing
-  /// Not 0: it reads its clients' sockets only so often. So their requests arrive together.
+  Share outages;  // the share of the turns in which the host believes that replicas are missing
+  /// If not 0, the host reads its clients' sockets only at this interval, so their requests arrive
+  /// together.
   Duration reads_every{};
-  Duration compares_every{};  // how often it compares its data with the others'; 0: never
+  Duration compares_every{};  // how often the replicas compare their data; 0: never
   Duration read_kib{};        // how long a turn takes for each KiB that its reads return
-  std::uint32_t window_bytes = 1024 * 1024;  // of writes that may always be in its protocol
+  /// The host always lets at least this many bytes of writes into its protocol.
+  std::uint32_t window_bytes = 1024 * 1024;
 
   bool operator==(const HostSpec&) const = default;
   static void fields(auto& self, auto& visit) {
@@ -189,35 +202,35 @@ struct HostSpec {
 enum class FaultKind : std::uint8_t {
   crash,      // the process ends; it restarts after the fault
   pause,      // the process stops, and then finds that time has jumped
-  clock,      // its clock runs too fast or too slowly, or jumps
-  cut,        // a link, in both directions or one
-  partition,  // many links, by groups or by shape
+  clock,      // the node's clock runs too fast or too slowly, or jumps
+  cut,        // a link is cut, in both directions or in one
+  partition,  // many links are cut, by groups or by shape
   slow,       // a link is slower
-  storm,      // other faults on all links
+  storm,      // all links get another NetworkConfig
   disk,       // see DiskState
   kill,       // one role of a node ends; it restarts after the fault
   busy,       // the node's next turn lasts until the fault ends: long commands, or a hung thread
   burst,      // many clients send the node one read of a long value each, and hang up
-  damage,     // a bit of a value flips in its memory, and the next write depends on that value
-  flood,      // clients send the node more writes than the cluster can take
+  damage,  // a bit of a value flips in the node's memory, and the next write depends on that value
+  flood,   // clients send the node more writes than the cluster can take
 };
 constexpr FaultKind last_of(FaultKind) {
   return FaultKind::flood;
 }
 
-/// Where in its work a process dies. Except for `now`, it continues until the node reaches that
-/// point.
+/// The point in its work at which a process dies. Except for `now`, the process keeps running until
+/// it reaches that point.
 enum class CrashPoint : std::uint8_t {
   now,
   before_write,     // the effects of a batch are known, and none has left
-  after_write,      // written, not synced
+  after_write,      // the records are written, but not synced
   sync_fails,       // a sync fails, so the process must end
-  after_sync,       // durable, not sent
+  after_sync,       // the records are durable, but the effects are not sent
   during_send,      // some of the effects that waited for the disk have left
-  after_send,       // all of them have left, and nothing else was done
+  after_send,       // all these effects have left, and nothing else was done
   before_rename,    // a snapshot is written and synced under its temporary name
-  after_rename,     // it has its final name, but the folder is not synced
-  before_truncate,  // it is durable, and the old journal still exists
+  after_rename,     // the snapshot has its final name, but the folder is not synced
+  before_truncate,  // the snapshot is durable, and the old journal still exists
   after_truncate,   // the old journal is deleted
   during_recovery,  // half of the journal has been read
 };
@@ -226,10 +239,10 @@ constexpr CrashPoint last_of(CrashPoint) {
 }
 
 enum class DiskDamage : std::uint8_t {
-  none,   // only what every crash does to unsynced data
+  none,   // the disk only loses unsynced data, as in every crash
   rot,    // a synced bit changes
   wiped,  // all data is lost
-  older,  // an old copy is restored, from before the run that ends now
+  older,  // an old copy of the disk returns, from before the process that ends now
 };
 constexpr DiskDamage last_of(DiskDamage) {
   return DiskDamage::older;
@@ -249,12 +262,12 @@ constexpr DiskState last_of(DiskState) {
 }
 
 enum class Shape : std::uint8_t {
-  groups,   // as in `groups`
+  groups,   // the groups are listed in Fault::groups
   alone,    // one node is cut off
-  halves,   // a minority from a majority
+  halves,   // a minority is cut off from a majority
   ring,     // each node sees its two neighbours, so every node has another majority
   bridge,   // two halves, and one node that sees both
-  one_way,  // others receive what one node sends, but it receives nothing
+  one_way,  // the others receive what one node sends, but that node receives nothing
 };
 constexpr Shape last_of(Shape) {
   return Shape::one_way;
@@ -274,48 +287,48 @@ struct Trigger {
 struct Fault {
   FaultKind kind = FaultKind::crash;
   Duration at{};
-  std::optional<Duration> lasts;  // nothing: forever
+  std::optional<Duration> lasts;  // if empty, the fault lasts forever
   std::string who;                // a node: its number, its role at that time, or `any`
   std::string to;                 // cut, slow: the link's other end
   bool one_way = false;           // cut: only from `who` to `to`
   CrashPoint point = CrashPoint::now;
   DiskDamage damage = DiskDamage::none;
-  Share rate = percent(100);  // clock: how much time passes in a second
-  Duration jump{};            // clock: forward
+  Share rate = percent(100);  // clock: its speed, compared with true time
+  Duration jump{};            // clock: how far it jumps forward
   Shape shape = Shape::groups;
   std::vector<std::vector<NodeId>> groups;  // a node in no group is alone
-  Duration healing{};                       // links return one by one during this time
+  Duration healing{};                       // partition: the links heal one by one during this time
   Duration delay{};                         // slow: added to each message
   Duration per_kib{};                       // slow: how long each KiB takes
-  NetworkConfig weather;                    // storm
+  NetworkConfig weather;                    // storm: replaces the scenario's NetworkConfig
   DiskState state = DiskState::slow;
   std::uint32_t factor = 10;  // disk slow: each sync takes this many times longer
-  std::string role;           // kill
-  Trigger when;               // not empty: from `at` on, the fault waits for this
-  Trigger until;              // not empty: this ends the fault, which then has no `lasts`
-  /// crash, cut, partition: of the nodes that lose a link, so many find that the port at its other
-  /// end refuses connections. The others only hear nothing.
+  std::string role;           // kill: the role that ends
+  Trigger when;               // if not empty, the fault waits for this trigger, from `at` on
+  Trigger until;  // if not empty, this trigger ends the fault, which then has no `lasts`
+  /// For crash, cut and partition: the share of the nodes that find, after losing a link, that the
+  /// port at its other end refuses connections. The other nodes just get no answer.
   Share refusals{};
   Duration command{};         // busy: how long each command of the turn takes; 0: there is only one
-  std::uint32_t reads = 600;  // burst
-  Share size = percent(50);   // disk small, disk crowded: that share
+  std::uint32_t reads = 600;  // burst: the number of reads
+  Share size = percent(50);   // disk small, disk crowded: the share that DiskState describes
   std::uint32_t times = 2;    // flood: the load, as a multiple of the capacity
-  std::uint32_t bytes = 1'000'000;  // flood: of each value
+  std::uint32_t bytes = 1'000'000;  // flood: the size of each value
   std::uint32_t nodes = 1;          // flood: how many nodes share the writes
 
   bool operator==(const Fault&) const = default;
 };
 
-/// One operation that the scenario specifies. A new client sends it once, to that node.
+/// One operation that the scenario specifies. A new client sends it once, to the node `who`.
 struct Asked {
   Duration at{};
-  std::string who;  // as a fault's
+  std::string who;  // a node, as in Fault::who
   Verb verb = Verb::get;
   std::string key;
-  std::string value;  // put
-  Trigger when;       // as a fault's
-  /// put: the value is padded to this size. If one value can't hold it, a batch writes several
-  /// keys.
+  std::string value;  // only for a put
+  Trigger when;       // as in Fault::when
+  /// A put's value is padded to this size. If one value can't hold that much, the put becomes a
+  /// batch that writes several keys.
   std::uint32_t padded_bytes = 0;
 
   bool operator==(const Asked&) const = default;
@@ -323,11 +336,11 @@ struct Asked {
 
 struct Expectations {
   bool linearizable = true;
-  /// After the last fault with an end, each client must get an answer to each operation within this
-  /// time. Nothing: not required.
+  /// Once all faults that have an end have ended, each operation of each client must be answered
+  /// within this time. If it is empty, no answers are required.
   std::optional<Duration> answers_within = std::chrono::seconds{10};
-  std::vector<NodeId> answers_from;  // from these; empty: from every node
-  /// The node that leads at this time, or the next one that does, leads until the end.
+  std::vector<NodeId> answers_from;  // the nodes that must answer; empty: every node
+  /// The node that leads at this time must lead until the end. If none leads, the next leader must.
   std::optional<Duration> same_leader_after{};
   /// No request that a client sends from this time on is refused, aborted or left unknown.
   std::optional<Duration> successes_after{};
@@ -343,12 +356,13 @@ struct Scenario {
   DiskSpec disk;
   std::vector<Fault> faults;
   std::vector<Asked> asked;
-  /// The run ends at this time. Nothing: when all operations have ended and, after the last fault,
-  /// each client has read every key.
+  /// The run ends at this time. If it is empty, the run ends when all operations have ended, and
+  /// each client has read every key after the last fault.
   std::optional<Duration> ends;
   Expectations expect;
   HostSpec host;
-  bool has_default_timeouts = false;  // the protocol has a server's, and keeps as much of its log
+  /// The protocol uses a server's timeouts, and keeps as much of its log as a server does.
+  bool has_default_timeouts = false;
   /// The run begins with a RestoreDrill. All times but `ends` count from the drill's end.
   bool follows_restore = false;
 
@@ -358,7 +372,8 @@ struct Scenario {
 /// Whether the files of each node have a limit.
 bool has_volumes(const DiskSpec& disk);
 
-/// Whether the fault takes a part of such a limit away. It leaves other faults of the disk alone.
+/// Whether the fault takes away a part of a node's volume or quota. Such a fault is independent of
+/// the disk's other faults.
 bool takes_space(const Fault& fault);
 
 /// Whether a `flood` has settings that the simulator can play.
@@ -367,7 +382,7 @@ inline constexpr const char* why_flood_is_wrong =
     "a flood must last 1s to 10min, with times from 1 to 100, bytes from 1000 to 1000000, and "
     "nodes from 1 to 9";
 
-/// When the last fault with an end has ended, and all its links are healed.
+/// Returns the time by which every fault with an end has ended, and all its links have healed.
 Duration calm_after(const Scenario& scenario);
 
 /// Whether a fault or an operation waits for a trigger. Such a scenario needs `ends`.
@@ -382,7 +397,7 @@ std::string_view name_of(SpaceLimit limit);
 std::string_view name_of(TimedSyncs syncs);
 std::string_view name_of(Reserves reserves);
 
-// Its name in release 0.2.0.
+// The name of NetworkConfig in release 0.2.0.
 using Weather = NetworkConfig;
 
 }  // namespace kv::sim

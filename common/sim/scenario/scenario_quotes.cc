@@ -8,7 +8,8 @@
 namespace kv::sim {
 namespace {
 
-/// As read_quoted(), for what follows a backslash.
+/// Reads the escape that follows a backslash, and appends its byte to `text`. Returns the escape's
+/// length, or 0 if it is invalid.
 std::size_t read_escape(std::string_view escape, std::string& text) {
   constexpr std::string_view letters = "\"\\nrt";
   constexpr std::string_view meanings = "\"\\\n\r\t";

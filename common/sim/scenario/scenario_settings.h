@@ -1,5 +1,5 @@
-// Settings in the text of a scenario, `name=value`, read and written from each struct's one list of
-// fields.
+// Reads and writes the `name=value` settings in a scenario's text. Both directions use the same
+// list of fields, which each struct provides.
 #pragma once
 
 #include <string>
@@ -63,7 +63,7 @@ class SettingWriter {
   std::string& out_;
 };
 
-/// The settings of a fault, beyond its positional words; which there are depends on its kind.
+/// Lists the settings that follow a fault's positional words. They depend on the fault's kind.
 struct FaultSettings {
   static void fields(auto& fault, auto& visit) {
     switch (fault.kind) {

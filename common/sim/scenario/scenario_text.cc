@@ -29,7 +29,7 @@ constexpr std::array<std::string_view, 9> known_roles{"leader",      "follower",
 
 class Parser {
  public:
-  /// Empty `roles`: any word is allowed.
+  /// If `roles` is empty, any word is allowed as a role.
   explicit Parser(std::vector<std::string_view> roles) : roles_(std::move(roles)) {}
 
   std::variant<Scenario, ScenarioError> parse(std::string_view text);
@@ -72,15 +72,15 @@ class Parser {
   Scenario scenario_;
   std::optional<ScenarioError> error_;
   std::uint32_t line_ = 0;
-  std::string_view rest_;           // of that line, from its next word on
-  std::uint32_t trigger_line_ = 0;  // the last one with `when` or `until`
+  std::string_view rest_;           // the rest of the current line, from its next word on
+  std::uint32_t trigger_line_ = 0;  // the last line with `when` or `until`
   std::vector<std::string> seen_;   // directives that may appear only once
-  bool says_something_ = false;     // more than a title
+  bool says_something_ = false;     // the text has more than a title
   struct Named {
     NodeId node;
     std::uint32_t line;
   };
-  std::vector<Named> named_;  // `nodes` may come later
+  std::vector<Named> named_;  // checked at the end, because the line `nodes` may come later
 };
 
 std::variant<Scenario, ScenarioError> Parser::parse(std::string_view text) {
@@ -309,7 +309,7 @@ void Parser::parse_fault_words(Fault& fault) {
       parse_partition(fault);
       return;
     case FaultKind::storm:
-      fault.weather = scenario_.weather;  // the next words say what is different
+      fault.weather = scenario_.weather;  // the storm's settings change only what they name
       return;
     case FaultKind::disk: {
       fault.who = take("a node");
@@ -402,7 +402,7 @@ void Parser::parse_settings(T& target) {
 
 namespace {
 
-/// A node that is there twice; 0 if there is none.
+/// Returns a node that appears twice in the groups, or 0 if there is none.
 NodeId twice_in(const std::vector<std::vector<NodeId>>& groups) {
   std::vector<NodeId> all;
   for (const auto& group : groups) {
@@ -497,7 +497,7 @@ void Parser::remember(const std::vector<NodeId>& named) {
   }
 }
 
-/// Checks that need the whole text.
+/// Makes the checks that need the whole text.
 void Parser::check_whole() {
   if (!says_something_) {
     line_ = 1;
@@ -517,7 +517,7 @@ void Parser::check_whole() {
   }
 }
 
-/// The next word; empty at the end of the line, and before a comment.
+/// Returns the next word. The result is empty at the end of the line, and before a comment.
 std::string_view Parser::peek() const {
   return rest_.substr(0, rest_.find_first_of(" \t\r#"));
 }

@@ -13,19 +13,21 @@
 namespace kv::sim {
 
 struct ScenarioError {
-  std::uint32_t line = 0;  // from 1
-  std::string why;         // what is wrong, and what would be right
+  std::uint32_t line = 0;  // the first line is 1
+  std::string why;         // says what is wrong, and what is allowed
 };
 
-/// Strict: it refuses unknown words, settings that appear twice, numbers out of range, and empty
-/// texts. The target of a fault may be any word, since each protocol has its own roles.
+/// The parser is strict: it refuses unknown words, settings that appear twice, numbers out of
+/// range, and empty texts. The target of a fault may be any word, since each protocol has its own
+/// roles.
 std::variant<Scenario, ScenarioError> parse_scenario(std::string_view text);
 
-/// The same, but a role must exist in some phase of Quintet, or be in `more`.
+/// Parses like the function above, but each role must exist in some phase of Quintet, or be in
+/// `more`.
 std::variant<Scenario, ScenarioError> parse_scenario(std::string_view text,
                                                      const std::vector<std::string_view>& more);
 
-/// parse_scenario() of the result returns the same scenario.
+/// Returns a text that parse_scenario() turns into the same scenario again.
 std::string format_scenario(const Scenario& scenario);
 
 }  // namespace kv::sim

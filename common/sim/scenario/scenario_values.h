@@ -23,8 +23,8 @@ struct Unit {
   std::string_view name;
   std::int64_t micros;
 };
-inline constexpr Unit units[] = {
-    {"us", 1}, {"ms", 1'000}, {"s", 1'000'000}};  // "s" last: it ends all
+/// "s" comes last, because the other names end with it too.
+inline constexpr Unit units[] = {{"us", 1}, {"ms", 1'000}, {"s", 1'000'000}};
 
 inline bool read_integer(std::string_view text, std::uint64_t& value) {
   const char* end = text.data() + text.size();
@@ -32,7 +32,8 @@ inline bool read_integer(std::string_view text, std::uint64_t& value) {
   return result.ec == std::errc{} && result.ptr == end;
 }
 
-/// Reads `12.345` as a whole number of `1 / scale`. False if it is invalid or too large.
+/// Reads a number such as `12.345`, and sets `value` to that number times `scale`. Returns false if
+/// the number is invalid or too large.
 inline bool read_decimal(std::string_view text, std::uint64_t scale, std::uint64_t& value) {
   const std::size_t dot = text.find('.');
   std::uint64_t whole = 0;
@@ -138,7 +139,7 @@ inline bool read(std::string_view text, std::vector<std::vector<NodeId>>& groups
   }
 }
 
-// example(): the value that a person probably meant by the invalid `text`.
+// Each example() returns the value that a person probably meant by the invalid `text`.
 
 inline bool is_decimal(std::string_view text) {
   std::uint64_t ignored = 0;

@@ -1,5 +1,5 @@
-// What common/kv/replica.h promises a protocol besides records and answers, in the simulator:
-// messages to itself, and a snapshot that it can delay.
+// Tests two promises of common/kv/replica.h in the simulator: a replica can send messages to
+// itself, and it can delay a snapshot.
 #include <functional>
 #include <string>
 
@@ -13,8 +13,8 @@
 namespace kv {
 namespace {
 
-/// Answers a change when its message to itself says that the record is durable. All changes of one
-/// moment share a record and a message, because of a tick without delay.
+/// A replica that answers a write when its message to itself confirms that the record is durable.
+/// All writes of one moment share that message, because an immediate tick sends it.
 class SelfTold final : public Replica {
  public:
   SelfTold(NodeId self, bool refuses) : self_(self), refuses_(refuses) {}
@@ -39,10 +39,11 @@ class SelfTold final : public Replica {
     ++on_their_way_;
   }
   void receive(Instant, NodeId from, ByteView message, Effects& out) override {
-    check(from == self_ && on_their_way_ > 0);  // once each, and only in the run that sent it
+    // A message arrives once, and only in the process that sent it.
+    check(from == self_ && on_their_way_ > 0);
     --on_their_way_;
     const std::size_t durable = std::stoul(Bytes{message});
-    check(durable >= heard_);  // in order
+    check(durable >= heard_);  // the messages arrive in order
     for (; heard_ < durable; ++heard_) {
       out.answers.push_back(waiting_[heard_]);
     }
@@ -104,7 +105,7 @@ sim::Outcome run(const std::string& scenario, std::uint64_t seed, bool refuses,
 
 BOOST_AUTO_TEST_SUITE(sim_boundary)
 
-BOOST_AUTO_TEST_CASE(messages_to_itself_survive_loss_and_partition_and_die_with_the_process) {
+BOOST_AUTO_TEST_CASE(messages_to_self_survive_network_faults_but_not_a_crash) {
   for (std::uint64_t seed = 1; seed <= 10; ++seed) {
     const auto outcome =
         run("nodes 2\nload operations=3000 think=0s..1ms timeout=20ms\n"
@@ -116,11 +117,11 @@ BOOST_AUTO_TEST_CASE(messages_to_itself_survive_loss_and_partition_and_die_with_
             "expect answers within=1s\n",
             seed, true);
     BOOST_TEST(outcome.counts.crashes >= 3);
-    BOOST_TEST(outcome.counts.messages == 0);  // none of them is the network's
+    BOOST_TEST(outcome.counts.messages == 0);  // messages to self never use the network
   }
 }
 
-BOOST_AUTO_TEST_CASE(a_snapshot_that_was_put_off_is_asked_for_again) {
+BOOST_AUTO_TEST_CASE(the_host_asks_again_for_a_snapshot_that_the_replica_has_delayed) {
   const auto outcome =
       run("nodes 1\nload operations=2000 think=0s..1ms value_bytes=100\n"
           "disk snapshot_after=20000\nexpect linearizable\nexpect answers within=1s\n",
@@ -129,7 +130,7 @@ BOOST_AUTO_TEST_CASE(a_snapshot_that_was_put_off_is_asked_for_again) {
   BOOST_TEST(outcome.counts.snapshots_put_off >= 2 * outcome.counts.snapshots);
 }
 
-BOOST_AUTO_TEST_CASE(a_replica_that_for_ever_says_not_now_is_seen) {
+BOOST_AUTO_TEST_CASE(the_log_warns_of_a_replica_that_always_delays_its_snapshot) {
   Lines lines;
   const auto outcome =
       run("nodes 1\nload operations=3000 clients=1 think=1ms..2ms value_bytes=100\n"

@@ -10,8 +10,8 @@ namespace {
 
 constexpr std::size_t sector = sim::sector_bytes;
 
-/// A synced file of four sectors of 'a'. Then 'b' is written over it, without a sync, and a crash
-/// follows.
+/// Writes and syncs a file of four sectors of 'a', overwrites it with 'b' without a sync, and
+/// crashes. Returns the file's content after that.
 Bytes after_crash(std::uint64_t seed) {
   sim::Disk disk;
   Random random{seed};
@@ -27,7 +27,7 @@ Bytes after_crash(std::uint64_t seed) {
 
 BOOST_AUTO_TEST_SUITE(sim_disk)
 
-BOOST_AUTO_TEST_CASE(what_was_synced_outlives_every_crash) {
+BOOST_AUTO_TEST_CASE(synced_data_survives_every_crash) {
   sim::Disk disk;
   Random random{1};
   disk.write("f", 0, "synced");
@@ -39,7 +39,7 @@ BOOST_AUTO_TEST_CASE(what_was_synced_outlives_every_crash) {
   }
 }
 
-BOOST_AUTO_TEST_CASE(a_copy_stays_as_the_disk_was) {
+BOOST_AUTO_TEST_CASE(a_copy_of_a_disk_does_not_see_later_writes) {
   sim::Disk disk;
   disk.write("f", 0, "first");
   disk.sync("f");
@@ -50,7 +50,7 @@ BOOST_AUTO_TEST_CASE(a_copy_stays_as_the_disk_was) {
   BOOST_TEST(copy.read("f") == "first");
 }
 
-BOOST_AUTO_TEST_CASE(each_sector_that_was_not_synced_is_old_or_new_or_all_are_wiped) {
+BOOST_AUTO_TEST_CASE(a_crash_leaves_each_unsynced_sector_old_or_new_or_wipes_the_whole_unit) {
   std::set<std::string> mixtures;
   for (std::uint64_t seed = 0; seed < 500; ++seed) {
     const Bytes bytes = after_crash(seed);
@@ -67,7 +67,7 @@ BOOST_AUTO_TEST_CASE(each_sector_that_was_not_synced_is_old_or_new_or_all_are_wi
   BOOST_TEST(mixtures.contains(std::string(4, '\xff')));
 }
 
-BOOST_AUTO_TEST_CASE(a_loss_of_power_can_take_what_was_synced_beside_a_write_and_nothing_else) {
+BOOST_AUTO_TEST_CASE(a_power_loss_can_destroy_synced_data_only_in_the_unit_being_written) {
   std::set<Bytes> left;
   for (std::uint64_t seed = 0; seed < 100; ++seed) {
     sim::Disk disk;
@@ -83,7 +83,7 @@ BOOST_AUTO_TEST_CASE(a_loss_of_power_can_take_what_was_synced_beside_a_write_and
   BOOST_TEST((left == std::set<Bytes>{"a", Bytes(1, '\0'), "\xff"}));
 }
 
-BOOST_AUTO_TEST_CASE(a_file_whose_name_was_not_synced_may_be_gone) {
+BOOST_AUTO_TEST_CASE(a_crash_may_lose_a_file_if_its_folder_was_not_synced) {
   std::set<bool> outcomes;
   for (std::uint64_t seed = 0; seed < 50; ++seed) {
     sim::Disk disk;
@@ -96,7 +96,7 @@ BOOST_AUTO_TEST_CASE(a_file_whose_name_was_not_synced_may_be_gone) {
   BOOST_TEST(outcomes.size() == 2);
 }
 
-BOOST_AUTO_TEST_CASE(a_rename_is_whole_or_has_not_happened) {
+BOOST_AUTO_TEST_CASE(a_crash_keeps_a_rename_completely_or_not_at_all) {
   std::set<std::string> outcomes;
   for (std::uint64_t seed = 0; seed < 50; ++seed) {
     sim::Disk disk;
@@ -114,7 +114,7 @@ BOOST_AUTO_TEST_CASE(a_rename_is_whole_or_has_not_happened) {
   BOOST_TEST((outcomes == std::set<std::string>{"1+", "2"}));
 }
 
-BOOST_AUTO_TEST_CASE(rot_turns_one_bit) {
+BOOST_AUTO_TEST_CASE(rot_flips_one_bit_and_marks_the_file_as_rotten) {
   sim::Disk disk;
   Random random{3};
   BOOST_TEST(disk.rot(random) == "");
@@ -129,7 +129,7 @@ BOOST_AUTO_TEST_CASE(rot_turns_one_bit) {
   BOOST_TEST(disk.rotten().empty());
 }
 
-BOOST_AUTO_TEST_CASE(half_of_all_rot_is_in_what_was_synced_last) {
+BOOST_AUTO_TEST_CASE(half_of_all_flipped_bits_are_in_the_data_that_was_synced_last) {
   std::size_t last = 0;
   for (std::uint64_t seed = 0; seed < 200; ++seed) {
     sim::Disk disk;
@@ -149,7 +149,7 @@ BOOST_AUTO_TEST_CASE(half_of_all_rot_is_in_what_was_synced_last) {
   BOOST_TEST(last < 125U);
 }
 
-BOOST_AUTO_TEST_CASE(rot_finds_a_file_when_the_one_synced_last_is_gone) {
+BOOST_AUTO_TEST_CASE(rot_picks_another_file_if_the_last_synced_file_was_removed) {
   for (std::uint64_t seed = 0; seed < 20; ++seed) {
     sim::Disk disk;
     Random random{seed};

@@ -39,7 +39,7 @@ std::vector<sim::DrawnRun> runs_of(const sim::DrawOptions& options) {
   return runs;
 }
 
-BOOST_AUTO_TEST_CASE(plain_seeds_have_each_pair_of_features_and_each_workload_alone) {
+BOOST_AUTO_TEST_CASE(seeds_without_flags_cover_each_pair_of_features_and_each_workload_alone) {
   const std::vector<sim::DrawnRun> runs = runs_of(naming({}));
   sim::FeaturePairs pairs{sim::possible_features(naming({}))};
   for (const sim::DrawnRun& run : runs) {
@@ -55,7 +55,7 @@ BOOST_AUTO_TEST_CASE(plain_seeds_have_each_pair_of_features_and_each_workload_al
   }
 }
 
-BOOST_AUTO_TEST_CASE(most_seeds_have_the_servers_rule_digests_and_threads_together) {
+BOOST_AUTO_TEST_CASE(most_seeds_use_the_snapshot_rule_digests_and_role_threads_of_a_server) {
   const auto has_defaults = [](const sim::DrawnRun& run) {
     return run.scenario.disk.snapshot_least > 0 &&
            run.scenario.host.compares_every == host::audit_interval &&
@@ -65,7 +65,7 @@ BOOST_AUTO_TEST_CASE(most_seeds_have_the_servers_rule_digests_and_threads_togeth
   BOOST_TEST(std::ranges::count_if(runs, has_defaults) > std::ssize(runs) / 2);
 }
 
-BOOST_AUTO_TEST_CASE(flags_narrow_the_draw_to_what_they_name) {
+BOOST_AUTO_TEST_CASE(with_feature_flags_each_run_has_exactly_the_named_workloads) {
   for (const Features named :
        {Features{Feature::apart}, Features{Feature::commands, Feature::volumes}}) {
     for (const sim::DrawnRun& run : runs_of(naming(named))) {
@@ -74,7 +74,7 @@ BOOST_AUTO_TEST_CASE(flags_narrow_the_draw_to_what_they_name) {
   }
 }
 
-BOOST_AUTO_TEST_CASE(each_kind_of_ailment_is_drawn_beside_all_other_features) {
+BOOST_AUTO_TEST_CASE(each_kind_of_ailment_is_drawn_together_with_all_other_features) {
   const std::vector<sim::DrawnRun> runs = runs_of(naming(all_workloads));
   for (const auto kind : {sim::FaultKind::disk, sim::FaultKind::burst, sim::FaultKind::damage}) {
     const auto has_it = [kind](const sim::DrawnRun& run) {
@@ -85,7 +85,7 @@ BOOST_AUTO_TEST_CASE(each_kind_of_ailment_is_drawn_beside_all_other_features) {
   }
 }
 
-BOOST_AUTO_TEST_CASE(fixed_members_get_no_operator) {
+BOOST_AUTO_TEST_CASE(a_protocol_with_fixed_members_gets_no_operator) {
   sim::DrawOptions options = naming({});
   options.has_fixed_members = true;
   for (const sim::DrawnRun& run : runs_of(options)) {
@@ -93,7 +93,7 @@ BOOST_AUTO_TEST_CASE(fixed_members_get_no_operator) {
   }
 }
 
-BOOST_AUTO_TEST_CASE(the_text_of_a_drawn_scenario_gives_the_same_scenario) {
+BOOST_AUTO_TEST_CASE(a_drawn_scenario_is_the_same_after_formatting_and_parsing) {
   for (const sim::DrawnRun& run : runs_of(naming({}))) {
     const std::string text = sim::format_scenario(run.scenario);
     const auto parsed = sim::parse_scenario(text);
@@ -102,7 +102,7 @@ BOOST_AUTO_TEST_CASE(the_text_of_a_drawn_scenario_gives_the_same_scenario) {
   }
 }
 
-BOOST_AUTO_TEST_CASE(features_that_never_met_are_a_shortfall) {
+BOOST_AUTO_TEST_CASE(a_pair_of_features_that_no_run_had_is_reported_as_never_reached) {
   sim::FeaturePairs pairs{{Feature::commands, Feature::volumes, Feature::ailing}};
   pairs.add({Feature::commands, Feature::volumes});
   pairs.add({Feature::commands, Feature::ailing});

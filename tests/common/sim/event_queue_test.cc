@@ -8,7 +8,7 @@ namespace kv {
 
 BOOST_AUTO_TEST_SUITE(sim_event_queue)
 
-BOOST_AUTO_TEST_CASE(events_come_by_time_and_at_equal_times_as_they_were_pushed) {
+BOOST_AUTO_TEST_CASE(events_are_ordered_by_time_and_then_by_the_order_of_pushing) {
   sim::EventQueue queue;
   Random random{1};
   for (std::uint32_t i = 0; i < 2000; ++i) {
@@ -25,7 +25,7 @@ BOOST_AUTO_TEST_CASE(events_come_by_time_and_at_equal_times_as_they_were_pushed)
   }
 }
 
-BOOST_AUTO_TEST_CASE(what_is_planned_comes_first_whenever_it_was_added) {
+BOOST_AUTO_TEST_CASE(planned_events_come_before_pushed_events_of_the_same_time) {
   sim::EventQueue queue;
   const Instant at = Instant{} + Duration{5};
   queue.push({.at = at, .item = 3});

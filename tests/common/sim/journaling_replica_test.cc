@@ -27,7 +27,7 @@ Reply get(sim::JournalingReplica& replica, std::string key) {
 
 BOOST_AUTO_TEST_SUITE(sim_journaling_replica)
 
-BOOST_AUTO_TEST_CASE(a_change_is_a_record_and_a_get_is_none) {
+BOOST_AUTO_TEST_CASE(a_write_produces_a_record_and_a_get_does_not) {
   sim::JournalingReplica replica;
   Effects out;
   BOOST_TEST((ask(replica, put("k", "1", 1), out).status == Status::ok));
@@ -36,7 +36,7 @@ BOOST_AUTO_TEST_CASE(a_change_is_a_record_and_a_get_is_none) {
   BOOST_TEST(out.records.size() == 1);
 }
 
-BOOST_AUTO_TEST_CASE(its_records_are_its_state) {
+BOOST_AUTO_TEST_CASE(replaying_the_records_rebuilds_the_state) {
   sim::JournalingReplica first;
   Effects out;
   ask(first, put("k", "1", 1), out);
@@ -49,7 +49,7 @@ BOOST_AUTO_TEST_CASE(its_records_are_its_state) {
   BOOST_TEST(second.checksum() == first.checksum());
 }
 
-BOOST_AUTO_TEST_CASE(a_snapshot_and_the_records_after_it_are_its_state) {
+BOOST_AUTO_TEST_CASE(a_snapshot_and_the_later_records_rebuild_the_state) {
   sim::JournalingReplica first;
   Effects out;
   ask(first, put("k", "1", 1), out);
@@ -67,7 +67,7 @@ BOOST_AUTO_TEST_CASE(a_snapshot_and_the_records_after_it_are_its_state) {
   BOOST_TEST(second.checksum() == first.checksum());
 }
 
-BOOST_AUTO_TEST_CASE(a_repeated_request_is_answered_again_and_not_done_again) {
+BOOST_AUTO_TEST_CASE(a_repeated_request_gets_the_same_answer_and_is_executed_only_once) {
   sim::JournalingReplica replica;
   Effects out;
   ask(replica, put("k", "1", 1), out);

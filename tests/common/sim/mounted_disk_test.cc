@@ -19,7 +19,7 @@
 namespace kv::sim {
 namespace {
 
-/// Takes each step of the disk at once.
+/// A journal and snapshot files on a simulated disk. Each step of the disk happens at once.
 struct Machine final : storage::DiskDriver {
   static constexpr std::uint64_t segment_bytes = 5 * wire::journal_unit_bytes;
 
@@ -29,7 +29,7 @@ struct Machine final : storage::DiskDriver {
   void tell_progress(bool /*at_rest*/) override {}
   void fail(const std::string& why) override { BOOST_TEST(mounted.lost_power(), why); }
 
-  /// Returns how many torn bytes it dropped.
+  /// Opens and recovers the files. Returns how many torn bytes the recovery dropped.
   Result<std::uint64_t> open() {
     records.clear();
     pieces.clear();
@@ -75,7 +75,7 @@ struct Machine final : storage::DiskDriver {
     disk.crash(random);
   }
 
-  /// False if the power failed, or the disk refuses.
+  /// Returns false if the power has failed, or the disk refuses a write.
   bool append_synced(std::uint64_t batches, std::size_t bytes = 700) {
     for (; batches > 0; --batches) {
       std::vector<Bytes> batch{std::to_string(journal->next_record()), Bytes(bytes, 'x')};
@@ -114,7 +114,7 @@ struct Machine final : storage::DiskDriver {
     return true;
   }
 
-  /// The disk of release 0.1.0 has one segment, which is made short here.
+  /// Installs the journal of release 0.1.0. It has one segment, which this function shortens.
   void install_old_journal() {
     const std::string name = "/segment-0000000000000001";
     Bytes segment;
@@ -131,7 +131,8 @@ struct Machine final : storage::DiskDriver {
     start();
     crash();
   }
-  /// One process, which stops in order unless the power fails first.
+  /// Runs one process with random writes and snapshots. It stops cleanly unless the power fails
+  /// first.
   void live() {
     mounted.lose_power_after(random.below(60));
     bool has_power = open().has_value();
@@ -157,8 +158,8 @@ struct Machine final : storage::DiskDriver {
   std::string broken_promise;
 };
 
-/// In version 1, the marker shares its unit with the last batches, so a loss of power can wipe
-/// them. Only the next segment shows that.
+/// In journal format 1, the marker shares its unit of the disk with the last batches, so a power
+/// loss can wipe them. Only the next segment reveals that loss.
 bool has_lost_batches_of_version_1(Disk& disk, const std::vector<std::string>& segments) {
   wire::SegmentReader first{disk.read(segments.at(0))};
   while (first.next()) {
@@ -171,7 +172,7 @@ bool has_lost_batches_of_version_1(Disk& disk, const std::vector<std::string>& s
 
 BOOST_AUTO_TEST_SUITE(sim_mounted_disk)
 
-BOOST_AUTO_TEST_CASE(what_was_synced_is_recovered_over_many_segments) {
+BOOST_AUTO_TEST_CASE(synced_records_are_recovered_across_many_segments) {
   Machine machine;
   machine.start();
   BOOST_TEST(machine.append_synced(20));
@@ -182,7 +183,7 @@ BOOST_AUTO_TEST_CASE(what_was_synced_is_recovered_over_many_segments) {
   BOOST_TEST(machine.disk.names().size() > 3);
 }
 
-BOOST_AUTO_TEST_CASE(a_loss_of_power_at_any_change_of_the_disk_costs_no_synced_record) {
+BOOST_AUTO_TEST_CASE(a_power_loss_at_any_change_of_the_disk_loses_no_synced_record) {
   std::size_t torn = 0;
   for (std::uint64_t seed = 0; seed < 450; ++seed) {
     Machine machine{seed};
@@ -207,7 +208,7 @@ BOOST_AUTO_TEST_CASE(a_loss_of_power_at_any_change_of_the_disk_costs_no_synced_r
   BOOST_TEST(torn > 5U);
 }
 
-BOOST_AUTO_TEST_CASE(a_flipped_bit_is_refused_wherever_it_is) {
+BOOST_AUTO_TEST_CASE(recovery_refuses_a_journal_with_a_flipped_bit_at_any_offset) {
   for (std::uint64_t seed = 0; seed < 500; ++seed) {
     Machine machine{seed};
     machine.start();
@@ -219,7 +220,7 @@ BOOST_AUTO_TEST_CASE(a_flipped_bit_is_refused_wherever_it_is) {
   }
 }
 
-BOOST_AUTO_TEST_CASE(a_missing_segment_is_refused_unless_it_had_no_needed_record) {
+BOOST_AUTO_TEST_CASE(recovery_refuses_a_missing_segment_unless_it_held_no_needed_record) {
   std::size_t refused = 0;
   for (std::uint64_t seed = 0; seed < 1200; ++seed) {
     Machine machine{seed};
@@ -232,7 +233,7 @@ BOOST_AUTO_TEST_CASE(a_missing_segment_is_refused_unless_it_had_no_needed_record
     }
     const std::vector<std::string> segments = machine.disk.names("data/segment-");
     if (segments.size() < 2) {
-      continue;  // without any, the disk looks empty: see DiskIdentity
+      continue;  // with no segment left, the disk looks empty: see DiskIdentity
     }
     if (has_lost_batches_of_version_1(machine.disk, segments)) {
       BOOST_TEST(!machine.open().has_value());
@@ -247,7 +248,7 @@ BOOST_AUTO_TEST_CASE(a_missing_segment_is_refused_unless_it_had_no_needed_record
   BOOST_TEST(refused > 300U);
 }
 
-BOOST_AUTO_TEST_CASE(a_lost_record_is_noticed_whatever_the_journal_says) {
+BOOST_AUTO_TEST_CASE(the_ledger_notices_a_lost_record_that_the_journal_does_not_report) {
   Machine machine;
   machine.start();
   BOOST_TEST(machine.append_synced(1));
@@ -257,7 +258,7 @@ BOOST_AUTO_TEST_CASE(a_lost_record_is_noticed_whatever_the_journal_says) {
   BOOST_TEST(machine.broken_promise != "");
 }
 
-BOOST_AUTO_TEST_CASE(a_damaged_newest_snapshot_falls_back_to_the_one_before) {
+BOOST_AUTO_TEST_CASE(recovery_uses_the_previous_snapshot_if_the_newest_one_is_damaged) {
   Machine machine;
   machine.start();
   for (int snapshots = 0; snapshots < 3; ++snapshots) {
@@ -271,7 +272,7 @@ BOOST_AUTO_TEST_CASE(a_damaged_newest_snapshot_falls_back_to_the_one_before) {
   BOOST_TEST(machine.damage.find("has another head") != std::string::npos);
 }
 
-BOOST_AUTO_TEST_CASE(a_segment_that_cannot_be_freed_is_reported_like_one_that_cannot_be_made) {
+BOOST_AUTO_TEST_CASE(a_read_only_disk_is_reported_as_full_while_a_segment_waits_to_be_freed) {
   Machine machine;
   machine.start();
   for (int snapshots = 0; snapshots < 2; ++snapshots) {
@@ -285,7 +286,7 @@ BOOST_AUTO_TEST_CASE(a_segment_that_cannot_be_freed_is_reported_like_one_that_ca
   BOOST_TEST(storage::Journal::has_space(machine.journal->space()));
 }
 
-BOOST_AUTO_TEST_CASE(a_snapshot_is_the_only_copy_without_the_older_one_or_its_journal) {
+BOOST_AUTO_TEST_CASE(a_snapshot_is_the_only_copy_once_the_older_snapshot_or_journal_is_gone) {
   Machine machine;
   machine.start();
   const auto snapshots = [&machine] { return machine.disk.names("data/snapshot-"); };

@@ -18,7 +18,7 @@ std::set<Link> cut_by(Shape shape, std::uint32_t nodes, NodeId chosen = {},
   return {links.begin(), links.end()};
 }
 
-/// How many others `node` hears, and how many hear it.
+/// Returns the number of other nodes with which `node` has a link in both directions.
 std::size_t sees(const std::set<Link>& cut, std::uint32_t nodes, NodeId node) {
   std::size_t count = 0;
   for (std::uint32_t other = 1; other <= nodes; ++other) {
@@ -32,14 +32,14 @@ std::size_t sees(const std::set<Link>& cut, std::uint32_t nodes, NodeId node) {
 
 BOOST_AUTO_TEST_SUITE(sim_network)
 
-BOOST_AUTO_TEST_CASE(one_alone_sees_nobody_and_the_others_see_each_other) {
+BOOST_AUTO_TEST_CASE(the_shape_alone_cuts_off_one_node_and_keeps_the_others_connected) {
   const auto cut = cut_by(Shape::alone, 5, {2});
   for (std::uint32_t node = 1; node <= 5; ++node) {
     BOOST_TEST(sees(cut, 5, {node}) == (node == 2 ? 0 : 3));
   }
 }
 
-BOOST_AUTO_TEST_CASE(halves_are_a_minority_and_a_majority) {
+BOOST_AUTO_TEST_CASE(the_shape_halves_separates_a_minority_from_a_majority) {
   std::multiset<std::size_t> seen;
   const auto cut = cut_by(Shape::halves, 5);
   for (std::uint32_t node = 1; node <= 5; ++node) {
@@ -48,7 +48,7 @@ BOOST_AUTO_TEST_CASE(halves_are_a_minority_and_a_majority) {
   BOOST_TEST((seen == std::multiset<std::size_t>{1, 1, 2, 2, 2}));
 }
 
-BOOST_AUTO_TEST_CASE(in_a_ring_everyone_sees_a_majority_and_no_two_the_same) {
+BOOST_AUTO_TEST_CASE(in_a_ring_each_node_reaches_a_different_majority) {
   const auto cut = cut_by(Shape::ring, 5);
   std::set<std::set<std::uint32_t>> views;
   for (std::uint32_t node = 1; node <= 5; ++node) {
@@ -64,7 +64,7 @@ BOOST_AUTO_TEST_CASE(in_a_ring_everyone_sees_a_majority_and_no_two_the_same) {
   BOOST_TEST(views.size() == 5);
 }
 
-BOOST_AUTO_TEST_CASE(a_bridge_sees_both_halves_which_do_not_see_each_other) {
+BOOST_AUTO_TEST_CASE(a_bridge_node_reaches_both_halves_which_do_not_reach_each_other) {
   const auto cut = cut_by(Shape::bridge, 5, {4});
   BOOST_TEST(sees(cut, 5, {4}) == 4);
   for (const std::uint32_t node : {1U, 2U, 3U, 5U}) {
@@ -72,12 +72,12 @@ BOOST_AUTO_TEST_CASE(a_bridge_sees_both_halves_which_do_not_see_each_other) {
   }
 }
 
-BOOST_AUTO_TEST_CASE(one_way_the_chosen_is_heard_and_hears_nobody) {
+BOOST_AUTO_TEST_CASE(the_shape_one_way_lets_the_chosen_node_send_but_not_receive) {
   const auto cut = cut_by(Shape::one_way, 3, {1});
   BOOST_TEST((cut == std::set<Link>{{{2}, {1}}, {{3}, {1}}}));
 }
 
-BOOST_AUTO_TEST_CASE(groups_cut_what_shares_none_and_a_node_may_be_in_two) {
+BOOST_AUTO_TEST_CASE(a_partition_cuts_the_link_between_nodes_that_share_no_group) {
   const auto links = sim::links_between({{{1}, {2}}, {{2}, {3}}}, 4);
   const std::set<Link> cut{links.begin(), links.end()};
   BOOST_TEST(!cut.contains({{1}, {2}}));
@@ -107,12 +107,12 @@ BOOST_AUTO_TEST_CASE(a_narrow_link_carries_one_message_after_the_other) {
   BOOST_TEST((network.fate({}, link, 2048).delay == 3 * second));
   BOOST_TEST((network.fate(Instant{second}, link, 1024).delay == 3 * second));
   network.fate({}, link, 4096);
-  BOOST_TEST(network.fate({}, link, 0).lost);  // there is no room for it
+  BOOST_TEST(network.fate({}, link, 0).lost);  // the link's queue is full
   network.hasten(link, {}, second);
   BOOST_TEST(!network.fate(Instant{sim::link_queue_max * 2}, link, 1024).lost);
 }
 
-BOOST_AUTO_TEST_CASE(the_weather_happens_as_often_as_it_says) {
+BOOST_AUTO_TEST_CASE(messages_are_lost_repeated_and_delayed_as_configured) {
   sim::NetworkConfig weather;
   weather.loss = sim::percent(20);
   weather.repeat = sim::percent(10);

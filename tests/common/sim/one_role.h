@@ -10,7 +10,8 @@
 
 namespace kv {
 
-/// Everything is one role, `keeper`. While it is down, nothing is done and nothing is known.
+/// A replica whose whole state is one role, `keeper`. While that role is down, the replica has no
+/// state, and refuses all requests.
 class OneRole final : public Replica, public Roles {
  public:
   void restore(ByteView piece) override { keeper_->restore(piece); }
@@ -62,7 +63,7 @@ class OneRole final : public Replica, public Roles {
   }
 
   std::shared_ptr<sim::JournalingReplica> keeper_ = std::make_shared<sim::JournalingReplica>();
-  std::shared_ptr<sim::JournalingReplica> imaged_;  // whose image is being taken
+  std::shared_ptr<sim::JournalingReplica> imaged_;  // the keeper whose snapshot is being written
 };
 
 }  // namespace kv

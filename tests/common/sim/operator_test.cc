@@ -1,4 +1,4 @@
-// The simulated operator, the runs that are excused, and what many runs must show.
+// Tests the simulated operator, the excuses of runs, and the coverage that many runs must reach.
 #include <string>
 #include <variant>
 
@@ -21,7 +21,7 @@ struct OperatedRun {
   sim::Marks marks;
 };
 
-/// Three founders under Raft, and an operator who keeps all three.
+/// Runs three Raft founders with these faults, and with an operator who keeps three members.
 OperatedRun run_operated(const std::string& faults) {
   std::uint64_t seed = 1;
   while (sim::draw_habits(3, seed).members_least < 3 || sim::draw_habits(3, seed).founders < 3) {
@@ -52,20 +52,20 @@ BOOST_AUTO_TEST_CASE(all_disks_can_be_lost_one_after_another_without_an_excuse) 
   BOOST_TEST(run.marks.contains("event=disk_wiped;"));
 }
 
-BOOST_AUTO_TEST_CASE(the_disks_of_a_majority_are_lost_as_drawn_and_excuse_the_run) {
+BOOST_AUTO_TEST_CASE(losing_the_disks_of_a_majority_at_once_excuses_the_run) {
   const OperatedRun run =
       run_operated("at 1s for 100ms crash 1 disk=wiped\nat 1s for 100ms crash 2 disk=wiped\n");
   BOOST_TEST(!run.outcome.violation.has_value());
   BOOST_TEST(name_of(run.outcome.excuse) == "disks_lost");
 }
 
-BOOST_AUTO_TEST_CASE(a_cluster_that_stands_still_without_an_excuse_fails_its_run) {
+BOOST_AUTO_TEST_CASE(a_run_fails_if_the_cluster_is_stuck_and_has_no_excuse) {
   const OperatedRun run = run_operated("at 1s cut 1 2\nat 1s cut 1 3\nat 1s cut 2 3\n");
   BOOST_TEST(run.outcome.violation.value_or(sim::Violation{}).invariant ==
              "every_member_answers_after_the_repair");
 }
 
-BOOST_AUTO_TEST_CASE(many_runs_fall_short_if_more_than_one_in_twenty_is_excused) {
+BOOST_AUTO_TEST_CASE(coverage_is_too_low_if_more_than_one_run_in_twenty_is_excused) {
   sim::Coverage coverage{counted_traits};
   for (int run = 0; run < 1000; ++run) {
     coverage.add(run < 50 ? sim::Excuse::disks_lost : sim::Excuse::none, 0);
@@ -77,7 +77,7 @@ BOOST_AUTO_TEST_CASE(many_runs_fall_short_if_more_than_one_in_twenty_is_excused)
       "excused: 51 of 1001 runs; disks_lost=50 forced_removal=0 second_founding=1\n"));
 }
 
-BOOST_AUTO_TEST_CASE(a_branch_that_no_run_reaches_is_named) {
+BOOST_AUTO_TEST_CASE(coverage_names_each_branch_that_no_run_has_reached) {
   sim::Coverage coverage{counted_traits};
   coverage.add(sim::Excuse::none, sim::branches_reached(counted_traits.branches,
                                                         {"too many wait;", "event=image_taken;"}));

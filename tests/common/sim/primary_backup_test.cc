@@ -27,7 +27,7 @@ sim::Outcome run(const sim::Scenario& scenario, std::uint64_t seed) {
 
 BOOST_AUTO_TEST_SUITE(sim_primary_backup)
 
-BOOST_AUTO_TEST_CASE(a_change_is_answered_when_the_backup_has_it) {
+BOOST_AUTO_TEST_CASE(the_primary_answers_a_write_only_after_the_backup_has_it) {
   PrimaryBackup primary{example::primary};
   Effects out;
   primary.request(Instant{}, {7}, {.verb = Verb::put, .key = "k", .value = "1"}, out);
@@ -46,7 +46,7 @@ BOOST_AUTO_TEST_CASE(a_change_is_answered_when_the_backup_has_it) {
   BOOST_TEST((out.answers[0].request == RequestId{7}));
 }
 
-BOOST_AUTO_TEST_CASE(twenty_seeds_hold_through_loss_crashes_and_partitions) {
+BOOST_AUTO_TEST_CASE(twenty_seeds_pass_despite_lost_messages_crashes_and_partitions) {
   sim::Counts sum;
   for (std::uint64_t seed = 1; seed <= 20; ++seed) {
     const auto outcome = run(sim::draw_scenario(traits, seed), seed);
@@ -61,7 +61,7 @@ BOOST_AUTO_TEST_CASE(twenty_seeds_hold_through_loss_crashes_and_partitions) {
   BOOST_TEST(sum.crashes > 5);
 }
 
-BOOST_AUTO_TEST_CASE(while_the_link_is_cut_changes_wait_and_then_are_answered) {
+BOOST_AUTO_TEST_CASE(writes_wait_while_the_link_is_cut_and_are_answered_when_it_heals) {
   const auto scenario = sim::parse_scenario(
       "nodes 2\nload operations=100 timeout=3s patience=5s\n"
       "at 10ms for 1s cut 1 2\n"

@@ -1,4 +1,5 @@
-// A replica with a part that can crash alone: what common/kv/roles.h promises, in the simulator.
+// Tests the promises of common/kv/roles.h in the simulator, with a replica whose role can crash
+// alone.
 #include "common/kv/roles.h"
 
 #include <boost/test/unit_test.hpp>
@@ -25,7 +26,7 @@ class OneRoleProtocol final : public sim::Protocol {
 
 BOOST_AUTO_TEST_SUITE(sim_roles)
 
-BOOST_AUTO_TEST_CASE(a_role_that_dies_loses_nothing_that_it_gave_out) {
+BOOST_AUTO_TEST_CASE(a_killed_role_restarts_without_losing_any_acknowledged_write) {
   const auto scenario = sim::parse_scenario(
       "nodes 1\nload operations=2000 think=0s..1ms\n"
       "disk snapshot_after=0 sync=1ms..3ms\n"

@@ -23,7 +23,7 @@ namespace fs = std::filesystem;
 
 enum class Flaw { none, forgets_records, fails_a_check };
 
-/// Like the simplest protocol, but with a flaw.
+/// A JournalingReplica with a planted bug.
 class Flawed final : public Replica {
  public:
   explicit Flawed(Flaw flaw) : flaw_(flaw) {}
@@ -113,7 +113,7 @@ Ran run(Flaw flaw, sim::RunnerOptions options) {
   return {exit_code, said};
 }
 
-/// Runs seeds until one fails. Its reduced scenario must fail too, and be small.
+/// Runs seeds until one fails. Its shrunk scenario must be small, and must fail too.
 void a_flaw_is_found_and_shrunk(Flaw flaw, std::string_view invariant) {
   const Folder folder;
   sim::RunnerOptions options{.program = "flawed_sim", .seed = 1, .seeds = 50};
@@ -149,11 +149,11 @@ BOOST_AUTO_TEST_CASE(a_lost_record_is_found_and_shrinks_to_a_crash_and_a_few_ope
   a_flaw_is_found_and_shrunk(Flaw::forgets_records, "a_new_life_is_where_the_last_one_was");
 }
 
-BOOST_AUTO_TEST_CASE(a_failed_check_ends_a_child_only_and_shrinks_too) {
+BOOST_AUTO_TEST_CASE(a_failed_check_ends_only_the_child_process_and_is_shrunk_too) {
   a_flaw_is_found_and_shrunk(Flaw::fails_a_check, "check failed: tests/common/sim/runner_test.cc");
 }
 
-BOOST_AUTO_TEST_CASE(who_interrupts_it_is_told_how_far_it_came) {
+BOOST_AUTO_TEST_CASE(an_interrupted_runner_prints_how_many_seeds_it_has_finished) {
   const sim::Interrupts held;
   BOOST_REQUIRE(::pthread_kill(::pthread_self(), SIGINT) == 0);
   const Ran ran = run(Flaw::none, {.program = "flawed_sim", .seeds = 1'000'000});
@@ -161,7 +161,7 @@ BOOST_AUTO_TEST_CASE(who_interrupts_it_is_told_how_far_it_came) {
   BOOST_TEST(ran.said.starts_with("flawed: 0 seeds from 1 hold; "), ran.said);
 }
 
-BOOST_AUTO_TEST_CASE(a_scenario_that_is_none_is_wrong_use) {
+BOOST_AUTO_TEST_CASE(a_missing_or_invalid_scenario_file_is_a_usage_error) {
   const Folder folder;
   sim::RunnerOptions options{.program = "flawed_sim"};
   options.scenario = folder.path / "missing.scn";
@@ -175,7 +175,7 @@ BOOST_AUTO_TEST_CASE(a_scenario_that_is_none_is_wrong_use) {
   BOOST_TEST(run(Flaw::none, options).exit_code == sim::exit_wrong_use);
 }
 
-BOOST_AUTO_TEST_CASE(a_scenario_is_read_however_it_was_saved) {
+BOOST_AUTO_TEST_CASE(a_scenario_file_may_be_plain_text_windows_text_or_utf16) {
   const Folder folder;
   sim::RunnerOptions options{.program = "flawed_sim"};
   options.scenario = folder.path / "saved.scn";
@@ -193,16 +193,17 @@ BOOST_AUTO_TEST_CASE(a_scenario_is_read_however_it_was_saved) {
   }
 }
 
-BOOST_AUTO_TEST_CASE(all_operations_are_played_though_nothing_fails) {
+BOOST_AUTO_TEST_CASE(a_run_without_faults_plays_all_operations) {
   const Folder folder;
   sim::RunnerOptions options{.program = "flawed_sim"};
   options.scenario = folder.path / "calm.scn";
   std::ofstream{options.scenario} << "load clients=1 operations=400 keys=1\nexpect linearizable\n";
   const Ran ran = run(Flaw::none, options);
-  BOOST_TEST(ran.said.find(" operations=401 ") != std::string::npos, ran.said);  // and a last read
+  // 400 and a final read.
+  BOOST_TEST(ran.said.find(" operations=401 ") != std::string::npos, ran.said);
 }
 
-BOOST_AUTO_TEST_CASE(what_the_verdict_does_not_cover_is_said) {
+BOOST_AUTO_TEST_CASE(the_summary_lists_skipped_faults_and_operations_as_not_covered) {
   const Folder folder;
   sim::RunnerOptions options{.program = "flawed_sim"};
   options.scenario = folder.path / "skipped.scn";
@@ -214,7 +215,7 @@ BOOST_AUTO_TEST_CASE(what_the_verdict_does_not_cover_is_said) {
   BOOST_TEST(ran.said.find("not covered: operations not played") != std::string::npos, ran.said);
 }
 
-BOOST_AUTO_TEST_CASE(what_comes_after_the_end_is_said_to_be_not_covered) {
+BOOST_AUTO_TEST_CASE(faults_and_operations_after_the_end_time_are_listed_as_not_covered) {
   const Folder folder;
   sim::RunnerOptions options{.program = "flawed_sim"};
   options.scenario = folder.path / "short.scn";
@@ -224,7 +225,7 @@ BOOST_AUTO_TEST_CASE(what_comes_after_the_end_is_said_to_be_not_covered) {
   BOOST_TEST(ran.said.find("or the run ended before: 400\n") != std::string::npos, ran.said);
 }
 
-BOOST_AUTO_TEST_CASE(a_log_that_cannot_be_written_is_wrong_use_and_no_broken_protocol) {
+BOOST_AUTO_TEST_CASE(an_unwritable_log_is_a_usage_error_and_not_a_failure_of_the_protocol) {
   const Folder folder;
   sim::RunnerOptions options{.program = "flawed_sim", .seed = 5};
   std::ofstream{folder.path / "file"} << "not a folder\n";
@@ -239,7 +240,7 @@ BOOST_AUTO_TEST_CASE(a_log_that_cannot_be_written_is_wrong_use_and_no_broken_pro
   BOOST_TEST(run(Flaw::none, options).exit_code == sim::exit_wrong_use);
 }
 
-BOOST_AUTO_TEST_CASE(a_run_writes_the_log_of_a_real_one_with_virtual_time) {
+BOOST_AUTO_TEST_CASE(a_run_writes_logs_in_the_real_format_with_virtual_time) {
   const Folder folder;
   sim::RunnerOptions options{.program = "flawed_sim", .seed = 5};
   options.log = folder.path / "logs";

@@ -52,7 +52,7 @@ constexpr std::string_view everything =
 
 BOOST_AUTO_TEST_SUITE(sim_scenario_text)
 
-BOOST_AUTO_TEST_CASE(everything_that_can_be_said_is_understood) {
+BOOST_AUTO_TEST_CASE(a_scenario_with_many_directives_and_faults_is_parsed_correctly) {
   const Scenario scenario = good(everything);
   BOOST_TEST(scenario.title == "everything that can be said");
   BOOST_TEST(scenario.nodes == 5);
@@ -68,12 +68,12 @@ BOOST_AUTO_TEST_CASE(everything_that_can_be_said_is_understood) {
   BOOST_TEST(!scenario.faults[6].lasts.has_value());
   BOOST_TEST(scenario.faults[6].groups.size() == 2);
   BOOST_TEST(scenario.faults[9].weather.loss.ppm == 200'000);
-  BOOST_TEST(scenario.faults[9].weather.repeat.ppm == 10'000);  // as the network was before
+  BOOST_TEST(scenario.faults[9].weather.repeat.ppm == 10'000);  // inherited from `network`
   BOOST_TEST(scenario.faults[12].role == "acceptor");
   BOOST_TEST(scenario.expect.answers_from.size() == 3);
 }
 
-BOOST_AUTO_TEST_CASE(what_is_written_is_read_again) {
+BOOST_AUTO_TEST_CASE(a_scenario_is_the_same_after_formatting_and_parsing) {
   const Scenario scenario = good(everything);
   BOOST_TEST((good(sim::format_scenario(scenario)) == scenario));
 }
@@ -90,7 +90,7 @@ BOOST_AUTO_TEST_CASE(every_drawn_scenario_can_be_written_and_read_again) {
   }
 }
 
-BOOST_AUTO_TEST_CASE(seeds_draw_growing_segments_and_fixed_ones) {
+BOOST_AUTO_TEST_CASE(some_seeds_draw_growing_segments_and_others_draw_a_fixed_size) {
   const sim::ProtocolTraits traits{.name = "any", .context = "", .cluster_sizes = {3}};
   int growing = 0;
   for (std::uint64_t seed = 0; seed < 200; ++seed) {
@@ -102,13 +102,13 @@ BOOST_AUTO_TEST_CASE(seeds_draw_growing_segments_and_fixed_ones) {
   BOOST_TEST(growing < 160);
 }
 
-BOOST_AUTO_TEST_CASE(a_mistake_is_told_with_its_line_and_what_would_be_right) {
+BOOST_AUTO_TEST_CASE(a_parse_error_names_its_line_and_the_allowed_words) {
   const ScenarioError error = bad("nodes 3\n\nat 1s explode 2\n");
   BOOST_TEST(error.line == 3);
   BOOST_TEST(error.why.find("'explode' is no fault; there are crash, pause") == 0);
 }
 
-BOOST_AUTO_TEST_CASE(a_value_of_the_wrong_kind_is_told_with_one_of_the_right) {
+BOOST_AUTO_TEST_CASE(the_error_for_an_invalid_value_suggests_a_valid_one) {
   BOOST_TEST(bad("network loss=5").why == "'5' is no value for loss; say loss=5%");
   BOOST_TEST(bad("load timeout=200").why == "'200' is no value for timeout; say timeout=200ms");
   BOOST_TEST(bad("load think=soon").why == "'soon' is no value for think; say think=1ms..20ms");
@@ -116,7 +116,7 @@ BOOST_AUTO_TEST_CASE(a_value_of_the_wrong_kind_is_told_with_one_of_the_right) {
              "'gone' is no value for disk; say disk=none|rot|wiped|older");
 }
 
-BOOST_AUTO_TEST_CASE(operations_can_be_spelled_out_and_the_end_too) {
+BOOST_AUTO_TEST_CASE(a_scenario_can_specify_single_operations_and_its_end_time) {
   const Scenario scenario = good(
       "nodes 3\nat 5ms ask 2 put colour blue\nat 7ms ask leader get colour\n"
       "at 9ms ask any delete colour\nend 1.5s\n");
@@ -132,7 +132,7 @@ BOOST_AUTO_TEST_CASE(operations_can_be_spelled_out_and_the_end_too) {
   BOOST_TEST((good(sim::format_scenario(scenario)) == scenario));
 }
 
-BOOST_AUTO_TEST_CASE(what_is_no_operation_is_told_so) {
+BOOST_AUTO_TEST_CASE(an_invalid_operation_node_or_time_gets_an_error_that_explains_it) {
   BOOST_TEST(bad("at 1s ask 2 take colour").why ==
              "one can ask for get, put or delete, not 'take'");
   const sim::Scenario padded = good("at 1s ask 1 put k v bytes=5230000");
@@ -148,7 +148,7 @@ BOOST_AUTO_TEST_CASE(what_is_no_operation_is_told_so) {
   BOOST_TEST(bad("end soon").why == "'soon' is no time; say 250us, 20ms or 1.5s");
 }
 
-BOOST_AUTO_TEST_CASE(any_key_and_value_is_written_and_read_again) {
+BOOST_AUTO_TEST_CASE(keys_and_values_with_any_bytes_survive_formatting_and_parsing) {
   std::string all_bytes;
   for (int byte = 0; byte < 256; ++byte) {
     all_bytes += static_cast<char>(byte);
@@ -163,7 +163,7 @@ BOOST_AUTO_TEST_CASE(any_key_and_value_is_written_and_read_again) {
   }
 }
 
-BOOST_AUTO_TEST_CASE(quotes_count_only_after_the_word_quoted) {
+BOOST_AUTO_TEST_CASE(quotes_are_special_only_after_the_word_quoted) {
   BOOST_TEST(good(R"(at 1s ask 1 put k "a\n")").asked.at(0).value == R"("a\n")");
   BOOST_TEST(good(R"(at 1s ask 1 put k "a#b")").asked.at(0).value == "\"a");
   BOOST_TEST(good(R"(at 1s ask 1 quoted put "k" "a#\n" # b)").asked.at(0).value == "a#\n");
@@ -175,7 +175,7 @@ BOOST_AUTO_TEST_CASE(quotes_count_only_after_the_word_quoted) {
   }
 }
 
-BOOST_AUTO_TEST_CASE(triggers_are_written_and_read_again_and_need_an_end) {
+BOOST_AUTO_TEST_CASE(triggers_survive_formatting_and_parsing_and_require_an_end_time) {
   const std::string lines =
       "at 1s when node=1 event=leader then event=crash +2ms until event=start cut 1 2\n"
       "at 0s when event=leader for 5ms pause 1\nat 0s when event=start ask 1 get colour\n";
@@ -188,13 +188,13 @@ BOOST_AUTO_TEST_CASE(triggers_are_written_and_read_again_and_need_an_end) {
   bad("end 2s\nat 0s for 1s until event=leader crash 1");
 }
 
-BOOST_AUTO_TEST_CASE(a_text_that_says_nothing_is_no_scenario) {
+BOOST_AUTO_TEST_CASE(a_text_without_any_directive_is_refused_as_empty) {
   for (const std::string_view text : {"", "\n\n", "# nodes 5\n", "scenario only a title\n"}) {
     BOOST_TEST(bad(text).why.starts_with("it is empty"));
   }
 }
 
-BOOST_AUTO_TEST_CASE(an_error_names_its_line_even_if_only_the_whole_text_shows_it) {
+BOOST_AUTO_TEST_CASE(an_error_names_its_line_even_if_it_is_found_only_at_the_end_of_the_text) {
   for (const std::string_view wrong :
        {"at 1s crash 4", "at 1s cut 1 4", "at 1s partition 1|4", "at 1s ask 4 get colour",
         "expect answers within=1s from=4", "load keys=0", "disk segment_bytes=100"}) {
@@ -203,7 +203,7 @@ BOOST_AUTO_TEST_CASE(an_error_names_its_line_even_if_only_the_whole_text_shows_i
   BOOST_TEST(bad("").line == 1);
 }
 
-BOOST_AUTO_TEST_CASE(a_role_that_nobody_has_is_told_with_those_that_there_are) {
+BOOST_AUTO_TEST_CASE(the_error_for_an_unknown_role_lists_the_known_roles) {
   const auto parse = [](std::string_view text) { return sim::parse_scenario(text, {"primary"}); };
   for (const std::string_view role : {"leader", "coordinator", "primary", "any", "1"}) {
     const auto known = parse("at 1s crash " + std::string{role});
@@ -220,7 +220,7 @@ BOOST_AUTO_TEST_CASE(a_role_that_nobody_has_is_told_with_those_that_there_are) {
   good("at 1s crash archiver");  // your own protocol may have any role
 }
 
-BOOST_AUTO_TEST_CASE(what_is_not_understood_is_refused) {
+BOOST_AUTO_TEST_CASE(the_parser_refuses_invalid_lines) {
   for (const std::string_view text : {"speed 3",
                                       "nodes",
                                       "nodes 0",
@@ -280,7 +280,7 @@ BOOST_AUTO_TEST_CASE(what_is_not_understood_is_refused) {
   bad(std::string(2000, ' '));
 }
 
-BOOST_AUTO_TEST_CASE(durations_are_written_as_short_as_they_can_be) {
+BOOST_AUTO_TEST_CASE(durations_are_formatted_in_their_shortest_form) {
   BOOST_TEST(sim::format_duration(std::chrono::microseconds{0}) == "0s");
   BOOST_TEST(sim::format_duration(std::chrono::microseconds{250}) == "250us");
   BOOST_TEST(sim::format_duration(std::chrono::microseconds{2500}) == "2.5ms");

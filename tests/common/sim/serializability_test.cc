@@ -9,7 +9,7 @@ namespace {
 
 using Result = Observed::Result;
 
-/// All at the same time.
+/// Returns a successful transaction. All of these have the same time, so real time orders none.
 Observed done(std::vector<std::string> adds_to, std::vector<ObjectRead> reads = {}) {
   return {.result = Result::done, .adds_to = std::move(adds_to), .reads = std::move(reads)};
 }
@@ -21,13 +21,13 @@ BOOST_AUTO_TEST_CASE(a_serial_history_has_no_anomaly) {
       !find_anomaly({done({"a", "b"}), done({"a"}, {{"b", {0}}}), done({}, {{"a", {0, 1}}})}));
 }
 
-BOOST_AUTO_TEST_CASE(a_torn_read_a_lost_update_and_a_write_skew_are_cycles) {
+BOOST_AUTO_TEST_CASE(a_torn_read_a_lost_update_and_a_write_skew_are_anomalies) {
   BOOST_TEST(find_anomaly({done({"a", "b"}), done({}, {{"a", {0}}, {"b", {}}})}).has_value());
   BOOST_TEST(find_anomaly({done({"a"}, {{"a", {}}}), done({"a"}, {{"a", {}}})}).has_value());
   BOOST_TEST(find_anomaly({done({"a"}, {{"b", {}}}), done({"b"}, {{"a", {}}})}).has_value());
 }
 
-BOOST_AUTO_TEST_CASE(a_read_must_see_what_was_done_before_its_call_or_in_its_pipeline) {
+BOOST_AUTO_TEST_CASE(a_read_must_see_writes_that_ended_before_it_or_precede_it_in_a_pipeline) {
   std::vector<Observed> history{done({"a"}), done({}, {{"a", {}}})};
   BOOST_TEST(!find_anomaly(history));
   history[1].follows = 0;
@@ -39,7 +39,7 @@ BOOST_AUTO_TEST_CASE(a_read_must_see_what_was_done_before_its_call_or_in_its_pip
   BOOST_TEST(!find_anomaly(history));
 }
 
-BOOST_AUTO_TEST_CASE(a_write_that_was_refused_must_not_be_seen) {
+BOOST_AUTO_TEST_CASE(reading_a_refused_write_is_an_anomaly) {
   std::vector<Observed> history{done({"a"}), done({}, {{"a", {0}}})};
   history[0].result = Result::not_done;
   BOOST_TEST(find_anomaly(history).has_value());

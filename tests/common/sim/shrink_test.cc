@@ -28,7 +28,7 @@ bool has(const Scenario& scenario, const std::string& who) {
 
 BOOST_AUTO_TEST_SUITE(sim_shrink)
 
-BOOST_AUTO_TEST_CASE(what_the_failure_does_not_need_is_left_out) {
+BOOST_AUTO_TEST_CASE(shrinking_removes_the_faults_and_load_that_the_failure_does_not_need) {
   const auto shrunk = sim::shrink(
       with_faults(40),
       [](const Scenario& scenario) {
@@ -41,14 +41,14 @@ BOOST_AUTO_TEST_CASE(what_the_failure_does_not_need_is_left_out) {
   BOOST_TEST(shrunk.scenario.weather.loss.ppm == 0);
 }
 
-BOOST_AUTO_TEST_CASE(what_the_failure_needs_stays) {
+BOOST_AUTO_TEST_CASE(shrinking_keeps_everything_that_the_failure_needs) {
   const Scenario scenario = with_faults(5);
   const auto shrunk = sim::shrink(
       scenario, [&](const Scenario& candidate) { return candidate == scenario; }, 1000);
   BOOST_TEST((shrunk.scenario == scenario));
 }
 
-BOOST_AUTO_TEST_CASE(no_more_runs_are_made_than_allowed) {
+BOOST_AUTO_TEST_CASE(shrinking_stops_at_its_limit_of_runs) {
   std::uint32_t runs = 0;
   const auto shrunk = sim::shrink(
       with_faults(100),

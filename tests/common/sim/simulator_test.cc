@@ -49,7 +49,7 @@ sim::Outcome run(const Scenario& scenario, std::uint64_t seed, sim::NoteSink* no
 
 }  // namespace
 
-BOOST_AUTO_TEST_CASE(a_simulator_outlives_the_scenario_that_it_was_given) {
+BOOST_AUTO_TEST_CASE(a_simulator_still_runs_after_the_scenario_it_was_given_is_destroyed) {
   auto scenario =
       std::make_unique<Scenario>(sim::draw_scenario(sim::JournalingProtocol::traits(), 1));
   const auto expected = run(*scenario, 1).fingerprint;
@@ -59,7 +59,7 @@ BOOST_AUTO_TEST_CASE(a_simulator_outlives_the_scenario_that_it_was_given) {
   BOOST_TEST(simulator.run().fingerprint == expected);
 }
 
-BOOST_AUTO_TEST_CASE(the_same_seed_gives_the_same_run_to_the_byte) {
+BOOST_AUTO_TEST_CASE(the_same_seed_gives_the_same_fingerprint_counts_and_log) {
   for (std::uint64_t seed = 1; seed <= 5; ++seed) {
     const Scenario scenario = sim::draw_scenario(sim::JournalingProtocol::traits(), seed);
     Notes first;
@@ -73,14 +73,14 @@ BOOST_AUTO_TEST_CASE(the_same_seed_gives_the_same_run_to_the_byte) {
   }
 }
 
-BOOST_AUTO_TEST_CASE(a_simulator_keeps_the_scenario_that_it_is_given) {
+BOOST_AUTO_TEST_CASE(a_simulator_accepts_a_temporary_scenario) {
   sim::JournalingProtocol protocol;
   sim::Simulator simulator{protocol, scenario_of("at 5ms for 5ms crash 1\nexpect linearizable"), 1};
   BOOST_TEST(!simulator.run().violation.has_value());
   BOOST_TEST(simulator.counts().crashes == 1U);
 }
 
-BOOST_AUTO_TEST_CASE(a_fault_without_an_end_may_begin_before_the_replicas_have_met) {
+BOOST_AUTO_TEST_CASE(an_endless_fault_before_the_replicas_have_met_skips_no_operations) {
   const auto protocol = raft::make_simulated_raft(Level::error, false);
   sim::Simulator simulator{*protocol,
                            scenario_of("nodes 3\nload operations=50\nat 5ms disk 2 slow"), 1};
@@ -88,7 +88,7 @@ BOOST_AUTO_TEST_CASE(a_fault_without_an_end_may_begin_before_the_replicas_have_m
   BOOST_TEST(simulator.counts().operations_left_out == 0U);
 }
 
-BOOST_AUTO_TEST_CASE(what_is_added_on_the_way_might_have_stood_there_from_the_beginning) {
+BOOST_AUTO_TEST_CASE(adding_events_during_a_run_equals_having_them_from_the_beginning) {
   const Scenario whole = scenario_of(
       "load clients=2 operations=100000\nat 20ms for 30ms crash 1\nat 25ms ask 1 put a b\n"
       "at 80ms ask 1 get a\nat 90ms for 5ms pause 1\nend 200ms\nexpect linearizable");
@@ -112,7 +112,7 @@ BOOST_AUTO_TEST_CASE(what_is_added_on_the_way_might_have_stood_there_from_the_be
   BOOST_TEST(run(before, 4).fingerprint != run(whole, 4).fingerprint);
 }
 
-BOOST_AUTO_TEST_CASE(an_operation_that_is_spelled_out_is_done_once_at_its_node_and_its_time) {
+BOOST_AUTO_TEST_CASE(an_operation_of_the_scenario_runs_once_at_its_node_and_time) {
   sim::JournalingProtocol protocol;
   sim::Simulator simulator{protocol,
                            scenario_of("load operations=0\nat 20ms ask 1 put colour blue\n"
@@ -126,13 +126,13 @@ BOOST_AUTO_TEST_CASE(an_operation_that_is_spelled_out_is_done_once_at_its_node_a
   BOOST_TEST(history[1].value == "blue");
 }
 
-BOOST_AUTO_TEST_CASE(watching_a_run_does_not_change_it) {
+BOOST_AUTO_TEST_CASE(logging_a_run_does_not_change_its_fingerprint) {
   const Scenario scenario = sim::draw_scenario(sim::JournalingProtocol::traits(), 3);
   Notes notes;
   BOOST_TEST(run(scenario, 3, &notes).fingerprint == run(scenario, 3).fingerprint);
 }
 
-BOOST_AUTO_TEST_CASE(sixty_seeds_hold_and_meet_every_kind_of_trouble) {
+BOOST_AUTO_TEST_CASE(sixty_seeds_pass_and_include_crashes_torn_writes_and_refused_starts) {
   sim::Counts sum;
   for (std::uint64_t seed = 1; seed <= 60; ++seed) {
     const auto outcome = run(sim::draw_scenario(sim::JournalingProtocol::traits(), seed), seed);
@@ -151,7 +151,7 @@ BOOST_AUTO_TEST_CASE(sixty_seeds_hold_and_meet_every_kind_of_trouble) {
   BOOST_TEST(sum.histories_not_judged == 0);
 }
 
-BOOST_AUTO_TEST_CASE(a_process_can_die_at_every_named_point) {
+BOOST_AUTO_TEST_CASE(a_process_can_die_at_every_crash_point) {
   for (std::size_t i = 0; i <= static_cast<std::size_t>(last_of(sim::CrashPoint{})); ++i) {
     const auto point = static_cast<sim::CrashPoint>(i);
     Scenario scenario = scenario_of(
@@ -160,7 +160,7 @@ BOOST_AUTO_TEST_CASE(a_process_can_die_at_every_named_point) {
         "expect answers within=1s\n");
     scenario.faults.push_back(
         {.at = milliseconds{50}, .lasts = milliseconds{100}, .who = "1", .point = point});
-    if (point == sim::CrashPoint::during_recovery) {  // there must be one
+    if (point == sim::CrashPoint::during_recovery) {  // this crash point needs a recovery
       scenario.faults.push_back({.at = milliseconds{60}, .lasts = milliseconds{20}, .who = "1"});
       scenario.faults.push_back({.at = milliseconds{200}, .lasts = milliseconds{20}, .who = "1"});
     }
@@ -193,7 +193,7 @@ BOOST_AUTO_TEST_CASE(a_full_disk_refuses_writes_and_serves_reads_until_space_ret
   BOOST_TEST(refused > 5);
 }
 
-BOOST_AUTO_TEST_CASE(a_node_waits_for_a_read_only_disk_while_it_runs_and_when_it_starts) {
+BOOST_AUTO_TEST_CASE(a_node_waits_out_a_read_only_disk_both_while_running_and_at_its_start) {
   Notes notes;
   run(scenario_of("nodes 1\nload operations=600\nat 50ms for 200ms disk 1 read_only\n"
                   "at 100ms for 10ms crash 1\nexpect linearizable\nexpect answers within=100ms\n"),
@@ -215,10 +215,11 @@ BOOST_AUTO_TEST_CASE(the_host_answers_a_write_itself_when_its_timeout_ends) {
   BOOST_TEST((history[0].result == Status::unknown));
   BOOST_TEST((history[0].returned > Instant{milliseconds{70}}));
   BOOST_TEST((history[0].returned < Instant{milliseconds{71}}));
-  BOOST_TEST((history[1].result == Status::unavailable));  // the first had the only place
+  // the first request used up the limit of one.
+  BOOST_TEST((history[1].result == Status::unavailable));
 }
 
-BOOST_AUTO_TEST_CASE(a_batch_stands_in_the_history_as_an_operation_for_each_key) {
+BOOST_AUTO_TEST_CASE(the_history_records_a_batch_as_one_operation_for_each_key) {
   const Scenario scenario = scenario_of(
       "nodes 1\nload operations=200 clients=2 keys=3 gets=1 puts=1 deletes=0 swaps=0 "
       "batches=100%\n"
@@ -241,7 +242,7 @@ BOOST_AUTO_TEST_CASE(a_batch_stands_in_the_history_as_an_operation_for_each_key)
   }
 }
 
-BOOST_AUTO_TEST_CASE(a_hung_disk_answers_nothing_that_needs_it_and_then_everything) {
+BOOST_AUTO_TEST_CASE(writes_wait_for_a_hung_disk_and_are_all_answered_when_it_recovers) {
   const auto outcome = run(scenario_of("nodes 1\nload operations=300 patience=5s timeout=5s\n"
                                        "at 50ms for 1s disk 1 hung\n"
                                        "expect linearizable\nexpect answers within=1s\n"),
@@ -250,13 +251,13 @@ BOOST_AUTO_TEST_CASE(a_hung_disk_answers_nothing_that_needs_it_and_then_everythi
   BOOST_TEST((outcome.ended > Instant{milliseconds{1050}}));
 }
 
-BOOST_AUTO_TEST_CASE(an_older_copy_of_a_disk_holds_the_state_at_the_start_of_the_last_boot) {
+BOOST_AUTO_TEST_CASE(an_older_copy_of_a_disk_holds_the_state_from_the_start_of_the_last_boot) {
   const Scenario scenario = scenario_of(
       "nodes 1\nload operations=300 clients=1 gets=0 puts=1 deletes=0 swaps=0 keys=1 timeout=20ms\n"
       "at 100ms for 1ms crash 1\nat 250ms for 1ms crash 1 disk=older\n");
   sim::JournalingProtocol protocol;
   sim::Simulator simulator{protocol, scenario, 1};
-  std::vector<std::uint64_t> applied;  // when each run begins
+  std::vector<std::uint64_t> applied;  // before the first crash, before the second, and after it
   for (const milliseconds at : {milliseconds{99}, milliseconds{249}, milliseconds{252}}) {
     simulator.run_until(Instant{at});
     const auto* replica = dynamic_cast<const sim::JournalingReplica*>(simulator.replica({1}));
@@ -268,7 +269,7 @@ BOOST_AUTO_TEST_CASE(an_older_copy_of_a_disk_holds_the_state_at_the_start_of_the
   BOOST_TEST(applied[2] > 0U);
 }
 
-BOOST_AUTO_TEST_CASE(a_pause_piles_up_what_arrives_and_loses_none_of_it) {
+BOOST_AUTO_TEST_CASE(a_paused_node_queues_its_requests_and_loses_none) {
   const auto outcome = run(scenario_of("nodes 1\nload operations=300 patience=5s timeout=5s\n"
                                        "at 20ms for 700ms pause 1\n"
                                        "expect answers within=1s\n"),
@@ -277,7 +278,7 @@ BOOST_AUTO_TEST_CASE(a_pause_piles_up_what_arrives_and_loses_none_of_it) {
   BOOST_TEST(outcome.counts.requests == outcome.counts.operations);
 }
 
-BOOST_AUTO_TEST_CASE(a_node_that_never_returns_breaks_the_promise_of_answers) {
+BOOST_AUTO_TEST_CASE(a_run_that_expects_answers_fails_if_its_only_node_never_returns) {
   sim::JournalingProtocol protocol;
   struct Optimist final : sim::Protocol {
     std::unique_ptr<Replica> make(NodeId self, std::uint32_t nodes, std::uint64_t seed) override {
@@ -297,7 +298,7 @@ BOOST_AUTO_TEST_CASE(a_node_that_never_returns_breaks_the_promise_of_answers) {
   BOOST_TEST(outcome.violation->invariant == "every_client_is_answered_after_the_last_fault");
 }
 
-BOOST_AUTO_TEST_CASE(virtual_time_is_written_as_real_time_is) {
+BOOST_AUTO_TEST_CASE(virtual_time_is_formatted_as_a_utc_timestamp_from_the_year_2000) {
   std::string line;
   sim::append_virtual_time(line, Instant{Duration{1'234'567}});
   BOOST_TEST(line == "2000-01-01T00:00:01.234567Z");
@@ -306,7 +307,7 @@ BOOST_AUTO_TEST_CASE(virtual_time_is_written_as_real_time_is) {
   BOOST_TEST(line == "2000-02-29T23:00:00.000000Z");
 }
 
-BOOST_AUTO_TEST_CASE(a_fault_may_name_a_missing_node_until_it_begins) {
+BOOST_AUTO_TEST_CASE(a_fault_on_a_nonexistent_node_throws_only_if_the_fault_begins) {
   Scenario scenario{.nodes = 1, .faults = {{.at = milliseconds{900}, .who = "3"}}};
   scenario.ends = milliseconds{500};
   BOOST_TEST(run(scenario, 1).counts.faults_skipped == 1U);
@@ -318,7 +319,7 @@ BOOST_AUTO_TEST_CASE(a_fault_may_name_a_missing_node_until_it_begins) {
   BOOST_CHECK_THROW(run(scenario, 1), std::invalid_argument);
 }
 
-BOOST_AUTO_TEST_CASE(what_cannot_be_played_is_refused_and_the_run_goes_on) {
+BOOST_AUTO_TEST_CASE(invalid_scenarios_and_additions_throw_and_leave_the_run_unchanged) {
   BOOST_CHECK_THROW(run({.nodes = 0}, 1), std::invalid_argument);
   BOOST_CHECK_THROW(run({.faults = {{.at = milliseconds{-1}, .who = "1"}}}, 1),
                     std::invalid_argument);

@@ -22,10 +22,11 @@ namespace kv::small_volume {
 using storage::DiskStep;
 
 inline constexpr std::uint64_t scaled_mib = 16 * 1024;
-inline constexpr std::size_t long_value = 15'000;  // its batch has one scaled MiB
+inline constexpr std::size_t long_value = 15'000;  // a batch with this value takes one scaled MiB
 inline constexpr host::SnapshotRule scaled_rule{.journal_bytes_least = 8 * scaled_mib};
 
-/// One replica on a simulated volume. It takes the steps of its disk in turns.
+/// One replica on a simulated volume. Each step() runs one turn, and one step of each job of the
+/// disk.
 struct Host final : host::HostDriver, storage::DiskDriver {
   struct Process {
     Process(Host& host, storage::JournalFiles opened, const host::HostCore::Options& options)
@@ -41,7 +42,7 @@ struct Host final : host::HostDriver, storage::DiskDriver {
     host::HostCore core;
   };
 
-  /// Without a rule it takes no snapshot.
+  /// Without a rule, the replica takes no snapshots.
   explicit Host(std::uint64_t volume_mib,
                 std::optional<host::SnapshotRule> first_rule = scaled_rule)
       : rule(first_rule) {
@@ -64,7 +65,7 @@ struct Host final : host::HostDriver, storage::DiskDriver {
   void wake(storage::DiskJob /*job*/) override {}
   void tell_progress(bool /*at_rest*/) override {}
 
-  /// Cuts the power first.
+  /// Cuts the power, and then recovers.
   Result<host::HostCore::Recovery> try_restart() {
     mounted.lose_power_after(0);
     process.reset();
@@ -105,7 +106,7 @@ struct Host final : host::HostDriver, storage::DiskDriver {
       snapshot_steps_at = time + snapshot_step;
     }
   }
-  /// 30 s pass.
+  /// Lets 30 s pass.
   void rest() {
     for (int steps = 0; steps < 600 && !mounted.lost_power(); ++steps) {
       step(std::chrono::milliseconds{50});
@@ -123,7 +124,8 @@ struct Host final : host::HostDriver, storage::DiskDriver {
     }
     return replies.extract(id).mapped();
   }
-  /// Writes the keys in turns. Returns how many writes succeed before the first refusal.
+  /// Writes `count` values, cycling through `keys` keys. Returns how many writes succeed before the
+  /// first refusal.
   int write(int count, int keys, std::size_t bytes = long_value) {
     for (int done = 0; done < count; ++done) {
       const Command put{.verb = Verb::put,
@@ -146,7 +148,7 @@ struct Host final : host::HostDriver, storage::DiskDriver {
     disk.write(file, offset, "damage");
     disk.sync(file);
   }
-  /// Another program takes all free space but so much.
+  /// Simulates another program that takes all free space except `bytes`.
   void leave_free(std::uint64_t bytes) { mounted.set_volume_bytes(disk.used_bytes() + bytes); }
   void limit(std::uint64_t bytes, bool by_quota) {
     mounted.set_volume_bytes(by_quota ? 0 : bytes);
@@ -169,7 +171,7 @@ struct Host final : host::HostDriver, storage::DiskDriver {
   bool makes_segments = true;
   Duration snapshot_step{};
   Instant snapshot_steps_at{};
-  std::string refusal;  // the last one of write()
+  std::string refusal;  // the last refusal that write() got
   std::unique_ptr<Process> process;
 };
 
@@ -177,11 +179,11 @@ inline std::uint64_t planned_bytes(int keys) {
   return scaled_rule.volume_bytes_enough(static_cast<std::uint64_t>(keys) * (long_value + 32), 0);
 }
 
-/// It has two snapshots. Then another program takes nearly all free space.
+/// Writes until the host has two snapshots. Then another program takes nearly all free space.
 inline void run_short(Host& host) {
   BOOST_REQUIRE(host.write(200, 40) == 200);
   BOOST_REQUIRE(host.snapshots >= 2);
-  host.restart();  // which removes the spares
+  host.restart();  // a restart removes the spare segment files
   host.leave_free(scaled_mib);
 }
 

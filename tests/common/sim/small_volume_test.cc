@@ -1,5 +1,5 @@
-// The snapshot rule on volumes and quotas that are too small for the simulator's random runs, and
-// on volumes that a fixed interval has filled.
+// Tests the snapshot rule on volumes and quotas that are too small for the simulator's random runs,
+// and on volumes that snapshots at a fixed interval have filled.
 #include "tests/common/sim/small_volume.h"
 
 #include <set>
@@ -10,7 +10,8 @@
 namespace kv::small_volume {
 namespace {
 
-/// No snapshot of its one key fits into the free space.
+/// Fills the volume as release 0.4 did, until no snapshot of the one key fits into the free space.
+/// Then restarts with the snapshot rule.
 void fill_as_release_0_4(Host& host) {
   BOOST_REQUIRE(host.write(100, 1) < 100);
   host.leave_free(3 * wire::journal_unit_bytes);
@@ -22,8 +23,7 @@ void fill_as_release_0_4(Host& host) {
 
 BOOST_AUTO_TEST_SUITE(sim_small_volume)
 
-BOOST_AUTO_TEST_CASE(
-    the_simulator_finds_that_a_fixed_interval_fills_a_volume_and_the_rule_does_not) {
+BOOST_AUTO_TEST_CASE(a_fixed_snapshot_interval_fills_a_volume_and_the_snapshot_rule_does_not) {
   sim::Scenario scenario{.load = {.operations = 900, .keys = 1, .value_bytes = long_value},
                          .disk = {.segment_bytes = 32 * scaled_mib,
                                   .snapshot_after = 256 * scaled_mib,
@@ -41,7 +41,7 @@ BOOST_AUTO_TEST_CASE(
   BOOST_TEST(broken() == "");
 }
 
-BOOST_AUTO_TEST_CASE(no_write_is_refused_on_a_volume_of_the_least_size_in_the_manual) {
+BOOST_AUTO_TEST_CASE(no_write_is_refused_on_the_smallest_volume_that_the_manual_allows) {
   for (const int keys : {1, 10, 100}) {
     Host host{0};
     host.limit(static_cast<std::uint64_t>(keys) * long_value * 5 / 2 + 32 * scaled_mib, false);
@@ -53,7 +53,7 @@ BOOST_AUTO_TEST_CASE(no_write_is_refused_on_a_volume_of_the_least_size_in_the_ma
   }
 }
 
-BOOST_AUTO_TEST_CASE(no_write_is_refused_under_a_quota_of_the_planned_size_wherever_it_restarts) {
+BOOST_AUTO_TEST_CASE(no_write_is_refused_under_a_quota_of_the_planned_size_despite_restarts) {
   for (const bool allocates : {true, false}) {
     for (const int keys : {1, 20, 80, 400}) {
       Host host{0};
@@ -69,7 +69,7 @@ BOOST_AUTO_TEST_CASE(no_write_is_refused_under_a_quota_of_the_planned_size_where
   }
 }
 
-BOOST_AUTO_TEST_CASE(a_busy_replica_rarely_reaches_its_quota_and_an_idle_one_never) {
+BOOST_AUTO_TEST_CASE(a_busy_replica_rarely_reaches_its_quota_and_an_idle_one_never_does) {
   Host host{0};
   host.limit(planned_bytes(100), true);
   int refused_rounds = 0;
@@ -97,21 +97,22 @@ BOOST_AUTO_TEST_CASE(the_spare_copy_returns_after_a_quota_has_grown) {
   BOOST_TEST(!host.logged("event=spare_copy_dropped"));
 }
 
-BOOST_AUTO_TEST_CASE(a_new_replica_asks_only_for_its_first_two_segments) {
+BOOST_AUTO_TEST_CASE(a_new_replica_takes_disk_space_only_for_its_first_two_segments) {
   Host host{2000};
   host.rest();
   BOOST_TEST(host.mounted.take_peak_bytes() == host.disk.used_bytes());
   BOOST_TEST(host.disk.names().size() == 2U);
 }
 
-BOOST_AUTO_TEST_CASE(with_ample_space_a_large_store_soon_has_the_usual_interval) {
+BOOST_AUTO_TEST_CASE(with_ample_space_a_large_store_soon_snapshots_at_the_usual_interval) {
   constexpr int keys = 600;
   Host host{20'000};
   BOOST_REQUIRE(host.write(16 * keys, keys) == 16 * keys);
-  BOOST_TEST(host.snapshots <= 9);  // 7 at the usual interval, and 20 at that of the planned size
+  // the usual interval gives 7 snapshots, and that for the planned size gives 20.
+  BOOST_TEST(host.snapshots <= 9);
 }
 
-BOOST_AUTO_TEST_CASE(a_volume_or_quota_that_grows_in_steps_recovers_at_the_planned_size) {
+BOOST_AUTO_TEST_CASE(writes_succeed_again_once_a_volume_or_quota_grows_to_the_planned_size) {
   for (const bool by_quota : {false, true}) {
     Host host{0};
     for (std::uint64_t mib = 80; mib * scaled_mib < planned_bytes(60); mib += 20) {
@@ -128,7 +129,7 @@ BOOST_AUTO_TEST_CASE(a_volume_or_quota_that_grows_in_steps_recovers_at_the_plann
   }
 }
 
-BOOST_AUTO_TEST_CASE(a_volume_is_called_too_small_long_before_it_is_full) {
+BOOST_AUTO_TEST_CASE(the_log_reports_a_volume_as_too_small_long_before_it_is_full) {
   Host host{0};
   host.limit(planned_bytes(30), false);
   BOOST_REQUIRE(host.write(200, 30) == 200);
@@ -137,7 +138,7 @@ BOOST_AUTO_TEST_CASE(a_volume_is_called_too_small_long_before_it_is_full) {
   BOOST_TEST((host.logged("event=disk_too_small") && !host.logged("event=disk_full")));
 }
 
-BOOST_AUTO_TEST_CASE(a_quota_is_called_too_small_when_it_refuses_writes) {
+BOOST_AUTO_TEST_CASE(the_log_reports_a_quota_as_too_small_when_it_refuses_writes) {
   Host host{0};
   host.limit(planned_bytes(30), true);
   BOOST_REQUIRE(host.write(300, 300) < 300);
@@ -145,7 +146,7 @@ BOOST_AUTO_TEST_CASE(a_quota_is_called_too_small_when_it_refuses_writes) {
   BOOST_TEST(host.refusal.starts_with("the disk is full: this replica needs"), host.refusal);
 }
 
-BOOST_AUTO_TEST_CASE(writes_slow_down_beside_a_slow_snapshot_and_none_is_refused) {
+BOOST_AUTO_TEST_CASE(no_write_is_refused_during_a_slow_snapshot) {
   Host host{0};
   host.limit(planned_bytes(200), false);
   host.snapshot_step = std::chrono::seconds{1};  // so a snapshot takes about 15 s
@@ -165,14 +166,14 @@ BOOST_AUTO_TEST_CASE(the_disk_counts_as_full_once_all_writes_have_waited_5_s_for
   BOOST_TEST(host.write(100, 1) == 100);
 }
 
-BOOST_AUTO_TEST_CASE(a_volume_takes_as_many_new_keys_as_without_snapshots) {
+BOOST_AUTO_TEST_CASE(snapshots_do_not_reduce_how_many_new_keys_fit_on_a_volume) {
   for (const std::uint64_t volume_mib : {40U, 50U, 80U, 110U, 174U, 220U, 300U}) {
     const int without = Host{volume_mib, std::nullopt}.write(300, 300);
     BOOST_TEST(Host{volume_mib}.write(300, 300) >= without, volume_mib << " MiB");
   }
 }
 
-BOOST_AUTO_TEST_CASE(a_filled_volume_takes_writes_again_wherever_the_power_fails) {
+BOOST_AUTO_TEST_CASE(a_filled_volume_takes_writes_again_after_a_power_loss_at_any_point) {
   bool was_cut = true;
   for (std::uint64_t changes = 0; was_cut; ++changes) {
     Host host{90, std::nullopt};
@@ -189,7 +190,7 @@ BOOST_AUTO_TEST_CASE(a_filled_volume_takes_writes_again_wherever_the_power_fails
   }
 }
 
-BOOST_AUTO_TEST_CASE(an_orderly_stop_gives_trimmed_segments_their_length_again) {
+BOOST_AUTO_TEST_CASE(a_clean_stop_restores_the_full_length_of_trimmed_segments) {
   Host host{90, std::nullopt};
   fill_as_release_0_4(host);
   for (int steps = 0; !has_short_segment(host); ++steps) {
@@ -203,7 +204,7 @@ BOOST_AUTO_TEST_CASE(an_orderly_stop_gives_trimmed_segments_their_length_again) 
   BOOST_TEST(host.has_all());
 }
 
-BOOST_AUTO_TEST_CASE(a_shrunk_store_gives_its_disk_back_and_survives_a_damaged_snapshot) {
+BOOST_AUTO_TEST_CASE(a_shrunk_store_frees_its_disk_space_and_survives_a_damaged_snapshot) {
   Host host{2000};
   BOOST_REQUIRE(host.write(150, 150) == 150);
   BOOST_TEST(host.snapshots == 0);
@@ -220,7 +221,7 @@ BOOST_AUTO_TEST_CASE(a_shrunk_store_gives_its_disk_back_and_survives_a_damaged_s
   BOOST_TEST((host.logged("event=snapshot_damaged") && host.has_all()));
 }
 
-BOOST_AUTO_TEST_CASE(the_spare_copy_goes_when_space_runs_short_wherever_the_power_fails) {
+BOOST_AUTO_TEST_CASE(dropping_the_spare_copy_for_lack_of_space_is_safe_at_any_power_loss) {
   bool was_cut = true;
   for (std::uint64_t changes = 0; was_cut; changes += 1 + changes / 8) {
     Host host{2000};
@@ -238,7 +239,7 @@ BOOST_AUTO_TEST_CASE(the_spare_copy_goes_when_space_runs_short_wherever_the_powe
   }
 }
 
-BOOST_AUTO_TEST_CASE(a_damaged_snapshot_goes_only_if_the_spare_copy_is_whole) {
+BOOST_AUTO_TEST_CASE(a_damaged_snapshot_is_deleted_only_if_the_spare_copy_is_intact) {
   for (const std::string also : {"", "snapshot", "segment"}) {
     Host host{2000};
     run_short(host);
@@ -260,7 +261,7 @@ BOOST_AUTO_TEST_CASE(a_damaged_snapshot_goes_only_if_the_spare_copy_is_whole) {
   }
 }
 
-BOOST_AUTO_TEST_CASE(after_a_read_error_no_file_goes_even_if_a_new_snapshot_fits) {
+BOOST_AUTO_TEST_CASE(after_a_read_error_no_file_is_deleted_even_if_a_new_snapshot_fits) {
   Host host{2000};
   run_short(host);
   host.leave_free(60 * scaled_mib);
@@ -275,7 +276,7 @@ BOOST_AUTO_TEST_CASE(after_a_read_error_no_file_goes_even_if_a_new_snapshot_fits
   BOOST_TEST(host.write(200, 40) == 200);
 }
 
-BOOST_AUTO_TEST_CASE(with_ample_space_the_spare_copy_stays_and_the_files_keep_their_formula) {
+BOOST_AUTO_TEST_CASE(with_ample_space_the_spare_copy_stays_and_the_files_stay_within_bounds) {
   Host host{2000};
   for (int round = 0; round < 10; ++round) {
     BOOST_REQUIRE(host.write(60, 60) == 60);
@@ -284,7 +285,7 @@ BOOST_AUTO_TEST_CASE(with_ample_space_the_spare_copy_stays_and_the_files_keep_th
   BOOST_TEST((host.disk.names("d/snapshot-").size() == 2 && !host.logged("dropped")));
 }
 
-BOOST_AUTO_TEST_CASE(work_makes_a_snapshot_due_although_the_journal_is_short) {
+BOOST_AUTO_TEST_CASE(enough_work_makes_a_snapshot_due_even_if_the_journal_is_short) {
   Host host{2000, host::SnapshotRule{.work_least = 5000}};
   BOOST_REQUIRE(host.write(300, 1, 1) == 300);
   host.restart();
@@ -292,7 +293,7 @@ BOOST_AUTO_TEST_CASE(work_makes_a_snapshot_due_although_the_journal_is_short) {
   BOOST_TEST(host.snapshots < 15);
 }
 
-BOOST_AUTO_TEST_CASE(a_store_that_churns_makes_no_new_files_for_its_journal) {
+BOOST_AUTO_TEST_CASE(overwriting_a_store_reuses_the_files_of_old_journal_segments) {
   Host host{2000};
   BOOST_REQUIRE(host.write(600, 40) == 600);
   std::set<sim::Disk::FileRef> files;
@@ -305,7 +306,7 @@ BOOST_AUTO_TEST_CASE(a_store_that_churns_makes_no_new_files_for_its_journal) {
   BOOST_TEST(files.size() < 35U);  // the writes have filled 85 segments
 }
 
-BOOST_AUTO_TEST_CASE(reads_pass_the_writes_that_wait_for_a_segment) {
+BOOST_AUTO_TEST_CASE(reads_overtake_the_writes_that_wait_for_a_segment) {
   Host host{2000};
   host.rest();
   host.makes_segments = false;
@@ -320,7 +321,7 @@ BOOST_AUTO_TEST_CASE(reads_pass_the_writes_that_wait_for_a_segment) {
   BOOST_TEST(host.ask({.verb = Verb::get, .key = "0"}).value == "second");
 }
 
-BOOST_AUTO_TEST_CASE(a_role_reads_the_journal_from_its_record_on_and_not_from_the_segments_start) {
+BOOST_AUTO_TEST_CASE(a_journal_read_starts_at_its_record_and_skips_earlier_damage) {
   for (const bool restarts : {false, true}) {
     Host host{2000, std::nullopt};
     BOOST_REQUIRE(host.write(35, 1) == 35);
@@ -336,7 +337,7 @@ BOOST_AUTO_TEST_CASE(a_role_reads_the_journal_from_its_record_on_and_not_from_th
   }
 }
 
-BOOST_AUTO_TEST_CASE(five_replicas_begin_their_snapshots_one_after_another) {
+BOOST_AUTO_TEST_CASE(five_replicas_have_different_snapshot_intervals) {
   constexpr std::uint64_t state = 100 << 20;
   std::set<std::uint64_t> intervals;
   for (std::uint32_t node = 1; node <= 5; ++node) {

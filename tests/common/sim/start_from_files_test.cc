@@ -1,11 +1,11 @@
-// What a start makes of files that are damaged, misnamed, or cut off by a loss of power.
+// Tests how a start handles files that are damaged, misnamed, or cut off by a power loss.
 #include "tests/common/sim/small_volume.h"
 
 namespace kv::small_volume {
 
 BOOST_AUTO_TEST_SUITE(sim_start_from_files)
 
-BOOST_AUTO_TEST_CASE(without_fallocate_every_write_survives_wherever_the_power_fails) {
+BOOST_AUTO_TEST_CASE(without_fallocate_acknowledged_writes_survive_a_power_loss_at_any_point) {
   for (std::uint64_t changes = 0; changes < 250; ++changes) {
     Host host{2000};
     host.mounted.set_allocates(false);
@@ -38,7 +38,7 @@ BOOST_AUTO_TEST_CASE(a_start_survives_a_damaged_header_in_the_spare_copy) {
                host.log);
     BOOST_TEST((host.has_all() && !host.disk.holds(damaged) && !host.logged("must not continue")));
 
-    BOOST_REQUIRE(host.write(100, 40) == 100);  // it has a spare copy again
+    BOOST_REQUIRE(host.write(100, 40) == 100);  // so that there is a spare copy again
     host.damage(host.disk.names("d/snapshot-").back(), 50);
     host.restart();
     BOOST_TEST(host.has_all());

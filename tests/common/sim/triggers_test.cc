@@ -15,7 +15,7 @@ BOOST_AUTO_TEST_SUITE(sim_triggers)
 
 namespace {
 
-/// When things happen, in microseconds.
+/// Records the times of elections, faults and operations, in microseconds.
 struct Times final : sim::NoteSink {
   void line(Instant at, NodeId, Level, std::string_view fields) override {
     if (fields.starts_with("event=leader ")) {
@@ -30,7 +30,7 @@ struct Times final : sim::NoteSink {
   }
 
   std::vector<Duration::rep> elections;
-  std::vector<Duration::rep> faults;  // beginnings and ends
+  std::vector<Duration::rep> faults;  // the beginnings and ends of faults
   std::vector<Duration::rep> operations;
 };
 
@@ -47,7 +47,7 @@ const std::string leader_dies =
 
 }  // namespace
 
-BOOST_AUTO_TEST_CASE(faults_and_operations_follow_the_lines_that_they_wait_for) {
+BOOST_AUTO_TEST_CASE(faults_and_operations_begin_after_the_log_lines_that_they_wait_for) {
   Times times;
   play_raft(leader_dies, &times);
   BOOST_TEST_REQUIRE(times.elections.size() == 2U);
@@ -55,7 +55,7 @@ BOOST_AUTO_TEST_CASE(faults_and_operations_follow_the_lines_that_they_wait_for) 
   BOOST_TEST(times.operations == std::vector{times.elections[1] + 5'000});
 }
 
-BOOST_AUTO_TEST_CASE(a_triggered_run_equals_the_run_with_its_times_and_the_run_without_a_log) {
+BOOST_AUTO_TEST_CASE(a_triggered_run_equals_a_run_with_fixed_times_and_a_run_without_a_log) {
   Times times;
   const std::uint64_t fingerprint = play_raft(leader_dies, &times).fingerprint;
   BOOST_TEST_REQUIRE((times.faults.size() == 2 && times.operations.size() == 1));
@@ -67,7 +67,7 @@ BOOST_AUTO_TEST_CASE(a_triggered_run_equals_the_run_with_its_times_and_the_run_w
   BOOST_TEST(play_raft(leader_dies, nullptr).fingerprint == fingerprint);
 }
 
-BOOST_AUTO_TEST_CASE(early_lines_debug_lines_and_text_within_a_value_trigger_nothing) {
+BOOST_AUTO_TEST_CASE(triggers_ignore_early_lines_debug_lines_and_text_within_a_value) {
   const sim::Outcome outcome = play_raft(
       "at 2s when event=leader crash 1\n"
       "at 0s when event=send crash 1\n"
@@ -79,7 +79,7 @@ BOOST_AUTO_TEST_CASE(early_lines_debug_lines_and_text_within_a_value_trigger_not
   BOOST_TEST(outcome.counts.operations_left_out == 1U);
 }
 
-BOOST_AUTO_TEST_CASE(a_protocol_that_notes_little_notes_enough_for_triggers) {
+BOOST_AUTO_TEST_CASE(triggers_work_even_if_the_protocol_logs_little_by_default) {
   const auto parsed = sim::parse_scenario("nodes 3\nload operations=0\nend 3s\n" + leader_dies);
   const auto protocol = paxos::make_simulated_paxos(paxos::simulated_options(), false, false);
   sim::Simulator simulator{*protocol, std::get<sim::Scenario>(parsed), 1};

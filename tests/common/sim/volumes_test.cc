@@ -1,4 +1,4 @@
-// The simulated volumes and quotas, and the time that syncs take.
+// Tests the simulated volumes and quotas, and the time that syncs take.
 #include "common/sim/machine/volumes.h"
 
 #include <cerrno>
@@ -33,7 +33,7 @@ struct LimitedDisk {
   std::unique_ptr<storage::File> file;
 };
 
-/// Plays the scenario, which must hold. Returns when `words` first appear in its log.
+/// Plays the scenario, which must pass. Returns the time at which `words` first appear in its log.
 Instant time_of(std::string_view words, const std::string& text) {
   struct Search final : NoteSink {
     void line(Instant at, NodeId /*node*/, Level /*level*/, std::string_view fields) override {
@@ -50,7 +50,8 @@ Instant time_of(std::string_view words, const std::string& text) {
   return search.found;
 }
 
-/// How many syncs later `words` appear if all syncs take time. `text` ends in its line `disk`.
+/// Returns by how many syncs the log line with `words` is delayed if all syncs take time. `text`
+/// must end with its line `disk`.
 std::int64_t further_syncs(std::string_view words, const std::string& text) {
   const Duration later =
       time_of(words, text + " sync=100ms timed_syncs=all") - time_of(words, text + " sync=100ms");
@@ -78,7 +79,7 @@ BOOST_AUTO_TEST_CASE(without_fallocate_a_file_takes_its_space_when_it_is_written
   BOOST_TEST(node.file->write_at(600, Bytes(600, 'x')).value() == ENOSPC);
 }
 
-BOOST_AUTO_TEST_CASE(files_may_grow_only_as_the_manual_says) {
+BOOST_AUTO_TEST_CASE(files_that_grow_beyond_the_limit_of_the_manual_break_an_invariant) {
   LimitedDisk node{{.segment_bytes = 65536, .snapshot_least = 65536}};
   const auto broken_by = [&node](std::uint64_t bytes, bool is_new) {
     BOOST_REQUIRE(!node.file->reserve(bytes));
@@ -93,7 +94,7 @@ BOOST_AUTO_TEST_CASE(files_may_grow_only_as_the_manual_says) {
   BOOST_TEST(broken_by(1, false) == "an_idle_node_leaves_the_quota_to_its_neighbour");
 }
 
-BOOST_AUTO_TEST_CASE(a_volume_grows_as_its_small_sizes_end) {
+BOOST_AUTO_TEST_CASE(a_volume_grows_as_the_faults_that_made_it_small_end) {
   LimitedDisk node{{.volume_bytes = 1000}};
   node.space.take_space(0, {.state = DiskState::small, .size = percent(0)});
   node.space.take_space(1, {.state = DiskState::small, .size = percent(60)});
@@ -104,7 +105,7 @@ BOOST_AUTO_TEST_CASE(a_volume_grows_as_its_small_sizes_end) {
   BOOST_TEST(node.free_bytes() == 1000U);
 }
 
-BOOST_AUTO_TEST_CASE(a_neighbours_file_takes_its_share_of_the_free_space_once) {
+BOOST_AUTO_TEST_CASE(the_file_of_a_neighbour_takes_a_share_of_the_free_space_only_once) {
   LimitedDisk node{{.volume_bytes = 1000}};
   BOOST_TEST(!node.file->reserve(600));
   node.space.take_space(0, {.state = DiskState::crowded, .size = percent(75)});
@@ -115,7 +116,7 @@ BOOST_AUTO_TEST_CASE(a_neighbours_file_takes_its_share_of_the_free_space_once) {
   BOOST_TEST(node.free_bytes() == 1000U);
 }
 
-BOOST_AUTO_TEST_CASE(a_planned_volume_follows_the_largest_state_and_the_longest_write) {
+BOOST_AUTO_TEST_CASE(a_planned_volume_is_sized_for_the_largest_state_and_the_longest_write) {
   LimitedDisk node{{.snapshot_least = 65536, .planned = percent(100)}};
   node.space.see_state(500'000);
   node.space.see_state(10);
@@ -139,7 +140,7 @@ BOOST_AUTO_TEST_CASE(the_first_batch_of_a_segment_waits_for_three_more_syncs) {
   BOOST_TEST(further_syncs("key=k result=ok", put + "70000\ndisk") == 3);
 }
 
-BOOST_AUTO_TEST_CASE(a_scaled_snapshot_syncs_as_often_as_the_one_that_it_stands_for) {
+BOOST_AUTO_TEST_CASE(a_scaled_snapshot_syncs_as_often_as_a_snapshot_of_the_full_size) {
   constexpr std::uint64_t value_bytes = 400'000;
   std::string text = "load operations=0\nend 20s\n";
   for (const std::string at : {"1s", "2s", "3s"}) {
@@ -149,7 +150,8 @@ BOOST_AUTO_TEST_CASE(a_scaled_snapshot_syncs_as_often_as_the_one_that_it_stands_
   text += "disk snapshot_least=131072 sync=100ms timed_syncs=all";
   const Duration took = time_of("event=snapshot ", text) - (Instant{} + milliseconds{3000});
   BOOST_TEST(took / milliseconds{100} >= syncs);
-  BOOST_TEST(took / milliseconds{100} <= syncs + 6);  // four for the last write, two for its end
+  // 4 for the last write, 2 to finish the snapshot.
+  BOOST_TEST(took / milliseconds{100} <= syncs + 6);
 }
 
 BOOST_AUTO_TEST_CASE(every_kind_of_volume_is_drawn_and_can_be_written_as_text) {
@@ -169,7 +171,7 @@ BOOST_AUTO_TEST_CASE(every_kind_of_volume_is_drawn_and_can_be_written_as_text) {
   BOOST_TEST(missing.empty());
 }
 
-BOOST_AUTO_TEST_CASE(a_limit_without_one_clear_size_is_a_mistake) {
+BOOST_AUTO_TEST_CASE(a_disk_limit_with_a_missing_conflicting_or_invalid_size_is_refused) {
   for (const char* const text : {"disk planned=100%", "disk limit=quota", "at 1s disk 1 small",
                                  "disk planned=100% snapshot_least=65536 volume_bytes=9",
                                  "disk volume_bytes=9\nat 1s disk 1 crowded size=101%"}) {
