@@ -25,7 +25,7 @@ bool certainly_not_done(Status status) {
   return status == Status::aborted || status == Status::unavailable;
 }
 
-bool store_spoke(Status status) {
+bool comes_from_store(Status status) {
   return status == Status::ok || status == Status::not_found || status == Status::conflict;
 }
 
@@ -63,7 +63,7 @@ Clients::Clients(World& world, const Scenario& scenario) : world_(world), scenar
     client.operations_left += number < load.operations % load.clients ? 1 : 0;
     client.reads_left = std::min(load.keys, reads_when_calm_max);
   }
-  busy_or_more_ = clients_.size();
+  unfinished_clients_ = clients_.size();
 }
 
 void Clients::start() {
@@ -75,10 +75,10 @@ void Clients::start() {
 void Clients::ask(NodeId node, const Asked& asked) {
   const auto number = static_cast<std::uint32_t>(clients_.size());
   Client& client = clients_.emplace_back(world_.random_for("client", number));
-  ++busy_or_more_;
+  ++unfinished_clients_;
   client.name = "c" + std::to_string(number);
   client.node = node;
-  client.asked_for = true;
+  client.is_from_scenario = true;
   client.key = keys_.size();
   client.command.verb = asked.verb;
   client.command.key = asked.key;
@@ -142,7 +142,7 @@ void Clients::issue(std::uint32_t number) {
   }
   if (client.reads_left == 0) {
     client.finished = true;
-    --busy_or_more_;
+    --unfinished_clients_;
     return;
   }
   client.command.verb = Verb::get;
@@ -216,8 +216,8 @@ void Clients::begin(std::uint32_t number, Client& client) {
   client.busy = true;
   client.maybe_done = false;
   const std::uint32_t once = scenario_.load.once.ppm;
-  client.once =
-      client.asked_for || client.reuses || (once > 0 && client.random.below(1'000'000) < once);
+  client.once = client.is_from_scenario || client.reuses ||
+                (once > 0 && client.random.below(1'000'000) < once);
   const bool numbered = !client.once || client.reuses || client.sequence % 2 != 0;
   client.command.origin = {.client = numbered ? client.name : "",
                            .sequence = numbered ? client.sequence : 0,
@@ -225,7 +225,7 @@ void Clients::begin(std::uint32_t number, Client& client) {
   client.called = world_.now();
   client.first_request = client.requests;
   record(number, client);
-  note_request(client);
+  log_request(client);
   ++world_.counts.operations;
   attempt(number, client);
 }
@@ -266,7 +266,7 @@ void Clients::record_end(const Client& client, Status status, const std::string&
     operation.result = batch && status == Status::conflict ? Status::aborted : status;
     if (status == Status::ok && operation.verb == Verb::get) {
       operation.value = value;
-      if (!client.asked_for) {
+      if (!client.is_from_scenario) {
         last_seen_[client.key] = value;
       }
     }
@@ -283,9 +283,9 @@ void Clients::attempt(std::uint32_t number, Client& client) {
   }
   world_.ask(client.node, id, client.command);
   const Load& load = scenario_.load;
-  client.look_at =
+  client.check_at =
       world_.now() + (client.once ? std::max(load.patience, single_attempt_timeout) : load.timeout);
-  plan_look(number, client);
+  plan_check(number, client);
 }
 
 /// A client usually stays with the node that answered last. It picks a random node after a failure,
@@ -293,7 +293,7 @@ void Clients::attempt(std::uint32_t number, Client& client) {
 /// perhaps only one node is still a member.
 void Clients::choose_node(Client& client) {
   const bool first = client.requests == client.first_request;
-  if (client.asked_for) {
+  if (client.is_from_scenario) {
     return;
   }
   const auto& from = scenario_.expect.answers_from;
@@ -315,7 +315,7 @@ void Clients::on_answer(std::uint32_t number, const Told& told) {
     return;  // too late: the client has given up this operation
   }
   const Status status = told.reply.status;
-  if (store_spoke(status)) {
+  if (comes_from_store(status)) {
     return end(number, client, status, told.reply.value);
   }
   if (status == Status::bad_request && client.reuses) {
@@ -336,28 +336,28 @@ void Clients::on_answer(std::uint32_t number, const Told& told) {
   if (client.once) {
     return end(number, client, client.maybe_done ? Status::unknown : status, "");
   }
-  client.look_at =
+  client.check_at =
       world_.now() + client.random.between(pause_before_retry_min, pause_before_retry_max);
-  plan_look(number, client);
+  plan_check(number, client);
 }
 
 void Clients::check_timeouts(std::uint32_t number) {
   Client& client = clients_[number];
-  client.look_planned = client.look_planned == world_.now() ? never : client.look_planned;
+  client.check_planned = client.check_planned == world_.now() ? never : client.check_planned;
   if (!client.busy) {
     return;
   }
-  if (world_.now() >= client.look_at) {
+  if (world_.now() >= client.check_at) {
     client.maybe_done = client.maybe_done || client.attempt_open;
     give_up_or_retry(number, client);
   } else {
-    plan_look(number, client);
+    plan_check(number, client);
   }
 }
 
 void Clients::give_up_or_retry(std::uint32_t number, Client& client) {
   if (calm_ && within_) {
-    check_promise(number, client);
+    check_answer_time(number, client);
     if (client.once && !world_.violation()) {
       return end(number, client, Status::unknown, "");
     }
@@ -369,7 +369,7 @@ void Clients::give_up_or_retry(std::uint32_t number, Client& client) {
   }
 }
 
-void Clients::check_promise(std::uint32_t number, const Client& client) {
+void Clients::check_answer_time(std::uint32_t number, const Client& client) {
   if (world_.now() - std::max(client.called, calm_since_) > *within_) {
     world_.fail("every_client_is_answered_after_the_last_fault",
                 "client " + std::to_string(number) + " waits for its " +
@@ -379,13 +379,13 @@ void Clients::check_promise(std::uint32_t number, const Client& client) {
 
 void Clients::end(std::uint32_t number, Client& client, Status status, const std::string& value) {
   record_end(client, status, value);
-  note(client, status, value);
+  log_answer(client, status, value);
   client.busy = false;
   client.attempt_open = false;
   if (status == Status::unknown) {
     ++world_.counts.operations_unknown;
     if (client.random.chance(0.5)) {
-      client.name = "c" + std::to_string(number) + "-" + std::to_string(++client.names);
+      client.name = "c" + std::to_string(number) + "-" + std::to_string(++client.renames);
       client.sequence = 0;
     }
     client.may_reuse = client.sequence != 0 && !client.reuses;
@@ -395,7 +395,7 @@ void Clients::end(std::uint32_t number, Client& client, Status status, const std
 
 /// Logs at the level debug, which triggers ignore. So a scenario's `when event=request` matches
 /// only the arrival of the request at a node.
-void Clients::note_request(const Client& client) {
+void Clients::log_request(const Client& client) {
   if (!world_.noting()) {
     return;
   }
@@ -416,7 +416,7 @@ void Clients::note_request(const Client& client) {
   world_.trace({0}, Level::debug, fields.text());
 }
 
-void Clients::note(const Client& client, Status status, const std::string& value) {
+void Clients::log_answer(const Client& client, Status status, const std::string& value) {
   world_.witness(static_cast<std::uint64_t>(status));
   if (!world_.noting()) {
     return;
@@ -439,10 +439,10 @@ void Clients::plan_issue(std::uint32_t number, Duration delay) {
   world_.after(delay, {.kind = EventKind::issue, .target = number});
 }
 
-void Clients::plan_look(std::uint32_t number, Client& client) {
-  if (client.look_at < client.look_planned) {
-    client.look_planned = client.look_at;
-    world_.after(client.look_at - world_.now(), {.kind = EventKind::patience, .target = number});
+void Clients::plan_check(std::uint32_t number, Client& client) {
+  if (client.check_at < client.check_planned) {
+    client.check_planned = client.check_at;
+    world_.after(client.check_at - world_.now(), {.kind = EventKind::patience, .target = number});
   }
 }
 

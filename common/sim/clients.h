@@ -42,7 +42,7 @@ class Clients {
   void calm(bool serves, std::optional<Duration> within);
 
   /// True when all operations have ended, and every client has read every key after the last fault.
-  bool done() const { return busy_or_more_ == 0; }
+  bool done() const { return unfinished_clients_ == 0; }
   const std::vector<Operation>& history() const { return history_; }
   /// Returns how many operations of the load have not begun.
   std::uint64_t operations_left() const;
@@ -55,21 +55,21 @@ class Clients {
 
     Random random;
     std::string name;
-    std::uint32_t names = 0;     // how often the client has taken a new name after giving up
+    std::uint32_t renames = 0;   // how often the client has taken a new name after giving up
     std::uint64_t sequence = 0;  // the number of the current or the last operation
     Command command;
     std::size_t key = 0;  // an index in keys_; out of range for an operation of the scenario
     bool busy = false;
-    bool maybe_done = false;  // an attempt got no answer, so it may have been executed
-    bool asked_for = false;   // the client exists only for one operation of the scenario
-    bool once = false;        // the current operation is never retried
+    bool maybe_done = false;        // an attempt got no answer, so it may have been executed
+    bool is_from_scenario = false;  // the client exists only for one operation of the scenario
+    bool once = false;              // the current operation is never retried
     /// The last operation's outcome is unknown, and its ID has been used only once.
     bool may_reuse = false;
     bool reuses = false;  // the current operation has the ID of the previous one
     bool attempt_open = false;
     Instant called{};
-    Instant look_at{};  // when the attempt times out, or the next one is due
-    Instant look_planned = never;
+    Instant check_at{};  // when the attempt times out, or the next one is due
+    Instant check_planned = never;
     std::uint64_t requests = 0;       // counts the attempts of all operations
     std::uint64_t first_request = 0;  // the number of the current operation's first attempt
     NodeId node;
@@ -92,12 +92,12 @@ class Clients {
   void on_answer(std::uint32_t number, const Told& told);
   void check_timeouts(std::uint32_t number);
   void give_up_or_retry(std::uint32_t number, Client& client);
-  void check_promise(std::uint32_t number, const Client& client);
+  void check_answer_time(std::uint32_t number, const Client& client);
   void end(std::uint32_t number, Client& client, Status status, const std::string& value);
   void plan_issue(std::uint32_t number, Duration delay);
-  void plan_look(std::uint32_t number, Client& client);
-  void note_request(const Client& client);
-  void note(const Client& client, Status status, const std::string& value);
+  void plan_check(std::uint32_t number, Client& client);
+  void log_request(const Client& client);
+  void log_answer(const Client& client, Status status, const std::string& value);
 
   World& world_;
   const Scenario& scenario_;
@@ -106,7 +106,7 @@ class Clients {
   /// For each key, the value that a read returned last. A compare-and-set expects that value.
   std::vector<std::string> last_seen_;
   std::vector<Operation> history_;
-  std::size_t busy_or_more_ = 0;
+  std::size_t unfinished_clients_ = 0;
   bool calm_ = false;
   Instant calm_since_{};
   std::optional<Duration> within_;

@@ -79,7 +79,7 @@ class Runner {
       const DrawnRun run = scenario_ ? DrawnRun{source_.named, *scenario_} : source_.draw(seed);
       const Report report = run_one(run, seed, log_folder(seed), &*interrupts);
       if (report.interrupted || interrupts->came()) {
-        tell_good(i);
+        print_summary(i);
         return exit_interrupted;
       }
       add(report, run.features);
@@ -89,17 +89,17 @@ class Runner {
       }
       if (report.broken) {
         interrupts.reset();  // the failure is printed before shrinking, so a signal may end that
-        tell_broken(run, seed, report);
+        print_failure(run, seed, report);
         return exit_broken;
       }
       if (report.log_lost) {
         return exit_wrong_use;
       }
     }
-    tell_good(options_.seeds);
+    print_summary(options_.seeds);
     std::string shortfall = scenario_ ? "" : coverage_.shortfall(options_.reach_all);
     shortfall += options_.reach_all ? pairs_.shortfall() : "";
-    tell("{}", shortfall);
+    print("{}", shortfall);
     return shortfall.empty() ? exit_all_hold : exit_broken;
   }
 
@@ -107,21 +107,21 @@ class Runner {
   bool load_scenario();
   Report run_one(const DrawnRun& run, std::uint64_t seed, const std::string& log,
                  const Interrupts* interrupts = nullptr);
-  [[noreturn]] void be_child(const DrawnRun& run, std::uint64_t seed, const std::string& log,
-                             int errors, Report& report);
-  static void judge_death(int status, const std::string& errors, Report& report);
-  void tell_broken(const DrawnRun& run, std::uint64_t seed, const Report& report);
-  void tell_shrunk(const DrawnRun& run, std::uint64_t seed, const Report& report);
-  void tell_good(std::uint64_t seeds) const;
+  [[noreturn]] void run_in_child(const DrawnRun& run, std::uint64_t seed, const std::string& log,
+                                 int errors, Report& report);
+  static void report_crash(int status, const std::string& errors, Report& report);
+  void print_failure(const DrawnRun& run, std::uint64_t seed, const Report& report);
+  void shrink_and_print(const DrawnRun& run, std::uint64_t seed, const Report& report);
+  void print_summary(std::uint64_t seeds) const;
   /// Prints whole lines, wrapped for a terminal.
   template <typename... Values>
-  void tell(fmt::format_string<const Values&...> text, const Values&... values) const {
-    tell_for_copying(host::fitted_for(::fileno(options_.out), fmt::format(text, values...)));
+  void print(fmt::format_string<const Values&...> text, const Values&... values) const {
+    print_unwrapped(host::fitted_for(::fileno(options_.out), fmt::format(text, values...)));
   }
   /// Prints a command or a scenario without wrapping, because a line break would change its
   /// meaning.
-  void tell_for_copying(const std::string& lines) const { std::fputs(lines.c_str(), options_.out); }
-  void tell_left_out() const;
+  void print_unwrapped(const std::string& lines) const { std::fputs(lines.c_str(), options_.out); }
+  void print_left_out() const;
   void add(const Report& report, Features features);
   std::string log_folder(std::uint64_t seed) const;
 
@@ -205,7 +205,7 @@ Report Runner::run_one(const DrawnRun& run, std::uint64_t seed, const std::strin
   throw_unless(child >= 0, "fork");
   if (child == 0) {
     ::close(errors[0]);
-    be_child(run, seed, log, errors[1], report);
+    run_in_child(run, seed, log, errors[1], report);
   }
   ::close(errors[1]);
   const std::optional<std::string> said = read_all(errors[0], interrupts);
@@ -219,7 +219,7 @@ Report Runner::run_one(const DrawnRun& run, std::uint64_t seed, const std::strin
   }
   report.interrupted = !said;
   if (said && !report.ended) {
-    judge_death(status, *said, report);
+    report_crash(status, *said, report);
   }
   return report;
 }
@@ -242,8 +242,8 @@ void keep_freed_memory() {
   ::mallopt(M_TRIM_THRESHOLD, 512 * 1024 * 1024);
 }
 
-void Runner::be_child(const DrawnRun& run, std::uint64_t seed, const std::string& log, int errors,
-                      Report& report) {
+void Runner::run_in_child(const DrawnRun& run, std::uint64_t seed, const std::string& log,
+                          int errors, Report& report) {
   for (const int signal : {SIGABRT, SIGSEGV, SIGBUS, SIGFPE, SIGILL, SIGALRM, SIGINT, SIGTERM}) {
     std::signal(signal, SIG_DFL);  // the parent may handle them; here they must end this run
   }
@@ -282,7 +282,7 @@ void Runner::be_child(const DrawnRun& run, std::uint64_t seed, const std::string
   ::_exit(0);  // the parent's buffers must not be flushed here
 }
 
-void Runner::judge_death(int status, const std::string& errors, Report& report) {
+void Runner::report_crash(int status, const std::string& errors, Report& report) {
   report.broken = true;
   report.counts.steps = report.progress.steps;
   const int signal = WIFSIGNALED(status) ? WTERMSIG(status) : 0;
@@ -293,18 +293,18 @@ void Runner::judge_death(int status, const std::string& errors, Report& report) 
   put_text(report.detail, std::string_view{cause}.substr(0, cause.find('\n')));
 }
 
-void Runner::tell_broken(const DrawnRun& run, std::uint64_t seed, const Report& report) {
-  tell("broken: {}\n  seed {}, at {:.6f} s, after {} steps\n  {}\n", report.invariant, seed,
-       static_cast<double>(report.progress.now.time_since_epoch().count()) / 1e6,
-       report.progress.steps, report.detail);
+void Runner::print_failure(const DrawnRun& run, std::uint64_t seed, const Report& report) {
+  print("broken: {}\n  seed {}, at {:.6f} s, after {} steps\n  {}\n", report.invariant, seed,
+        static_cast<double>(report.progress.now.time_since_epoch().count()) / 1e6,
+        report.progress.steps, report.detail);
   if (const Features shown = run.features & source_.counted; !shown.empty()) {
-    tell("  features:{}\n", names_of(shown));
+    print("  features:{}\n", names_of(shown));
   }
-  tell_for_copying(fmt::format("repeat: {}{} --seed {}{}{}\n", options_.program,
-                               flags_of(source_.named), seed,
-                               options_.scenario.empty() ? "" : " --scenario ", options_.scenario));
+  print_unwrapped(fmt::format("repeat: {}{} --seed {}{}{}\n", options_.program,
+                              flags_of(source_.named), seed,
+                              options_.scenario.empty() ? "" : " --scenario ", options_.scenario));
   if (options_.shrink_runs_max > 0) {
-    tell_shrunk(run, seed, report);
+    shrink_and_print(run, seed, report);
   }
 }
 
@@ -316,7 +316,7 @@ bool same_failure(const Report& one, const Report& other) {
           std::string_view{one.detail} == other.detail);
 }
 
-void Runner::tell_shrunk(const DrawnRun& run, std::uint64_t seed, const Report& report) {
+void Runner::shrink_and_print(const DrawnRun& run, std::uint64_t seed, const Report& report) {
   const Scenario& scenario = run.scenario;
   const Shrunk shrunk = shrink(
       scenario,
@@ -331,37 +331,37 @@ void Runner::tell_shrunk(const DrawnRun& run, std::uint64_t seed, const Report& 
   std::ofstream file{path};
   file << format_scenario(shrunk.scenario);
   file.close();
-  tell("shrunk in {} runs from {} faults and {} operations to {} and {}:\n", shrunk.runs,
-       scenario.faults.size(), scenario.load.operations, shrunk.scenario.faults.size(),
-       shrunk.scenario.load.operations);
-  tell_for_copying(format_scenario(shrunk.scenario));
+  print("shrunk in {} runs from {} faults and {} operations to {} and {}:\n", shrunk.runs,
+        scenario.faults.size(), scenario.load.operations, shrunk.scenario.faults.size(),
+        shrunk.scenario.load.operations);
+  print_unwrapped(format_scenario(shrunk.scenario));
   if (file) {
-    tell_for_copying(fmt::format("repeat: {}{} --seed {} --scenario {}\n", options_.program,
-                                 flags_of(run.features & features_beside_scenario), seed, path));
+    print_unwrapped(fmt::format("repeat: {}{} --seed {} --scenario {}\n", options_.program,
+                                flags_of(run.features & features_beside_scenario), seed, path));
   } else {
-    tell("{} could not be written\n", path);
+    print("{} could not be written\n", path);
   }
 }
 
-void Runner::tell_good(std::uint64_t seeds) const {
+void Runner::print_summary(std::uint64_t seeds) const {
   std::string line = fmt::format("{}: {} seed{} from {} hold;", source_.traits.name, seeds,
                                  seeds == 1 ? "" : "s", options_.seed);
   const auto append = [&line](std::string_view name, std::uint64_t count) {
     line += fmt::format(" {}={}", name, count);
   };
   Counts::fields(sum_, append);
-  tell("{} fingerprint={:016x}\n", line, fingerprint_);
-  tell("{}{}", pairs_.text(), coverage_.text());
+  print("{} fingerprint={:016x}\n", line, fingerprint_);
+  print("{}{}", pairs_.text(), coverage_.text());
   if (scenario_) {
-    tell_left_out();
+    print_left_out();
   }
 }
 
 /// Prints the parts of the scenario that the runs skipped, which the verdict does not cover.
-void Runner::tell_left_out() const {
+void Runner::print_left_out() const {
   const auto left_out = [this](std::uint64_t count, std::string_view what) {
     if (count > 0) {
-      tell("not covered: {}: {}\n", what, count);
+      print("not covered: {}: {}\n", what, count);
     }
   };
   left_out(

@@ -12,18 +12,18 @@ class Shrinker {
       : best_(failing), fails_(fails), runs_max_(runs_max) {}
 
   Shrunk shrink() {
-    std::uint32_t runs_before = 0;
+    std::uint32_t reductions_before = 0;
     do {  // one reduction may make another one possible, so repeat until nothing helps
-      runs_before = helpful_;
+      reductions_before = reductions_;
       shrink_faults();
-      hasten_faults();
+      move_faults_earlier();
       shrink_number(&Load::operations, 1);
       shrink_number(&Load::clients, 1);
       shrink_number(&Load::keys, 1);
       shrink_number(&Load::value_bytes, 1);
-      calm_the_weather();
+      remove_network_faults();
       simplify_faults();
-    } while (helpful_ != runs_before && runs_ < runs_max_);
+    } while (reductions_ != reductions_before && runs_ < runs_max_);
     return {.scenario = best_, .runs = runs_};
   }
 
@@ -37,7 +37,7 @@ class Shrinker {
       return false;
     }
     best_ = candidate;
-    ++helpful_;
+    ++reductions_;
     return true;
   }
 
@@ -77,7 +77,7 @@ class Shrinker {
     }
   }
 
-  void calm_the_weather() {
+  void remove_network_faults() {
     for (const auto share : {&NetworkConfig::loss, &NetworkConfig::repeat, &NetworkConfig::flip,
                              &NetworkConfig::late}) {
       Scenario candidate = best_;
@@ -88,7 +88,7 @@ class Shrinker {
 
   /// Moves all faults to earlier times, because the failure rarely needs the operations before a
   /// fault.
-  void hasten_faults() {
+  void move_faults_earlier() {
     for (int halvings = 0; halvings < 12; ++halvings) {
       Scenario candidate = best_;
       for (Fault& fault : candidate.faults) {
@@ -117,7 +117,7 @@ class Shrinker {
   const std::function<bool(const Scenario&)>& fails_;
   std::uint32_t runs_max_;
   std::uint32_t runs_ = 0;
-  std::uint32_t helpful_ = 0;
+  std::uint32_t reductions_ = 0;
 };
 
 }  // namespace

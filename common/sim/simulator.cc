@@ -158,10 +158,10 @@ void Simulator::restore(const RestoredState* backup) {
       std::ranges::any_of(scenario_.faults, stays_slow)) {
     return;
   }
-  std::vector<Bytes> pieces;
-  protocol_.write_first_snapshot(*backup, [&pieces](ByteView each) { pieces.emplace_back(each); });
-  for (std::size_t i = 0; i < nodes_.size() && !pieces.empty(); ++i) {
-    nodes_[i]->restore(pieces);
+  std::vector<Bytes> chunks;
+  protocol_.write_first_snapshot(*backup, [&chunks](ByteView each) { chunks.emplace_back(each); });
+  for (std::size_t i = 0; i < nodes_.size() && !chunks.empty(); ++i) {
+    nodes_[i]->restore(chunks);
   }
 }
 
@@ -470,7 +470,7 @@ void Simulator::demand_answers(bool serves) {
 /// as a disk keeps syncing.
 void Simulator::judge_volumes() {
   constexpr int rests_max = 6;
-  const auto goes_on = [this] { return !violation() && !is_void(); };
+  const auto is_running = [this] { return !violation() && !is_void(); };
   const auto count_syncs = [this] {
     std::uint64_t syncs = 0;
     for (const auto& each : nodes_) {
@@ -482,7 +482,7 @@ void Simulator::judge_volumes() {
   const auto rest = [&](Duration length) {
     const std::uint64_t syncs = count_syncs();
     const Instant end = now() + length;
-    while (const std::optional<Event> event = goes_on() ? world_.next(end) : std::nullopt) {
+    while (const std::optional<Event> event = is_running() ? world_.next(end) : std::nullopt) {
       step(*event);
     }
     return count_syncs() != syncs;
@@ -498,7 +498,7 @@ void Simulator::judge_volumes() {
       break;
     }
   }
-  if (wrong && goes_on()) {
+  if (wrong && is_running()) {
     world_.fail(wrong->invariant, wrong->detail);
   }
   // Once all disks are idle, a neighbour that shares the quota takes all that is left of it. The

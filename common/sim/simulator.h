@@ -102,7 +102,7 @@ class Simulator {
 
   // simulator_start.cc:
   void begin_scenario(std::uint64_t seed);
-  void call_operator(std::uint64_t seed);
+  void start_operator(std::uint64_t seed);
   void begin_restore(std::uint64_t seed);
   void end_restore(std::uint64_t seed);
 
@@ -150,7 +150,7 @@ class Simulator {
 
   NodeId resolve(const std::string& who);
   Node& node(NodeId id) { return *nodes_.at(id.value - 1); }
-  void note_fault(const char* event, const Fault& fault, const Active& active);
+  void log_fault(const char* event, const Fault& fault, const Active& active);
 
   Scenario scenario_;  // declared first, because the other members refer to it
   Triggers triggers_;

@@ -20,11 +20,11 @@ void Simulator::begin_fault(std::uint32_t index) {
     if (active.node.value == 0) {
       active.skipped = true;  // no node has that role now
       ++world_.counts.faults_skipped;
-      return note_fault("fault_skipped", fault, active);
+      return log_fault("fault_skipped", fault, active);
     }
   }
   find_links(fault, active);
-  note_fault("fault_begins", fault, active);
+  log_fault("fault_begins", fault, active);
   if (world_.noting()) {
     world_.notes().strikes(now(), index, active.node, true);
   }
@@ -98,7 +98,7 @@ void Simulator::skip_unless(bool has_struck, const Fault& fault, Active& active)
   if (!has_struck) {
     active.skipped = true;
     ++world_.counts.faults_skipped;
-    note_fault("fault_skipped", fault, active);
+    log_fault("fault_skipped", fault, active);
   }
 }
 
@@ -145,7 +145,7 @@ void Simulator::end_fault(std::uint32_t index) {
   if (active.skipped) {
     return;
   }
-  note_fault("fault_ends", fault, active);
+  log_fault("fault_ends", fault, active);
   if (world_.noting()) {
     world_.notes().strikes(now(), index, active.node, false);
   }
@@ -255,7 +255,7 @@ NodeId Simulator::resolve(const std::string& who) {
   return {};
 }
 
-void Simulator::note_fault(const char* event, const Fault& fault, const Active& active) {
+void Simulator::log_fault(const char* event, const Fault& fault, const Active& active) {
   // The log line omits the fault's length, because the line is part of the fingerprint. A fault
   // that a trigger or the playground ends gets its length only later, and must give the same run.
   Fault without_end = fault;

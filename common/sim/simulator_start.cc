@@ -44,14 +44,14 @@ void Simulator::begin_scenario(std::uint64_t seed) {
   began_ = now();
   plan_scenario();
   clients_.start();
-  call_operator(seed);
+  start_operator(seed);
   if (protocol_.guests) {
     protocol_.guests->start(world_, scenario_);
     restore(protocol_.guests->backup());
   }
 }
 
-void Simulator::call_operator(std::uint64_t seed) {
+void Simulator::start_operator(std::uint64_t seed) {
   auto* const protocol = dynamic_cast<OperatedProtocol*>(&protocol_);
   if (protocol == nullptr || !(protocol->restores() || protocol->changes_members())) {
     return;
@@ -85,7 +85,7 @@ void Simulator::begin_restore(std::uint64_t seed) {
   std::erase_if(scenario_.faults, [](const Fault& fault) { return !fault.when.empty(); });
   scenario_.asked.clear();
   plan_scenario();
-  call_operator(seed);
+  start_operator(seed);
 }
 
 /// Begins the waiting scenario. The drill has stopped all nodes, and all its faults have ended.

@@ -21,8 +21,8 @@ constexpr Duration first_fault_at = milliseconds{50};
 /// No disk is wiped before this time. Until the replicas have met for the first time, a node that
 /// lost its disk looks like a new one, and Paxos then waits for an operator.
 constexpr Duration wiped_at_least = milliseconds{2500};
-constexpr std::uint32_t relapse_value_bytes = 2000;      // several sectors
-constexpr Duration per_kib_drawn_max = milliseconds{2};  // half a MB a second
+constexpr std::uint32_t repeated_crash_value_bytes = 2000;  // several sectors
+constexpr Duration per_kib_drawn_max = milliseconds{2};     // half a MB a second
 constexpr std::uint32_t long_writes_max = 300;
 constexpr Duration quiet_around_loss = std::chrono::seconds{1};
 /// Most clusters have been founded by this time.
@@ -51,7 +51,7 @@ class Swarm {
     scenario_.nodes = sizes[random_.below(sizes.size())];
     horizon_ = random_.between(milliseconds{200}, milliseconds{3000});
     draw_load();
-    draw_weather(scenario_.weather);
+    draw_network(scenario_.weather);
     draw_disk();
     draw_host();
     draw_kinds();
@@ -59,7 +59,7 @@ class Swarm {
     for (std::uint64_t i = 0; i < faults; ++i) {
       scenario_.faults.push_back(draw_fault());
     }
-    draw_relapses();
+    draw_repeated_crashes();
     draw_long_absence();
     draw_member_faults();
     draw_narrow_links();
@@ -71,14 +71,14 @@ class Swarm {
 
  private:
   void draw_load();
-  void draw_weather(NetworkConfig& weather);
+  void draw_network(NetworkConfig& weather);
   void draw_disk();
   void draw_host();
   void draw_kinds();
   Fault draw_fault();
   CrashPoint draw_point();
   void draw_crash(Fault& fault);
-  void draw_relapses();
+  void draw_repeated_crashes();
   void draw_long_absence();
   void draw_member_faults();
   void draw_narrow_links();
@@ -150,7 +150,7 @@ void Swarm::draw_load() {
   }
 }
 
-void Swarm::draw_weather(NetworkConfig& weather) {
+void Swarm::draw_network(NetworkConfig& weather) {
   weather.delay.low = random_.between(microseconds{10}, microseconds{500});
   weather.delay.high = weather.delay.low + random_.between(Duration{}, milliseconds{5});
   weather.loss = sometimes(10);
@@ -250,7 +250,7 @@ Fault Swarm::draw_fault() {
       break;
     case FaultKind::storm:
       fault.weather = scenario_.weather;
-      draw_weather(fault.weather);
+      draw_network(fault.weather);
       fault.weather.loss = {number(0, percent(50).ppm)};
       break;
     case FaultKind::disk:
@@ -302,12 +302,12 @@ void Swarm::draw_crash(Fault& fault) {
 /// In a quarter of the seeds, crashes come in pairs, and both strike during writes of many sectors.
 /// So the second crash comes right after the recovery from the first. The function has its own
 /// generator, so that the seed's other faults do not change.
-void Swarm::draw_relapses() {
+void Swarm::draw_repeated_crashes() {
   Random random{wire::checksum("relapses", seed_)};
   if (!random.chance(0.25)) {
     return;
   }
-  scenario_.load.value_bytes = std::max(scenario_.load.value_bytes, relapse_value_bytes);
+  scenario_.load.value_bytes = std::max(scenario_.load.value_bytes, repeated_crash_value_bytes);
   const std::vector<Fault> drawn = scenario_.faults;
   for (std::size_t i = 0; i < drawn.size(); ++i) {
     Fault& first = scenario_.faults[i];

@@ -36,7 +36,7 @@ Counters::Counters(sim::World& world, Doors& doors, const sim::Scenario& scenari
 void Counters::increment(Counter& counter) {
   const bool is_last = world_.now() >= counter.until;
   const auto then = [this, &counter, is_last](const std::vector<Answer>& answers) {
-    hear(counter, answers.front());
+    on_answer(counter, answers.front());
     if (!is_last) {
       doors_.after(random_.between(Duration{}, increment_pause_max),
                    [this, &counter] { increment(counter); });
@@ -45,7 +45,7 @@ void Counters::increment(Counter& counter) {
   doors_.ask(*counter.connection, {{"EVAL", increment_script, "1", counter.key}}, then);
 }
 
-void Counters::hear(Counter& counter, const Answer& answer) {
+void Counters::on_answer(Counter& counter, const Answer& answer) {
   world_.witness(answer.text);
   if (answer.text.starts_with("CLUSTERDOWN") || answer.text.starts_with("TRYAGAIN")) {
     return;

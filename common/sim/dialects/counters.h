@@ -34,7 +34,7 @@ class Counters {
   };
 
   void increment(Counter& counter);
-  void hear(Counter& counter, const Answer& answer);
+  void on_answer(Counter& counter, const Answer& answer);
 
   sim::World& world_;
   Doors& doors_;

@@ -45,7 +45,7 @@ class LinePipelines::Client final : public sockets::LineOwner {
   bool may_go_on() override { return true; }
   void malformed(std::size_t /*bytes*/) override { check(false); }
   void submit(std::uint64_t number, Command& command) override {
-    const auto hear = [this, number](const Reply& reply) {
+    const auto on_reply = [this, number](const Reply& reply) {
       if (conversation_.queue().overtakes(number)) {
         conversation_.queue().defer(number);
       } else {
@@ -53,7 +53,7 @@ class LinePipelines::Client final : public sockets::LineOwner {
       }
       feed({});
     };
-    home_.doors_.submit(node_, command, hear, sim::in_process_bit);
+    home_.doors_.submit(node_, command, on_reply, sim::in_process_bit);
   }
 
  private:
@@ -96,12 +96,12 @@ class LinePipelines::Client final : public sockets::LineOwner {
   void judge(const Command& request, const Reply& reply) {
     const bool writes = request.verb == Verb::put;
     if (writes && (reply.status == Status::aborted || reply.status == Status::unavailable)) {
-      home_.see_value(request.value, 0);
+      home_.check_revision(request.value, 0);
     }
     if (reply.status != Status::ok) {
       return;
     }
-    home_.see_value(writes ? request.value : reply.value, reply.revision);
+    home_.check_revision(writes ? request.value : reply.value, reply.revision);
     Revision& of_key = revisions_[request.key];
     const Revision before = writes && orders_all_keys_ ? highest_ : of_key;
     if (reply.revision < before + (writes ? 1 : 0)) {
@@ -153,7 +153,7 @@ LinePipelines::LinePipelines(sim::World& world, Doors& doors, std::uint32_t node
 
 LinePipelines::~LinePipelines() = default;
 
-void LinePipelines::see_value(const std::string& value, Revision revision) {
+void LinePipelines::check_revision(const std::string& value, Revision revision) {
   if (const Revision first = revisions_.emplace(value, revision).first->second; first != revision) {
     fail("the value " + value + " has the revisions " + std::to_string(first) + " and " +
          std::to_string(revision));

@@ -32,7 +32,7 @@ class LinePipelines {
  private:
   class Client;
 
-  void see_value(const std::string& value, Revision revision);
+  void check_revision(const std::string& value, Revision revision);
   void fail(const std::string& why) { wrong_ = wrong_.value_or(why); }
 
   sim::World& world_;

@@ -101,8 +101,8 @@ void PositionTrials::draw_past(std::uint32_t nodes) {
 
   stamp.now_ms += step_ms;
   lost.begin_snapshot();
-  for (Bytes piece; lost.next_snapshot_piece(piece, snapshot_piece_bytes_max);) {
-    backup_pieces_.push_back(piece);
+  for (Bytes chunk; lost.next_snapshot_piece(chunk, snapshot_piece_bytes_max);) {
+    backup_chunks_.push_back(chunk);
   }
   backup_ = {
       .founders = {},
@@ -110,7 +110,7 @@ void PositionTrials::draw_past(std::uint32_t nodes) {
       .revision = restored_revision({.time_ms = stamp.now_ms, .revision = lost.revision()}, 0),
       .entries = lost.entries(),
       .read_backup = [this](const OnPiece& on_piece) {
-        std::ranges::for_each(backup_pieces_, on_piece);
+        std::ranges::for_each(backup_chunks_, on_piece);
       }};
   for (std::uint32_t node = 1; node <= nodes; ++node) {
     backup_.founders.push_back({node});
@@ -119,7 +119,7 @@ void PositionTrials::draw_past(std::uint32_t nodes) {
 
   stamp.now_ms += step_ms;
   Store restored;
-  backup_.write_store([&restored](ByteView piece) { check(restored.restore_piece(piece)); });
+  backup_.write_store([&restored](ByteView chunk) { check(restored.restore_piece(chunk)); });
   write_past(restored, stamp);
   is_restored_ = random_.chance(0.4);
 }
@@ -153,7 +153,7 @@ void PositionTrials::ask_after_past(int asks_left) {
 /// Watches the unchanged key from its own revision. The key is written only once: by the backup, or
 /// by the first call of this function.
 void PositionTrials::ask_after_unchanged(int asks_left) {
-  const auto go_on = [=, this] {
+  const auto ask_again = [=, this] {
     if (asks_left > 1) {
       doors_.after(any_pause(asks_in_a_run), [=, this] { ask_after_past(asks_left - 1); });
     }
@@ -161,14 +161,14 @@ void PositionTrials::ask_after_unchanged(int asks_left) {
   const auto watch = [=, this](const std::vector<Answer>& read) {
     const KeyState state = state_in(read);
     if (!state.exists) {
-      return go_on();
+      return ask_again();
     }
     const Words words{"CHANGES", unchanged_key, "AFTER", std::to_string(state.revision)};
     doors_.ask(any_of(askers_), {words}, [=, this](const std::vector<Answer>& answers) {
       if (answers.front().text.starts_with("GONE")) {
         world_.fail("an_unchanged_key_is_never_gone", answers.front().text);
       }
-      go_on();
+      ask_again();
     });
   };
   doors_.ask(any_of(askers_), reading(unchanged_key, {"SET", unchanged_key, "now", "NX"}), watch);

@@ -60,7 +60,7 @@ class PositionTrials {
   Connections erasers_;
 
   std::vector<Revision> past_;  // the revisions of the invented past, in rising order
-  std::vector<Bytes> backup_pieces_;
+  std::vector<Bytes> backup_chunks_;
   RestoredState backup_;
   bool is_restored_ = false;
 

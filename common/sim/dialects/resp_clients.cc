@@ -98,7 +98,7 @@ class RespClients final : public sim::Guests {
   struct Step {
     std::size_t number;
     std::vector<Words> commands;
-    std::function<void(const Answer&)> see = [](const Answer&) {};
+    std::function<void(const Answer&)> on_success = [](const Answer&) {};
   };
   /// An observation of the lock: a SET NX that succeeded, or a GET.
   struct LockSeen {
@@ -193,8 +193,8 @@ void RespClients::begin_round(Client& client) {
     const std::uint64_t first = is_first ? world_->random_for("burst", burst).below(kinds.size())
                                          : random_->below(kinds.size());
     std::vector<Step> steps{(this->*kinds[first])()};
-    const double goes_on = !is_light_ && random_->chance(0.05) ? 0.85 : 0.4;
-    while (random_->chance(goes_on)) {
+    const double further_step_chance = !is_light_ && random_->chance(0.05) ? 0.85 : 0.4;
+    while (random_->chance(further_step_chance)) {
       steps.push_back((this->*kinds[random_->below(kinds.size())])());
     }
     send(client, std::move(steps));
@@ -232,7 +232,7 @@ void RespClients::end(const Step& step, const Answer& answer) {
   world_->witness(answer.text);
   if (answer.kind != '-') {
     observed.result = Result::done;
-    step.see(answer);
+    step.on_success(answer);
   } else if (answer.text.starts_with("CLUSTERDOWN") || answer.text.starts_with("TRYAGAIN")) {
     observed.result = Result::not_done;
   } else if (!answer.text.starts_with("UNKNOWN")) {
@@ -397,7 +397,7 @@ void RespClients::watch(Client& client) {
   const std::string list = any_list();
   const bool by_flag = random_->chance(0.5);
   const std::string read = by_flag ? "changes" : list;
-  const auto go_on = [=, this, &client](const Answers& answers) {
+  const auto run_transaction = [=, this, &client](const Answers& answers) {
     if (answers[0].kind == '-' || answers[1].kind == '-') {
       return doors_->ask(*client.connection, {{"UNWATCH"}},
                          [this, &client](const Answers&) { begin_round(client); });
@@ -405,7 +405,8 @@ void RespClients::watch(Client& client) {
     const std::size_t number = open({list});
     const Words write = by_flag ? Words{"APPEND", list, token_of(number)}
                                 : Words{"SET", list, answers[1].text + token_of(number)};
-    const auto see = [this, number, seen = list_read(read, answers[1])](const Answer& answer) {
+    const auto on_success = [this, number,
+                             seen = list_read(read, answers[1])](const Answer& answer) {
       if (answer.kind == 0) {
         history_[number].result = Result::not_done;
         world_->marks.emplace("a watched key has changed;");
@@ -413,7 +414,7 @@ void RespClients::watch(Client& client) {
         history_[number].reads.push_back(seen);
       }
     };
-    std::vector<Step> steps{{number, {{"MULTI"}, write, {"EXEC"}}, see}};
+    std::vector<Step> steps{{number, {{"MULTI"}, write, {"EXEC"}}, on_success}};
     // With PING, the transaction runs at the front door, behind a script's writes.
     if (random_->chance(0.5)) {
       steps[0].commands.insert(steps[0].commands.begin() + 1, Words{"PING"});
@@ -421,7 +422,8 @@ void RespClients::watch(Client& client) {
     }
     send(client, std::move(steps));
   };
-  doors_->ask(*client.connection, {{"WATCH", by_flag ? "flag" : list}, {"GET", read}}, go_on);
+  doors_->ask(*client.connection, {{"WATCH", by_flag ? "flag" : list}, {"GET", read}},
+              run_transaction);
 }
 
 RespClients::Step RespClients::lock_step() {

@@ -30,7 +30,7 @@ ScriptTrials::ScriptTrials(sim::World& world, Doors& doors, std::uint32_t nodes,
       nodes_(nodes),
       duration_(duration),
       connection_(doors.connect_alone({static_cast<std::uint32_t>(random_.between(1, nodes))},
-                                      std::bind_front(&ScriptTrials::see, this))) {
+                                      std::bind_front(&ScriptTrials::observe, this))) {
   doors_.after(random_.between(Duration{}, duration_ / trials), [this] { begin_trial(); });
 }
 
@@ -38,7 +38,7 @@ void ScriptTrials::begin_trial() {
   writes_ = random_.chance(0.6);
   puts_ = reads_ = losses_ = 0;
   for (std::uint32_t node = 1; node <= nodes_; ++node) {
-    put_on({node}, trials_ended_);
+    keep_putting({node}, trials_ended_);
   }
   Words words{"EVAL", chain_script, "0"};
   if (writes_) {
@@ -59,18 +59,18 @@ void ScriptTrials::begin_trial() {
 }
 
 /// Sends one put after another to this node, until the trial ends.
-void ScriptTrials::put_on(NodeId node, int trial) {
+void ScriptTrials::keep_putting(NodeId node, int trial) {
   if (trial == trials_ended_ && ++puts_ <= puts_max) {
     doors_.submit(node, {.verb = Verb::put, .key = "trial:z", .value = std::to_string(puts_)},
                   [=, this](const Reply& reply) {
                     if (reply.status == Status::ok) {
-                      put_on(node, trial);
+                      keep_putting(node, trial);
                     }
                   });
   }
 }
 
-void ScriptTrials::see(const Command& command, const Reply& reply) {
+void ScriptTrials::observe(const Command& command, const Reply& reply) {
   if (reply.status != Status::ok) {
     return;
   }

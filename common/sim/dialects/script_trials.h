@@ -24,8 +24,8 @@ class ScriptTrials {
 
  private:
   void begin_trial();
-  void put_on(NodeId node, int trial);
-  void see(const Command& command, const Reply& reply);
+  void keep_putting(NodeId node, int trial);
+  void observe(const Command& command, const Reply& reply);
 
   sim::World& world_;
   Doors& doors_;

@@ -4,6 +4,8 @@
 #include <map>
 #include <set>
 
+#include "common/core/result.h"
+
 namespace kv::commands_sim {
 namespace {
 
@@ -23,8 +25,8 @@ class Orders {
   std::optional<std::string> check_reads() {
     for (std::size_t reader = 0; reader < history_.size(); ++reader) {
       for (const ObjectRead& read : history_[reader].reads) {
-        if (const char* const why = take(read)) {
-          return name_of(reader) + " reads " + read.object + ", which " + why;
+        if (const kv::Result<> added = add_read(read); !added) {
+          return name_of(reader) + " reads " + read.object + ", which " + added.error().message;
         }
       }
     }
@@ -61,21 +63,21 @@ class Orders {
     return number < history_.size() && std::ranges::count(history_[number].adds_to, object) > 0;
   }
 
-  const char* take(const ObjectRead& read) {
+  kv::Result<> add_read(const ObjectRead& read) {
     if (std::set(read.numbers.begin(), read.numbers.end()).size() != read.numbers.size()) {
-      return "has a transaction twice";
+      return Error{"has a transaction twice"};
     }
     for (std::size_t i = 0; i < read.numbers.size(); ++i) {
       const std::size_t writer = read.numbers[i];
       if (!adds_to(writer, read.object) || history_[writer].result == Result::not_done) {
-        return "has a write that was refused, or never asked for";
+        return Error{"has a write that was refused, or never asked for"};
       }
       took_effect_[writer] = true;
       if (read.is_ordered && i > 0) {
         later_[read.numbers[i - 1]].emplace(writer, "the order of " + read.object);
       }
     }
-    return nullptr;
+    return {};
   }
 
   void add_edges(std::size_t one, std::size_t other) {

@@ -110,7 +110,7 @@ Subscribers::Subscribers(sim::World& world, Doors& doors, const sim::Scenario& s
       until_(world.now() + duration),
       running_(scenario.nodes) {
   world.see_process = [this](NodeId node, std::shared_ptr<SubscriberCounts> counts) {
-    see_process(node, std::move(counts));
+    handle_process(node, std::move(counts));
   };
   world.publish = [this, pass_on = world.publish](NodeId node, bool is_first,
                                                   std::vector<ChangeBatch>& changes) {
@@ -124,7 +124,7 @@ Subscribers::Subscribers(sim::World& world, Doors& doors, const sim::Scenario& s
   // The clients take their first steps early, so that they have subscribed before the faults begin.
   for (int i = 0; i < subscriber_count; ++i) {
     doors.after(random_.between(Duration{}, step_ / 4),
-                [this, &client = clients_.emplace_back()] { go_on(client); });
+                [this, &client = clients_.emplace_back()] { take_step(client); });
   }
   for (int i = 0; i < publisher_count; ++i) {
     doors.after(random_.between(Duration{}, step_), [this] { publish(); });
@@ -139,7 +139,7 @@ bool Subscribers::wind_down() {
 }
 
 /// Nodes that an operator adds have no door.
-void Subscribers::see_process(NodeId node, std::shared_ptr<SubscriberCounts> counts) {
+void Subscribers::handle_process(NodeId node, std::shared_ptr<SubscriberCounts> counts) {
   if (node.value > running_.size()) {
     return;
   }
@@ -170,11 +170,11 @@ Subscribers::Socket& Subscribers::connect(std::size_t process,
 
 // --- subscribers ---------------------------------------------------------------------------------
 
-void Subscribers::go_on(Client& client) {
+void Subscribers::take_step(Client& client) {
   if (is_over()) {
     return;
   }
-  doors_.after(random_.between(Duration{}, 2 * step_), [this, &client] { go_on(client); });
+  doors_.after(random_.between(Duration{}, 2 * step_), [this, &client] { take_step(client); });
   if (!client.command.empty()) {
     return;
   }
@@ -198,10 +198,11 @@ void Subscribers::subscribe(Client& client) {
     if (!process) {
       return;
     }
-    client = {.socket = &connect(*process, [this, &client](const Answer& is) { hear(client, is); }),
+    client = {.socket = &connect(*process,
+                                 [this, &client](const Answer& is) { handle_answer(client, is); }),
               .process = *process,
               .connected = tick()};
-    client.socket->on_close = [this, &client] { see_close(client); };
+    client.socket->on_close = [this, &client] { handle_close(client); };
   }
   const bool is_pattern = random_.chance(0.3);
   const std::string name = is_pattern ? pattern_names[random_.below(pattern_names.size())]
@@ -236,9 +237,9 @@ void Subscribers::ask(Client& client, const Words& words, std::vector<Subscribed
   });
 }
 
-void Subscribers::hear(Client& client, const Answer& answer) {
+void Subscribers::handle_answer(Client& client, const Answer& answer) {
   if (answer.kind == '*' && answer.elements.at(0).text.ends_with("message")) {
-    return hear_message(client, answer);
+    return handle_message(client, answer);
   }
   const std::string command = std::exchange(client.command, {});
   const bool subscribes = command == "SUBSCRIBE" || command == "PSUBSCRIBE";
@@ -262,7 +263,7 @@ void Subscribers::hear(Client& client, const Answer& answer) {
   }
 }
 
-void Subscribers::hear_message(Client& client, const Answer& answer) {
+void Subscribers::handle_message(Client& client, const Answer& answer) {
   const std::string& name = answer.elements.at(1).text;
   const std::string& text = answer.elements.back().text;
   world_.witness(text);
@@ -279,7 +280,7 @@ void Subscribers::hear_message(Client& client, const Answer& answer) {
   }
 }
 
-void Subscribers::see_close(Client& client) {
+void Subscribers::handle_close(Client& client) {
   const bool has_gap = processes_[client.process].gap_at > client.connected;
   const bool subscribes = client.command == "SUBSCRIBE" || client.command == "PSUBSCRIBE";
   const Duration tries_for =
@@ -373,9 +374,9 @@ void Subscribers::count(const std::string& channel) {
 
 void Subscribers::judge_count(const SubscriberHistory::Count& count, const Answer& answer) {
   world_.witness(answer.text);
-  const std::size_t told = wire::integer_of<std::size_t>(answer.text).value_or(SIZE_MAX);
+  const std::size_t reported = wire::integer_of<std::size_t>(answer.text).value_or(SIZE_MAX);
   const SubscriberHistory::Bounds bounds = history_.bounds_of(count);
-  if (told < bounds.least || told > bounds.most) {
+  if (reported < bounds.least || reported > bounds.most) {
     world_.fail("subscribers_are_counted",
                 "node " + std::to_string(processes_[count.process].node.value) + " counts " +
                     answer.text + " for " + count.channel + ", not " +

@@ -58,17 +58,17 @@ class Subscribers {
 
   Tick tick() { return ++ticks_; }
   bool is_over() const { return winds_down_ || world_.now() >= until_; }
-  void see_process(NodeId node, std::shared_ptr<SubscriberCounts> counts);
+  void handle_process(NodeId node, std::shared_ptr<SubscriberCounts> counts);
   std::optional<std::size_t> any_process();
   Socket& connect(std::size_t process, std::function<void(const Answer&)> on_answer);
 
-  void go_on(Client& client);
+  void take_step(Client& client);
   void subscribe(Client& client);
   void leave(Client& client, Subscribed& subscribed);
   void ask(Client& client, const Words& words, std::vector<Subscribed*> concerned);
-  void hear(Client& client, const Answer& answer);
-  void hear_message(Client& client, const Answer& answer);
-  void see_close(Client& client);
+  void handle_answer(Client& client, const Answer& answer);
+  void handle_message(Client& client, const Answer& answer);
+  void handle_close(Client& client);
   void disconnect(Client& client);
 
   void publish();

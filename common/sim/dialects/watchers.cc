@@ -56,7 +56,7 @@ Watchers::Watchers(sim::World& world, Doors& doors, std::uint32_t nodes, Duratio
       watcher.connections.push_back(&doors.connect({node}));
       doors.ask(*watcher.connections.back(), {{"SELECT", "1"}}, [](const auto&) {});
     }
-    doors.after(step_, [this, &watcher] { go_on(watcher); });
+    doors.after(step_, [this, &watcher] { plan_step(watcher); });
   }
   begin_polling({static_cast<std::uint32_t>(random_.between(1, nodes))});
 }
@@ -86,7 +86,7 @@ void Watchers::poll() {
   if (!poller_.position.empty()) {
     words.insert(words.end(), {"AFTER", poller_.position});
   }
-  const auto see = [this, asked_in = poller_.histories](const std::vector<Answer>& answers) {
+  const auto on_answers = [this, asked_in = poller_.histories](const std::vector<Answer>& answers) {
     const Answer& answer = answers.front();
     if (answer.kind != '-') {
       poller_.position = answer.elements.at(0).text;
@@ -101,10 +101,10 @@ void Watchers::poll() {
       doors_.after(random_.between(Duration{}, 12 * step_), [this] { poll(); });
     }
   };
-  doors_.ask(*poller_.connection, {words}, see);
+  doors_.ask(*poller_.connection, {words}, on_answers);
 }
 
-void Watchers::go_on(Watcher& watcher) {
+void Watchers::plan_step(Watcher& watcher) {
   if (world_.now() >= until_) {
     return;
   }
@@ -118,7 +118,7 @@ void Watchers::go_on(Watcher& watcher) {
 /// Reads a key with its revision. A watcher of that one key may then watch from this revision.
 void Watchers::read(Watcher& watcher) {
   const std::string key = watcher.key.empty() ? any_key() : watcher.key;
-  const auto see = [this, &watcher, key](const std::vector<Answer>& answers) {
+  const auto on_answers = [this, &watcher, key](const std::vector<Answer>& answers) {
     if (const std::vector<Answer>& found = answers.back().elements; !found.empty()) {
       const Position position = position_of(found[1].text).value_or(Position{});
       if (found[0].kind != 0) {
@@ -128,9 +128,10 @@ void Watchers::read(Watcher& watcher) {
         watcher.span = &spans_.emplace_back(Span{key, position, position});
       }
     }
-    go_on(watcher);
+    plan_step(watcher);
   };
-  doors_.ask(*watcher.connection, {{"MULTI"}, {"GET", key}, {"REVISION", key}, {"EXEC"}}, see);
+  doors_.ask(*watcher.connection, {{"MULTI"}, {"GET", key}, {"REVISION", key}, {"EXEC"}},
+             on_answers);
 }
 
 void Watchers::ask(Watcher& watcher) {
@@ -144,12 +145,12 @@ void Watchers::ask(Watcher& watcher) {
                  {"AFTER", to_text(watcher.span->to), "BLOCK", std::to_string(block.count())});
   }
   doors_.ask(*watcher.connection, {words}, [this, &watcher](const std::vector<Answer>& answers) {
-    hear(watcher, answers.front());
-    go_on(watcher);
+    handle_changes(watcher, answers.front());
+    plan_step(watcher);
   });
 }
 
-void Watchers::hear(Watcher& watcher, const Answer& answer) {
+void Watchers::handle_changes(Watcher& watcher, const Answer& answer) {
   world_.witness(answer.text);
   if (answer.text.starts_with("GONE") && answer.text.find("never") == std::string::npos) {
     world_.marks.emplace("a watcher fell behind;");

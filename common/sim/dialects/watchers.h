@@ -55,10 +55,10 @@ class Watchers {
 
   void begin_polling(NodeId node);
   void poll();
-  void go_on(Watcher& watcher);
+  void plan_step(Watcher& watcher);
   void read(Watcher& watcher);
   void ask(Watcher& watcher);
-  void hear(Watcher& watcher, const Answer& answer);
+  void handle_changes(Watcher& watcher, const Answer& answer);
   std::string any_key();
   std::optional<std::string> find_broken_chain(const Span& span) const;
   std::optional<std::string> find_missed(const Span& span) const;

@@ -86,7 +86,7 @@ void Connections::set_descent(NodeId node, bool is_founder, std::string restored
 std::string Connections::why_unreached(NodeId from, NodeId to) const {
   const auto process = running_.find(address_of(from));
   const bool dials = process != running_.end() && process->second.dials.contains(to);
-  return dials ? process->second.dials.at(to).told : "";
+  return dials ? process->second.dials.at(to).last_failure : "";
 }
 
 std::string Connections::wrong_address_of(NodeId node) {
@@ -136,18 +136,18 @@ void Connections::boot_strangers() {
 }
 
 Connections::Process& Connections::boot(const Machine& machine, bool is_stranger) {
-  const auto [place, is_new] =
+  const auto [entry, is_new] =
       running_.try_emplace(machine.address, Process{.node = machine.node,
                                                     .address = machine.address,
                                                     .descent = machine.descent,
                                                     .is_stranger = is_stranger,
                                                     .table = PeerTable{machine.node, {}}});
   check(is_new);
-  place->second.table.know(machine.flags);
+  entry->second.table.know(machine.flags);
   if (!machine.descent.restored_from.empty()) {
-    place->second.table.see_restored();
+    entry->second.table.see_restored();
   }
-  return place->second;
+  return entry->second;
 }
 
 void Connections::open(NodeId node) {
@@ -266,12 +266,18 @@ bool Connections::has_path(const Process& one, const Process& other) const {
 void Connections::dial(Process& caller, NodeId node, Dial& link) {
   Process* const callee = process_at(link.address());
   const bool is_silent = callee != nullptr && !has_path(caller, *callee);
-  std::string why = "nothing answers";
-  if (callee != nullptr && !is_silent) {
-    why = callee->node == node ? greet(caller, *callee, link) : "another node answers";
-  }
-  if (why.empty()) {
-    link.told.clear();
+  const auto try_to_connect = [&]() -> Result<> {
+    if (callee == nullptr || is_silent) {
+      return Error{"nothing answers"};
+    }
+    if (callee->node != node) {
+      return Error{"another node answers"};
+    }
+    return shake_hands(caller, *callee, link);
+  };
+  const Result<> connected = try_to_connect();
+  if (connected) {
+    link.last_failure.clear();
     if (!caller.is_stranger) {
       world_.note(caller.node, Level::debug,
                   wire::LogFields{}
@@ -283,20 +289,20 @@ void Connections::dial(Process& caller, NodeId node, Dial& link) {
     // Poll before any message is sent, because the poll may carry an invitation.
     return poll(caller, node, link);
   }
-  lose(caller, node, link, why);
+  drop_link(caller, node, link, connected.error().message);
   ++link.attempts;
   link.due += is_silent ? connect_timeout : Duration{};
 }
 
 /// Exchanges hello and welcome. Fails with the reason if either side refuses.
-std::string Connections::greet(Process& caller, Process& callee, Dial& link) {
+Result<> Connections::shake_hands(Process& caller, Process& callee, Dial& link) {
   const auto descent_of = [](const Process& process) {
     return PeerDescent{process.node, process.descent.is_founder, process.descent.restored_from,
                        process.table.own()};
   };
   if (const std::string mismatch = mismatch_of_backups(descent_of(caller), descent_of(callee));
       !mismatch.empty()) {
-    return "node " + std::to_string(caller.node.value) + mismatch;
+    return Error{"node " + std::to_string(caller.node.value) + mismatch};
   }
   const Connection connection = ++last_connection_;
   const PeerTable::Verdict hello = say_hello(caller, callee, connection);
@@ -312,9 +318,13 @@ std::string Connections::greet(Process& caller, Process& callee, Dial& link) {
     introduce(caller, callee);
   }
   link.connection = connection;
-  return hello.refusal != nullptr     ? hello.refusal
-         : welcome.refusal != nullptr ? welcome.refusal
-                                      : "";
+  if (hello.refusal != nullptr) {
+    return Error{hello.refusal};
+  }
+  if (welcome.refusal != nullptr) {
+    return Error{welcome.refusal};
+  }
+  return {};
 }
 
 void Connections::poll(Process& caller, NodeId node, Dial& link) {
@@ -322,12 +332,12 @@ void Connections::poll(Process& caller, NodeId node, Dial& link) {
   Process* const callee = process_at(link.address());
   if (callee != nullptr && !has_path(caller, *callee)) {
     if (world_.now() - link.answered >= link_silence_max) {
-      lose(caller, node, link, "it is silent");
+      drop_link(caller, node, link, "it is silent");
     }
     return;
   }
   if (callee == nullptr) {
-    return lose(caller, node, link, "it has closed the connection");
+    return drop_link(caller, node, link, "it has closed the connection");
   }
   link.answered = world_.now();
   const char* why = callee->table.on_poll(world_.now(), link.connection, caller.table.own(),
@@ -336,16 +346,16 @@ void Connections::poll(Process& caller, NodeId node, Dial& link) {
     why = caller.table.on_welcome(node, callee->address, callee->table.own()).refusal;
   }
   if (why != nullptr) {
-    return lose(caller, node, link, why);
+    return drop_link(caller, node, link, why);
   }
   check_polled(caller, *callee, link.connection);
 }
 
-void Connections::lose(Process& caller, NodeId node, Dial& link, const std::string& why) {
+void Connections::drop_link(Process& caller, NodeId node, Dial& link, const std::string& why) {
   caller.table.on_link_lost(node);
   link.connection = 0;
   link.due = world_.now() + random_.between(Duration{}, redial_max);
-  if (!caller.is_stranger && std::exchange(link.told, why) != why) {
+  if (!caller.is_stranger && std::exchange(link.last_failure, why) != why) {
     world_.note(caller.node, Level::debug,
                 wire::LogFields{}
                     .add("event", "peer_unreachable")

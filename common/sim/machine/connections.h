@@ -16,6 +16,7 @@
 #include <string>
 #include <vector>
 
+#include "common/core/result.h"
 #include "common/replica/members/members.h"
 #include "common/replica/members/peer_table.h"
 #include "common/sim/world.h"
@@ -77,7 +78,7 @@ class Connections {
     Connection connection = 0;  // 0 while the link is down
     Instant due{};
     Instant answered{};
-    std::string told;  // the last reason for a failure that was logged
+    std::string last_failure;  // the last reason for a failure that was logged
 
     const std::string& address() const { return addresses.at(attempts % addresses.size()); }
   };
@@ -110,9 +111,9 @@ class Connections {
   bool has_path(const Process& one, const Process& other) const;
   void update_dials(Process& process);
   void dial(Process& caller, NodeId node, Dial& link);
-  std::string greet(Process& caller, Process& callee, Dial& link);
+  Result<> shake_hands(Process& caller, Process& callee, Dial& link);
   void poll(Process& caller, NodeId node, Dial& link);
-  void lose(Process& caller, NodeId node, Dial& link, const std::string& why);
+  void drop_link(Process& caller, NodeId node, Dial& link, const std::string& why);
   void introduce(const Process& to, const Process& from);
   PeerTable::Verdict say_hello(const Process& caller, Process& callee, Connection connection);
   void check_polled(const Process& caller, const Process& callee, Connection connection);

@@ -39,7 +39,7 @@ void Disk::write(const std::string& name, std::size_t offset, ByteView bytes, st
 
 void Disk::sync(const FileRef& file) {
   if (!file->unsynced.empty()) {
-    youngest_ = {.file = file, .extent = file->unsynced.back().extent};
+    last_sync_ = {.file = file, .extent = file->unsynced.back().extent};
   }
   file->unsynced.clear();
 }
@@ -112,11 +112,11 @@ std::string Disk::rot(Random& random) {
   if (filled.empty()) {
     return {};
   }
-  const std::string* youngest = name_of_youngest();
-  const bool last = youngest != nullptr && random.chance(0.5);
-  std::string name = last ? *youngest : filled[random.below(filled.size())];
+  const std::string* last_synced = name_of_last_synced();
+  const bool last = last_synced != nullptr && random.chance(0.5);
+  std::string name = last ? *last_synced : filled[random.below(filled.size())];
   File& victim = file(name);
-  const Extent where = last ? youngest_.extent : Extent{0, victim.seen.length};
+  const Extent where = last ? last_sync_.extent : Extent{0, victim.seen.length};
   const std::uint64_t bit = random.between(where.begin * 8, where.end * 8 - 1);
   char& byte = victim.seen.laid_out()[bit / 8];
   byte = static_cast<char>(byte ^ (1 << (bit % 8)));
@@ -125,13 +125,13 @@ std::string Disk::rot(Random& random) {
 }
 
 /// Returns the name of the file that was synced last, or null if that file is gone or was replaced.
-const std::string* Disk::name_of_youngest() const {
-  const FileRef youngest = youngest_.file.lock();
+const std::string* Disk::name_of_last_synced() const {
+  const FileRef last_synced = last_sync_.file.lock();
   const auto found =
-      std::ranges::find(folder_, youngest, [](const auto& entry) { return entry.second; });
-  const Extent& extent = youngest_.extent;
+      std::ranges::find(folder_, last_synced, [](const auto& entry) { return entry.second; });
+  const Extent& extent = last_sync_.extent;
   const bool there =
-      found != folder_.end() && extent.begin < extent.end && extent.end <= youngest->seen.length;
+      found != folder_.end() && extent.begin < extent.end && extent.end <= last_synced->seen.length;
   return there ? &found->first : nullptr;
 }
 

@@ -111,7 +111,7 @@ class Disk {
   };
   using Folder = std::map<std::string, FileRef, std::less<>>;
   /// The last write of the latest sync. Its file may have been removed from the folder since.
-  struct Youngest {
+  struct LastSync {
     std::weak_ptr<File> file;
     Extent extent{0, 0};
   };
@@ -122,12 +122,12 @@ class Disk {
   static void crash_file(File& file, Loss loss, Random& random);
   static void cut_off(Content& medium, std::size_t sector, Random& random);
   static void apply(Folder& folder, const FolderChange& change);
-  const std::string* name_of_youngest() const;
+  const std::string* name_of_last_synced() const;
 
   Folder folder_;
   Folder folder_on_medium_;
   std::vector<FolderChange> folder_changes_;  // the changes that are not synced yet
-  Youngest youngest_;
+  LastSync last_sync_;
   std::set<std::string> rotten_;
 };
 

@@ -100,8 +100,8 @@ void Flood::send_write() {
   open_[id] = free_keys_.front();
   write_.key = "flood" + std::to_string(free_keys_.front());
   free_keys_.pop_front();
-  const auto turn = static_cast<std::uint32_t>(sent_ % fault_.nodes);
-  world_.ask({(first_.value - 1 + turn) % nodes_ + 1}, id, write_);
+  const auto node_offset = static_cast<std::uint32_t>(sent_ % fault_.nodes);
+  world_.ask({(first_.value - 1 + node_offset) % nodes_ + 1}, id, write_);
 }
 
 void Flood::on_answer(const Told& told) {
@@ -145,13 +145,13 @@ void Flood::judge() {
   const Promise& promise = has_leader_ ? with_leader : without_leader;
   const double capacity = per_second(measured_, overload_begins_ - begins_);
   const double served = per_second(served_, (ends_ - overload_begins_) / 3 * 2);
-  const std::string figures =
+  const std::string metrics =
       fmt::format("{:.1f} of {:.1f} writes a second succeed, and {} of {} are unknown", served,
                   capacity, unknown_, offered_);
   if (served < promise.capacity_kept * capacity) {
-    fail("overload_keeps_the_capacity", figures);
+    fail("overload_keeps_the_capacity", metrics);
   } else if (static_cast<double>(unknown_) > promise.unknown_max * static_cast<double>(offered_)) {
-    fail("overload_gets_certain_answers", figures);
+    fail("overload_gets_certain_answers", metrics);
   }
 }
 

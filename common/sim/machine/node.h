@@ -50,7 +50,7 @@ class Node final : private host::HostDriver, private storage::DiskDriver {
   void hear(NodeId from, const Introduction& introduction);
 
   /// Writes a first snapshot, as `quintet restore` does. The node must be down, on an empty disk.
-  void restore(const std::vector<Bytes>& pieces);
+  void restore(const std::vector<Bytes>& chunks);
 
   // Faults:
   void start();

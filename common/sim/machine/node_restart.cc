@@ -20,7 +20,7 @@ constexpr std::int64_t million = 1'000'000;
 constexpr const char* data_directory = "data";
 /// The next chunk is fetched only when the previous one is written, so a snapshot stays open for
 /// long.
-constexpr std::size_t pieces_waiting_max = 1;
+constexpr std::size_t chunks_waiting_max = 1;
 
 bool is_snapshot_file(const std::string& file) {
   return file.starts_with(std::string{data_directory} + '/' +
@@ -71,17 +71,17 @@ class TimedJournal final : public storage::Journal {
 
 // --- the start -----------------------------------------------------------------------------------
 
-void Node::restore(const std::vector<Bytes>& pieces) {
+void Node::restore(const std::vector<Bytes>& chunks) {
   constexpr std::uint64_t first_record = 1;
   const auto journal = open_journal(first_record);
   check(journal.has_value());
   storage::SnapshotFiles files{mounted_, data_directory, journal->id()};
   check(!files.begin(first_record));
   std::uint64_t state_bytes = 0;
-  for (const Bytes& piece : pieces) {
-    state_bytes += piece.size();
+  for (const Bytes& chunk : chunks) {
+    state_bytes += chunk.size();
     space_.see_state(state_bytes);
-    check(!files.add(piece));
+    check(!files.add(chunk));
   }
   check(!files.finish());
   ledger_.forget();
@@ -163,7 +163,7 @@ Result<host::HostCore::Recovery> Node::recover() {
   process.snapshot_files =
       std::make_unique<storage::SnapshotFiles>(mounted_, data_directory, process.journal->id());
   process.snapshot_writer = std::make_unique<storage::SnapshotWriter>(
-      *process.snapshot_files, *process.journal, disk_driver, pieces_waiting_max);
+      *process.snapshot_files, *process.journal, disk_driver, chunks_waiting_max);
   process.core = std::make_unique<host::HostCore>(
       *process.replica, *process.journal, *process.snapshot_writer, host_driver, core_options());
 

@@ -22,7 +22,7 @@ Result<> RecordLedger::end_recovery(std::uint64_t from) {
     return Error{
         fmt::format("records {} to {} were synced and are not recovered", end, synced_ - 1)};
   }
-  if (!std::exchange(believes_, false) && end > checksums_.size()) {
+  if (!std::exchange(accepts_next_recovery_, false) && end > checksums_.size()) {
     return Error{fmt::format("record {} was recovered, but none was written", end - 1)};
   }
   checksums_.resize(static_cast<std::size_t>(end));
@@ -40,7 +40,7 @@ Result<> RecordLedger::end_recovery(std::uint64_t from) {
 void RecordLedger::forget() {
   checksums_.clear();
   synced_ = 0;
-  believes_ = true;
+  accepts_next_recovery_ = true;
 }
 
 }  // namespace kv::sim

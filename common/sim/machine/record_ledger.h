@@ -34,7 +34,7 @@ class RecordLedger {
   /// The checksums of the records that this recovery has found.
   std::vector<std::uint64_t> recovered_;
   std::uint64_t synced_ = 0;
-  bool believes_ = false;  // the ledger accepts whatever the next recovery finds
+  bool accepts_next_recovery_ = false;  // the ledger accepts whatever the next recovery finds
 };
 
 }  // namespace kv::sim

@@ -69,7 +69,7 @@ class VolumeDraws {
       add_neighbours();
     }
     std::ranges::stable_sort(scenario_.faults, {}, &Fault::at);
-    draw_tides(random_.chance(grows ? 0.5 : disk.limit == SpaceLimit::quota ? 0.3 : 0.05));
+    draw_load(random_.chance(grows ? 0.5 : disk.limit == SpaceLimit::quota ? 0.3 : 0.05));
   }
 
  private:
@@ -100,7 +100,7 @@ class VolumeDraws {
     load.shrinks_every = 0;
   }
 
-  void draw_tides(bool is_large) {
+  void draw_load(bool is_large) {
     Load& load = scenario_.load;
     if (is_large) {
       draw_large_store();

@@ -95,7 +95,7 @@ void OperatedCluster::look() {
     return callbacks_.after_repair(true);
   }
   if (repair_until_ != never && finder_.lacks_disks()) {
-    note_excuse(Excuse::disks_lost);
+    record_excuse(Excuse::disks_lost);
     return callbacks_.after_repair(false);
   }
   if (world_.now() + lossless_repair_time > repair_until_) {
@@ -135,7 +135,7 @@ void OperatedCluster::see(NodeId node) {
   }
   machine(node).was_refused = stepped.refused();
   if (is_void() && excuse_ == Excuse::none) {
-    note_excuse(finder_.for_wrong_answers());
+    record_excuse(finder_.for_wrong_answers());
   }
 }
 
@@ -210,7 +210,7 @@ void OperatedCluster::check_done(const Change& change) {
   }
 }
 
-void OperatedCluster::note_excuse(Excuse excuse) {
+void OperatedCluster::record_excuse(Excuse excuse) {
   excuse_ = excuse;
   world_.note({0}, Level::warn,
               wire::LogFields{}.add("event", "excused").add("why", name_of(excuse)).text());
@@ -282,13 +282,13 @@ NodeStatus OperatedCluster::status(NodeId id) const {
 }
 
 void OperatedCluster::stop(NodeId id) {
-  note_command("stop", id);
+  log_command("stop", id);
   node(id).arm(stopped_by_operator, CrashPoint::now, DiskDamage::none);
   callbacks_.after_step(id);
 }
 
 void OperatedCluster::start(NodeId id) {
-  note_command("start", id);
+  log_command("start", id);
   node(id).lift(stopped_by_operator);
   callbacks_.after_step(id);
 }
@@ -315,7 +315,7 @@ void OperatedCluster::start_empty(NodeId id) {
 }
 
 void OperatedCluster::change(NodeId at, std::uint64_t number, const MemberChange& change) {
-  note_command(command_of(change.verb), change.node, at);
+  log_command(command_of(change.verb), change.node, at);
   if (!change.dead) {
     finder_.void_leases();
   }
@@ -366,7 +366,7 @@ void OperatedCluster::request(NodeId at, std::uint64_t number, const Command& co
   world_.ask(at, operators_request(number), command);
 }
 
-void OperatedCluster::note_command(std::string_view verb, NodeId on, NodeId at) {
+void OperatedCluster::log_command(std::string_view verb, NodeId on, NodeId at) {
   wire::LogFields fields;
   fields.add("event", "operator").add("verb", verb).add("on", on.value);
   if (at.value != 0) {

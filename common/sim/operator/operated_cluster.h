@@ -78,8 +78,8 @@ class OperatedCluster final : public OperatorDriver, private Console {
   void check_done(const Change& change);
   OperatedProtocol::Flags flags_of(NodeId self, std::uint64_t seed);
   void strike_during_change(NodeId at, const MemberChange& change);
-  void note_command(std::string_view verb, NodeId on, NodeId at = {});
-  void note_excuse(Excuse excuse);
+  void log_command(std::string_view verb, NodeId on, NodeId at = {});
+  void record_excuse(Excuse excuse);
   Node& node(NodeId id) const { return *nodes_.at(id.value - 1); }
   Machine& machine(NodeId id) { return machines_.at(id.value - 1); }
 

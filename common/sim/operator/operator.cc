@@ -59,7 +59,7 @@ Duration Operator::look(Instant now) {
   std::ranges::copy_if(nodes_, std::back_inserter(troubled),
                        [this](NodeId node) { return needs_repair(node); });
   if (!troubled.empty() && (repairs_ || random_.chance(0.9))) {
-    repair(troubled[turn_++ % troubled.size()]);
+    repair(troubled[next_repair_++ % troubled.size()]);
     return soon;
   }
   if (repairs_) {
@@ -329,7 +329,7 @@ void Operator::try_members() {
 
 /// Notes the node that a refusal names as blocking the change. That counts only during the repair,
 /// because while faults strike, the unfinished change may still end by itself.
-void Operator::see_blame(const std::string& why) {
+void Operator::find_blamed_node(const std::string& why) {
   for (const NodeId node : nodes_) {
     known(node).is_blamed |= repairs_ && why.starts_with(node_text(node) + ' ') &&
                              reason_in(why) == FailureReason::node_blocks_change;
@@ -351,7 +351,7 @@ void Operator::on_answer(std::uint64_t number, const Reply& reply) {
   }
   const Open ended = *open_;
   open_.reset();
-  see_blame(reply.why);
+  find_blamed_node(reply.why);
   if (ended.verb == MemberVerb::raise) {
     has_raised_ = is_ok;
     return;

@@ -107,7 +107,7 @@ class Operator {
   void ask(MemberVerb verb, NodeId node);
   std::optional<std::vector<NodeId>> dead_for(NodeId removed);
   void try_members();
-  void see_blame(const std::string& why);
+  void find_blamed_node(const std::string& why);
   Known& known(NodeId node) { return known_.at(node.value - 1); }
   const Known& known(NodeId node) const { return known_.at(node.value - 1); }
 
@@ -122,8 +122,8 @@ class Operator {
   bool moves_leader_ = false;  // the operator will move the leader again, as in a rolling restart
   std::vector<NodeId> stopping_;  // the nodes that were asked to resign
   std::uint64_t commands_ = 0;
-  std::size_t turn_ = 0;        // rotates through the nodes that need repair
-  bool has_installed_ = false;  // during an upgrade: the new program is installed
+  std::size_t next_repair_ = 0;  // rotates through the nodes that need repair
+  bool has_installed_ = false;   // during an upgrade: the new program is installed
   bool has_raised_ = false;
   bool repairs_ = false;
   bool is_done_ = false;

@@ -29,7 +29,7 @@ bool harms_disk_or_lasts(const Fault& fault) {
 }
 
 /// Returns the chunks of a backup with one key, whose value is the backup's name.
-std::vector<Bytes> pieces_of_backup(const std::string& name) {
+std::vector<Bytes> chunks_of_backup(const std::string& name) {
   Store store;
   Command put;
   put.verb = Verb::put;
@@ -37,11 +37,11 @@ std::vector<Bytes> pieces_of_backup(const std::string& name) {
   put.value = name;
   store.apply(put);
   store.begin_snapshot();
-  std::vector<Bytes> pieces;
-  for (Bytes piece; store.next_snapshot_piece(piece, snapshot_piece_bytes_max);) {
-    pieces.push_back(piece);
+  std::vector<Bytes> chunks;
+  for (Bytes chunk; store.next_snapshot_piece(chunk, snapshot_piece_bytes_max);) {
+    chunks.push_back(chunk);
   }
-  return pieces;
+  return chunks;
 }
 
 /// Replicas compare their data, and report slow disks, only from feature level 3 on.
@@ -293,10 +293,10 @@ bool RestoreDrill::follow_advice() {
 /// The refusal offers two remedies: restore again with --peers, or begin alone and add the others.
 bool RestoreDrill::follow_refusal_of_start(NodeId id) {
   if (random_.chance(0.8)) {
-    restore_rightly(id);
+    restore_correctly(id);
     return true;
   }
-  note_command("begins_alone", id);
+  log_command("begins_alone", id);
   for (const NodeId other : all_) {
     if (other != id) {
       empty(other);
@@ -349,7 +349,7 @@ bool RestoreDrill::bring_into(const std::vector<NodeId>& cluster) {
       continue;
     }
     if (machine(id).directory.founders.empty()) {
-      note_command("add", id);
+      log_command("add", id);
       const MemberChange add{.verb = MemberVerb::add,
                              .node = id,
                              .address = connections_.address_of(id),
@@ -380,14 +380,14 @@ bool RestoreDrill::found_anew() {
     const bool waits = seen->introduction.standing == DiskStanding::waiting;
     const std::string mismatch = mismatch_at(id);
     if ((waits && !directory.restored_from.empty()) || says(mismatch, restore_all_again)) {
-      note_command("restores_all_again", id);
+      log_command("restores_all_again", id);
       std::ranges::for_each(all_, [this](NodeId each) { stop(each); });
-      std::ranges::for_each(all_, [this](NodeId each) { restore_rightly(each); });
+      std::ranges::for_each(all_, [this](NodeId each) { restore_correctly(each); });
       return true;
     }
     if (waits || says(mismatch, "stop " + node_text(id) + ", and restore there") ||
         (says(mismatch, "restore the same file") && directory.restored_from != latest_backup)) {
-      restore_rightly(id);
+      restore_correctly(id);
       return true;
     }
   }
@@ -412,14 +412,14 @@ std::optional<MemberList> RestoreDrill::status(NodeId id) const {
 // --- what the operator types ---------------------------------------------------------------------
 
 void RestoreDrill::stop(NodeId id) {
-  note_command("stop", id);
+  log_command("stop", id);
   machine(id).is_stopped = true;
   node(id).arm(stopped_by_operator, CrashPoint::now, DiskDamage::none);
   callbacks_.after_step(id);
 }
 
 void RestoreDrill::start(NodeId id) {
-  note_command("start", id);
+  log_command("start", id);
   machine(id).is_stopped = false;
   machine(id).refusal.clear();
   node(id).lift(stopped_by_operator);
@@ -435,16 +435,16 @@ void RestoreDrill::empty(NodeId id) {
 
 void RestoreDrill::restore(NodeId id, const Directory& directory) {
   empty(id);
-  note_command(directory.is_restored_alone ? "restore_without_peers" : "restore", id);
+  log_command(directory.is_restored_alone ? "restore_without_peers" : "restore", id);
   write_directory(id, directory);
 }
 
-void RestoreDrill::restore_rightly(NodeId id) {
+void RestoreDrill::restore_correctly(NodeId id) {
   restore(id, {.founders = all_, .restored_from = latest_backup});
   start(id);
 }
 
-void RestoreDrill::note_command(std::string_view verb, NodeId on) {
+void RestoreDrill::log_command(std::string_view verb, NodeId on) {
   last_command_ = std::string{verb} + " at " + node_text(on);
   world_.marks.insert("operator " + std::string{verb} + ";");
   world_.note(
@@ -463,18 +463,18 @@ void RestoreDrill::write_directory(NodeId id, const Directory& directory) {
   if (directory.restored_from.empty()) {
     return;
   }
-  const std::vector<Bytes> backup = pieces_of_backup(directory.restored_from);
+  const std::vector<Bytes> backup = chunks_of_backup(directory.restored_from);
   const RestoredState state{
       .founders = directory.founders,
       .feature_level = feature_level_,
       .revision = restored_revision({.time_ms = backup_time_ms, .revision = oldest_revision}, 0),
       .entries = 1,
-      .read_backup = [&backup](const OnPiece& on_piece) {
-        std::ranges::for_each(backup, on_piece);
+      .read_backup = [&backup](const OnPiece& on_chunk) {
+        std::ranges::for_each(backup, on_chunk);
       }};
-  std::vector<Bytes> pieces;
-  protocol_.write_first_snapshot(state, [&pieces](ByteView each) { pieces.emplace_back(each); });
-  node(id).restore(pieces);
+  std::vector<Bytes> chunks;
+  protocol_.write_first_snapshot(state, [&chunks](ByteView each) { chunks.emplace_back(each); });
+  node(id).restore(chunks);
 }
 
 std::vector<NodeId> RestoreDrill::named_by(NodeId id) const {

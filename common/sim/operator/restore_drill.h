@@ -100,8 +100,8 @@ class RestoreDrill final : public OperatorDriver {
   void start(NodeId id);
   void empty(NodeId id);
   void restore(NodeId id, const Directory& directory);
-  void restore_rightly(NodeId id);
-  void note_command(std::string_view verb, NodeId on);
+  void restore_correctly(NodeId id);
+  void log_command(std::string_view verb, NodeId on);
 
   void write_directory(NodeId id, const Directory& directory);
   std::vector<NodeId> named_by(NodeId id) const;

@@ -15,9 +15,9 @@ namespace {
 
 /// A replica that answers a write when its message to itself confirms that the record is durable.
 /// All writes of one moment share that message, because an immediate tick sends it.
-class SelfTold final : public Replica {
+class SelfSender final : public Replica {
  public:
-  SelfTold(NodeId self, bool refuses) : self_(self), refuses_(refuses) {}
+  SelfSender(NodeId self, bool refuses) : self_(self), refuses_(refuses) {}
 
   void restore(ByteView piece) override { inner_.restore(piece); }
   void recover(ByteView record) override { inner_.recover(record); }
@@ -29,26 +29,26 @@ class SelfTold final : public Replica {
     if (out.records.size() > records) {
       waiting_.push_back(std::move(out.answers.back()));
       out.answers.pop_back();
-      tell_at_ = now;
+      send_at_ = now;
     }
   }
   void tick(Instant, Effects& out) override {
-    tell_at_ = never;
-    told_ = waiting_.size();
-    out.sends.push_back({.to = self_, .message = std::to_string(told_)});
-    ++on_their_way_;
+    send_at_ = never;
+    sent_ = waiting_.size();
+    out.sends.push_back({.to = self_, .message = std::to_string(sent_)});
+    ++in_flight_;
   }
   void receive(Instant, NodeId from, ByteView message, Effects& out) override {
     // A message arrives once, and only in the process that sent it.
-    check(from == self_ && on_their_way_ > 0);
-    --on_their_way_;
+    check(from == self_ && in_flight_ > 0);
+    --in_flight_;
     const std::size_t durable = std::stoul(Bytes{message});
-    check(durable >= heard_);  // the messages arrive in order
-    for (; heard_ < durable; ++heard_) {
-      out.answers.push_back(waiting_[heard_]);
+    check(durable >= confirmed_);  // the messages arrive in order
+    for (; confirmed_ < durable; ++confirmed_) {
+      out.answers.push_back(waiting_[confirmed_]);
     }
   }
-  Instant wake_at() const override { return tell_at_; }
+  Instant wake_at() const override { return send_at_; }
 
   bool begin_snapshot() override {
     return !refuses_ && ++asked_ % 3 == 0 && inner_.begin_snapshot();
@@ -61,18 +61,18 @@ class SelfTold final : public Replica {
   const bool refuses_;
   sim::JournalingReplica inner_;
   std::vector<Answer> waiting_;
-  std::size_t told_ = 0;
-  std::size_t heard_ = 0;
-  std::size_t on_their_way_ = 0;
+  std::size_t sent_ = 0;
+  std::size_t confirmed_ = 0;
+  std::size_t in_flight_ = 0;
   std::uint64_t asked_ = 0;
-  Instant tell_at_ = never;
+  Instant send_at_ = never;
 };
 
-class SelfToldProtocol final : public sim::Protocol {
+class SelfSenderProtocol final : public sim::Protocol {
  public:
-  explicit SelfToldProtocol(bool refuses) : refuses_(refuses) {}
+  explicit SelfSenderProtocol(bool refuses) : refuses_(refuses) {}
   std::unique_ptr<Replica> make(NodeId self, std::uint32_t, std::uint64_t) override {
-    return std::make_unique<SelfTold>(self, refuses_);
+    return std::make_unique<SelfSender>(self, refuses_);
   }
   std::optional<sim::Violation> check(std::span<const Replica* const>, NodeId) override {
     return std::nullopt;
@@ -92,7 +92,7 @@ struct Lines final : sim::NoteSink {
 
 sim::Outcome run(const std::string& scenario, std::uint64_t seed, bool refuses,
                  sim::NoteSink* notes = nullptr) {
-  SelfToldProtocol protocol{refuses};
+  SelfSenderProtocol protocol{refuses};
   const auto parsed = sim::parse_scenario(scenario);
   sim::Simulator simulator{protocol, std::get<sim::Scenario>(parsed), seed, notes};
   const sim::Outcome outcome = simulator.run();

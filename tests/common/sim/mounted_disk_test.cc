@@ -32,7 +32,7 @@ struct Machine final : storage::DiskDriver {
   /// Opens and recovers the files. Returns how many torn bytes the recovery dropped.
   Result<std::uint64_t> open() {
     records.clear();
-    pieces.clear();
+    chunks.clear();
     auto files = storage::JournalFiles::open(
         {mounted, "data", storage::Sync::always},
         {.segment_bytes = grows_to, .first_segment_bytes = segment_bytes});
@@ -45,7 +45,7 @@ struct Machine final : storage::DiskDriver {
     if (const auto found = snapshots->find(); !found) {
       return found.error();
     }
-    const auto from = snapshots->restore([this](ByteView piece) { pieces.emplace_back(piece); },
+    const auto from = snapshots->restore([this](ByteView chunk) { chunks.emplace_back(chunk); },
                                          [this](const std::string& why) { damage = why; });
     return from ? recover(*from) : from.error();
   }
@@ -58,13 +58,13 @@ struct Machine final : storage::DiskDriver {
     if (!recovery) {
       return recovery.error();
     }
-    ledger.end_recovery(from).succeeded(broken_promise);
+    ledger.end_recovery(from).succeeded(ledger_error);
     return recovery->torn_bytes;
   }
   std::uint64_t start() {
     const auto torn_bytes = open();
     BOOST_REQUIRE_MESSAGE(torn_bytes.has_value(), (torn_bytes ? "" : torn_bytes.error().message));
-    BOOST_TEST(broken_promise == "");
+    BOOST_TEST(ledger_error == "");
     return *torn_bytes;
   }
   void crash() {
@@ -153,9 +153,9 @@ struct Machine final : storage::DiskDriver {
   std::unique_ptr<storage::Journal> journal;
   std::unique_ptr<storage::SnapshotFiles> snapshots;
   std::vector<Bytes> records;
-  std::vector<Bytes> pieces;
+  std::vector<Bytes> chunks;
   std::string damage;
-  std::string broken_promise;
+  std::string ledger_error;
 };
 
 /// In journal format 1, the marker shares its unit of the disk with the last batches, so a power
@@ -216,7 +216,7 @@ BOOST_AUTO_TEST_CASE(recovery_refuses_a_journal_with_a_flipped_bit_at_any_offset
     machine.crash();
     machine.disk.rot(machine.random);
     BOOST_TEST(!machine.open(), "seed " << seed);
-    BOOST_TEST(machine.broken_promise == "");
+    BOOST_TEST(machine.ledger_error == "");
   }
 }
 
@@ -242,8 +242,8 @@ BOOST_AUTO_TEST_CASE(recovery_refuses_a_missing_segment_unless_it_held_no_needed
     machine.disk.remove(random.chance(0.7) ? segments.back()
                                            : segments[random.below(segments.size())]);
     refused += machine.open() ? 0 : 1;
-    BOOST_REQUIRE_MESSAGE(machine.broken_promise.empty(),
-                          "seed " << seed << ": " << machine.broken_promise);
+    BOOST_REQUIRE_MESSAGE(machine.ledger_error.empty(),
+                          "seed " << seed << ": " << machine.ledger_error);
   }
   BOOST_TEST(refused > 300U);
 }
@@ -255,7 +255,7 @@ BOOST_AUTO_TEST_CASE(the_ledger_notices_a_lost_record_that_the_journal_does_not_
   machine.crash();
   machine.disk.write(machine.disk.names().front(), unit_bytes, Bytes(unit_bytes, '\0'));
   BOOST_TEST(machine.open().has_value());
-  BOOST_TEST(machine.broken_promise != "");
+  BOOST_TEST(machine.ledger_error != "");
 }
 
 BOOST_AUTO_TEST_CASE(recovery_uses_the_previous_snapshot_if_the_newest_one_is_damaged) {
@@ -267,7 +267,7 @@ BOOST_AUTO_TEST_CASE(recovery_uses_the_previous_snapshot_if_the_newest_one_is_da
   machine.crash();
   machine.disk.write(machine.disk.names("data/snapshot-").back(), 3, "?");
   machine.start();
-  BOOST_TEST((machine.pieces == std::vector<Bytes>{"20"}));
+  BOOST_TEST((machine.chunks == std::vector<Bytes>{"20"}));
   BOOST_TEST(machine.records.size() == 10U);
   BOOST_TEST(machine.damage.find("has another head") != std::string::npos);
 }

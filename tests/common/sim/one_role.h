@@ -27,11 +27,13 @@ class OneRole final : public Replica, public Roles {
   }
   void tick(Instant, Effects&) override {}
   Instant wake_at() const override { return never; }
-  bool begin_snapshot() override { return keeper_ && (imaged_ = keeper_)->begin_snapshot(); }
+  bool begin_snapshot() override {
+    return keeper_ && (snapshot_source_ = keeper_)->begin_snapshot();
+  }
   Bytes next_snapshot_piece() override {
-    Bytes piece = imaged_->next_snapshot_piece();
+    Bytes piece = snapshot_source_->next_snapshot_piece();
     if (piece.empty()) {
-      imaged_.reset();
+      snapshot_source_.reset();
     }
     return piece;
   }
@@ -63,7 +65,8 @@ class OneRole final : public Replica, public Roles {
   }
 
   std::shared_ptr<sim::JournalingReplica> keeper_ = std::make_shared<sim::JournalingReplica>();
-  std::shared_ptr<sim::JournalingReplica> imaged_;  // the keeper whose snapshot is being written
+  std::shared_ptr<sim::JournalingReplica>
+      snapshot_source_;  // the keeper whose snapshot is being written
 };
 
 }  // namespace kv
