@@ -141,7 +141,7 @@ bool Runner::load_scenario() {
   const Bytes text{std::istreambuf_iterator<char>{file}, {}};
   if (!file.is_open() || file.bad()) {
     host::print_message(options_.scenario,
-                        folder ? "is a folder: name the scenario in it" : "cannot be read");
+                        folder ? "is a folder; name a scenario file in it" : "cannot be read");
     return false;
   }
   auto parsed = parse_scenario(wire::plain_text(text), source_.traits.roles);
@@ -151,7 +151,8 @@ bool Runner::load_scenario() {
   }
   scenario_ = std::move(std::get<Scenario>(parsed));
   if (scenario_->follows_restore && !options_.restores) {
-    host::print_message(options_.scenario, "after_restore needs --restores");
+    host::print_message(options_.scenario,
+                        "a scenario with 'after_restore' needs the flag --restores");
     return false;
   }
   if (source_.named.has(Feature::restores) &&

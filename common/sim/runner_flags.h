@@ -30,10 +30,12 @@ void add_machine_flags(auto& flags, RunnerOptions& options) {
       "slow disks, overload, bursts of costly reads, and a replica whose memory is damaged");
   flags.finally([&options]() -> std::string {
     if (options.ailing && !options.scenario.empty()) {
-      return "--ailing: it draws its own faults and disks, so it takes no --scenario";
+      return "--ailing: can't be combined with --scenario, because it draws its own faults";
     }
-    return options.volumes && !options.scenario.empty() ? "--volumes: a scenario sets its own disks"
-                                                        : "";
+    if (options.volumes && !options.scenario.empty()) {
+      return "--volumes: can't be combined with --scenario, which sets its own disks";
+    }
+    return "";
   });
 }
 

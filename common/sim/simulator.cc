@@ -53,7 +53,8 @@ bool is_in_reach(Duration time) {
 }
 
 void check_time(Duration at, Instant now) {
-  check_argument(is_in_reach(at) && Instant{} + at >= now, "`at` has passed, or is out of reach");
+  check_argument(is_in_reach(at) && Instant{} + at >= now,
+                 "`at` must not be in the past, or above Duration::max() / 4");
 }
 
 /// Checks that the node `who` exists. `who` may also be a role, or empty. If the event may never
@@ -76,7 +77,7 @@ void check_playable(const Fault& fault, const Scenario& scenario, Instant now) {
   check_node(fault.to, fault, scenario);
   check_time(fault.at, now);
   check_argument(!fault.lasts || is_in_reach(*fault.lasts),
-                 "`lasts` is out of reach: leave it empty for a fault without end");
+                 "`lasts` must be from 0 to Duration::max() / 4, or empty for an endless fault");
   check_argument(fault.kind != FaultKind::flood || is_playable_flood(fault), why_flood_is_wrong);
 }
 
@@ -227,8 +228,10 @@ void Simulator::plan_triggered() {
 }
 
 std::uint32_t Simulator::add(const Fault& fault) {
-  check_argument(scenario_.faults.size() < faults_max, "the scenario has too many faults");
-  check_argument(fault.when.empty() && fault.until.empty(), "an addition can't have a trigger");
+  check_argument(scenario_.faults.size() < faults_max,
+                 "a scenario may have at most `faults_max` faults");
+  check_argument(fault.when.empty() && fault.until.empty(),
+                 "a fault that is added during a run can't have a trigger");
   check_playable(fault, scenario_, now());
   const auto index = static_cast<std::uint32_t>(scenario_.faults.size());
   scenario_.faults.push_back(fault);
@@ -240,15 +243,17 @@ std::uint32_t Simulator::add(const Fault& fault) {
 void Simulator::end(std::uint32_t fault, Duration at) {
   Fault& ending = scenario_.faults.at(fault);
   check_argument(!ending.lasts && ending.when.empty() && ending.until.empty() && at > ending.at,
-                 "the fault has an end or a trigger, or begins later");
+                 "end() needs a fault that has no end and no trigger, and begins before `at`");
   check_time(at, now());
   ending.lasts = at - ending.at;
   plan_end(fault);
 }
 
 void Simulator::add(const Asked& asked) {
-  check_argument(scenario_.asked.size() < asked_max, "the scenario asks too much");
-  check_argument(asked.when.empty(), "an addition can't have a trigger");
+  check_argument(scenario_.asked.size() < asked_max,
+                 "a scenario may have at most `asked_max` operations in `asked`");
+  check_argument(asked.when.empty(),
+                 "an operation that is added during a run can't have a trigger");
   check_playable(asked, scenario_, now());
   const auto index = static_cast<std::uint32_t>(scenario_.asked.size());
   scenario_.asked.push_back(asked);

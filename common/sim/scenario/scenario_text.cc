@@ -104,7 +104,8 @@ void Parser::parse_line(std::string_view text) {
   const bool may_ask = text.find("ask") != std::string_view::npos;
   const std::size_t bytes_max = may_ask ? asking_line_bytes_max : line_bytes_max;
   if (text.size() > bytes_max) {
-    return fail("a line may have " + std::to_string(bytes_max) + " bytes");
+    return fail("this line is too long: it may have at most " + std::to_string(bytes_max) +
+                " bytes");
   }
   rest_ = text;
   skip(0);
@@ -119,7 +120,7 @@ void Parser::parse_line(std::string_view text) {
   says_something_ = true;
   parse_directive();
   if (!failed() && !at_end()) {
-    fail("'" + std::string{peek()} + "' is too much");
+    fail("unexpected word '" + std::string{peek()} + "': the line should end before it");
   }
 }
 
@@ -132,7 +133,7 @@ void Parser::parse_directive() {
     return parse_expect();
   }
   if (std::ranges::find(seen_, word) != seen_.end()) {
-    return fail("'" + word + "' appears twice");
+    return fail("'" + word + "' appears twice; a scenario may have only one such line");
   }
   seen_.push_back(word);
   if (word == "nodes") {
@@ -155,8 +156,8 @@ void Parser::parse_directive() {
     scenario_.follows_restore = true;
   } else {
     fail("'" + word +
-         "' is no directive; there are scenario, nodes, load, network, disk, host, at, end, "
-         "expect, default_timeouts, after_restore");
+         "' is not a directive; the directives are scenario, nodes, load, network, disk, host, "
+         "at, end, expect, default_timeouts, after_restore");
   }
 }
 
@@ -164,13 +165,13 @@ void Parser::parse_disk() {
   DiskSpec& disk = scenario_.disk;
   parse_settings<DiskSpec>(disk);
   if (disk.segment_bytes < 4096) {
-    fail("segment_bytes: at least 4096");
+    fail("segment_bytes must be at least 4096");
   } else if (disk.snapshot_least != 0 && disk.snapshot_least < 65536) {
-    fail("snapshot_least: 0, or at least 65536");
+    fail("snapshot_least must be 0, or at least 65536");
   } else if (disk.planned > Share{} && (disk.snapshot_least == 0 || disk.volume_bytes > 0)) {
-    fail("planned: it needs snapshot_least, and replaces volume_bytes");
+    fail("planned needs snapshot_least, and can't be combined with volume_bytes");
   } else if (disk.limit == SpaceLimit::quota && !has_volumes(disk)) {
-    fail("a quota needs its size: say planned or volume_bytes");
+    fail("limit=quota needs a size: set planned or volume_bytes too");
   }
 }
 
@@ -180,21 +181,22 @@ void Parser::parse_host() {
   if (std::min({host.requests, host.input_bytes, host.journal_bytes, host.turn_requests,
                 host.turn_bytes, host.window_bytes}) == 0 ||
       host.timeout == Duration{}) {
-    fail("the limits of a host are above 0");
+    fail("the limits and the timeout of a host must be above 0");
   } else if (host.outages > percent(100)) {
-    fail("outages: at most 100%");
+    fail("outages must be at most 100%");
   } else if (host.compares_every != Duration{} &&
              (host.compares_every < std::chrono::milliseconds{10} ||
               host.compares_every > std::chrono::milliseconds{500})) {
-    fail("compares_every: 0, or 10ms to 500ms");
+    fail("compares_every must be 0s, or from 10ms to 500ms");
   }
 }
 
 void Parser::parse_nodes() {
-  const std::string_view word = take("how many nodes");
+  const std::string_view word = take("the number of nodes");
   if (!failed() &&
       (!read(word, scenario_.nodes) || scenario_.nodes == 0 || scenario_.nodes > nodes_max)) {
-    fail("nodes: 1 to " + std::to_string(nodes_max) + ", not '" + std::string{word} + "'");
+    fail("nodes must be from 1 to " + std::to_string(nodes_max) + ", not '" + std::string{word} +
+         "'");
   }
 }
 
@@ -222,7 +224,7 @@ Trigger Parser::parse_trigger() {
       fields.emplace_back(take("a field"));
     }
     if (fields.empty()) {
-      fail("say which line of the log to wait for, such as node=5 event=leader");
+      fail("a trigger needs the fields of a log line, such as node=5 event=leader");
     }
   } while (accept("then"));
   if (peek().starts_with('+')) {
@@ -234,7 +236,7 @@ Trigger Parser::parse_trigger() {
 
 void Parser::parse_asked(Asked asked) {
   if (scenario_.asked.size() == asked_max) {
-    return fail("a scenario may have " + std::to_string(asked_max) + " lines with 'ask'");
+    return fail("a scenario may have at most " + std::to_string(asked_max) + " lines with 'ask'");
   }
   asked.who = take("a node");
   const bool is_quoted = accept("quoted");
@@ -249,10 +251,10 @@ void Parser::parse_asked(Asked asked) {
   } else if (verb == name_of(Verb::erase)) {
     asked.verb = Verb::erase;
   } else if (verb != name_of(Verb::get)) {
-    fail("one can ask for get, put or delete, not '" + std::string{verb} + "'");
+    fail("the operation after 'ask' must be get, put or delete, not '" + std::string{verb} + "'");
   }
   if (!is_quoted && !at_end() && (asked.key.starts_with('"') || asked.value.starts_with('"'))) {
-    fail(R"(quotes count only after 'quoted': ask 2 quoted put "colour" "deep blue")");
+    fail(R"(quotes need the word 'quoted', as in: ask 2 quoted put "colour" "deep blue")");
   }
   if (asked.verb == Verb::put && peek().starts_with("bytes=")) {
     parse_settings<PutSettings>(asked);
@@ -261,26 +263,26 @@ void Parser::parse_asked(Asked asked) {
     check_who(asked.who);
   }
   if (asked.key.empty()) {
-    fail("a key has at least one byte");
+    fail("a key must have at least one byte");
   } else if (asked.key.size() > wire::line_key_bytes_max) {
-    fail("a key has up to " + std::to_string(wire::line_key_bytes_max) + " bytes");
+    fail("a key may have at most " + std::to_string(wire::line_key_bytes_max) + " bytes");
   } else if (asked.value.size() > asked_value_bytes_max) {
-    fail("a value has up to " + std::to_string(asked_value_bytes_max) + " bytes");
+    fail("a value may have at most " + std::to_string(asked_value_bytes_max) + " bytes");
   } else if (asked.padded_bytes > asked_padded_bytes_max) {
-    fail("a put is padded to at most " + std::to_string(asked_padded_bytes_max) + " bytes");
+    fail("a put may be padded to at most " + std::to_string(asked_padded_bytes_max) + " bytes");
   }
   scenario_.asked.push_back(std::move(asked));
 }
 
 void Parser::parse_fault(Fault fault) {
   if (scenario_.faults.size() == faults_max) {
-    return fail("a scenario may have " + std::to_string(faults_max) + " faults");
+    return fail("a scenario may have at most " + std::to_string(faults_max) + " faults");
   }
   const std::string_view kind = take("a fault");
   if (!failed() && !read(kind, fault.kind)) {
     return fail("'" + std::string{kind} +
-                "' is no fault; there are crash, pause, clock, cut, partition, slow, storm, disk, "
-                "kill, busy, burst, damage, flood");
+                "' is not a fault; the faults are crash, pause, clock, cut, partition, slow, "
+                "storm, disk, kill, busy, burst, damage, flood");
   }
   parse_fault_words(fault);
   parse_settings<FaultSettings>(fault);
@@ -315,15 +317,15 @@ void Parser::parse_fault_words(Fault& fault) {
       fault.who = take("a node");
       const std::string_view state = take("slow, hung, full, read_only, small or crowded");
       if (!failed() && (!read(state, fault.state) || fault.state == DiskState::healthy)) {
-        fail("a disk is slow, hung, full, read_only, small or crowded, not '" + std::string{state} +
-             "'");
+        fail("a disk's fault must be slow, hung, full, read_only, small or crowded, not '" +
+             std::string{state} + "'");
       }
       return;
     }
     case FaultKind::kill:
       fault.role = take("a role");
       if (!accept("of")) {
-        fail("say: kill ROLE of NODE");
+        fail("the word 'of' is missing; write kill ROLE of NODE");
       }
       fault.who = take("a node");
       return;
@@ -337,13 +339,13 @@ void Parser::parse_partition(Fault& fault) {
   }
   if (word.front() >= '0' && word.front() <= '9') {
     if (!read(word, fault.groups)) {
-      fail("'" + std::string{word} + "' are no groups; say 1,2|3,4,5");
+      fail("'" + std::string{word} + "' is not a list of groups; write it like 1,2|3,4,5");
     }
     return;
   }
   if (!read(word, fault.shape) || fault.shape == Shape::groups) {
     return fail("'" + std::string{word} +
-                "' is no shape; there are alone, halves, ring, bridge, one_way, or groups such as "
+                "' is not a shape; write alone, halves, ring, bridge, one_way, or groups such as "
                 "1,2|3,4,5");
   }
   if (accept("of")) {
@@ -359,18 +361,19 @@ void Parser::parse_expect() {
     scenario_.expect.answers_within = Duration{};
     parse_settings<ExpectSettings>(scenario_.expect);
     if (!failed() && *scenario_.expect.answers_within == Duration{}) {
-      fail("say within which time: expect answers within=5s");
+      fail("'expect answers' needs a time above 0, as in: expect answers within=5s");
     }
     remember(scenario_.expect.answers_from);
   } else if (word == "same_leader" || word == "successes") {
     if (!accept("after")) {
-      return fail("say from which time on: expect " + word + " after 2s");
+      return fail("the word 'after' is missing; write, for example: expect " + word + " after 2s");
     }
     Expectations& expect = scenario_.expect;
     (word == "successes" ? expect.successes_after : expect.same_leader_after) =
         read_time(take("a time"));
   } else if (!failed()) {
-    fail("one can expect linearizable, answers, same_leader or successes, not '" + word + "'");
+    fail("the word after 'expect' must be linearizable, answers, same_leader or successes, not '" +
+         word + "'");
   }
 }
 
@@ -386,15 +389,15 @@ void Parser::parse_settings(T& target) {
     SettingReader reader{name, value};
     Settings::fields(target, reader);
     if (!reader.found()) {
-      return fail("'" + std::string{name} + "' is no setting here; there are: " +
+      return fail("'" + std::string{name} + "' is not a setting here; the settings are: " +
                   (reader.known().empty() ? "none" : reader.known()));
     }
     if (!reader.good()) {
-      return fail("'" + std::string{value} + "' is no value for " + std::string{name} + "; say " +
-                  std::string{name} + "=" + reader.example());
+      return fail("'" + std::string{value} + "' is not a valid value for " + std::string{name} +
+                  "; try " + std::string{name} + "=" + reader.example());
     }
     if (std::ranges::find(named, name) != named.end()) {
-      return fail("'" + std::string{name} + "' appears twice");
+      return fail("'" + std::string{name} + "' appears twice; a line may set it only once");
     }
     named.push_back(name);
   }
@@ -418,7 +421,7 @@ NodeId twice_in(const std::vector<std::vector<NodeId>>& groups) {
 void Parser::check_weather(const NetworkConfig& weather) {
   for (const Share share : {weather.loss, weather.repeat, weather.flip, weather.late}) {
     if (!failed() && share > percent(100)) {
-      fail("no more than 100% of the messages are lost, repeated, flipped or late");
+      fail("no more than 100% of the messages can be lost, repeated, flipped or late");
     }
   }
 }
@@ -437,22 +440,23 @@ void Parser::check_fault(const Fault& fault) {
     return;
   }
   if (const NodeId node = twice_in(fault.groups); node.value != 0) {
-    return fail("node " + std::to_string(node.value) + " is in two groups of the partition");
+    return fail("node " + std::to_string(node.value) +
+                " is in two groups of the partition, but may be in only one");
   }
   std::ranges::for_each(fault.groups, [this](const auto& group) { remember(group); });
   check_weather(fault.weather);
   if (fault.kind == FaultKind::clock && (fault.rate < percent(1) || fault.rate > percent(1000))) {
-    fail("a clock's rate is 1% to 1000%");
+    fail("a clock's rate must be from 1% to 1000%");
   } else if (fault.kind == FaultKind::disk && (fault.factor < 1 || fault.factor > 100'000)) {
-    fail("a disk's factor is 1 to 100000");
+    fail("a disk's factor must be from 1 to 100000");
   } else if (fault.reads > asked_max) {
-    fail("reads: up to " + std::to_string(asked_max));
+    fail("reads must be at most " + std::to_string(asked_max));
   } else if (fault.kind == FaultKind::flood && !is_playable_flood(fault)) {
     fail(why_flood_is_wrong);
   } else if (fault.refusals > percent(100)) {
-    fail("refusals: at most 100%");
+    fail("refusals must be at most 100%");
   } else if (fault.size > percent(100)) {
-    fail("size: at most 100%");
+    fail("size must be at most 100%");
   } else if (takes_space(fault) && !has_volumes(scenario_.disk)) {
     fail("this fault needs an earlier line 'disk' with planned or volume_bytes");
   }
@@ -463,7 +467,7 @@ void Parser::check_who(const std::string& who) {
   const bool word =
       std::ranges::all_of(who, [](char c) { return (c >= 'a' && c <= 'z') || c == '_'; });
   if (!word && !read_node(who, node)) {
-    fail("'" + who + "' is no node; say its number, a role such as leader, or any");
+    fail("'" + who + "' is not a node; write its number, a role such as leader, or any");
   } else if (!word) {
     remember({node});
   } else if (who != "any") {
@@ -475,19 +479,18 @@ void Parser::check_role(const std::string& role) {
   if (roles_.empty() || std::ranges::find(roles_, role) != roles_.end()) {
     return;
   }
-  fail(
-      fmt::format("no node has the role '{}'; there are the roles {}", role, joined(roles_, ", ")));
+  fail(fmt::format("no node has the role '{}'; the roles are {}", role, joined(roles_, ", ")));
 }
 
 void Parser::check_load(const Load& load) {
   if (load.clients == 0 || load.clients > clients_max) {
-    fail("clients: 1 to " + std::to_string(clients_max));
+    fail("clients must be from 1 to " + std::to_string(clients_max));
   } else if (load.operations > operations_max) {
-    fail("operations: up to " + std::to_string(operations_max));
+    fail("operations must be at most " + std::to_string(operations_max));
   } else if (load.keys == 0 || load.keys > keys_max) {
-    fail("keys: 1 to " + std::to_string(keys_max));
+    fail("keys must be from 1 to " + std::to_string(keys_max));
   } else if (load.gets + load.puts + load.deletes + load.swaps == 0) {
-    fail("load: at least one of gets, puts, deletes, swaps must not be 0");
+    fail("at least one of gets, puts, deletes and swaps must be above 0");
   }
 }
 
@@ -501,7 +504,7 @@ void Parser::remember(const std::vector<NodeId>& named) {
 void Parser::check_whole() {
   if (!says_something_) {
     line_ = 1;
-    return fail("it is empty: it needs at least 'nodes 5' and 'expect linearizable'");
+    return fail("the scenario is empty; write lines such as 'nodes 5' and 'expect linearizable'");
   }
   if (trigger_line_ != 0 && !scenario_.ends) {
     line_ = trigger_line_;
@@ -510,9 +513,8 @@ void Parser::check_whole() {
   for (const auto& [node, line] : named_) {
     if (node.value > scenario_.nodes) {
       line_ = line;
-      return fail("node " + std::to_string(node.value) + " is named, but there " +
-                  (scenario_.nodes == 1 ? "is only node " : "are ") +
-                  std::to_string(scenario_.nodes));
+      return fail("node " + std::to_string(node.value) + " does not exist: the cluster has " +
+                  std::to_string(scenario_.nodes) + (scenario_.nodes == 1 ? " node" : " nodes"));
     }
   }
 }
@@ -539,7 +541,8 @@ std::string Parser::take_quoted(std::string_view what) {
   std::string text;
   const std::size_t bytes = read_quoted(rest_, text);
   if (bytes == 0) {
-    fail(std::string{what} + R"( in quotes is missing; they may hold \" \\ \n \r \t and \u00NN)");
+    fail(std::string{what} +
+         R"( in quotes is missing; the valid escapes are \" \\ \n \r \t and \u00NN)");
   }
   skip(bytes);
   return text;
@@ -548,7 +551,7 @@ std::string Parser::take_quoted(std::string_view what) {
 Duration Parser::read_time(std::string_view word) {
   Duration time{};
   if (!failed() && !read(word, time)) {
-    fail("'" + std::string{word} + "' is no time; say 250us, 20ms or 1.5s");
+    fail("'" + std::string{word} + "' is not a time; write it like 250us, 20ms or 1.5s");
   }
   return time;
 }

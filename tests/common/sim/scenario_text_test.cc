@@ -105,15 +105,17 @@ BOOST_AUTO_TEST_CASE(some_seeds_draw_growing_segments_and_others_draw_a_fixed_si
 BOOST_AUTO_TEST_CASE(a_parse_error_names_its_line_and_the_allowed_words) {
   const ScenarioError error = bad("nodes 3\n\nat 1s explode 2\n");
   BOOST_TEST(error.line == 3);
-  BOOST_TEST(error.why.find("'explode' is no fault; there are crash, pause") == 0);
+  BOOST_TEST(error.why.find("'explode' is not a fault; the faults are crash, pause") == 0);
 }
 
 BOOST_AUTO_TEST_CASE(the_error_for_an_invalid_value_suggests_a_valid_one) {
-  BOOST_TEST(bad("network loss=5").why == "'5' is no value for loss; say loss=5%");
-  BOOST_TEST(bad("load timeout=200").why == "'200' is no value for timeout; say timeout=200ms");
-  BOOST_TEST(bad("load think=soon").why == "'soon' is no value for think; say think=1ms..20ms");
+  BOOST_TEST(bad("network loss=5").why == "'5' is not a valid value for loss; try loss=5%");
+  BOOST_TEST(bad("load timeout=200").why ==
+             "'200' is not a valid value for timeout; try timeout=200ms");
+  BOOST_TEST(bad("load think=soon").why ==
+             "'soon' is not a valid value for think; try think=1ms..20ms");
   BOOST_TEST(bad("at 1s crash 1 disk=gone").why ==
-             "'gone' is no value for disk; say disk=none|rot|wiped|older");
+             "'gone' is not a valid value for disk; try disk=none|rot|wiped|older");
 }
 
 BOOST_AUTO_TEST_CASE(a_scenario_can_specify_single_operations_and_its_end_time) {
@@ -134,18 +136,20 @@ BOOST_AUTO_TEST_CASE(a_scenario_can_specify_single_operations_and_its_end_time) 
 
 BOOST_AUTO_TEST_CASE(an_invalid_operation_node_or_time_gets_an_error_that_explains_it) {
   BOOST_TEST(bad("at 1s ask 2 take colour").why ==
-             "one can ask for get, put or delete, not 'take'");
+             "the operation after 'ask' must be get, put or delete, not 'take'");
   const sim::Scenario padded = good("at 1s ask 1 put k v bytes=5230000");
   BOOST_TEST(good(sim::format_scenario(padded)).asked.at(0).padded_bytes == 5'230'000U);
   BOOST_TEST(bad("at 1s ask 1 put k v bytes=5230001").why ==
-             "a put is padded to at most 5230000 bytes");
+             "a put may be padded to at most 5230000 bytes");
   BOOST_TEST(bad("at 1s ask 2 put colour").why == "a value is missing");
-  BOOST_TEST(bad("at 1s ask 2 get colour blue").why == "'blue' is too much");
+  BOOST_TEST(bad("at 1s ask 2 get colour blue").why ==
+             "unexpected word 'blue': the line should end before it");
   BOOST_TEST(bad("at 1s ask 2 get " + std::string(wire::line_key_bytes_max + 1, 'k')).why ==
-             "a key has up to 250 bytes");
-  BOOST_TEST(bad("nodes 3\nat 1s ask 4 get colour").why == "node 4 is named, but there are 3");
-  BOOST_TEST(bad("nodes 1\nat 1s crash 2").why == "node 2 is named, but there is only node 1");
-  BOOST_TEST(bad("end soon").why == "'soon' is no time; say 250us, 20ms or 1.5s");
+             "a key may have at most 250 bytes");
+  BOOST_TEST(bad("nodes 3\nat 1s ask 4 get colour").why ==
+             "node 4 does not exist: the cluster has 3 nodes");
+  BOOST_TEST(bad("nodes 1\nat 1s crash 2").why == "node 2 does not exist: the cluster has 1 node");
+  BOOST_TEST(bad("end soon").why == "'soon' is not a time; write it like 250us, 20ms or 1.5s");
 }
 
 BOOST_AUTO_TEST_CASE(keys_and_values_with_any_bytes_survive_formatting_and_parsing) {
@@ -167,8 +171,8 @@ BOOST_AUTO_TEST_CASE(quotes_are_special_only_after_the_word_quoted) {
   BOOST_TEST(good(R"(at 1s ask 1 put k "a\n")").asked.at(0).value == R"("a\n")");
   BOOST_TEST(good(R"(at 1s ask 1 put k "a#b")").asked.at(0).value == "\"a");
   BOOST_TEST(good(R"(at 1s ask 1 quoted put "k" "a#\n" # b)").asked.at(0).value == "a#\n");
-  BOOST_TEST(bad(R"(at 1s ask 1 put k "a b")").why.starts_with("quotes count only after 'quoted'"));
-  BOOST_TEST(bad(R"(at 1s ask 1 quoted get "")").why == "a key has at least one byte");
+  BOOST_TEST(bad(R"(at 1s ask 1 put k "a b")").why.starts_with("quotes need the word 'quoted'"));
+  BOOST_TEST(bad(R"(at 1s ask 1 quoted get "")").why == "a key must have at least one byte");
   for (const char* key : {"k", "\"k", "\"k\\", R"("\q")", R"("\u0100")", R"("\u004")"}) {
     BOOST_TEST(
         bad(std::string{"at 1s ask 1 quoted get "} + key).why.starts_with("a key in quotes"));
@@ -183,14 +187,14 @@ BOOST_AUTO_TEST_CASE(triggers_survive_formatting_and_parsing_and_require_an_end_
   BOOST_TEST(scenario.faults.at(0).when.lines.size() == 2U);
   BOOST_TEST((good(sim::format_scenario(scenario)) == scenario));
   BOOST_TEST(bad("nodes 2\n" + lines).why.ends_with("need a line such as 'end 5s'"));
-  BOOST_TEST(bad("end 2s\nat 0s when crash 1").why.starts_with("say which line of the log"));
+  BOOST_TEST(bad("end 2s\nat 0s when crash 1").why.starts_with("a trigger needs the fields"));
   bad("end 2s\nat 0s until event=leader ask 1 get colour");
   bad("end 2s\nat 0s for 1s until event=leader crash 1");
 }
 
 BOOST_AUTO_TEST_CASE(a_text_without_any_directive_is_refused_as_empty) {
   for (const std::string_view text : {"", "\n\n", "# nodes 5\n", "scenario only a title\n"}) {
-    BOOST_TEST(bad(text).why.starts_with("it is empty"));
+    BOOST_TEST(bad(text).why.starts_with("the scenario is empty"));
   }
 }
 
@@ -214,8 +218,7 @@ BOOST_AUTO_TEST_CASE(the_error_for_an_unknown_role_lists_the_known_roles) {
     const auto* const error = std::get_if<ScenarioError>(&parsed);
     BOOST_TEST_REQUIRE(error != nullptr);
     BOOST_TEST(error->line == 2);
-    BOOST_TEST(
-        error->why.starts_with("no node has the role 'leadr'; there are the roles leader, "));
+    BOOST_TEST(error->why.starts_with("no node has the role 'leadr'; the roles are leader, "));
   }
   good("at 1s crash archiver");  // your own protocol may have any role
 }

@@ -145,7 +145,8 @@ BOOST_AUTO_TEST_CASE(what_cannot_be_played_is_refused_with_a_reason) {
   const std::unique_ptr<Run> run = run_of("phase5_sim", "nodes 3\nload operations=0\nend 9s\n");
   run->run_until(milliseconds{100});
   BOOST_TEST(run->act("at 100ms crash 1").error().message == "that time has passed");
-  BOOST_TEST(run->act("at 1s crash 4").error().message == "node 4 is named, but there are 3");
+  BOOST_TEST(run->act("at 1s crash 4").error().message ==
+             "node 4 does not exist: the cluster has 3 nodes");
   BOOST_TEST(run->act("expect linearizable").error().message ==
              "one line that begins with 'at' is wanted");
   BOOST_TEST(run->end_fault(0, milliseconds{200}).error().message == "no such fault lasts");
