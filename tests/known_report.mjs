@@ -1,9 +1,12 @@
-// A report of histories whose truth is known to the millisecond.
+// Makes a report from generated histories whose outages are known to the millisecond.
 import { execFileSync } from "node:child_process";
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 
-/** A writer and a reader ask every 10 ms. `change(ms, op)` returns what differs from a good answer after 2 ms; null: no request. */
+/**
+ * Returns a history in which a writer and a reader each send a request every 10 ms, and succeed after 2 ms.
+ * `change(ms, op)` returns the fields that differ from that, or null to leave the request out.
+ */
 function history(lengthMs, change) {
   const lines = [];
   for (let ms = 0; ms < lengthMs; ms += 10) {

@@ -1,11 +1,11 @@
-// A report with as many events as a run can show, for its test and its benchmark.
+// Makes a report with as many events as a run can show, for the page's test and its benchmark.
 import { execFileSync } from "node:child_process";
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 
 const evil = "<img/src=x>";
 
-/** Two runs with some operations, one of them slow, and a run of each with every step logged. */
+/** Writes two runs with one slow operation among many, and for each a close-up run with every step logged. */
 function makeLogs(folder) {
   const at = (ms) => new Date(Date.UTC(2026, 0, 1) + ms).toISOString().replace("Z", "000Z");
   for (const phase of [3, 5]) {

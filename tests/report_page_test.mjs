@@ -20,7 +20,7 @@ async function press(browser, key) {
   await browser.send("Input.dispatchKeyEvent", { type: "keyUp", ...fields });
 }
 
-/** For how many milliseconds the first chart paints that run in that colour, by its pixels. */
+/** Returns for how many milliseconds the first chart paints this run in this state's colour, by counting pixels. */
 const paintedMs = (browser, run, state) => browser.value(`(() => {
   const bars = document.getElementById("bars"), [color, top, height] = shades.${state};
   const { data } = bars.getContext("2d").getImageData(0, ${run} * 52 + 6 + top + (height > 9 ? 15 : 1), bars.width, 1);
@@ -31,7 +31,7 @@ const paintedMs = (browser, run, state) => browser.value(`(() => {
 })()`);
 
 const tests = {
-  async "the chart paints each outage at its length, and no pause"(browser) {
+  async "the chart paints each outage with its true length, and leaves a pause of the clients blank"(browser) {
     await browser.go(known);
     for (const [run, state, ms] of [[3, "none", 400], [3, "both", 9600], [4, "none", 120], [2, "reads", 2000],
       [2, "both", 8000], [1, "both", 4000], [1, "none", 0], [0, "none", 0]]) {
@@ -42,7 +42,7 @@ const tests = {
     assert.deepEqual(zeros, [5000, 5050, 5100, 5150, 5200, 5250, 5300, 5350]);
   },
 
-  async "a proof is bars in the order of time, with the wrong answer marked"(browser) {
+  async "a proof is drawn as bars in time order, with the wrong answer marked"(browser) {
     await browser.go(known);
     const bars = await browser.value(`[...document.querySelectorAll("#proof0 .timeline > div")].map((line) => {
       const { left, right } = line.querySelector(".bar").getBoundingClientRect();
@@ -55,7 +55,7 @@ const tests = {
     assert.equal(await browser.value("document.querySelectorAll('.proof').length"), 1);
   },
 
-  async "a judged program's page has the terminal's verdict, clock and names"(browser) {
+  async "a judged program's page has the same verdict, times and node names as the terminal"(browser) {
     const folder = mkdtempSync(join(tmpdir(), "quintet-judged-"));
     try {
       writeFileSync(join(folder, "s.scn"), "nodes 3\nat 0s for 3s partition 1|2,3\n");
@@ -90,7 +90,7 @@ const tests = {
     assert.deepEqual(numbers, ["0.4 s", "96.2", "2 ms", "–", "–"]);
   },
 
-  async "the slowest operation is explained at once, and text in logs stays text"(browser) {
+  async "the slowest operation is explained without a click, and HTML in logs is shown as text"(browser) {
     assert.match(await browser.value(text("words")), /^put <img\/src=x>.*took 900 ms.*quintet trace .*--op=c\.100$/s);
     assert.equal(await browser.value("document.images.length"), 0);
     assert.equal(await browser.value("document.querySelectorAll('.card .trust').length"), 2);
@@ -109,7 +109,7 @@ const tests = {
     (await browser.value(painted)).forEach((chart, i) => assert.notEqual(chart, before[i]));
   },
 
-  async "reads and writes stand apart, and failing acceptors have a chart but no card"(browser) {
+  async "reads and writes have separate numbers, and the run with failing acceptors has a chart but no card"(browser) {
     assert.match(await browser.value(text("cards")), /50 writes a second.* no reads/); // its reads have no values
     assert.match(await browser.value(text("ledger")), /write p99 ms.*read p99 ms.*retried/);
     assert.match(await browser.value(text("lessons")), /Acceptor threads failed once/);
@@ -117,7 +117,7 @@ const tests = {
     assert.equal(await browser.value("document.querySelectorAll('.card').length"), 2);
   },
 
-  async "it can be read by keyboard"(browser) {
+  async "the page can be used by keyboard alone"(browser) {
     await browser.value("document.querySelector('[data-zoom=\"0,0.5\"]').focus()");
     await press(browser, "Enter");
     const [begin, end] = await browser.value("page.view()");
@@ -152,7 +152,7 @@ const tests = {
     await browser.picture(join(pictures, "report-phone.png"), true);
   },
 
-  async "it is dark where people want that, and white on paper"(browser) {
+  async "the page is dark if the reader prefers that, and white when printed"(browser) {
     const features = [{ name: "prefers-color-scheme", value: "dark" }];
     await browser.send("Emulation.setEmulatedMedia", { features });
     const paper = "getComputedStyle(document.body).backgroundColor";

@@ -11,7 +11,7 @@ from harness.written_run import Run, report_of
 
 
 def rows(finished, pattern):
-    """The words of each line that begins with the pattern."""
+    """Returns the words of each output line that begins with the pattern."""
     return [line.split() for line in finished.lines if re.match(pattern, line)]
 
 
@@ -25,7 +25,7 @@ def made(box):
             f"us={n}0\n" for n in (3, 1, 5, 2, 4)))
 
 
-def test_comparing_no_logs_is_exit_1_with_a_reason(box):
+def test_compare_exits_with_1_and_a_reason_if_it_finds_no_logs(box):
     assert box.quintet("compare", "nothing", status=1).err
 
 
@@ -44,7 +44,7 @@ def test_check_judges_a_clients_log_too(box, made):
     assert box.quintet("check", "made/phase1_made/made.log").lines == ["linearizable: 5 operations on 1 key"]
 
 
-def test_a_report_that_cannot_be_written_is_exit_1(box, made):
+def test_compare_exits_with_1_if_the_report_cannot_be_written(box, made):
     box.quintet("compare", "made", "--html", "nowhere/at/all.html", status=1)
 
 
@@ -59,7 +59,7 @@ def test_a_log_that_is_larger_than_the_memory_is_compared(box):
 
 
 @pytest.mark.parametrize("writes, is_told", [(300, True), (3, False)], ids=["under load", "by hand"])
-def test_the_run_with_failing_acceptors_is_told_only_beside_a_run_under_load(box, writes, is_told):
+def test_the_run_with_failing_acceptors_is_reported_only_beside_a_run_under_load(box, writes, is_told):
     run, lesson = Run(box, "phase4_paxos", 4), Run(box, "close_up/phase4_paxos_acceptors", 4)
     for n in range(writes):
         run.ask(10 * n)
@@ -69,14 +69,14 @@ def test_the_run_with_failing_acceptors_is_told_only_beside_a_run_under_load(box
     assert ("Acceptor threads failed once" in " ".join(text.split())) == is_told, text
 
 
-def test_a_client_that_never_reached_a_server_is_no_run_of_phase_1(box):
+def test_a_client_that_never_reached_a_server_does_not_count_as_a_run_of_phase_1(box):
     box.write("lone/phase1_sockets/tcp_client.log",
               "2026-01-01T00:00:01.000000Z info phase=1 client=c event=request op=c.1 verb=get key=a\n")
     assert "1 operation is left out" in box.quintet("compare", "lone", status=None).err
 
 
 def test_phases_that_were_run_by_hand_each_have_their_own_operations_and_verdict(box):
-    """Servers and clients log where they do by default, and phase 2 runs twice."""
+    """Servers and clients use their default log files, and phase 2 runs twice."""
     for phase in 2, 5, 1, 2:
         server = start_server(box, phase, log=None, data=None)
         for port, lines in ("tcp", f"GET a\nPUT a {phase}\n"), ("udp", "GET a\n"):

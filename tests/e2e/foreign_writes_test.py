@@ -1,4 +1,4 @@
-"""`quintet compare` on real servers whose keys change behind our client's back."""
+"""`quintet compare` on real servers whose keys are also changed by other clients, or expire."""
 import json
 import re
 import signal
@@ -47,7 +47,7 @@ def log_of(box):
 
 
 @pytest.mark.parametrize("phase", PHASES)
-def test_no_change_through_any_door_is_blamed_on_the_server(box, phase):
+def test_a_change_by_another_client_is_never_blamed_on_the_server_whatever_its_protocol(box, phase):
     server = start(box, phase, *(("--threads", 1) if phase == 1 else ()))
     for key, door, *lines in [
             ("a", "resp", "DEL z a"), ("b", "resp", short_set("b")), ("c", "resp", "FLUSHALL"),
@@ -65,7 +65,7 @@ def test_no_change_through_any_door_is_blamed_on_the_server(box, phase):
 
 
 @pytest.mark.parametrize("door", ["tcp", "rpc"])
-def test_a_value_of_our_own_client_may_expire(box, door):
+def test_the_expiry_of_our_own_clients_value_is_not_blamed_on_the_server(box, door):
     server = start(box, 2)
     ours(box, server, "PUTFOR 20 a blue", door)
     eventually(lambda: "NOT_FOUND" in ours(box, server, "GET a"))
@@ -73,7 +73,7 @@ def test_a_value_of_our_own_client_may_expire(box, door):
     assert verdict_of(box) == (CANNOT_TELL, '"a" was written with a lifetime, and may have expired')
 
 
-def test_requests_that_cannot_explain_a_loss_excuse_nothing(box):
+def test_unrelated_requests_of_other_clients_do_not_excuse_a_lost_write(box):
     server = start(box, 1)
     theirs(server, "resp", "FLUSHALL")
     ours(box, server, "PUTFOR 3600000 a blue")
@@ -90,7 +90,7 @@ def test_requests_that_cannot_explain_a_loss_excuse_nothing(box):
 
 
 @pytest.mark.ci
-def test_a_load_of_redis_logs_few_lines_and_keys_are_named_again_after_it(box):
+def test_a_burst_of_redis_writes_logs_few_lines_and_later_writes_log_their_keys_again(box):
     server = start(box, 1, "--threads", 1)
     theirs(server, "resp", *["SET z 1"] * 1000)
     log = log_of(box)

@@ -1,4 +1,4 @@
-"""logs/examples/ against the script that made them."""
+"""Checks that logs/examples/ still matches the output of the script that made it."""
 import re
 
 import pytest
@@ -9,10 +9,11 @@ from harness.stalls import note_repetition, undisturbed
 
 pytestmark = pytest.mark.ci
 
-# Lines that depend on the moment.
+# These log lines depend on timing, so a run may lack them.
 BY_CHANCE = {("slow_disk", ""), ("slow_queue", ""), ("send", "link_signal"), ("receive", "link_signal"),
              ("send", "introduction"), ("receive", "introduction")}
-# So do these steps: a second candidate, a replica that is asked while it starts, participants that wait.
+# These steps depend on timing too: a second candidate, a replica that is asked while it starts, and participants that
+# wait.
 STEPS_BY_CHANCE = {"refused", "split", "adopts", "mismatch", "inquire", "blocked", "steps"}
 RUNS_MAX = 5
 
@@ -22,7 +23,7 @@ def kinds_in(text, pattern):
 
 
 def differences_of_a_run(box, phase):
-    """Plays the script once. Returns how its kinds of steps, its counts of messages and its events differ."""
+    """Plays the script once. Returns the kinds of steps, message counts and events that differ from the examples."""
     examples = ROOT / "logs/examples" / FOLDERS[phase]
     step, event = r"^  \S[^:\n]*: (\d+ messages?|\w+)", r" event=(\w+)(?:.* name=(\w+))?"
     played = box.run(ROOT / "tools/logs/steps.sh", phase, "run", env={"QUINTET_BIN": box.programs}, status=None)
@@ -39,9 +40,9 @@ def differences_of_a_run(box, phase):
 @pytest.mark.real_time
 @pytest.mark.parametrize("phase", FOLDERS)
 def test_the_example_logs_have_the_kinds_of_steps_that_a_run_has_today(box, phase):
-    """`make log_examples` writes them anew.
+    """If this fails, `make log_examples` regenerates the examples.
 
-    One late replica changes a run, without a stall of the whole machine. Outdated examples differ from every run.
+    One late replica can change a run, so the test tries several times. Outdated examples differ from every run.
     """
     for _ in range(RUNS_MAX):
         if not (differences := differences_of_a_run(box.another(), phase)):

@@ -1,4 +1,4 @@
-"""`quintet compare` on logs whose truth is known: what the table and the report's data claim."""
+"""Runs `quintet compare` on generated logs with known events, and checks the table and the report's data."""
 import re
 import signal
 import socket
@@ -19,7 +19,7 @@ def paxos(box):
 
 # --- costs -----------------------------------------------------------------------------------------
 
-def test_idle_traffic_stands_apart_from_the_cost_of_a_write(box, paxos):
+def test_idle_traffic_is_counted_separately_from_the_cost_of_a_write(box, paxos):
     for i in range(5):
         paxos.ask(100 + 10 * i)
     for node in 1, 2, 3:
@@ -43,7 +43,7 @@ def test_a_killed_replica_does_not_make_writes_look_cheap(box, paxos, counted, m
     assert "average" not in text, "a run by hand shows no averages"
 
 
-def test_the_writes_of_a_client_without_a_log_share_the_cost(box, paxos):
+def test_the_cost_of_a_write_is_averaged_over_clients_with_and_without_a_log(box, paxos):
     paxos.ask(100)
     for i in range(9):
         paxos.served(200 + 10 * i, key="other", op=f"nc.{i}")
@@ -52,7 +52,7 @@ def test_the_writes_of_a_client_without_a_log_share_the_cost(box, paxos):
     assert report_of(box, paxos)[1]["messages"] == 6
 
 
-def test_writes_that_no_log_shows_leave_the_cost_unknown(box, paxos):
+def test_the_cost_of_a_write_is_unknown_if_many_writes_are_in_no_log(box, paxos):
     paxos.ask(100)
     for node in 1, 2, 3:
         paxos.totals(1000, node, writes=100, more="write_requests=100" if node == 1 else "")
@@ -61,7 +61,8 @@ def test_writes_that_no_log_shows_leave_the_cost_unknown(box, paxos):
 
 
 @pytest.mark.parametrize("writes, messages", [(5, None), (200, 6)])
-def test_totals_that_mix_all_traffic_give_a_bound_and_only_under_load(box, paxos, writes, messages):
+def test_totals_that_include_idle_traffic_give_an_upper_bound_of_the_cost_and_only_under_load(
+        box, paxos, writes, messages):
     for i in range(writes):
         paxos.ask(100 + 4 * i)
     for node in 1, 2, 3:
@@ -70,7 +71,7 @@ def test_totals_that_mix_all_traffic_give_a_bound_and_only_under_load(box, paxos
     assert (run["messages"], run["costs_are_bounds"], " <6.0 " in text) == (messages, bool(messages), bool(messages))
 
 
-def test_the_writes_of_a_real_server_are_counted_and_those_of_redis_leave_the_cost_unknown(box):
+def test_a_real_server_shows_the_cost_of_a_write_unless_redis_clients_wrote_too(box):
     for by_redis, messages in (0, 0), (3, None):
         server = start_server(box, 5, "--resp", "0", log=None, data=None)
         box.run(box.program("tcp_client"), server.host("tcp"), server.ports["tcp"], "--no-demo",
@@ -85,7 +86,8 @@ def test_the_writes_of_a_real_server_are_counted_and_those_of_redis_leave_the_co
 
 @pytest.mark.parametrize("writes, messages", [(3, None), (1000, 6)])
 @pytest.mark.parametrize("trouble", ["a failed write", "a slow link", "a dead role"])
-def test_a_few_writes_do_not_bear_the_cost_of_faults(box, paxos, trouble, writes, messages):
+def test_after_a_fault_the_cost_of_a_write_is_shown_only_if_there_were_many_writes(
+        box, paxos, trouble, writes, messages):
     for i in range(writes):
         paxos.ask(100 + 2 * i)
     if trouble == "a failed write":
@@ -111,10 +113,10 @@ def test_a_note_counts_the_operations_of_clients_without_a_log(box, paxos, other
     assert re.findall(r"clients without a log.* made (\d+) more", text) == ["100"] * bool(others)
 
 
-# --- whose operations ------------------------------------------------------------------------------
+# --- which run an operation belongs to -------------------------------------------------------------
 
 @pytest.mark.parametrize("watched", [True, False])
-def test_a_killed_replica_takes_no_operations_after_its_run_has_stopped(box, paxos, watched):
+def test_operations_after_the_end_of_a_run_do_not_count_for_its_killed_replica(box, paxos, watched):
     paxos.ask(100)
     if watched:
         paxos.cluster(-10, "cluster_started replicas=3")
@@ -130,7 +132,7 @@ def test_a_killed_replica_takes_no_operations_after_its_run_has_stopped(box, pax
     assert re.search(r"^phase4_paxos +2 ", box.quintet("compare", "logs").out, re.M)
 
 
-def test_one_note_tells_what_is_left_out_of_all_logs(box, paxos):
+def test_one_note_counts_the_operations_that_are_left_out_of_all_client_logs(box, paxos):
     paxos.ask(100)
     for name in "old", "older":
         paxos.log(f"{name}.log", -5000, f"client={name} event=request op={name}.1 verb=get key=k")
@@ -158,7 +160,8 @@ def cut_off(run, ms, node, lasts):
     (True, "unavailable", 3000, "data that must not be lost, if writing may wait"),
     (True, "unavailable", 500, "data that must not be lost, and must stay writable"),
 ])
-def test_the_advice_needs_a_crash_and_forgives_no_long_standstill(box, paxos, crashes, last_write, lasts, trust):
+def test_the_advice_promises_durability_only_after_a_crash_and_availability_only_without_a_long_outage(
+        box, paxos, crashes, last_write, lasts, trust):
     for ms, result in (1000, "ok"), (5000, "ok"), (9000, last_write):
         cut_off(paxos, ms, 2, lasts)
         paxos.ask(ms + 100, result=result)
@@ -174,7 +177,8 @@ def test_the_advice_needs_a_crash_and_forgives_no_long_standstill(box, paxos, cr
     (None, [1, 2, 3], [2], "data that must stay writable, and can be rebuilt", "not every node crashed"),
     (None, [1, 2, 3], [1, 2, 3], "data that must not be lost, and must stay writable", "writes went on"),
 ])
-def test_a_judged_program_must_have_done_without_each_node(box, only_copy, cut, crashed, trust, because):
+def test_a_judged_program_is_recommended_only_if_it_survived_the_loss_of_each_node(
+        box, only_copy, cut, crashed, trust, because):
     run = Run(box, "judge", 0)
     run.cluster(0, "cluster_started replicas=3 engine=maelstrom")
     history = [(20_000, "get", "ok", 1)]
@@ -214,7 +218,7 @@ def test_a_failed_write_counts_against_a_protocol_only_if_its_node_reached_a_maj
 
 # --- the chart -------------------------------------------------------------------------------------
 
-def test_the_chart_has_the_work_before_a_long_pause_and_no_time_is_negative(box, paxos):
+def test_the_chart_includes_the_writes_before_a_long_pause_and_no_time_is_negative(box, paxos):
     paxos.cluster(50, 'replica_ended on=2 how="signal 9"')
     paxos.served(500, op="early.1")
     first = paxos.ask(1000, took=600)
@@ -227,13 +231,13 @@ def test_the_chart_has_the_work_before_a_long_pause_and_no_time_is_negative(box,
     assert "sent at 0.50 s before the start," in box.quintet("trace", "logs", "--op", "early.1").out
 
 
-def test_a_typed_write_that_is_refused_at_once_is_an_outage_until_the_next_one(box, paxos):
+def test_typed_writes_that_are_refused_one_after_the_other_form_one_outage(box, paxos):
     for ms, result in (1000, "ok"), (2000, "unavailable"), (3000, "unavailable"), (4000, "ok"):
         paxos.ask(ms, result=result)
     assert report_of(box, paxos)[1]["write_outages"] == [[1000, 2002]]
 
 
-def test_a_delete_that_changes_nothing_ends_no_outage_of_writes(box, paxos):
+def test_a_delete_that_changes_nothing_does_not_end_an_outage_of_writes(box, paxos):
     paxos.ask(1000)
     for ms in range(1010, 3000, 20):
         paxos.ask(ms, result="unavailable")
@@ -252,7 +256,7 @@ def test_a_delete_that_changes_nothing_ends_no_outage_of_writes(box, paxos):
     ("server role_died role=learner", "server role_born role=learner"),
     ("server skips_lines of=debug", "server skipped_lines of=debug count=9"),
 ])
-def test_the_usual_write_and_read_are_the_medians_of_the_calm_ones(box, paxos, begins, ends):
+def test_the_usual_write_and_read_are_the_medians_of_the_operations_that_met_no_fault(box, paxos, begins, ends):
     paxos.ask(100)
     near = Run(box, "close_up/phase4_paxos", 4)
     for ms, line in (1000, begins), (9000, ends):
@@ -267,7 +271,7 @@ def test_the_usual_write_and_read_are_the_medians_of_the_calm_ones(box, paxos, b
     assert usual == [["put", "calm3"], ["get", "calm3"]]
 
 
-def test_the_usual_write_went_straight_to_the_leader(box, paxos):
+def test_the_usual_write_is_chosen_among_those_sent_straight_to_the_leader(box, paxos):
     paxos.ask(100)
     near = Run(box, "close_up/phase4_paxos", 4)
     for i in range(9):
@@ -285,7 +289,8 @@ def test_the_usual_write_went_straight_to_the_leader(box, paxos):
     ('cluster fault_begins what="cut 1 2"', "cluster healed", 'it met the fault "cut 1 2"'),
     ("server role_died role=acceptor", "server role_born role=acceptor", "the acceptor of node 1 was dead"),
 ])
-def test_one_write_names_its_fault_unless_there_is_a_calm_one(box, begins, ends, words, calm_one_follows):
+def test_the_example_write_names_the_fault_that_it_met_unless_a_write_without_a_fault_exists(
+        box, begins, ends, words, calm_one_follows):
     run = Run(box, "phase1_sockets", 1)  # its scenes need no lines of a protocol
     for ms, line in (1000, begins), (9000, ends):
         getattr(run, line.split()[0])(ms, line.split(maxsplit=1)[1])
@@ -309,13 +314,13 @@ def forgets(box, folder, phase):
 
 
 def under_load(run):
-    """A history makes it a load. Its write is at the time of the run's first one."""
+    """Adds a history, which makes the run count as a load. Its write has the time of the run's first write."""
     run.history([(1000, "put", "ok", 1)])
     return run
 
 
 @pytest.mark.parametrize("by_hand", [False, True])
-def test_the_proof_of_phase_1_moves_to_the_report_if_there_is_one_or_the_run_is_by_hand(box, by_hand):
+def test_the_proof_that_phase_1_lost_data_is_printed_only_for_a_load_without_an_html_report(box, by_hand):
     forgetful = forgets(box, "phase1_sockets", 1)
     text, run = report_of(box, forgetful if by_hand else under_load(forgetful))
     assert ("lost, as expected" if by_hand else "expected to forget") in text
@@ -327,13 +332,13 @@ def test_the_proof_of_phase_1_moves_to_the_report_if_there_is_one_or_the_run_is_
     assert ("<- wrong" in box.quintet("compare", "logs").out) != by_hand
 
 
-def test_a_phase_with_a_disk_that_forgets_is_an_alarm_with_its_proof(box):
+def test_a_lost_write_in_a_phase_with_a_disk_prints_its_proof_and_gets_no_trust(box):
     text, run = report_of(box, forgets(box, "phase5_raft", 5))
     assert "<- wrong" in text and "expected" not in text and run["trust"] == "nothing"
 
 
-def test_six_runs_leave_room_on_a_screen_of_80_columns(box):
-    """The demo adds two lines, and its screen has 40."""
+def test_the_comparison_of_six_runs_fits_a_screen_of_80_columns_and_40_lines(box):
+    """The demo prints two more lines, so the comparison may have 38."""
     runs = [forgets(box, "phase1_sockets", 1), forgets(box, "phase2_rpc", 2)]
     for folder, phase in ("phase3_2pc", 3), ("phase4_paxos", 4), ("phase5_raft", 5), ("phase5_other", 5), \
             ("close_up/phase4_paxos_acceptors", 4):
@@ -352,7 +357,7 @@ def test_long_names_notes_and_proofs_fit_80_columns(box, flags):
 
 
 @pytest.mark.parametrize("operations, by_hand", [(23, True), (600, False)])
-def test_only_a_load_shows_rates_but_the_data_always_has_them(box, paxos, operations, by_hand):
+def test_the_table_shows_rates_only_for_a_load_but_the_reports_data_always_has_them(box, paxos, operations, by_hand):
     for i in range(operations):
         paxos.ask(100 + 2 * i)
     text, run = report_of(box, paxos)
@@ -388,7 +393,7 @@ def test_an_excused_answer_hides_no_later_loss_of_its_key(box, paxos):
 
 # --- examples --------------------------------------------------------------------------------------
 
-def test_the_examples_are_no_run_and_no_part_of_one(box):
+def test_the_example_logs_are_ignored_unless_their_folder_is_named(box):
     example = Run(box, "examples/phase5_raft", 5)
     op = example.ask(1000)
     example.save()
@@ -408,7 +413,7 @@ def test_the_examples_are_no_run_and_no_part_of_one(box):
     [(1100, "skips_lines of=info")],
     [(4000, "dropped_lines count=9999")],
 ])
-def test_a_sample_has_no_rates_and_no_outages(box, paxos, notices):
+def test_a_run_whose_logs_are_only_a_sample_shows_no_rates_and_no_outages(box, paxos, notices):
     paxos.served(1000, op="nc.1")
     paxos.server(1050, "request op=nc.2 transport=tcp verb=put key=k")
     paxos.served(1060, op="nc.3", took=2900)
@@ -422,7 +427,7 @@ def test_a_sample_has_no_rates_and_no_outages(box, paxos, notices):
 
 @pytest.mark.parametrize("of, ms, verdict", [
     ("info", 1500, 2), ("info", 100, 1), ("info", 4000, 1), ("debug", 1500, 1)])
-def test_a_write_that_the_sample_may_lack_excuses_a_wrong_answer(box, paxos, of, ms, verdict):
+def test_a_wrong_answer_is_excused_if_the_servers_may_have_skipped_logging_a_write(box, paxos, of, ms, verdict):
     paxos.ask(1000)
     paxos.server(ms, f"skips_lines of={of}")
     paxos.server(ms + 500, f"skipped_lines of={of} count=9")

@@ -10,7 +10,7 @@ pytestmark = pytest.mark.deep
 
 @pytest.mark.busy(cores=2)
 @pytest.mark.parametrize("phase", [1, 5])
-def test_under_load_it_shows_a_sample_says_so_and_bounds_its_logs(box, phase):
+def test_under_load_the_terminal_announces_a_sample_and_the_logs_stay_small(box, phase):
     run = Run(box, phase)
     target = "line://" + ",".join(node.addresses["tcp"] for node in run.nodes.values())
     log = Log(run.folder / "logs/server-1.log")
@@ -22,7 +22,7 @@ def test_under_load_it_shows_a_sample_says_so_and_bounds_its_logs(box, phase):
     assert run.terminal.count("^(PUT|GET) ") < 200
 
     def has_paused():
-        """The next line after a pause in the load ends each gap. Replicas log their totals."""
+        """A server ends a gap with its first line after the load pauses. Replicas log their totals anyway."""
         if phase == 1:
             run.nodes[1].ask("PING")
         return sum(("=skips_lines" in line) - ("=skipped_lines" in line) for line in run.server_lines()) == 0

@@ -1,4 +1,4 @@
-"""What the person types, the terminal of `quintet run` and its steps.txt show."""
+"""Checks the steps that the terminal of `quintet run` and its steps.txt show for typed operations."""
 import json
 import re
 import time
@@ -12,13 +12,13 @@ from harness.stalls import expect, may_time_out, note_repetition, undisturbed
 from harness.waiting import TIMEOUT_S, eventually
 from harness.written_run import report_of
 
-PAUSE_S = 0.25  # without operations; it ends a burst
+PAUSE_S = 0.25  # a pause of this length between operations ends a burst
 IDLE_S = 2  # several times as long as the pause between two sweeps for expired items
 CALM_S = 180  # a busy machine has a calm moment within this time
 
 
 def names_in(block):
-    """Of its steps, each once, in their order."""
+    """Returns the names of the block's steps, each once, in their order."""
     names = re.findall(r"^  (?:[\d ]*\d|client|server)(?: → (?:[\d ]*\d|client|server))? +(\w+(?: \w+)?)", block, re.M)
     return list(dict.fromkeys(names))
 
@@ -36,14 +36,16 @@ def readme_cost(phase):
     return int(row[1]), int(row[2])
 
 
-# A machine that stalls makes a step late, or repeats it. Another try shows the usual way.
+# A machine that stalls makes a step late, or repeats it. If the steps match this pattern, the test tries again.
 DISTURBED = "sent again|inquire|no answer|no vote|not arrived"
 WRITES = {3: ("prepare", "vote yes", "decide", "commit", "OK"), 4: ("accept", "accepted", "chosen", "OK"),
           5: ("append_entries", "appended", "commit", "OK")}
 
 
 def usual(run, node, line, names, cost):
-    """Returns a block with these steps, of which the last is the answer. Each further try is listed.
+    """Types the line until its block of steps is undisturbed, and returns that block. Each retry is reported.
+
+    The block must have the steps `names`, of which the last is the answer.
 
     A replica can be late without a stall of the whole machine. The narrator then says so, or misses its messages.
     """
@@ -98,14 +100,14 @@ def test_a_write_and_a_read_show_their_messages_and_cost_what_the_readme_says(bo
 @pytest.mark.ci
 @pytest.mark.real_time
 @pytest.mark.parametrize("phase", WRITES)
-def test_the_hosts_own_counts_agree_with_the_steps_and_idle_replicas_log_no_message(box, phase):
+def test_the_servers_totals_agree_with_the_steps_and_idle_replicas_log_no_message(box, phase):
     def usual_writes():
         run = Run(box.another(), phase)
         blocks = [run.type(run.other(number), f"PUT colour {number}") for number in range(3)]
         if not (late := re.search(DISTURBED, "".join(blocks))):
             return run, blocks
         note_repetition(f"the steps of a write say: {late[0]}")
-        run.process.stop()  # or it would disturb the next try
+        run.process.stop()  # otherwise the run would disturb the next try
 
     run, shown = eventually(usual_writes, what="three usual writes", timeout_s=CALM_S)
     run.type(run.lead(), "GET colour")
@@ -136,7 +138,7 @@ def has_lost_leadership(run, lead, lines):
 
 @pytest.mark.ci
 @pytest.mark.parametrize("phase, cause", [(3, "decide"), (4, "chosen"), (5, "commit")])
-def test_in_the_file_every_message_has_a_name_and_no_answer_precedes_its_cause(box, phase, cause):
+def test_in_a_servers_log_every_message_has_a_name_and_no_answer_precedes_its_decision(box, phase, cause):
     for _ in range(5):
         run = Run(box.another(), phase, "--log-level", "debug")
         lead = run.lead()
@@ -170,7 +172,7 @@ def test_phase_2_shows_stub_call_worker_and_lock(box):
 
 @pytest.mark.real_time
 @pytest.mark.parametrize("phase", WRITES)
-def test_a_request_without_an_id_or_a_clients_log_has_its_steps_too(box, phase):
+def test_a_request_without_an_id_and_without_a_client_log_still_shows_its_steps(box, phase):
     run = Run(box, phase)
     lead = run.lead()
     expect("OK", run.nodes[run.other()].ask("PUT colour blue"))
@@ -193,15 +195,15 @@ def test_without_a_leader_a_write_has_both_phases_of_paxos(box):
 
 
 @pytest.mark.parametrize("flags", [("--replicas", 1), ("--reads", "lease")], ids=["alone", "lease"])
-def test_a_read_without_messages_has_a_cost_too(box, flags):
+def test_a_read_that_needs_no_messages_shows_a_cost_of_zero(box, flags):
     run = Run(box, 4, *flags)
-    # If a regular heartbeat leaves during a read, the logs don't prove the lease, and it gets no cost.
+    # If a regular heartbeat leaves during a read, the logs don't prove the lease, and the read shows no cost.
     eventually(lambda: "cost: 0 messages between replicas, 0 syncs" in run.type(run.lead(), "GET colour"),
                what="a read without messages")
 
 
 @pytest.mark.real_time
-def test_a_write_that_is_done_after_its_client_gave_up_is_named(box):
+def test_a_write_that_takes_effect_after_its_client_gave_up_is_reported(box):
     run = Run(box, 5)
     run.ctl("slow", run.other(), run.lead(), "delay=200ms")
     box.run(box.program("tcp_client"), run.nodes[run.other()].addresses["tcp"], "--no-demo", "--timeout", "100ms",
@@ -213,7 +215,7 @@ def test_a_write_that_is_done_after_its_client_gave_up_is_named(box):
 @pytest.mark.ci
 @pytest.mark.real_time
 @pytest.mark.parametrize("phase", [4, 5])
-def test_a_reply_that_is_several_heartbeats_late_is_told_as_late(box, phase):
+def test_a_reply_that_is_several_heartbeats_late_is_shown_as_late(box, phase):
     run = Run(box, phase)
     lead, far = run.lead(), run.other()
     run.ctl("slow", far, lead, "delay=70ms")
@@ -225,7 +227,7 @@ def test_a_reply_that_is_several_heartbeats_late_is_told_as_late(box, phase):
 @pytest.mark.ci
 @pytest.mark.real_time
 @pytest.mark.parametrize("phase", [4, 5])
-def test_a_cluster_that_has_shrunk_keeps_its_counts_in_the_next_run(box, phase):
+def test_after_a_restart_the_steps_of_a_shrunken_cluster_count_only_the_remaining_members(box, phase):
     first = Run(box, phase)
     first.ctl("remove", 5)
     first.ctl("remove", 4)
@@ -241,7 +243,7 @@ def test_a_cluster_that_has_shrunk_keeps_its_counts_in_the_next_run(box, phase):
 
 
 @pytest.mark.ci
-def test_a_write_without_one_acceptor_does_not_show_that_a_replica_may_fail(box):
+def test_a_write_while_only_an_acceptor_is_dead_does_not_count_as_a_test_of_a_replica_failure(box):
     run = Run(box, 4)
     run.ctl("kill", victim := run.other(), "acceptor")
     run.type(run.lead(), "PUT colour blue")
@@ -253,7 +255,7 @@ def test_a_write_without_one_acceptor_does_not_show_that_a_replica_may_fail(box)
 
 
 @pytest.mark.ci
-def test_a_replica_without_its_acceptor_fetches_a_write_below_its_request(box):
+def test_a_replica_with_a_dead_acceptor_shows_its_catch_up_inside_the_steps_of_the_write(box):
     run = Run(box, 4)
     run.ctl("kill", node := run.other(), "acceptor")
     start = len(run.terminal.text)
@@ -272,7 +274,7 @@ def test_a_leader_that_loses_its_majority_names_the_dead_acceptors(box):
     run.terminal.shows(rf"^  {dead[0]} {dead[1]} {dead[2]} +failed +its acceptor: .*\n  \d +steps down +no majority")
 
 
-def test_the_ping_with_which_a_client_chooses_a_server_is_no_operation(box):
+def test_the_ping_with_which_a_client_chooses_a_server_does_not_count_as_an_operation(box):
     run = Run(box, 1)
     address = run.nodes[1].addresses["tcp"]
     box.run(box.program("tcp_client"), f"{address},{address.replace('127.0.0.1', 'localhost')}", "--no-demo",
@@ -285,13 +287,13 @@ def test_the_ping_with_which_a_client_chooses_a_server_is_no_operation(box):
     assert data["operations"] == 2 and "without a log" not in text
 
 
-def test_the_copies_of_a_forwarded_write_count(box):
+def test_the_steps_show_that_a_forwarded_write_was_sent_again(box):
     run = Run(box, 3)
     run.ctl("slow", 1, 4, "delay=150ms")
     assert re.search(r"1 → 4 +forward .*sent again", run.type(1, "PUT colour blue"))
 
 
-def test_a_reply_that_is_lost_is_not_told_as_a_vote(box):
+def test_a_vote_that_is_lost_is_shown_as_not_arrived(box):
     run = Run(box, 3)
     run.ctl("cut", 5, "to", 4)
     box.run(box.program("tcp_client"), run.nodes[4].addresses["tcp"], "--no-demo", "--timeout", "10s",
@@ -325,7 +327,7 @@ def test_an_election_shows_its_messages(box, phase, asks, answers):
 
 
 @pytest.mark.ci
-def test_without_a_leader_idle_proposers_start_no_ballot_but_erase_what_expires(box):
+def test_without_a_leader_idle_proposers_start_no_ballot_but_expired_items_are_still_erased(box):
     run = Run(box, 4, "--leader", "none")
     node = run.nodes[1]
     run.type(1, "PUT colour blue")
@@ -335,7 +337,7 @@ def test_without_a_leader_idle_proposers_start_no_ballot_but_erase_what_expires(
 
     def rests():
         before, until = ballots(), time.monotonic() + IDLE_S
-        eventually(lambda: time.monotonic() > until)  # a pause shows no event
+        eventually(lambda: time.monotonic() > until)  # no event marks the end of a pause
         return ballots() == before
 
     eventually(rests, what="a time without ballots")
@@ -345,7 +347,7 @@ def test_without_a_leader_idle_proposers_start_no_ballot_but_erase_what_expires(
     eventually(lambda: node.metrics()["store_items"] == items, what="the item is erased")
 
 
-def test_text_of_a_client_stays_text(box):
+def test_terminal_escape_codes_in_a_clients_value_are_shown_escaped(box):
     run = Run(box, 1)
     box.run(box.program("tcp_client"), run.nodes[1].addresses["tcp"], "--no-demo",
             input="PUT k \x1b[2J" + "é" * 100 + "\n")
@@ -379,6 +381,6 @@ def test_after_a_burst_of_operations_the_next_typed_one_is_shown(box):
     box.run(box.program("tcp_client"), run.nodes[1].addresses["tcp"], "--no-demo", input="PUT many v\n" * 500)
     paused_at = time.monotonic() + PAUSE_S
     run.terminal.shows("you see a sample")
-    eventually(lambda: time.monotonic() > paused_at)  # a pause shows no event
+    eventually(lambda: time.monotonic() > paused_at)  # no event marks the end of a pause
     assert run.type(1, "PUT colour blue") and run.type(1, "GET colour")
     assert run.terminal.count("^PUT many") < 500

@@ -24,17 +24,17 @@ def test_operations_are_found_without_their_ids(box, made, words, operations):
     assert re.findall(" --op=(.*)", box.quintet("trace", *words.split()).out) == operations
 
 
-def test_a_time_without_operations_is_exit_1_with_a_reason(box, made):
+def test_trace_exits_with_1_and_a_reason_if_the_interval_has_no_operations(box, made):
     assert box.quintet("trace", "made", "--between", "20s", "30s", status=1).err
 
 
-def test_one_time_alone_is_a_wrong_flag(box, made):
+def test_between_with_only_one_time_is_a_usage_error(box, made):
     box.quintet("trace", "made", "--between", "3s", status=2)
 
 
 @pytest.fixture
 def by_hand(box):
-    """The clients' logs lie in phase 1's folder, whatever they talked to."""
+    """Logs of manual runs. The clients' logs lie in phase 1's folder, whichever phase they talked to."""
     def write(name, *lines):
         box.write(f"hand/{name}", "".join(f"2026-01-01T12:00:0{time}Z info {text}\n" for time, text in lines))
 
@@ -62,7 +62,7 @@ def test_an_operation_has_the_lines_of_its_client_and_of_its_server(box, by_hand
     assert "14:00:05.000 XYZ" in trace, "the time of day is local, and names its zone"
 
 
-def test_the_slowest_are_listed_under_the_phase_that_served_them(box, by_hand):
+def test_the_slowest_operations_are_listed_under_the_phase_that_served_them(box, by_hand):
     listing = box.quintet("trace", by_hand, "--slowest", 5).out
     assert re.findall("trace .*/(.*)", listing) == ["phase4_paxos --op=c.4", "phase5_raft --op=c.5"]
     assert "node 2's acceptance" in listing, "even if its server logs to a file called client.log"

@@ -8,17 +8,18 @@
 namespace kv::logs {
 namespace {
 
-/// A clock that is being slowed down loses less than this during an operation; one that is set
-/// mostly loses more.
+/// A clock that NTP slows down loses less than this during one operation. A clock that is set back
+/// usually loses more.
 constexpr Micros slewed_max = 10'000;
-/// What follows a client's name in the IDs of a run. The number of the session may come behind it.
+/// The length of the part of an operation ID that follows the client's name and identifies its run.
+/// A session number may follow that part.
 constexpr std::size_t run_bytes = std::string_view{"-120000-x9qap"}.size();
 
 sim::HistoryTime history_time(Micros at) {
   return sim::HistoryTime{std::chrono::microseconds{at}};
 }
 
-/// Decodes a value into a string that keeps its capacity.
+/// Decodes a value into `text`. An unquoted value reuses the string's capacity.
 void assign_unquoted(std::string& text, std::string_view value) {
   if (value.empty() || value.front() != '"') {
     text.assign(value);
@@ -90,7 +91,7 @@ ClientLog::Heard ClientLog::request(Micros at, std::string_view client, std::str
       assign_unquoted(open.operation.expected, field.value);
     } else if (field.name == "value_bytes" || field.name == "old_bytes") {
       has_value |= field.name == "value_bytes";
-      open.known = false;  // too long for the log
+      open.known = false;  // the value was too long to be logged
     }
   }
   const bool writes = verb == Verb::put || verb == Verb::compare_and_set;
@@ -152,7 +153,7 @@ ClientLog::Heard ClientLog::complete(Open::node_type open, const End& end) {
   ended_ = std::move(open);
   ClientOperation& ended = ended_.mapped();
   const bool reads = ended.operation.verb == Verb::get && end.status == Status::ok;
-  if (reads && end.known && !end.value) {  // truncated after its result, so the value is unknown
+  if (reads && end.known && !end.value) {  // the line was truncated before its value
     open_.insert(std::exchange(ended_, {}));
     return Heard::not_understood;
   }
@@ -198,7 +199,7 @@ ClientLog::Client& ClientLog::client_of(std::string_view name) {
   if (last_ == nullptr || name != last_client_) {
     auto found = clients_.find(name);
     if (found == clients_.end()) {
-      const bool room = clients_.size() < names_max;  // all further clients count as one
+      const bool room = clients_.size() < names_max;  // further clients share one entry
       found = clients_.try_emplace(room ? std::string{name} : std::string{}).first;
       found->second.number = found->second.number == 0 ? clients_.size() : found->second.number;
     }
@@ -214,7 +215,7 @@ void ClientLog::pass_over(std::string_view client, std::string_view op) {
   }
 }
 
-/// Null if the client has too many runs.
+/// Returns the counters of the client's run that `op` belongs to, or null if it has too many runs.
 ClientLog::Numbers* ClientLog::numbers_of(Client& client, std::string_view op) {
   const std::string_view begin =
       op.substr(0, std::min(op.rfind('.'), last_client_.size() + run_bytes));
@@ -225,8 +226,8 @@ ClientLog::Numbers* ClientLog::numbers_of(Client& client, std::string_view op) {
   return found == client.runs.end() ? nullptr : &found->second;
 }
 
-/// The operations of a run are numbered. If a later one has an earlier time, the clock was set
-/// back, in whatever order the lines come.
+/// Detects a clock that was set back: then an operation with a higher sequence number has an
+/// earlier time. This works in whatever order the lines come.
 void ClientLog::watch_clock(Client& client, std::string_view op, Micros at) {
   const std::size_t dot = std::min(op.rfind('.'), op.size());
   const std::string_view run = op.substr(0, dot);

@@ -18,22 +18,22 @@ namespace kv::logs {
 
 struct ClientOperation {
   sim::Operation operation;  // with the log's times, in whole microseconds
-  bool known = true;         // the log has everything; false if it only has the length of a value
+  bool known = true;         // false if the log has only the length of a value, and not the value
   std::size_t source = 0;    // as passed to line() with the request
-  std::uint64_t line = 0;    // of its result, or of its request if it has none: see at_line()
-  std::string_view client;   // its name; valid as long as the ClientLog
+  std::uint64_t line = 0;    // the line number of the result, or else of the request; see at_line()
+  std::string_view client;   // the client's name; valid as long as the ClientLog
 };
 
-/// What the resolution of one microsecond may hide, in both directions.
+/// Timestamps in logs are whole microseconds, so a real time may be off by this much either way.
 inline constexpr std::chrono::microseconds clock_grain{2};
 
-/// Prepares an operation from a log for the checker. Within a microsecond the order is not known,
-/// so the operation must count as slightly longer than it was.
+/// Prepares an operation from a log for the checker. The order of events within one microsecond is
+/// unknown, so the operation is extended by `clock_grain` at both ends.
 void widen_to_clock_grain(sim::Operation& operation);
 
-/// Matches the two lines of each operation in any order, since logs get rotated, merged and sorted.
-/// Memory grows with the unmatched lines, up to alone_max. In the long run, a line allocates
-/// nothing.
+/// Matches the request line and the result line of each operation. Lines may come in any order,
+/// since logs get rotated, merged and sorted. Memory grows with the unmatched lines, up to
+/// `alone_max`. Once the buffers have grown, a line causes no allocation.
 class ClientLog {
  public:
   static constexpr std::size_t alone_max = 1'000'000;  // unmatched requests and results
@@ -41,32 +41,33 @@ class ClientLog {
 
   enum class Heard : std::uint8_t { nothing, an_end, not_understood, too_many_alone };
 
-  /// The number of the line that comes next.
+  /// Sets the line number for the next call of line().
   void at_line(std::uint64_t number) { line_ = number; }
 
-  /// Processes a line of `client` with `event`; `fields` is the rest of the line. After an_end,
-  /// ended(), ended_op() and latency_ns() describe the operation until the next call.
-  /// not_understood: something is missing, as in a truncated line.
+  /// Processes a line of `client` with `event`; `fields` is the rest of the line.
+  /// `an_end` means that an operation is complete: ended(), ended_op() and latency_ns() describe it
+  /// until the next call. `not_understood` means that a field is missing, as in a truncated line.
   Heard line(Micros at, std::string_view client, Event event, std::string_view fields,
              std::size_t source = 0);
 
-  /// Instead of line(), for the request `op` that went to another run: it is not missing.
+  /// Call this instead of line() for a request that went to another run, so that run_with_gap()
+  /// does not report it as missing.
   void pass_over(std::string_view client, std::string_view op);
 
   ClientOperation& ended() { return ended_.mapped(); }
   const std::string& ended_op() const { return ended_.key(); }
   std::uint64_t latency_ns() const { return latency_ns_; }
 
-  /// How far the clock was set back between two lines of a client. The numbers and durations of its
-  /// operations show that. 0: it was not.
+  /// How far the clock was set back between two lines of a client, or 0 if it was not. The sequence
+  /// numbers and durations of the client's operations reveal such a jump.
   Micros set_back() const { return set_back_; }
 
-  /// A run of a client whose operations are not all there, since each has the next number. Empty:
-  /// there is none.
+  /// A client numbers the operations of each of its runs consecutively. Returns the ID prefix of a
+  /// run in which some numbers are missing, or an empty string.
   std::string run_with_gap() const;
 
-  /// After the last file: `take` gets the operations without a result, which count as unknown.
-  /// Returns one of the results without a request, as "op=ID"; empty if there is none.
+  /// Call this after the last file. `take` gets each operation without a result, which counts as
+  /// unknown. Returns "op=ID" for one of the results without a request, or an empty string.
   std::string finish(const std::function<void(const std::string& op, ClientOperation& open)>& take);
 
  private:
@@ -88,7 +89,7 @@ class ClientLog {
     End end;
     std::string value;  // end.value points into it
   };
-  struct Numbers {  // of a run's operations
+  struct Numbers {  // the sequence numbers of the operations in one run of a client
     std::uint64_t last = 0;
     std::uint64_t count = 0;
     std::uint64_t passed_over = 0;
@@ -96,7 +97,7 @@ class ClientLog {
   struct Client {
     std::uint64_t number = 0;
     std::map<std::string, Numbers, std::less<>> runs;
-    std::string run;  // of the last request: its ID without the number
+    std::string run;  // the ID of the last request, without its sequence number
     std::uint64_t sequence = 0;
     Micros at = 0;
   };

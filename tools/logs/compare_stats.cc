@@ -15,14 +15,15 @@ std::int64_t floor_divided(std::int64_t value, std::int64_t by) {
   return value / by - (value % by < 0 ? 1 : 0);
 }
 
-/// Three steps for each doubling: 1 us, 1.26 us, 1.59 us, 2 us ….
+/// Returns the histogram step of a latency. There are three steps for each doubling: 1 us, 1.26 us,
+/// 1.59 us, 2 us, and so on.
 std::size_t step_of(std::uint64_t nanoseconds) {
   const double micros = std::max(1.0, static_cast<double>(nanoseconds) * 1e-3);
   const double step = std::floor(std::log2(micros) * 3);
   return std::min(Series::latency_steps - 1, static_cast<std::size_t>(step));
 }
 
-/// A wait that is no more than so many usual latencies is no outage in the chart.
+/// The chart does not draw a wait as an outage if it lasts at most this many median latencies.
 constexpr std::int64_t usual_latencies_max = 10;
 
 Micros least_outage_drawn(const load::Histogram& latency) {
@@ -62,7 +63,7 @@ void Moments::make_room(Micros at) {
   }
 }
 
-/// The lowest of `bits` is `moment`. All lie in one word.
+/// Sets `bits`, whose lowest bit stands for `moment`. All these bits must fall into one word.
 void Moments::set(std::int64_t moment, std::uint64_t bits) {
   const std::int64_t number = floor_divided(moment, chunk_moments);
   if (last_ == nullptr || number != last_number_) {
@@ -120,7 +121,8 @@ void Standstills::add(const Finished& operation, bool good) {
   }
 }
 
-/// Passes on each standstill, except some that are shorter than `least`. `take` may raise `least`.
+/// Passes each standstill to `take`, but may skip those shorter than `least`. `take` may raise
+/// `least`.
 template <typename Take>
 void Standstills::visit(const std::vector<Interval>& spans, const Micros& least, Take take) const {
   for (const Interval& span : spans) {
@@ -134,8 +136,9 @@ void Standstills::visit(const std::vector<Interval>& spans, const Micros& least,
   }
 }
 
-/// `gap` lies between two successes. The first one's request was open at its begin, so only a
-/// request that is open right after that counts from there.
+/// Finds the standstills in `gap`, the time between two successes. The first successful request was
+/// itself open at `gap.begin`. So a standstill starts there only if a request is still open right
+/// after that.
 template <typename Take>
 void Standstills::visit_gap(const Interval& gap, Take take) const {
   const Micros step = open_.precision();
@@ -200,7 +203,7 @@ std::vector<Interval> Standstills::failures_within(const std::vector<Interval>& 
 
 std::vector<Interval> Standstills::asked_within(const Interval& span) const {
   std::vector<Interval> asked;
-  bool waits_on = false;  // for an operation that never ended
+  bool waits_on = false;  // a client still waits for an operation that never ended
   for (Micros at = open_.first_from(span.begin); at <= span.end;
        at = open_.first_from(at + open_.precision())) {
     const bool goes_on = !asked.empty() && (at - asked.back().end < outage_least || waits_on);
@@ -272,7 +275,7 @@ double Series::quantile_us(const Bucket& bucket, double share) {
   return 0;
 }
 
-// --- all of it -----------------------------------------------------------------------------------
+// --- all statistics together ---------------------------------------------------------------------
 
 void OperationStats::add(const Finished& operation, std::size_t source) {
   const bool write = changes_something(operation.verb);
@@ -310,8 +313,8 @@ void OperationStats::add(const Finished& operation, std::size_t source) {
   }
 }
 
-/// A write that changes nothing needs no other replica, and one that reached no server says nothing
-/// about the others.
+/// Samples only the writes that show whether the replicas could agree. A write that changes nothing
+/// needs no other replica, and a write that reached no server says nothing about them.
 void OperationStats::sample_write(const Finished& operation) {
   const bool tells = operation.reached_a_server && operation.status != Status::not_found &&
                      operation.status != Status::conflict &&
@@ -331,8 +334,8 @@ void OperationStats::sample_write(const Finished& operation) {
   }
 }
 
-/// A replica serves a moment before the log says that it is back. So a write that was acknowledged
-/// right before the end of a time says nothing.
+/// A restarted replica serves requests a moment before the log says that it is back. So a write
+/// that was acknowledged just before the end of an outage does not count as a write during it.
 std::vector<WritesMeanwhile> OperationStats::writes_during(
     const std::vector<Interval>& times, const std::vector<std::vector<Interval>>& ignored) const {
   const auto call_of = [](const SampledWrite& write) { return write.when.begin; };

@@ -1,7 +1,7 @@
 // Statistics over many operations: how they ended, how long they took, and when nothing succeeded.
 //
-// Memory is limited for any input. Times are kept as bits for each millisecond, latencies as a
-// histogram, and the series over time in a fixed number of buckets, which get wider as needed.
+// Memory is bounded for any input. Times are kept as one bit for each millisecond, and latencies as
+// a histogram. The series over time has a fixed number of buckets, which get wider as needed.
 #pragma once
 
 #include <array>
@@ -17,16 +17,17 @@
 
 namespace kv::logs {
 
-/// The times at which something happened, with a precision of one millisecond; in runs of more than
-/// about 18 hours two, four …
+/// A set of times with a precision of one millisecond. In runs of more than about 18 hours, the
+/// precision becomes 2 ms, then 4 ms, and so on.
 class Moments {
  public:
   void add(Micros at) { add({at, at}); }
 
-  /// All times of the interval.
+  /// Adds all times of the interval.
   void add(const Interval& interval);
 
-  /// The earliest time from `at` on, rounded down to the precision; INT64_MAX if there is none.
+  /// Returns the earliest time from `at` on, rounded down to the precision, or INT64_MAX if there
+  /// is none.
   Micros first_from(Micros at) const;
   Micros precision() const { return width_; }
 
@@ -41,11 +42,11 @@ class Moments {
   void make_room(Micros at);
   void widen();
 
-  Micros width_ = 1000;  // of one bit
+  Micros width_ = 1000;  // the time that one bit stands for
   std::map<std::int64_t, Chunk> chunks_;
-  Interval added_{1, 0};  // what was added last, since the next times are mostly the same
+  Interval added_{1, 0};  // the last interval added; the next one often lies inside it
   std::int64_t last_number_ = 0;
-  Chunk* last_ = nullptr;  // the chunk that was used last, since the next time is mostly close
+  Chunk* last_ = nullptr;  // the last chunk used; the next time usually falls into it too
 };
 
 /// Counts and latencies over time, in at most buckets_max buckets of the same width.
@@ -53,12 +54,12 @@ class Series {
  public:
   static constexpr std::size_t buckets_max = 1200;
   static constexpr Micros width_least = 50'000;
-  static constexpr std::size_t latency_steps = 72;  // three for each doubling, from 1 us on
+  static constexpr std::size_t latency_steps = 72;  // three steps for each doubling, from 1 us on
 
   struct Bucket {
     std::uint32_t reads = 0;
     std::uint32_t writes = 0;
-    std::uint32_t refused = 0;  // certainly not executed, or unknown
+    std::uint32_t refused = 0;  // operations that were rejected, or whose outcome is unknown
     std::uint64_t latency_max_ns = 0;
     std::array<std::uint32_t, latency_steps> latencies{};
   };
@@ -66,13 +67,14 @@ class Series {
   /// `latency_ns` only counts for successful operations.
   void add(Micros at, bool write, bool good, std::uint64_t latency_ns);
 
-  /// A copy with wider buckets, if a time of `length` would have more than `most`, empty ones too.
+  /// Returns a copy whose buckets are wide enough that a time of `length` spans at most `most`
+  /// buckets, counting the empty ones.
   Series fitted(Micros length, std::int64_t most) const;
 
   Micros width() const { return width_; }
   const std::map<std::int64_t, Bucket>& buckets() const { return buckets_; }  // index: at / width()
 
-  /// With an error of about an eighth; zero if there are no values.
+  /// Returns a latency quantile of the bucket, with an error of about 12 %, or 0 without latencies.
   static double quantile_us(const Bucket& bucket, double share);
 
  private:
@@ -84,8 +86,7 @@ class Series {
   Bucket* last_ = nullptr;
 };
 
-/// Whether the store has executed the operation: it was successful, or found nothing, or another
-/// value.
+/// Whether the store has executed the operation: the status is `ok`, `not_found` or `conflict`.
 constexpr bool is_good(Status status) {
   return status <= Status::conflict;
 }
@@ -94,32 +95,33 @@ struct Finished {
   Verb verb = Verb::get;
   Status status = Status::unknown;
   Micros call = 0;
-  std::optional<Micros> end;  // nothing: no end
+  std::optional<Micros> end;  // empty if the operation never ended
   std::uint64_t latency_ns = 0;
   bool reached_a_server = true;  // false: the client gave up, or could not send
-  std::uint32_t node = 0;        // that the client asked; 0: not known
+  std::uint32_t node = 0;        // the node that the client asked; 0: not known
 };
 
-/// When requests were open, and when one succeeded. Service stands still only while a client waits
-/// for it: from a request until the next success. Pauses between failed requests count if they are
-/// short.
+/// Finds the times without service, from when requests were open and when one succeeded. A
+/// standstill counts only while a client waits: from a request until the next success. A short
+/// pause between failed requests counts as waiting too.
 class Standstills {
  public:
-  /// Shorter times without service are not added up, and shorter pauses of clients are waiting.
+  /// A shorter standstill is left out of the sums, and a shorter pause between a client's requests
+  /// counts as waiting.
   static constexpr Micros outage_least = 250'000;
-  /// Of a longer operation only the end counts.
+  /// For a longer operation, only this much time before its end counts as waiting.
   static constexpr Micros open_max = 3'600'000'000;
 
   void add(const Finished& operation, bool good);
-  /// Within these spans, which are sorted.
+  /// Returns the length of the longest standstill within `spans`, which must be sorted.
   Micros longest_within(const std::vector<Interval>& spans) const;
-  /// The single standstills of at least `least` within these spans. Two that touch have one success
-  /// between them.
+  /// Returns each standstill within `spans` that lasts at least `least`. If two standstills touch,
+  /// a single success lies between them.
   std::vector<Interval> each_within(const std::vector<Interval>& spans, Micros least) const;
-  /// The same, and also the requests that failed alone, however quickly. A pause between two
-  /// failures belongs to them.
+  /// Like each_within(), but also includes isolated failed requests, however quickly they failed. A
+  /// pause between two failures counts as part of the failure.
   std::vector<Interval> failures_within(const std::vector<Interval>& spans, Micros least) const;
-  /// When clients were waiting in that span, or paused for less than outage_least.
+  /// Returns the times in `span` in which clients waited, or paused for less than `outage_least`.
   std::vector<Interval> asked_within(const Interval& span) const;
 
  private:
@@ -130,7 +132,7 @@ class Standstills {
 
   Moments good_;
   Moments open_;
-  Moments never_ended_;  // their calls: the client waited for a time that is not known
+  Moments never_ended_;  // the request times of operations whose end is unknown
 };
 
 /// Whether writes succeeded while something was down.
@@ -141,15 +143,15 @@ class OperationStats {
   static constexpr Micros outage_least = Standstills::outage_least;
   /// The chart shows no shorter outage.
   static constexpr Micros drawn_outage_least = Series::width_least;
-  /// If there are more writes, every second one is dropped from the sample, repeatedly.
+  /// When the sample of writes reaches this size, every second write is dropped from it.
   static constexpr std::size_t sampled_writes_max = 100'000;
 
   static constexpr std::size_t statuses = static_cast<std::size_t>(last_of(Status{})) + 1;
 
-  /// A source without requests for so long is idle, so nobody waits.
+  /// A source that sends no request for this long is idle, so no client waits during that pause.
   static constexpr Micros idle_least = 10'000'000;
 
-  /// The next operations come from another source, for example another file.
+  /// Starts a new source of operations, for example another file.
   void begin_source() { sources_.emplace_back(); }
   /// The number of the current source.
   std::size_t source() const { return sources_.size() - 1; }
@@ -157,13 +159,13 @@ class OperationStats {
   void add(const Finished& operation) { add(operation, source()); }
   void add(const Finished& operation, std::size_t source);
 
-  /// In these times, which are sorted, the servers were stopped on purpose. That is no outage.
+  /// Sets the sorted times in which the servers were stopped on purpose. They are not outages.
   void switch_off(std::vector<Interval> times) { switched_off_ = std::move(times); }
 
   std::uint64_t asked() const { return asked_; }
   std::uint64_t writes_asked() const { return writes_asked_; }
   std::uint64_t of(Status status) const { return by_status_[static_cast<std::size_t>(status)]; }
-  std::uint64_t answered() const {  // successful, or not found
+  std::uint64_t answered() const {  // operations that the store executed
     return of(Status::ok) + of(Status::not_found) + of(Status::conflict);
   }
   std::uint64_t writes_answered() const { return write_latency_.count(); }
@@ -172,11 +174,11 @@ class OperationStats {
   const load::Histogram& write_latency() const { return write_latency_; }
   const Series& series() const { return series_; }
 
-  /// When clients were sending requests: sorted, without overlaps.
+  /// Returns the times in which clients were sending requests, sorted and without overlaps.
   std::vector<Interval> spans() const;
-  /// The same without the times in which the servers were switched off.
+  /// Like spans(), but without the times in which the servers were switched off.
   std::vector<Interval> served_spans() const;
-  /// For each second of the spans.
+  /// Divides `count` by the total length of spans(), in seconds.
   double per_second(std::uint64_t count) const;
   double per_second() const { return per_second(answered()); }
   const Standstills& writes() const { return writes_; }
@@ -184,18 +186,19 @@ class OperationStats {
 
   /// The longest time without a successful operation while a client waited: see Standstills.
   Micros longest_stall() const;
-  /// The sum of all such times of at least 0.25 s. Nothing if there were no such requests.
+  /// The total length of the standstills of writes, or reads, that lasted at least 0.25 s. The
+  /// result is empty if there were no requests of that kind.
   std::optional<Micros> without_writes() const;
   std::optional<Micros> without_reads() const;
-  /// For the chart: when clients waited in vain. Sorted. It has all outages that the sums count,
-  /// and shorter ones that are far above the usual latency.
+  /// Returns the sorted times in which clients waited in vain, for the chart. They include all
+  /// outages that the totals above count, and shorter waits that are far above the usual latency.
   std::vector<Interval> write_outages() const;
   std::vector<Interval> read_outages() const;
-  /// How many writes were acknowledged after `time.begin`, until `time.end`. Above
-  /// sampled_writes_max it counts a sample, so only the ratio of two counts has a meaning.
+  /// How many writes were acknowledged after `time.begin`, until `time.end`. With more than
+  /// `sampled_writes_max` writes, only a sample is counted, so use only the ratio of two counts.
   std::uint64_t sampled_acknowledgements(const Interval& time) const;
-  /// For each of these times. `ignored` has sorted times for each node; a write that is sent to the
-  /// node then does not count.
+  /// Returns for each of `times` whether writes succeeded during it. `ignored` holds sorted times
+  /// for each node: a write that was sent to the node at such a time does not count.
   std::vector<WritesMeanwhile> writes_during(
       const std::vector<Interval>& times,
       const std::vector<std::vector<Interval>>& ignored = {}) const;
@@ -219,8 +222,8 @@ class OperationStats {
   Series series_;
   Standstills all_;
   Standstills writes_;
-  /// Without the answers `not_found` and `conflict`. A replica of 2PC gives these alone, so they
-  /// don't end an outage.
+  /// Like writes_, but without the answers `not_found` and `conflict`. A 2PC replica gives these
+  /// answers without asking the others, so they don't end an outage.
   Standstills changes_;
   Standstills reads_;
   std::vector<SampledWrite> sampled_writes_;
@@ -228,7 +231,8 @@ class OperationStats {
   Micros first_written_ = INT64_MAX;
   Micros last_found_ = INT64_MIN;
   std::vector<Interval> switched_off_;
-  std::vector<std::optional<Interval>> sources_ = {std::nullopt};  // nothing: no requests so far
+  /// Each source's busy time; empty until its first request.
+  std::vector<std::optional<Interval>> sources_ = {std::nullopt};
 };
 
 }  // namespace kv::logs

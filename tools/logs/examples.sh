@@ -1,9 +1,9 @@
 #!/bin/bash
 # examples.sh [FOLDER]
 #
-# Writes the example logs anew, by default into logs/examples: for each phase the script of steps.sh
-# as its client logged it, as the servers logged it that the client asked, and as steps.txt.
-# Setting: QUINTET_BIN.
+# Regenerates the example logs, by default in logs/examples. For each phase it runs steps.sh, and
+# saves the client's log, the logs of the servers that the client asked, and steps.txt.
+# QUINTET_BIN names the folder of the programs.
 set -euo pipefail
 here=$(dirname "$0")
 examples=${1:-logs/examples}
@@ -16,7 +16,8 @@ for name in phase1_sockets phase2_rpc phase3_2pc phase4_paxos phase5_raft; do
   mkdir -p "$examples/$name"
   cp "$scratch/steps.txt" "$examples/$name/steps.txt"
   cat "$run/client.log" >"$examples/$name/client.log"
-  # From the first client to the last answer, and with the acceptor that fails.
+  # Keep the lines from the first connection to the last answer, and the line of the acceptor that
+  # fails.
   mapfile -t asked < <(grep -l ' event=request .* key=colour' "$run"/logs/server-*.log)
   { cat "${asked[@]}"; grep -h ' event=role_died ' "$run"/logs/server-*.log || true; } |
     sort -s -k1,1 | uniq | sed "s|$run/||g" |

@@ -13,10 +13,10 @@
 namespace kv::logs {
 namespace {
 
-/// The clock of a store is coarser than that of its log.
+/// A store's clock is coarser than its log's clock, so a value may seem to expire this much early.
 constexpr Micros expiry_slack_us = 20'000;
 
-/// Finds the entry with the highest rank among those of a key up to some time.
+/// Finds, among the entries of a key up to some time, the entry with the highest rank.
 template <typename Item>
 class HighestSoFar {
  public:
@@ -28,7 +28,7 @@ class HighestSoFar {
 
   void add(std::string_view key, const Entry& entry) { entries_[key].push_back(entry); }
 
-  /// Call it after the last add().
+  /// Prepares the entries for until(). Call this after the last add().
   void sort() {
     for (auto& [key, entries] : entries_) {
       std::ranges::sort(entries, {}, &Entry::at);
@@ -138,7 +138,7 @@ void ForeignWriteReader::line(Micros at, std::uint32_t node, Event event, std::s
            .visible_from = at});
   } else if (event == Event::dialect_done) {
     end(at, {node, "span " + text_in(fields, "span")}, find_field(fields, "result").value_or("ok"));
-  } else if (event == Event::started) {  // the new process uses the same names again
+  } else if (event == Event::started) {  // a restarted process reuses the same names
     std::erase_if(open_, [node](const auto& each) { return each.first.first == node; });
   }
 }

@@ -1,5 +1,5 @@
-// The changes of a store that the judged operations don't show: writes of other clients, and
-// expiry. An answer that such a change can explain proves nothing against the servers.
+// Foreign writes are changes of a store that the judged operations don't show: writes of other
+// clients, and expiry. An answer that such a change can explain proves nothing against the servers.
 #pragma once
 
 #include <cstdint>
@@ -21,34 +21,38 @@ inline Micros micros_of(sim::HistoryTime time) {
 
 struct ForeignWrite {
   enum class Source : std::uint8_t {
-    request,  // that a server logged
+    request,  // a request that only a server logged
     dialect,  // a Redis or memcached client
     expiry,
-    gap,  // the servers' logs lack lines
+    gap,  // the servers' logs lack lines, which may hide a write
   };
 
   Source source = Source::request;
-  Verb verb = Verb::update;  // put only stores a value, and erase only removes one
-  std::string key{};         // empty: any
+  Verb verb = Verb::update;  // `put` can only store a value, and `erase` can only remove one
+  std::string key{};         // empty: the write may have changed any key
   Micros visible_from = 0;
-  Micros done_at = INT64_MAX;  // a put that begins later overwrites it, and cancels its expiry
-  // A write in a client's log is foreign only to histories, and the other way round.
+  /// A put that begins after this overwrites the write, and cancels its expiry.
+  Micros done_at = INT64_MAX;
+  // Clients' logs and histories are judged separately. So a write in a client's log is foreign only
+  // to the histories, and a write in a history is foreign only to the logs.
   bool concerns_logs = true;
   bool concerns_histories = true;
 };
 
-/// For each operation, a write that could explain its answer, or null. That write may lie between
-/// the answer and the last acknowledged put of the key. Both lists have the same clock.
+/// Returns for each operation a foreign write that could explain its answer, or null. Such a write
+/// may have taken effect between the last acknowledged put of the key and the answer. Both lists
+/// must use the same clock.
 std::vector<const ForeignWrite*> explanations_of(const std::vector<sim::Operation>& history,
                                                  const std::vector<ForeignWrite>& writes);
 
-/// Why the answers about `key` can't be judged.
+/// Returns a sentence that says why the answers about `key` can't be judged.
 std::string excuse_text(const ForeignWrite& write, const std::string& key);
 
-/// Collects them from the log lines of one run's servers.
+/// Collects the foreign writes from the log lines of one run's servers.
 class ForeignWriteReader {
  public:
-  /// One write of any key, and without an end, stands for all further ones.
+  /// Beyond this many writes, all further ones are merged into one write of any key that never
+  /// ends.
   static constexpr std::size_t writes_max = 100'000;
 
   struct Found {
@@ -57,15 +61,17 @@ class ForeignWriteReader {
     bool was_refused = false;
   };
 
-  /// For a `request` that writes. `write` has its verb and key, and says whom it concerns.
+  /// Takes a `request` line of a write. The caller sets the verb, the key and the two `concerns_`
+  /// flags of `write`.
   void request(Micros at, std::uint32_t node, ForeignWrite write, std::string_view fields);
-  /// For all other lines. Each server's lines must come in their order.
+  /// Takes any other line. Each server's lines must come in their original order.
   void line(Micros at, std::uint32_t node, Event event, std::string_view fields);
 
   const std::vector<Found>& found() const { return found_; }
 
  private:
-  using Name = std::pair<std::uint32_t, std::string>;  // the node; the operation or the span
+  /// The node, and the operation's ID or the span.
+  using Name = std::pair<std::uint32_t, std::string>;
 
   void begin(Micros at, const Name& name, ForeignWrite write);
   void end(Micros at, const Name& name, std::string_view result);

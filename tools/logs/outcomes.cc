@@ -6,7 +6,7 @@
 
 namespace kv::logs {
 
-/// Null if there is no ID, or if it is new and `most` are kept already.
+/// Returns null if `op` is empty, or if it is new and `most` outcomes are already kept.
 Outcome* Outcomes::find_or_add(std::string_view op, std::size_t most) {
   if (!op.empty() && outcomes_.size() < most &&
       indexes_.try_emplace(hash_of(op), outcomes_.size()).second) {
@@ -20,7 +20,8 @@ void Outcomes::add_request(Micros at, std::uint32_t node, std::string_view field
   const std::string_view op = find_field(fields, "op").value_or("");
   Outcome* outcome = find_or_add(op, size_max);
   if (outcome != nullptr && !outcome->is_from_client && outcome->is_answered) {
-    indexes_.erase(hash_of(op));  // each process numbers the requests without an ID anew
+    // A restarted server reuses the IDs that it gives to requests without one.
+    indexes_.erase(hash_of(op));
     outcome = find_or_add(op, size_max);
   }
   if (outcome == nullptr || outcome->node != 0) {

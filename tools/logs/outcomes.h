@@ -1,4 +1,5 @@
-// How the single operations of a run have ended. It joins the lines of clients and servers by ID.
+// The outcome of each operation of a run. The lines of clients and servers are joined by the
+// operation's ID.
 #pragma once
 
 #include <cstddef>
@@ -14,27 +15,27 @@
 
 namespace kv::logs {
 
-/// The client's view counts if it is logged.
+/// One operation's outcome. If both the client and a server logged it, the client's view counts.
 struct Outcome {
   Verb verb = Verb::get;
   Status status = Status::unknown;
-  Interval when;                         // without an end, it ends at its call
-  std::uint64_t key = 0;                 // its hash
-  std::optional<std::uint64_t> value{};  // the hash of what it wrote or read, if that is logged
-  std::uint32_t node = 0;                // the first that logged its request; 0: none
-  bool is_answered = false;              // by a server
+  Interval when;                         // ends at its request if the operation never ended
+  std::uint64_t key = 0;                 // the hash of the key
+  std::optional<std::uint64_t> value{};  // the hash of the value written or read, if that is logged
+  std::uint32_t node = 0;                // the first node that logged the request; 0: none
+  bool is_answered = false;              // a server answered the operation
   bool is_from_client = false;
   bool expires = false;
 };
 
 class Outcomes {
  public:
-  /// It keeps the first so many operations, and as many more of clients.
+  /// Only the first `size_max` operations are kept, and as many more from clients' files.
   static constexpr std::size_t size_max = 100'000;
 
   void add_request(Micros at, std::uint32_t node, std::string_view fields);
   void add_answer(std::string_view op, const Finished& answer);
-  /// `has_value`: the client's file has the whole value.
+  /// Adds an operation from a client's file. `has_value` says whether the file has the whole value.
   void add_clients(std::string_view op, const Finished& finished, const sim::Operation& operation,
                    bool has_value);
 

@@ -3,7 +3,8 @@
 #
 #   make demo && tools/logs/report_picture.sh [REPORT [PICTURE]]
 #
-# It needs Chromium (Debian: apt install chromium), or a browser with the same flags in $BROWSER.
+# The script needs Chromium (Debian: apt install chromium), or a browser with the same flags in
+# $BROWSER.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 report=$(realpath "${1:-logs/report.html}")

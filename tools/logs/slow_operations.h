@@ -17,59 +17,59 @@ namespace kv::logs {
 struct KeyInDoubt {
   Interval when;
   std::string key;
-  std::string op;  // that write
+  std::string op;  // the ID of that write
   std::uint32_t node = 0;
   std::uint32_t coordinator = 0;
 };
 
-/// A long wait of a server, which it logged at the end.
+/// A long wait of a server. The server logs the wait when it is over.
 struct Wait {
   enum class Kind : std::uint8_t {
     disk,   // until records were durable
-    queue,  // of requests, until the replica took them
-    turn,   // 2PC: of one write, until its key was free
+    queue,  // requests were queued until the replica took them
+    turn,   // 2PC: one write waited until its key was free
     votes,  // until enough replicas had agreed
   };
   Interval when;
   Kind kind = Kind::disk;
   std::uint32_t node = 0;  // the node that waited
-  std::uint32_t last = 0;  // votes: the node whose vote came last
-  std::string op;          // the operation that waited; empty: all
+  std::uint32_t last = 0;  // for `votes`: the node whose vote came last
+  std::string op;          // the operation that waited; empty: all operations
 };
 
 struct Notable {
   std::string what;  // "put k3"
-  std::string op;    // its ID; empty: it has none
+  std::string op;    // the operation's ID; empty if it has none
   std::optional<std::uint64_t> client;
   Status status = Status::unknown;
   Micros call = 0;
-  Micros end = 0;  // if it has no end: its call
+  Micros end = 0;  // equals `call` if the operation never ended
   std::uint64_t latency_ns = 0;
 };
 
-/// Keeps the slowest operations, and the first ones without a good end.
+/// Keeps the slowest operations, and the first operations that failed or ended unknown.
 class SlowOperations {
  public:
   static constexpr std::size_t slowest_max = 150;
   static constexpr std::size_t failed_max = 100;
 
-  /// From now on, only operations count that were unfinished at some time within `within`. Unless
-  /// `op` is empty, only the one with that ID counts.
+  /// From now on, keeps only operations that were in flight at some time in `within`. If `op` is
+  /// not empty, keeps only the operation with that ID.
   void look_for(const Interval& within, std::string op) {
     within_ = within;
     op_ = std::move(op);
   }
 
-  /// Before the first operation: keeps so many instead of slowest_max.
+  /// Keeps `most` slow operations instead of `slowest_max`. Call this before the first operation.
   void keep_up_to(std::size_t most) { kept_max_ = most; }
 
-  /// Whether show() would keep such an operation. It is cheap, and mostly false.
+  /// Whether this operation should be passed to show(). The test is cheap, and usually false.
   bool wants(const Finished& finished, std::string_view op) const;
   void show(const Finished& finished, std::string what, std::string op, std::uint64_t client);
 
-  /// Sorted by their calls.
+  /// Returns all kept operations, sorted by the time of their requests.
   std::vector<Notable> all() const;
-  /// At most `most` of them, the slowest first. Operations without an answer come last.
+  /// Returns at most `most` operations, the slowest first. Operations without an answer come last.
   std::vector<Notable> slowest_first(std::size_t most) const;
 
  private:

@@ -1,21 +1,23 @@
 #!/bin/bash
 # steps.sh PHASE FOLDER
 #
-# Plays one fixed script on a new cluster of this phase: PUT, GET and DELETE over TCP and UDP, and
-# then a PUT after each of these dies: an acceptor, a replica, and the leader or coordinator. Phase 2
-# begins with a PUT and a GET by RPC. It leaves the logs in FOLDER, which must not exist, and prints
-# their steps. Setting: QUINTET_BIN.
+# Plays one fixed script on a new cluster of this phase: PUT, GET and DELETE over TCP and UDP. Then
+# it kills an acceptor, a replica, and the leader or coordinator, and sends a PUT after each kill.
+# Phase 2 begins with a PUT and a GET by RPC.
+#
+# The script leaves the logs in FOLDER, which must not exist, and prints their steps. QUINTET_BIN
+# names the folder of the programs.
 set -euo pipefail
 [ $# -eq 2 ] || { echo "usage: $0 PHASE FOLDER" >&2; exit 2; }
 bin=${QUINTET_BIN:-build/bin}
 phase=$1
 folder=$2
 timeout_s=60
-# A scene takes replies that are up to 250 ms late (SceneReader::delay). The pause is longer, so that
-# no scene has a part of the next act, such as the reply of a restarted replica.
+# A scene includes replies that are up to 250 ms late (SceneReader::delay). The pause is longer, so
+# that no scene includes a part of the next action, such as the reply of a restarted replica.
 pause_s=0.3
 catch_up_s=1
-coordinator=4       # of the key "colour", among five replicas
+coordinator=4       # the coordinator of the key "colour" among five replicas
 flags=(--log-steps)
 [ "$phase" -ne 2 ] || flags+=(--handlers pool --threads 2)
 
@@ -45,7 +47,7 @@ ctl() {
   sleep "$pause_s"
 }
 
-# The client asks the leader or coordinator. The last of the others dies first.
+# The client asks the leader or coordinator. The other replica with the highest number dies first.
 sleep "$pause_s"
 case $phase in
   1 | 2) asked=1 ;;
@@ -68,7 +70,7 @@ must_succeed() {
   sleep "$pause_s"
 }
 
-# Only a majority protocol writes while a replica is down.
+# Only Paxos and Raft can write while a replica is down. In the other phases the PUT may fail.
 put_after_crash() {
   if [ "$phase" -ge 4 ]; then
     must_succeed tcp "PUT colour $1"

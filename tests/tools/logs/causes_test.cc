@@ -1,4 +1,4 @@
-// An operation's time is divided among what it waited for: causes that lasted meanwhile, and steps.
+// Tests how Causes divides an operation's time among the faults, waits and steps that delayed it.
 #include "tools/logs/trace/causes.h"
 
 #include <fmt/format.h>
@@ -99,7 +99,7 @@ BOOST_AUTO_TEST_CASE(in_two_phase_commit_a_write_waits_for_the_vote_of_the_node_
   BOOST_TEST(!run.divide(operation("get k", 5, 6.2), {}).front().logged);  // reads need no vote
 }
 
-BOOST_AUTO_TEST_CASE(what_happens_after_the_answer_explains_nothing) {
+BOOST_AUTO_TEST_CASE(a_fault_after_the_answer_is_not_blamed_for_the_operations_latency) {
   const std::vector<Step> later{down(5.316, 2), leads(5.5, 1)};
   for (const std::uint32_t phase : {3U, 4U, 5U}) {
     const std::vector<Part> parts = causes(phase, later).divide(operation("put k", 4, 5), {});
@@ -148,7 +148,8 @@ BOOST_AUTO_TEST_CASE(a_read_of_a_key_in_doubt_waits_for_its_coordinator) {
   BOOST_TEST(!run.divide(operation("get other", 5, 5.5), steps).front().logged);
 }
 
-BOOST_AUTO_TEST_CASE(one_slow_disk_delays_two_phase_commit_and_a_majority_delays_the_others) {
+BOOST_AUTO_TEST_CASE(
+    one_slow_disk_delays_two_phase_commit_but_raft_is_delayed_only_by_a_slow_majority) {
   const std::vector<Step> steps{step(5, 1, "request", "transport=tcp")};
   const auto slow = [&](std::uint32_t phase, std::uint32_t nodes) {
     std::vector<Wait> disks;
@@ -195,7 +196,7 @@ BOOST_AUTO_TEST_CASE(a_wait_for_votes_is_explained_even_if_no_line_names_a_phase
              "for node 4's answer, the last one needed");
 }
 
-BOOST_AUTO_TEST_CASE(without_a_fault_the_last_vote_is_what_it_waited_for) {
+BOOST_AUTO_TEST_CASE(without_a_fault_a_write_is_said_to_have_waited_for_the_last_vote) {
   const std::vector<Step> steps{step(5.001, 1, "request", "transport=tcp"),
                                 step(5.003, 1, "begin"),
                                 step(5.004, 1, "vote", "", 2),
@@ -209,7 +210,8 @@ BOOST_AUTO_TEST_CASE(without_a_fault_the_last_vote_is_what_it_waited_for) {
   BOOST_TEST(std::ranges::all_of(parts, &Part::logged));
 }
 
-BOOST_AUTO_TEST_CASE(long_waits_that_servers_log_name_whom_it_waited_for) {
+BOOST_AUTO_TEST_CASE(
+    a_long_wait_that_a_server_logged_names_the_node_that_the_operation_waited_for) {
   const std::vector<Step> steps{step(5, 3, "request", "transport=tcp")};
   const auto cause = [&](std::uint32_t phase, std::string what, Wait wait) {
     wait.when = {at(5), at(5.3)};
@@ -229,7 +231,7 @@ BOOST_AUTO_TEST_CASE(long_waits_that_servers_log_name_whom_it_waited_for) {
              "for the leader, node 2, to confirm that the read is up to date");
 }
 
-BOOST_AUTO_TEST_CASE(the_time_between_two_tries_is_told_with_the_answer_before) {
+BOOST_AUTO_TEST_CASE(the_time_between_two_tries_is_explained_by_the_answer_to_the_first) {
   const std::vector<Step> steps{step(5, 1, "request", "transport=tcp"),
                                 step(5.1, 1, "answer", "transport=tcp result=unavailable"),
                                 step(5.6, 2, "request", "transport=tcp"),
@@ -239,7 +241,7 @@ BOOST_AUTO_TEST_CASE(the_time_between_two_tries_is_told_with_the_answer_before) 
   BOOST_TEST(parts[0].length == 500'000);
 }
 
-BOOST_AUTO_TEST_CASE(an_unknown_one_is_not_said_to_have_taken_any_time) {
+BOOST_AUTO_TEST_CASE(an_operation_with_an_unknown_outcome_is_described_without_a_duration) {
   const std::string text = causes(3, {}).explain(operation("put k", 5, 5, Status::unknown), {});
   BOOST_TEST(has(text, "unknown: it may have been executed or not"), text);
   BOOST_TEST(!has(text, "took"), text);

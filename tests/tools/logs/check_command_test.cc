@@ -34,7 +34,7 @@ const std::string read_nothing =
     R"({"client":2,"op":"get","key":"k","call":2000,"return":3000,"result":"not_found"})"
     "\n";
 
-/// A client's line, `ms` after noon.
+/// Returns a line of a client's log, `ms` milliseconds after noon.
 std::string log(int ms, const std::string& fields) {
   char time[64];
   std::snprintf(time, sizeof time, "2026-11-20T12:00:00.%03d000Z info phase=1 client=", ms);
@@ -53,7 +53,7 @@ BOOST_AUTO_TEST_CASE(a_history_in_several_files_is_one_history) {
   BOOST_TEST(check({files.add("reader", read_a)}).exit_code == 1);
 }
 
-BOOST_AUTO_TEST_CASE(what_is_not_linearizable_is_shown) {
+BOOST_AUTO_TEST_CASE(a_history_that_is_not_linearizable_prints_its_proof) {
   const Files files;
   const std::string path = files.add("bad", write_a + read_nothing);
   const CheckReport told = check({path});
@@ -98,7 +98,7 @@ BOOST_AUTO_TEST_CASE(a_proof_from_logs_names_the_line_of_the_answer_in_any_order
   BOOST_TEST(output.find("20000.000 ..    30000.000 us") != std::string::npos, output);
 }
 
-BOOST_AUTO_TEST_CASE(what_cannot_be_read_is_said_with_file_and_line) {
+BOOST_AUTO_TEST_CASE(an_unreadable_file_or_line_is_reported_with_its_name_and_line_number) {
   const Files files;
   const std::string path = files.add("odd", write_a + "what?\n");
   const CheckReport odd = check({path});
@@ -124,7 +124,7 @@ BOOST_AUTO_TEST_CASE(a_pipe_is_read_once_and_judged_whole) {
   BOOST_TEST(told.output.starts_with("not linearizable: of 2 operations"), told.output);
 }
 
-BOOST_AUTO_TEST_CASE(clients_logs_are_judged_as_a_history_is) {
+BOOST_AUTO_TEST_CASE(the_logs_of_clients_are_judged_like_a_history) {
   const Files files;
   const std::string written = log(0, "writer event=request op=w.1 verb=put key=k value=\"a b\"") +
                               log(10, "writer event=answer op=w.1 result=ok us=9000");
@@ -144,7 +144,8 @@ BOOST_AUTO_TEST_CASE(clients_logs_are_judged_as_a_history_is) {
   BOOST_TEST(check({files.add("open", open + asked + read)}).exit_code == 0);
 }
 
-BOOST_AUTO_TEST_CASE(a_log_that_does_not_tell_enough_is_not_judged) {
+BOOST_AUTO_TEST_CASE(
+    a_log_with_too_little_information_gets_no_verdict_and_one_line_with_the_reason) {
   const Files files;
   const std::string asked = log(0, "c event=request op=w.1 verb=put key=k value_bytes=300");
   const std::string end = log(10, "c event=answer op=w.1 result=ok us=9000");
@@ -169,7 +170,7 @@ BOOST_AUTO_TEST_CASE(a_log_that_does_not_tell_enough_is_not_judged) {
   BOOST_TEST(mixed.error.find("different clocks") != std::string::npos, mixed.error);
 }
 
-BOOST_AUTO_TEST_CASE(a_search_that_may_not_go_on_cannot_tell) {
+BOOST_AUTO_TEST_CASE(a_search_that_reaches_its_step_limit_says_cannot_tell) {
   const Files files;
   const CheckReport told = check({files.add("good", write_a + read_a)}, {.steps_max = 1});
   BOOST_TEST(told.exit_code == 2);
@@ -217,7 +218,7 @@ BOOST_AUTO_TEST_CASE(a_log_gives_the_same_verdict_however_it_was_saved) {
   }
 }
 
-BOOST_AUTO_TEST_CASE(what_stands_before_a_time_is_ignored) {
+BOOST_AUTO_TEST_CASE(a_prefix_before_the_timestamp_of_a_line_is_ignored) {
   const Files files;
   std::string text;
   for (const std::string& line : {log(0, "c event=request op=c.1 verb=put key=k value=a"),
@@ -227,7 +228,7 @@ BOOST_AUTO_TEST_CASE(what_stands_before_a_time_is_ignored) {
   BOOST_TEST(check({files.add("compose", text)}).output == "linearizable: 1 operations on 1 key\n");
 }
 
-BOOST_AUTO_TEST_CASE(a_line_that_was_cut_does_not_spoil_the_next_one) {
+BOOST_AUTO_TEST_CASE(the_line_after_a_truncated_line_is_still_read) {
   const Files files;
   const std::string put = log(0, "c event=request op=c.1 verb=put key=k value=a");
   const std::string cut = log(1, "c event=answer op=c.1 result=ok us=900").substr(0, 80);
@@ -236,7 +237,7 @@ BOOST_AUTO_TEST_CASE(a_line_that_was_cut_does_not_spoil_the_next_one) {
   const CheckReport told = check({files.add("log", put + cut + read)});
   BOOST_TEST(told.output == "linearizable: 2 operations on 1 key\n");
   BOOST_TEST(told.error.ends_with(": line 2 begins with one that is cut\n"), told.error);
-  // A value may be a line of a log.
+  // A quoted value may contain a whole log line, which does not count as a second line.
   std::string line = log(4, "e event=request op=e.1 verb=delete key=k");
   line.pop_back();
   const std::string quoted =
@@ -259,7 +260,7 @@ BOOST_AUTO_TEST_CASE(rotated_parts_of_a_log_are_one_log_in_any_order) {
   BOOST_TEST(check({newer}).exit_code == 2);
 }
 
-BOOST_AUTO_TEST_CASE(a_log_whose_middle_is_gone_accuses_nobody) {
+BOOST_AUTO_TEST_CASE(a_log_whose_middle_part_is_missing_gets_no_verdict) {
   const Files files;
   const std::string run = "c event=request op=c-120000-x9qap";
   const std::string answer = "c event=answer op=c-120000-x9qap";
@@ -277,7 +278,7 @@ BOOST_AUTO_TEST_CASE(a_log_whose_middle_is_gone_accuses_nobody) {
       told.error);
 }
 
-BOOST_AUTO_TEST_CASE(lines_that_are_lost_may_hide_a_fault) {
+BOOST_AUTO_TEST_CASE(lost_lines_prevent_a_verdict_unless_they_were_at_the_end) {
   const Files files;
   const std::string second = log(4, "c event=request op=c-120000-x9qap.2 verb=get key=k") +
                              log(5, "c event=answer op=c-120000-x9qap.2 result=not_found us=9");
@@ -298,7 +299,8 @@ BOOST_AUTO_TEST_CASE(lines_that_are_lost_may_hide_a_fault) {
   }
 }
 
-BOOST_AUTO_TEST_CASE(a_value_from_before_the_log_is_no_fault_but_one_from_nowhere_is) {
+BOOST_AUTO_TEST_CASE(
+    a_value_from_before_the_log_is_no_violation_but_an_unwritten_value_after_a_put_is) {
   const Files files;
   const std::string read = log(0, "c event=request op=c.1 verb=get key=k") +
                            log(1, "c event=answer op=c.1 result=ok us=900 value=old");
@@ -314,7 +316,7 @@ BOOST_AUTO_TEST_CASE(a_value_from_before_the_log_is_no_fault_but_one_from_nowher
   BOOST_TEST(check({files.add("log", read + put + again)}).exit_code == 1);
 }
 
-BOOST_AUTO_TEST_CASE(a_cut_value_accuses_nobody) {
+BOOST_AUTO_TEST_CASE(a_truncated_value_is_never_reported_as_a_violation) {
   const Files files;
   const std::string writer =
       files.add("writer",
@@ -326,7 +328,7 @@ BOOST_AUTO_TEST_CASE(a_cut_value_accuses_nobody) {
   const CheckReport told = check({writer, reader});
   BOOST_TEST(told.exit_code == 2);
   BOOST_TEST(told.error == "quintet check: " + writer + ": line 1 is cut\n");
-  // Wherever it is cut, it may have been the write.
+  // Wherever the last line is truncated, it may have been the write that explains the read.
   const std::string first = log(0, "w event=request op=w.1 verb=delete key=city");
   const std::string second = log(1, "w event=request op=w.2 verb=put key=city value=Paris");
   const std::string read = log(3, "r event=request op=r.1 verb=delete key=city") +
@@ -339,7 +341,7 @@ BOOST_AUTO_TEST_CASE(a_cut_value_accuses_nobody) {
   }
 }
 
-BOOST_AUTO_TEST_CASE(an_answer_alone_that_ends_its_file_waits_for_its_request) {
+BOOST_AUTO_TEST_CASE(an_answer_at_the_end_of_one_file_is_matched_with_its_request_in_a_later_file) {
   const Files files;
   const std::string answer = log(1, "c event=answer op=c.1 result=ok us=900 value=a");
   const std::string end = files.add("end", answer.substr(0, answer.size() - 1));
@@ -348,17 +350,17 @@ BOOST_AUTO_TEST_CASE(an_answer_alone_that_ends_its_file_waits_for_its_request) {
   BOOST_TEST(check({end, request}).output.starts_with("cannot tell: \"k\" had a value before"));
 }
 
-BOOST_AUTO_TEST_CASE(a_cut_last_line_of_a_history_is_left_out_with_a_word) {
+BOOST_AUTO_TEST_CASE(a_truncated_last_line_of_a_history_is_left_out_with_a_note) {
   const Files files;
   const std::string path = files.add("cut", write_a + read_a + write_a.substr(0, 30));
   const CheckReport told = check({path});
   BOOST_TEST(told.exit_code == 0);
   BOOST_TEST(told.error == "quintet check: " + path + ": line 3 is cut, and was left out\n");
-  // The old value may have been the write that this reads.
+  // The truncated line may have been the write of the value that was read.
   BOOST_TEST(check({files.add("cut", read_a + write_a.substr(0, 30))}).exit_code == 2);
 }
 
-BOOST_AUTO_TEST_CASE(under_a_clock_that_was_set_back_nobody_can_tell) {
+BOOST_AUTO_TEST_CASE(a_log_whose_clock_was_set_back_gets_no_verdict) {
   const Files files;
   const auto operation = [](int number, int ms, const std::string& asks, const std::string& told) {
     const std::string op = " op=c." + std::to_string(number);
@@ -371,7 +373,7 @@ BOOST_AUTO_TEST_CASE(under_a_clock_that_was_set_back_nobody_can_tell) {
   BOOST_TEST(told.error.find("line 3: the clock was set back") != std::string::npos, told.error);
 }
 
-BOOST_AUTO_TEST_CASE(a_history_without_outcomes_is_no_proof) {
+BOOST_AUTO_TEST_CASE(a_history_in_which_no_operation_has_an_outcome_gets_no_verdict) {
   const Files files;
   const CheckReport told = check({files.add("h", R"({"op":"put","key":"k","value":"a","call":1})"
                                                  "\n"
@@ -380,7 +382,7 @@ BOOST_AUTO_TEST_CASE(a_history_without_outcomes_is_no_proof) {
   BOOST_TEST(told.output.starts_with("cannot tell: no operation has an outcome"), told.output);
 }
 
-BOOST_AUTO_TEST_CASE(a_fault_counts_on_whichever_key_nothing_is_in_doubt) {
+BOOST_AUTO_TEST_CASE(a_violation_on_one_key_is_reported_even_if_another_key_is_in_doubt) {
   const Files files;
   const std::string long_value =
       log(0, "c event=request op=c.1 verb=put key=long value_bytes=300") +

@@ -1,4 +1,4 @@
-// The comparison with traffic that is completely known: every column must be exact.
+// Tests the comparison with completely known traffic, so every column must be exact.
 #include <fmt/format.h>
 #include <unistd.h>
 
@@ -17,7 +17,7 @@ namespace {
 
 namespace fs = std::filesystem;
 
-/// A folder of logs that are written line by line. It is removed at the end.
+/// A temporary folder of logs that a test writes line by line. The destructor removes it.
 class Logs {
  public:
   Logs() : root_{fs::temp_directory_path() / ("compare-" + std::to_string(getpid()))} {
@@ -29,7 +29,7 @@ class Logs {
     fs::create_directories((root_ / file).parent_path());
     std::ofstream{root_ / file, std::ios::app} << text;
   }
-  /// At `ms` after noon.
+  /// Appends a log line with a time of `ms` milliseconds after noon.
   void log(const std::string& file, int ms, const std::string& fields) {
     char time[64];
     std::snprintf(time, sizeof time, "2026-11-20T12:00:%02d.%03d000Z info ", ms / 1000, ms % 1000);
@@ -59,7 +59,7 @@ std::string operation(const std::string& op, int call_ms, int return_ms, const s
          R"(,"result":")" + result + "\"}\n";
 }
 
-/// So the clock of a history starts at noon of that day.
+/// This field makes the clock of a history start at noon of the day that the logs use.
 constexpr std::string_view noon = R"("wall_ns":1795176000000000000})";
 std::string anchored(std::string line) {
   return line.replace(line.size() - 2, 1, "," + std::string{noon});
@@ -103,7 +103,8 @@ BOOST_AUTO_TEST_CASE(a_history_gives_counts_latencies_and_gaps_exactly) {
   BOOST_TEST(!row.messages_per_write.has_value());
 }
 
-BOOST_AUTO_TEST_CASE(a_client_log_gives_the_same_as_a_history_and_its_open_requests_are_unknown) {
+BOOST_AUTO_TEST_CASE(
+    a_client_log_gives_exact_statistics_and_its_unanswered_requests_count_as_unknown) {
   Logs logs;
   const std::string file = "phase1_sockets/tcp_client.log";
   logs.log(file, 0, "phase=1 client=c event=start name=c run=1");
@@ -140,7 +141,7 @@ BOOST_AUTO_TEST_CASE(totals_are_added_over_replicas_and_over_their_boots) {
   };
   totals(1, 1000, 10, 1000, 3);
   totals(1, 2000, 20, 2000, 5);
-  totals(1, 3000, 4, 100, 1);  // another process
+  totals(1, 3000, 4, 100, 1);  // lower counts mean that the process restarted
   totals(2, 1000, 6, 300, 2);
   logs.log("phase4_paxos/logs/server-2.log", 1500,
            "phase=4 node=2 role=proposer event=prepare ballot=1.2");
@@ -154,7 +155,7 @@ BOOST_AUTO_TEST_CASE(totals_are_added_over_replicas_and_over_their_boots) {
   BOOST_TEST(*row.elections == 2U);
 }
 
-BOOST_AUTO_TEST_CASE(without_clients_the_servers_tell_what_they_saw) {
+BOOST_AUTO_TEST_CASE(without_client_logs_the_operations_come_from_the_servers_logs) {
   Logs logs;
   const std::string file = "run/server-1.log";
   for (int i = 0; i < 10; ++i) {
@@ -181,7 +182,7 @@ BOOST_AUTO_TEST_CASE(without_clients_the_servers_tell_what_they_saw) {
   BOOST_TEST(logs.rows().at(0).operations == 11U);
 }
 
-BOOST_AUTO_TEST_CASE(what_is_not_linearizable_is_said_with_the_piece_that_proves_it) {
+BOOST_AUTO_TEST_CASE(a_run_that_is_not_linearizable_is_shown_with_the_operations_that_prove_it) {
   Logs logs;
   logs.write("phase2_rpc/h.jsonl",
              anchored(operation("put", 0, 1, "ok", "a")) + operation("get", 2, 3, "not_found"));
@@ -192,7 +193,7 @@ BOOST_AUTO_TEST_CASE(what_is_not_linearizable_is_said_with_the_piece_that_proves
   BOOST_TEST(text.find("-> not_found") != std::string::npos, text);
 }
 
-BOOST_AUTO_TEST_CASE(values_that_a_log_does_not_hold_cannot_be_judged) {
+BOOST_AUTO_TEST_CASE(a_log_that_has_only_the_length_of_a_value_cannot_be_judged) {
   Logs logs;
   const std::string file = "phase1_sockets/tcp_client.log";
   logs.log(file, 0, "phase=1 client=c event=request op=c.1 verb=put key=k value_bytes=300");
@@ -200,8 +201,7 @@ BOOST_AUTO_TEST_CASE(values_that_a_log_does_not_hold_cannot_be_judged) {
   BOOST_TEST((logs.rows().at(0).linearizable.verdict == Verdict::cannot_tell));
 }
 
-BOOST_AUTO_TEST_CASE(
-    what_is_too_much_to_be_held_is_judged_by_some_keys_with_all_of_their_operations) {
+BOOST_AUTO_TEST_CASE(if_there_are_too_many_operations_only_some_keys_are_judged) {
   Logs logs;
   std::string history = anchored(operation("put", 0, 1, "ok", "a"));
   for (int i = 1; i < 100; ++i) {
@@ -214,7 +214,7 @@ BOOST_AUTO_TEST_CASE(
     const Result<> read = group.read(logs.root() + "/phase4_paxos/h.jsonl");
     BOOST_TEST(read.has_value(), read.error().message);
     group.finish();
-    BOOST_TEST(group.operations().asked() == 100U);  // the counts are of all
+    BOOST_TEST(group.operations().asked() == 100U);  // the statistics still count all operations
     return group.judgement();
   };
   BOOST_TEST(judged(100).one_key_in == 1U);
@@ -225,7 +225,7 @@ BOOST_AUTO_TEST_CASE(
              std::string::npos);
 }
 
-BOOST_AUTO_TEST_CASE(an_operation_reads_alike_in_our_own_form_and_in_any_other) {
+BOOST_AUTO_TEST_CASE(a_history_line_gives_the_same_operation_with_and_without_blanks_in_its_json) {
   Logs logs;
   std::string own = operation("put", 1000, 1400, "ok", "a");
   own.replace(own.size() - 2, 1, R"(,"id":"c.1",)" + std::string{noon});
@@ -245,7 +245,7 @@ BOOST_AUTO_TEST_CASE(an_operation_reads_alike_in_our_own_form_and_in_any_other) 
   }
 }
 
-BOOST_AUTO_TEST_CASE(each_phase_is_a_row_in_order_and_two_sources_at_once_are_one_span) {
+BOOST_AUTO_TEST_CASE(phases_are_rows_in_order_and_overlapping_histories_count_their_time_once) {
   Logs logs;
   logs.write("phase3_2pc/a.jsonl", anchored(operation("put", 0, 1000, "ok", "a")));
   logs.write("phase3_2pc/b.jsonl", anchored(operation("get", 500, 2000, "ok", "a")));
@@ -259,24 +259,24 @@ BOOST_AUTO_TEST_CASE(each_phase_is_a_row_in_order_and_two_sources_at_once_are_on
   is_exactly(rows[1].per_second, 1.0);
 }
 
-BOOST_AUTO_TEST_CASE(trouble_is_the_time_in_which_somebody_asked_and_something_was_down) {
+BOOST_AUTO_TEST_CASE(troubled_time_counts_only_while_clients_send_requests_and_a_fault_is_active) {
   Logs logs;
   logs.write("phase5_raft/h.jsonl", anchored(operation("put", 1000, 9000, "ok", "a")));
   const auto cluster = [&](int ms, const std::string& fields) {
     logs.log("phase5_raft/logs/cluster.log", ms, "phase=5 process=cluster event=" + fields);
   };
   cluster(0, "cluster_started replicas=3");
-  cluster(500, "replica_ended on=1 how=SIGKILL");  // half of it before any client asked
+  cluster(500, "replica_ended on=1 how=SIGKILL");  // 500 ms before the first request
   cluster(2000, "fault_begins fault=partition on=0 what=halves");
   cluster(3000, "replica_ready on=1");
   cluster(4000, "fault_ends fault=partition on=0 what=halves");
-  cluster(8500, "replica_ended on=2 how=SIGKILL");  // and it never came back
+  cluster(8500, "replica_ended on=2 how=SIGKILL");  // node 2 never comes back
   const Row row = logs.rows().at(0);
   is_exactly(row.troubled_s, 3 + 0.5);
   BOOST_TEST(row.went_down);
 }
 
-BOOST_AUTO_TEST_CASE(the_table_says_what_the_rows_say) {
+BOOST_AUTO_TEST_CASE(the_table_prints_the_rounded_numbers_of_a_row) {
   Row row{.name = "phase3_2pc", .operations = 1234};
   row.writes = {.answered = 9, .per_second = 456.7, .p50_us = 1500, .p99_us = 123'456};
   row.messages_per_write = 16.04;
@@ -291,7 +291,7 @@ BOOST_AUTO_TEST_CASE(the_table_says_what_the_rows_say) {
   BOOST_TEST(line == "phase3_2pc 1234 457 1.50 0 - 16.0 2.35 - yes");
 }
 
-BOOST_AUTO_TEST_CASE(nothing_to_compare_is_said) {
+BOOST_AUTO_TEST_CASE(a_missing_folder_or_one_without_operations_is_an_error) {
   const auto nowhere = tools::read_groups({"/nowhere/at/all"});
   BOOST_TEST(nowhere.has_error());
   BOOST_TEST(nowhere.error().message.find("/nowhere/at/all") != std::string::npos);
@@ -318,7 +318,7 @@ BOOST_AUTO_TEST_CASE(a_rotated_log_and_a_copy_of_it_are_one_log) {
   BOOST_TEST(text.find(": 2 lines appear twice, as in copies") != std::string::npos, text);
 }
 
-BOOST_AUTO_TEST_CASE(a_part_that_is_compressed_is_missed_with_a_word) {
+BOOST_AUTO_TEST_CASE(a_compressed_part_of_a_log_is_not_read_and_gets_a_note) {
   Logs logs;
   logs.log("run/client.log", 20, "phase=1 client=c event=request op=c.2 verb=delete key=k");
   logs.log("run/client.log", 30, "phase=1 client=c event=answer op=c.2 result=ok us=9900");
@@ -327,10 +327,12 @@ BOOST_AUTO_TEST_CASE(a_part_that_is_compressed_is_missed_with_a_word) {
   BOOST_TEST((row.linearizable.verdict == Verdict::cannot_tell));
   BOOST_TEST(row.notes.at(0).find("client.log.1.gz is compressed") != std::string::npos);
   fs::remove(logs.root() + "/run/client.log");
-  BOOST_TEST(logs.rows().at(0).notes.at(0) == row.notes.at(0));  // though nothing else is there
+  // The note stays without other files.
+  BOOST_TEST(logs.rows().at(0).notes.at(0) == row.notes.at(0));
 }
 
-BOOST_AUTO_TEST_CASE(beside_a_history_only_a_missed_history_may_hide_a_fault) {
+BOOST_AUTO_TEST_CASE(
+    beside_a_history_an_unreadable_history_prevents_a_verdict_but_a_server_log_does_not) {
   for (const auto& [missed, verdict] : {std::pair{"b.jsonl.gz", Verdict::cannot_tell},
                                         std::pair{"B.JSONL.GZ", Verdict::cannot_tell},
                                         std::pair{"a.jsonl.d/server.log.gz", Verdict::yes}}) {
@@ -341,7 +343,7 @@ BOOST_AUTO_TEST_CASE(beside_a_history_only_a_missed_history_may_hide_a_fault) {
   }
 }
 
-BOOST_AUTO_TEST_CASE(what_cannot_be_read_is_named_and_the_rest_is_compared) {
+BOOST_AUTO_TEST_CASE(unreadable_files_are_named_and_the_other_files_are_still_compared) {
   Logs logs;
   logs.write("phase1_sockets/a.jsonl", operation("put", 1000, 1010, "ok", "a"));
   fs::create_symlink("/proc/self/mem", logs.root() + "/phase1_sockets/b.jsonl");  // an I/O error
@@ -369,7 +371,7 @@ BOOST_AUTO_TEST_CASE(what_cannot_be_read_is_named_and_the_rest_is_compared) {
   BOOST_TEST((rows[1].linearizable.verdict == Verdict::yes));
 }
 
-BOOST_AUTO_TEST_CASE(nobody_waits_while_nobody_asks) {
+BOOST_AUTO_TEST_CASE(a_pause_between_requests_does_not_count_as_a_stall) {
   Logs logs;
   const auto operation_at = [&logs](int second, int number) {
     const std::string op = " op=c." + std::to_string(number);
@@ -387,7 +389,8 @@ BOOST_AUTO_TEST_CASE(nobody_waits_while_nobody_asks) {
   is_exactly(*row.without_reads_s, 0);
 }
 
-BOOST_AUTO_TEST_CASE(refusals_in_quick_succession_are_an_outage_and_typed_ones_are_not) {
+BOOST_AUTO_TEST_CASE(
+    refusals_in_quick_succession_are_an_outage_but_refusals_a_second_apart_are_not) {
   for (const int pause_ms : {100, 1000}) {
     Logs logs;
     std::string history = anchored(operation("put", 0, 1, "ok", "a"));
@@ -412,7 +415,7 @@ BOOST_AUTO_TEST_CASE(aborts_that_a_retry_hides_are_counted) {
   BOOST_TEST(row.aborted == 1U);
 }
 
-BOOST_AUTO_TEST_CASE(a_clock_that_is_set_makes_no_outage) {
+BOOST_AUTO_TEST_CASE(a_jump_of_the_clock_does_not_count_as_an_outage) {
   for (const std::string_view first :
        {"1970-01-01T00:00:01.000000Z", "2030-01-01T00:00:01.000000Z"}) {
     Logs logs;
@@ -426,7 +429,7 @@ BOOST_AUTO_TEST_CASE(a_clock_that_is_set_makes_no_outage) {
   }
 }
 
-BOOST_AUTO_TEST_CASE(the_lines_of_a_history_may_be_sorted) {
+BOOST_AUTO_TEST_CASE(the_line_with_the_wall_clock_time_need_not_be_the_first_of_a_history) {
   Logs logs;
   logs.write("run/h.jsonl",
              operation("get", 2, 3, "ok", "a") + anchored(operation("put", 0, 1, "ok", "a")));
@@ -435,7 +438,7 @@ BOOST_AUTO_TEST_CASE(the_lines_of_a_history_may_be_sorted) {
   BOOST_TEST(row.longest_stall_s < 0.003);
 }
 
-BOOST_AUTO_TEST_CASE(a_run_of_days_has_the_outages_that_it_had) {
+BOOST_AUTO_TEST_CASE(an_outage_in_a_run_of_three_days_is_measured_to_a_quarter_of_a_second) {
   OperationStats stats;
   constexpr Micros second = 1'000'000;
   constexpr Micros day = 86'400 * second;
@@ -450,7 +453,7 @@ BOOST_AUTO_TEST_CASE(a_run_of_days_has_the_outages_that_it_had) {
   BOOST_TEST(std::abs(*stats.without_writes() - 7 * second) <= second / 4);
 }
 
-BOOST_AUTO_TEST_CASE(lines_that_are_no_log_lines_are_counted) {
+BOOST_AUTO_TEST_CASE(lines_that_cannot_be_parsed_are_counted) {
   Logs logs;
   logs.write("phase1_sockets/h.jsonl", anchored(operation("put", 0, 1, "ok", "a")) + "{broken\n");
   logs.write("phase1_sockets/server-1.log", "no log line\n");

@@ -1,4 +1,5 @@
-// The table of events against the servers: their sources, and what they log in the simulator.
+// Checks the table of events against the servers' sources, and against what they log in the
+// simulator.
 #include "tools/logs/model/event_table.h"
 
 #include <stdlib.h>
@@ -32,7 +33,8 @@ BOOST_AUTO_TEST_SUITE(tools_event_table)
 
 namespace {
 
-/// The names in the argument that follows each `marker`: "a", or x ? "a" : "b".
+/// Collects the string literals in the argument that follows each `marker`. The argument may be
+/// "a", or x ? "a" : "b".
 void add_names_after(std::string_view marker, const std::string& source,
                      std::set<std::string>& names) {
   for (std::size_t at = source.find(marker); at != std::string::npos;
@@ -77,7 +79,7 @@ std::unique_ptr<sim::Protocol> talkative(std::uint32_t phase) {
                     : raft::make_simulated_raft(Level::debug, false);
 }
 
-/// A run with faults whose lines lie in a temporary folder.
+/// A simulated run with faults, which writes its logs into a temporary folder.
 class LoggedRun final : public sim::NoteSink {
  public:
   explicit LoggedRun(std::uint32_t phase, bool has_messages = false, std::uint64_t seed = 1)
@@ -140,8 +142,8 @@ class LoggedRun final : public sim::NoteSink {
   }
 
   std::set<std::string> undeclared;
-  std::set<std::string> names;               // of its messages
-  std::map<std::string, std::string> verbs;  // of the successful operations, by their IDs
+  std::set<std::string> names;               // the names of the run's messages
+  std::map<std::string, std::string> verbs;  // the verb of each successful operation, by its ID
 
  private:
   std::uint32_t phase_;
@@ -163,7 +165,8 @@ bool has_arrow(const std::vector<Step>& steps, std::uint32_t from, std::uint32_t
   });
 }
 
-/// Checks a write that was asked for and proposed once. Returns whether it was forwarded.
+/// Checks the trace of a write that was requested and proposed once. Returns whether it was
+/// forwarded.
 bool check_plain_write(const std::vector<Step>& steps) {
   const auto first = [&steps](Duty duty) {
     return std::ranges::find_if(steps,
@@ -180,7 +183,8 @@ bool check_plain_write(const std::vector<Step>& steps) {
   return asked != leads;
 }
 
-/// A write that succeeded shows a decision before its answer, and only nodes that exist.
+/// Checks that a scene names only existing nodes, and that a successful write shows its decision
+/// before its answer.
 void check_scene(const Scene& scene) {
   const std::string text = terminal_text(scene);
   const std::vector<SceneRow> rows = rows_of(scene);

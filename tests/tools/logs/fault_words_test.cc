@@ -9,7 +9,8 @@
 namespace kv::logs {
 namespace {
 
-/// A cluster that is ready. Each call logs a line, and returns its facts, each with "; ".
+/// A cluster that is ready. Each call logs a line, and returns the resulting sentences, each
+/// followed by "; ".
 class ToldCluster {
  public:
   ToldCluster(int phase, int size, std::string_view choices = "") : phase_(phase) {
@@ -30,7 +31,7 @@ class ToldCluster {
 
   FaultWords words;
   Micros now = 0;
-  std::string postscript;  // of the last fact
+  std::string postscript;  // the postscript of the last sentence
 
  private:
   std::string log(const std::string& fields) {
@@ -54,7 +55,7 @@ constexpr const char* one_from_two_and_three = "fault=partition links=1>2,1>3,2>
 
 BOOST_AUTO_TEST_SUITE(tools_fault_words)
 
-BOOST_AUTO_TEST_CASE(links_are_named_by_their_shape) {
+BOOST_AUTO_TEST_CASE(a_set_of_links_is_described_by_its_simplest_shape) {
   const auto cut = [](std::string_view field) { return links_fact(links_in_field(field), "cut"); };
   BOOST_TEST(cut("1>2") == "the link from node 1 to node 2 is cut");
   BOOST_TEST(cut("1>2,2>1") == "the link between node 1 and node 2 is cut");
@@ -101,7 +102,7 @@ BOOST_AUTO_TEST_CASE(replicas_do_not_repeat_why_two_phase_commit_stops) {
   BOOST_TEST(told.server(3, "advice why=enough about=quorum over=yes") == "");
 }
 
-BOOST_AUTO_TEST_CASE(standard_error_is_told_unless_the_log_has_the_same_advice) {
+BOOST_AUTO_TEST_CASE(a_line_on_standard_error_is_shown_unless_the_log_has_the_same_advice) {
   ToldCluster told{5, 3};
   BOOST_TEST(told.server(1, R"(advice why="check --peers" about=replica)") == "");
   BOOST_TEST(told.words.tell_warning(1, "phase5_server: check --peers") == "");
@@ -125,12 +126,12 @@ BOOST_AUTO_TEST_CASE(random_failures_are_summed_up_after_the_first_few) {
   BOOST_TEST(told.server(1, "totals") == "meanwhile, at random: 2 acceptor failures; ");
 }
 
-BOOST_AUTO_TEST_CASE(the_role_of_phase_5_is_called_a_role) {
+BOOST_AUTO_TEST_CASE(a_failure_of_the_role_named_raft_is_worded_as_its_raft_role) {
   ToldCluster told{5, 3};
   BOOST_TEST(told.server(2, "role_died role=raft") == "node 2: its raft role failed; ");
 }
 
-BOOST_AUTO_TEST_CASE(a_majority_writes_until_crashes_pauses_and_cuts_add_up) {
+BOOST_AUTO_TEST_CASE(writes_are_reported_to_stop_only_when_faults_together_leave_no_majority) {
   ToldCluster told{5, 3};
   BOOST_TEST(told.cluster(fmt::format("fault_begins {}", one_from_two_and_three)) ==
              "the links between node 1 and nodes 2, 3 are cut; ");
@@ -143,7 +144,7 @@ BOOST_AUTO_TEST_CASE(a_majority_writes_until_crashes_pauses_and_cuts_add_up) {
              "node 2 is resumed; writes can continue; ");
 }
 
-BOOST_AUTO_TEST_CASE(acceptors_with_disks_come_back_and_too_many_without_do_not) {
+BOOST_AUTO_TEST_CASE(losing_most_acceptors_is_reported_as_final_only_if_they_are_diskless) {
   ToldCluster durable{4, 3, "acceptor durable"};
   durable.server(1, "role_died role=acceptor");
   BOOST_TEST(durable.server(2, "role_died role=acceptor") ==
@@ -173,7 +174,8 @@ BOOST_AUTO_TEST_CASE(a_cluster_survives_lost_disks_while_they_are_replaced_in_ti
                  .ends_with("; the cluster cannot recover: 2 of 3 disks are lost; "));
 }
 
-BOOST_AUTO_TEST_CASE(phase_1_loses_its_data_and_an_orderly_stop_is_no_fault) {
+BOOST_AUTO_TEST_CASE(
+    a_killed_phase_1_server_is_reported_to_lose_its_data_but_an_orderly_stop_is_not) {
   ToldCluster told{1, 1};
   BOOST_TEST(told.kill(1) ==
              "node 1 is down; node 1 has lost all data, which was only in its memory; ");
@@ -181,7 +183,7 @@ BOOST_AUTO_TEST_CASE(phase_1_loses_its_data_and_an_orderly_stop_is_no_fault) {
   BOOST_TEST(told.cluster("replica_ended on=1 asked=yes for=stop") == "");
 }
 
-BOOST_AUTO_TEST_CASE(during_a_cut_nobody_is_told_to_start_a_replica) {
+BOOST_AUTO_TEST_CASE(while_links_are_cut_the_advice_to_start_a_replica_is_replaced) {
   ToldCluster told{5, 3};
   const std::string advice = R"(advice why="start 1 of them" about=quorum missing=2,3)";
   BOOST_TEST(told.server(1, advice) == "node 1: start 1 of them; ");

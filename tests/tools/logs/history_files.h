@@ -1,4 +1,4 @@
-// Files that are removed at the end of the test.
+// A temporary folder for history files, which is removed at the end of the test.
 #pragma once
 
 #include <cstdlib>

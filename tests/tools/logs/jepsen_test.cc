@@ -33,14 +33,14 @@ void expect_refusal(const Lines& lines, const std::string& why) {
   BOOST_TEST(report.error.find(why) != std::string::npos, report.error);
 }
 
-/// A write of 3, then these events.
+/// Returns the events of a write of 3, followed by `more`.
 Lines after_a_write(const Lines& more) {
   Lines lines{"0\t:invoke\t:write\t3", "0\t:ok\t:write\t3"};
   lines.insert(lines.end(), more.begin(), more.end());
   return lines;
 }
 
-/// One after the other, on the key "k".
+/// Returns Porcupine's lines for these operations, which run one after the other on the key "k".
 Lines porcupine(const std::vector<std::pair<std::string, std::string>>& operations) {
   Lines lines;
   for (const auto& [function, value] : operations) {
@@ -60,7 +60,8 @@ Lines porcupine(const std::vector<std::pair<std::string, std::string>>& operatio
 
 }  // namespace
 
-BOOST_AUTO_TEST_CASE(the_columns_are_read_alone_and_in_old_and_new_logs) {
+BOOST_AUTO_TEST_CASE(
+    jepsens_column_format_is_read_bare_and_with_the_prefixes_of_old_and_new_loggers) {
   for (const char* const logger :
        {"", "INFO  jepsen.util - ", "INFO [2026-01-02 03:04:05,678] jepsen worker 1 - jepsen.util ",
         "2026-01-02 03:04:05,678{GMT}\tINFO\t[jepsen worker 1] jepsen.print: "}) {
@@ -73,14 +74,14 @@ BOOST_AUTO_TEST_CASE(the_columns_are_read_alone_and_in_old_and_new_logs) {
   }
 }
 
-BOOST_AUTO_TEST_CASE(other_lines_of_a_log_are_no_events_even_if_they_quote_one) {
+BOOST_AUTO_TEST_CASE(other_lines_of_a_jepsen_log_are_ignored_even_if_they_quote_an_event) {
   BOOST_TEST(exit_for({"Picked up JAVA_TOOL_OPTIONS", "INFO  jepsen.core - Running test:",
                        "{:concurrency 10,", "INFO  jepsen.util - 0 :invoke :write 3",
                        "INFO  jepsen.util - 0 :ok :write 3", "INFO  jepsen.util - Waiting for n1",
                        " {:process 1, :type :ok, :f :read, :value 9}"}) == 0);
 }
 
-BOOST_AUTO_TEST_CASE(a_failed_cas_says_what_its_error_says) {
+BOOST_AUTO_TEST_CASE(the_error_of_a_failed_cas_decides_what_it_proves_about_the_value) {
   const auto with_cas = [](const std::string& from, const std::string& error) {
     return exit_for(after_a_write(
         {"1 :invoke :cas [" + from + " 5]", "1 :fail :cas [" + from + " 5] " + error}));
@@ -123,7 +124,7 @@ BOOST_AUTO_TEST_CASE(maps_may_have_keys_tags_comments_many_lines_and_a_list_arou
   BOOST_TEST(with_read_of("7") == 1);
 }
 
-BOOST_AUTO_TEST_CASE(times_count_before_the_order_of_lines) {
+BOOST_AUTO_TEST_CASE(the_time_fields_order_the_events_even_if_the_lines_are_in_another_order) {
   BOOST_TEST(exit_for({"{:time 5 :type :invoke :process 0 :f :write :value 1}",
                        "{:time 6 :type :ok :process 0 :f :write :value 1}",
                        "{:time 1 :type :invoke :process 1 :f :read}",
@@ -156,14 +157,14 @@ BOOST_AUTO_TEST_CASE(each_file_is_a_history_of_its_own) {
   BOOST_TEST(check_files({files.add("one", text), files.add("two", text)}, {}).exit_code == 0);
 }
 
-BOOST_AUTO_TEST_CASE(a_cut_file_accuses_nobody) {
+BOOST_AUTO_TEST_CASE(a_truncated_file_gets_no_verdict) {
   const HistoryFiles files;
   const std::string text =
       "0 :invoke :write 12\n0 :ok :write 12\n0 :invoke :read nil\n0 :ok :read 1";
   BOOST_TEST(check_files({files.add("cut", text)}, {}).exit_code == 2);
 }
 
-BOOST_AUTO_TEST_CASE(what_could_only_be_guessed_is_refused_with_its_line) {
+BOOST_AUTO_TEST_CASE(ambiguous_input_is_refused_with_its_line_number) {
   expect_refusal(after_a_write({"1 :invoke :txn [[:r 1 nil]]"}), "line 3: f must be :read");
   expect_refusal(after_a_write({"1 :ok :read 3"}), "line 3: process 1 has invoked nothing");
   expect_refusal(after_a_write({"1 :invoke :write [1 2]"}), "line 3: some values are [key value]");
@@ -184,7 +185,7 @@ BOOST_AUTO_TEST_CASE(what_could_only_be_guessed_is_refused_with_its_line) {
   expect_refusal({"[", R"({"op": "get"})", "]"}, "line 2: this is a JSON array");
 }
 
-BOOST_AUTO_TEST_CASE(our_own_histories_take_numbers_and_appends) {
+BOOST_AUTO_TEST_CASE(json_histories_accept_integers_as_keys_and_values_and_accept_appends) {
   const auto with_read = [](const std::string& value) {
     return exit_for(
         {R"({"op":"put","key":0,"value":3,"call":1,"return":2,"result":"ok"})",

@@ -1,4 +1,4 @@
-// Lines of logs of any length, and what they mean.
+// Tests reading lines of any length, and parsing their timestamps and fields.
 #include "tools/logs/files/log_lines.h"
 
 #include <unistd.h>
@@ -29,7 +29,7 @@ std::vector<std::size_t> lengths_of_lines(const std::string& text, FileTally& ta
 
 BOOST_AUTO_TEST_SUITE(tools_log_lines)
 
-BOOST_AUTO_TEST_CASE(every_line_is_read_across_pieces_and_without_a_last_end) {
+BOOST_AUTO_TEST_CASE(every_line_is_read_even_if_it_spans_chunks_or_has_no_line_end) {
   std::string text;
   std::vector<std::size_t> wanted;
   for (std::size_t i = 0; text.size() < 5'000'000; ++i) {
@@ -44,14 +44,14 @@ BOOST_AUTO_TEST_CASE(every_line_is_read_across_pieces_and_without_a_last_end) {
   BOOST_TEST(tally.lines == wanted.size());
 }
 
-BOOST_AUTO_TEST_CASE(a_line_beyond_all_bounds_is_passed_over_and_counted) {
+BOOST_AUTO_TEST_CASE(an_overlong_line_is_skipped_and_counted) {
   FileTally tally;
   const std::string text = "one\n" + std::string(line_bytes_max + 1, 'x') + "\ntwo\n";
   BOOST_TEST((lengths_of_lines(text, tally) == std::vector<std::size_t>{3, 3}));
   BOOST_TEST(tally.overlong == 1U);
 }
 
-BOOST_AUTO_TEST_CASE(a_file_that_is_not_there_is_said) {
+BOOST_AUTO_TEST_CASE(reading_a_missing_file_fails_with_a_message) {
   FileTally tally;
   const Result<> read = read_lines(
       "/nowhere", [](std::string_view) {}, tally);
@@ -71,7 +71,7 @@ BOOST_AUTO_TEST_CASE(a_time_is_read_to_the_microsecond) {
   }
 }
 
-BOOST_AUTO_TEST_CASE(what_logfmt_writes_is_read_again) {
+BOOST_AUTO_TEST_CASE(every_value_that_logfmt_writes_is_read_back_unchanged) {
   for (const std::string value :
        {"", "plain", "two words", "a=b", "\"quoted\" \\ and\n\r\t\x01", "\xff\xfe",
         "\xc3\xa9t\xc3\xa9", "caf\xe9 \xc3\xa9", "ends with \\"}) {
@@ -83,7 +83,7 @@ BOOST_AUTO_TEST_CASE(what_logfmt_writes_is_read_again) {
   }
 }
 
-BOOST_AUTO_TEST_CASE(broken_fields_end_somewhere) {
+BOOST_AUTO_TEST_CASE(parsing_malformed_fields_terminates) {
   for (const std::string_view text : {"a=\"never closed", "=", "a", "a=\"\\", "\"=\""}) {
     std::string_view rest = text;
     Field field;

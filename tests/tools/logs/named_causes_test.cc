@@ -1,5 +1,5 @@
-// The simulator knows the truth: one thing delays a cluster, and the explanation of each slow
-// operation must name it. CAUSES_SEEDS says how many runs each delay gets.
+// The simulator injects one known fault that delays a cluster, and the explanation of each slow
+// operation must name it. The variable CAUSES_SEEDS sets the number of runs for each fault.
 #include <stdlib.h>
 
 #include <cstdlib>
@@ -24,7 +24,8 @@
 namespace kv::logs {
 namespace {
 
-constexpr Micros slow_least = 40'000;  // so long the fault must have lasted meanwhile
+// An operation counts as slow if it overlaps the fault this long.
+constexpr Micros slow_least = 40'000;
 constexpr std::uint32_t nodes = 5;
 
 std::unique_ptr<sim::Protocol> protocol_of(std::uint32_t phase) {
@@ -77,7 +78,7 @@ class RunWriter final : public sim::NoteSink {
     files_.line(at, node, level, line);
   }
 
-  std::vector<Notable> operations;  // that were slow
+  std::vector<Notable> operations;  // the operations that the fault delayed
   std::set<std::uint32_t> guilty;
 
  private:
@@ -106,7 +107,7 @@ class RunWriter final : public sim::NoteSink {
 struct Score {
   std::size_t slow = 0;
   std::size_t named = 0;
-  std::vector<std::string> wrong;  // explanations that name somebody else
+  std::vector<std::string> wrong;  // explanations that blame an innocent node
 };
 
 struct Delay {
@@ -174,7 +175,8 @@ std::vector<Delay> delays_of(std::uint32_t phase, std::uint32_t one, std::uint32
 
 BOOST_AUTO_TEST_SUITE(tools_named_causes)
 
-BOOST_AUTO_TEST_CASE(at_least_95_of_100_injected_delays_are_named_and_nobody_else) {
+BOOST_AUTO_TEST_CASE(
+    at_least_95_percent_of_injected_delays_are_blamed_on_the_right_node_and_none_on_another) {
   const char* const text = std::getenv("CAUSES_SEEDS");
   const std::uint64_t seeds = text == nullptr ? 1 : number_of(text).value_or(1);
   std::string folder = (std::filesystem::temp_directory_path() / "quintet-causes-XXXXXX").string();

@@ -15,7 +15,7 @@ namespace {
 struct Call {
   std::string function;
   std::string asked;
-  std::string answered{};  // empty: as asked
+  std::string answered{};  // empty: the same value as `asked`
 };
 
 CheckReport report_on(const std::string& text) {
@@ -23,7 +23,8 @@ CheckReport report_on(const std::string& text) {
   return check_files({files.add("history", text)}, {});
 }
 
-/// One after the other, as maps, as columns and as a log. The call N has the lines 2N - 1 and 2N.
+/// Checks these calls, run one after the other, in three formats: as maps, as columns and as a log.
+/// Call N is in the lines 2N - 1 and 2N.
 void expect_in_each_form(const std::vector<Call>& calls, int exit_code,
                          const std::string& why = "") {
   for (const std::string form : {"maps", "", "INFO  jepsen.util - "}) {
@@ -49,7 +50,7 @@ void expect_in_each_form(const std::vector<Call>& calls, int exit_code,
 
 }  // namespace
 
-BOOST_AUTO_TEST_CASE(a_bank_a_set_and_a_list_read_what_no_write_has_written) {
+BOOST_AUTO_TEST_CASE(a_read_of_a_collection_that_no_write_has_written_is_refused_as_another_model) {
   const std::string why = ": this read returns a collection that no write has written";
   expect_in_each_form({{":read", "nil", "{0 40, 1 60}"}}, 2, "line 2" + why);
   expect_in_each_form({{":write", "7"}, {":read", "nil", "#{7}"}}, 2, "line 4" + why);
@@ -84,7 +85,7 @@ BOOST_AUTO_TEST_CASE(a_register_may_hold_collections) {
   expect_in_each_form({{":write", "[1 2 3]"}, {":read", "[1 2 3]"}}, 0);
 }
 
-BOOST_AUTO_TEST_CASE(json_has_no_collections_and_no_other_operations) {
+BOOST_AUTO_TEST_CASE(a_json_history_with_a_collection_or_an_unknown_operation_is_refused) {
   for (const std::string fields : {R"("op":"get","value":[7,8])", R"("op":"add","value":1)"}) {
     const CheckReport report =
         report_on("{" + fields + R"(,"key":"k","call":1,"return":2,"result":"ok"})" + "\n");
@@ -128,7 +129,7 @@ BOOST_AUTO_TEST_CASE(a_batch_explains_only_answers_after_its_call) {
   BOOST_TEST(with_batch_at("06.5").exit_code == 1);
 }
 
-BOOST_AUTO_TEST_CASE(a_key_of_another_model_hides_no_wrong_read_of_a_register) {
+BOOST_AUTO_TEST_CASE(a_wrong_read_of_a_register_is_found_even_if_another_key_is_not_a_register) {
   for (const std::string odd : {"[2 {:value 3}]", "[2 []]"}) {
     const auto calls = [&odd](const std::string& found) {
       return std::vector<Call>{{":write", "[1 1]"},

@@ -1,4 +1,4 @@
-// The report has the contents of the rows, whatever is in the logs.
+// Tests that the report holds the rows' contents, whatever text the logs contain.
 #include "tools/logs/compare/report.h"
 
 #include <boost/test/unit_test.hpp>
@@ -26,7 +26,7 @@ Row row() {
 
 BOOST_AUTO_TEST_SUITE(tools_report)
 
-BOOST_AUTO_TEST_CASE(a_figure_is_a_number_or_null) {
+BOOST_AUTO_TEST_CASE(a_statistic_is_written_as_a_json_number_or_as_null_if_it_is_unknown) {
   Row some = row();
   some.messages_per_write = 8;
   some.elections = 3;
@@ -37,7 +37,7 @@ BOOST_AUTO_TEST_CASE(a_figure_is_a_number_or_null) {
   BOOST_TEST(has(json, R"("trust":"nothing yet","because":"Nothing failed)"), json);
 }
 
-BOOST_AUTO_TEST_CASE(nothing_in_the_logs_can_end_the_script_or_leave_its_text) {
+BOOST_AUTO_TEST_CASE(text_from_the_logs_is_escaped_so_that_it_cannot_end_the_script_element) {
   Row evil = row();
   evil.name = "</script><script>alert(1)</script><!-- \"'\\ \x01";
   const std::string json = json_of(evil);
@@ -45,7 +45,7 @@ BOOST_AUTO_TEST_CASE(nothing_in_the_logs_can_end_the_script_or_leave_its_text) {
   BOOST_TEST(!has(json, "\x01"));
 }
 
-BOOST_AUTO_TEST_CASE(an_operation_from_near_is_drawn_from_its_steps) {
+BOOST_AUTO_TEST_CASE(the_reports_data_has_the_steps_of_each_close_up) {
   const Step step{.at = 5, .node = 2, .who = "node 2", .event = "vote", .rest = "yes=1", .from = 1};
   const std::string json = json_of(row(), {{.operation = {.what = "put k", .op = "c.7"},
                                             .words = "slow",
@@ -57,7 +57,7 @@ BOOST_AUTO_TEST_CASE(an_operation_from_near_is_drawn_from_its_steps) {
       json);
 }
 
-BOOST_AUTO_TEST_CASE(the_page_is_whole_and_asks_nobody_for_anything) {
+BOOST_AUTO_TEST_CASE(the_page_has_no_placeholders_left_and_loads_nothing_from_outside) {
   const Group group{"x"};
   const std::string page =
       report_html({{.group = &group, .row = row(), .slow = {}, .close_ups = {}}});

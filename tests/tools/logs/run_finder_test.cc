@@ -1,4 +1,5 @@
-// Logs as people leave them by hand: clients log to their default files, whatever they talk to.
+// Tests with the logs of manual runs, where clients log to their default files, whichever phase
+// they talk to.
 #include "tools/logs/compare/run_finder.h"
 
 #include <fmt/format.h>
@@ -17,7 +18,7 @@
 namespace kv::logs {
 namespace {
 
-/// Servers and one client at a time. Each line takes a millisecond.
+/// Writes the logs of servers and of one client at a time. Each line advances the clock by 1 ms.
 class ByHand {
  public:
   ByHand() { std::filesystem::remove_all(root_); }
@@ -60,7 +61,7 @@ class ByHand {
   void get(const std::string& value) {
     ask("get", "", "answer", value.empty() ? "result=not_found" : "result=ok value=" + value);
   }
-  /// No server logs it.
+  /// Logs a put at the client that no server logs.
   void put_in_vain(const std::string& event, int ms) {
     const std::string op = fmt::format("op={}.{}", client_, ++operations_);
     client_says(fmt::format("request {} verb=put key=a value=lost", op));
@@ -70,7 +71,7 @@ class ByHand {
   }
   void log_requests(bool logs) { logs_requests_ = logs; }
 
-  /// "phase2_rpc 3 yes; " for each row.
+  /// Runs the comparison, and returns a text such as "phase2_rpc 3 yes; " for each row.
   std::string table(const std::string& folder = "") {
     const auto judged = tools::read_groups({root_ / folder});
     BOOST_TEST_REQUIRE(judged.has_value(), judged.error().message);
@@ -136,12 +137,13 @@ BOOST_AUTO_TEST_CASE(a_client_at_the_port_of_another_protocol_counts_for_no_run)
   new_client("phase2_rpc/rpc_client.log", "rpc");
   put_in_vain("not_sent", 500);
   new_client();
-  put_in_vain("timeout", 500);  // at the right port
+  put_in_vain("timeout", 500);  // this client calls the right port
   stop();
   BOOST_TEST(table() == "phase2_rpc 2 yes; ");
 }
 
-BOOST_AUTO_TEST_CASE(a_client_that_outlives_a_phase_counts_for_each_server_that_logged_it) {
+BOOST_AUTO_TEST_CASE(
+    each_operation_of_a_client_that_outlives_a_phase_counts_for_the_server_that_logged_it) {
   start(2, "phase2_rpc");
   new_client();
   put("1");
@@ -156,7 +158,7 @@ BOOST_AUTO_TEST_CASE(a_client_that_outlives_a_phase_counts_for_each_server_that_
   BOOST_TEST(table("phase5_raft") == "phase5_raft 1 yes; ");
 }
 
-BOOST_AUTO_TEST_CASE(a_clients_log_may_have_any_name_and_place) {
+BOOST_AUTO_TEST_CASE(a_clients_log_may_have_any_name_and_lie_in_any_folder) {
   start(4, "phase4_paxos", "d");
   for (const std::string file : {"mine.log", "notes/server-1.log", "before/phase2_rpc/a.log"}) {
     new_client(file);
@@ -176,7 +178,8 @@ BOOST_AUTO_TEST_CASE(servers_of_two_phases_in_one_folder_are_two_rows) {
   BOOST_TEST(table() == "phase1_sockets 2 yes; phase2_rpc 2 yes; ");
 }
 
-BOOST_AUTO_TEST_CASE(what_no_server_logged_goes_to_the_one_that_listened_then) {
+BOOST_AUTO_TEST_CASE(
+    an_operation_that_no_server_logged_counts_for_the_server_that_listened_at_the_time) {
   log_requests(false);
   new_client();
   put_in_vain("not_sent", 0);
@@ -233,7 +236,7 @@ BOOST_AUTO_TEST_CASE(a_server_that_is_stopped_by_hand_has_no_outage_and_begins_a
   BOOST_TEST(notes().find("each store is judged alone") != std::string::npos);
 }
 
-BOOST_AUTO_TEST_CASE(a_server_without_a_disk_that_is_killed_is_a_cache) {
+BOOST_AUTO_TEST_CASE(a_diskless_server_that_is_killed_and_forgets_is_recommended_for_caches) {
   start(1, "phase1_sockets");
   new_client();
   put("1");
@@ -243,7 +246,7 @@ BOOST_AUTO_TEST_CASE(a_server_without_a_disk_that_is_killed_is_a_cache) {
   BOOST_TEST(advice_of(row()).trust.starts_with("caches"));
 }
 
-BOOST_AUTO_TEST_CASE(each_data_directory_is_a_store_until_it_is_deleted) {
+BOOST_AUTO_TEST_CASE(each_data_directory_is_judged_as_one_store_until_it_starts_empty_again) {
   const auto run = [this](const std::string& data, int records, const std::string& found) {
     start(5, "phase5_raft", data, records);
     new_client();
@@ -256,11 +259,11 @@ BOOST_AUTO_TEST_CASE(each_data_directory_is_a_store_until_it_is_deleted) {
   run("one", 7, "one");
   run("two", 0, "");
   BOOST_TEST(table() == "phase5_raft 8 yes; ");
-  run("one", 9, "");  // it has lost a write
+  run("one", 9, "");  // this store has lost a write
   BOOST_TEST(table() == "phase5_raft 10 NO; ");
 }
 
-BOOST_AUTO_TEST_CASE(a_write_of_a_client_without_a_log_accuses_nobody) {
+BOOST_AUTO_TEST_CASE(a_value_written_by_a_client_without_a_log_is_not_reported_as_a_violation) {
   start(5, "phase5_raft", "d");
   new_client();
   put("1");
@@ -319,7 +322,8 @@ BOOST_AUTO_TEST_CASE(a_lost_majority_is_not_held_against_the_protocol) {
   BOOST_TEST(advice_of(row()).because.find("no majority") != std::string::npos);
 }
 
-BOOST_AUTO_TEST_CASE(a_cluster_that_did_not_start_is_no_outage_of_the_next_server) {
+BOOST_AUTO_TEST_CASE(
+    a_cluster_that_failed_to_start_does_not_count_as_an_outage_of_the_next_server) {
   cluster_says("cluster_started replicas=5");
   cluster_says(R"(replica_ended on=2 how="exit status 2" asked=no)");
   cluster_says("cluster_stopped");

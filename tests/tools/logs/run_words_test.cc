@@ -1,4 +1,4 @@
-// The text about a run follows from its figures.
+// Tests that the advice about a run follows from its numbers.
 #include "tools/logs/compare/run_words.h"
 
 #include <boost/test/unit_test.hpp>
@@ -6,7 +6,7 @@
 namespace kv::logs {
 namespace {
 
-/// Three replicas, right answers, two seconds of trouble.
+/// Returns the row of a linearizable run with three replicas and two seconds of faults.
 Row replicated(double without_writes_s) {
   Row row{.name = "phase5_raft", .operations = 10};
   row.elections = 1;
@@ -27,7 +27,7 @@ bool says(const Advice& advice, std::string_view trust, std::string_view because
 
 BOOST_AUTO_TEST_SUITE(tools_run_words)
 
-BOOST_AUTO_TEST_CASE(who_writes_on_through_trouble_is_told_from_who_waits_for_its_end) {
+BOOST_AUTO_TEST_CASE(the_advice_depends_on_whether_writes_continued_during_an_outage) {
   BOOST_TEST(says(advice_of(replicated(1.4)), "must stay writable", "waited for 1.4 s"));
   Row waits = replicated(1.0);
   waits.outages_survived = 0;
@@ -36,7 +36,7 @@ BOOST_AUTO_TEST_CASE(who_writes_on_through_trouble_is_told_from_who_waits_for_it
   BOOST_TEST(says(advice_of(waits), "nothing yet", "no other replica was asked to write"));
 }
 
-BOOST_AUTO_TEST_CASE(without_trouble_or_a_verdict_nothing_is_recommended) {
+BOOST_AUTO_TEST_CASE(a_run_without_faults_or_without_a_verdict_gets_no_recommendation) {
   Row calm = replicated(0);
   calm.troubled_s = 0;
   calm.outages_with_writes = calm.outages_survived = 0;
@@ -48,7 +48,7 @@ BOOST_AUTO_TEST_CASE(without_trouble_or_a_verdict_nothing_is_recommended) {
   }
 }
 
-BOOST_AUTO_TEST_CASE(one_process_that_forgets_is_a_cache_and_replicas_that_contradict_are_broken) {
+BOOST_AUTO_TEST_CASE(a_wrong_answer_is_excused_for_one_killed_process_but_not_for_replicas) {
   Row one = replicated(1.5);
   one.elections.reset();
   BOOST_TEST(says(advice_of(one), "one process", "no copy"));
@@ -61,7 +61,7 @@ BOOST_AUTO_TEST_CASE(one_process_that_forgets_is_a_cache_and_replicas_that_contr
   BOOST_TEST(says(advice_of(many), "nothing", "no fault excuses"));
 }
 
-BOOST_AUTO_TEST_CASE(the_figures_are_one_line) {
+BOOST_AUTO_TEST_CASE(the_numbers_of_a_run_are_formatted_as_one_line) {
   Row row = replicated(3.04);
   row.writes = {.answered = 1, .per_second = 5067.4, .p99_us = 7150};
   row.reads = {.answered = 1, .per_second = 0.5, .p99_us = 300};

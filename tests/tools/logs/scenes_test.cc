@@ -1,4 +1,4 @@
-// The scenes of phases 1 and 2, and of logs that lack facts. tests/claims/ checks phases 3 to 5.
+// Tests the scenes of phases 1 and 2, and of incomplete logs. tests/claims/ checks phases 3 to 5.
 #include <fmt/format.h>
 
 #include <boost/test/unit_test.hpp>
@@ -11,7 +11,7 @@
 namespace kv::logs {
 namespace {
 
-/// The terminal's text for lines that follow each other by a millisecond.
+/// Returns the terminal's text for these log lines, which are given times 1 ms apart.
 std::string narrated(const std::vector<std::string>& lines, std::size_t columns = 0) {
   SceneReader reader;
   for (std::size_t i = 0; i < lines.size(); ++i) {
@@ -50,7 +50,7 @@ const std::string put_returns = "client=c event=answer op=c.1 result=ok";
 
 BOOST_AUTO_TEST_SUITE(tools_scenes)
 
-BOOST_AUTO_TEST_CASE(a_repetition_is_no_store) {
+BOOST_AUTO_TEST_CASE(a_repeated_request_is_shown_as_a_repetition_and_not_as_a_second_store) {
   const std::string text = narrated(
       with_client("steps=yes", {put_asked, put_arrives, put_answered, put_arrives,
                                 "phase=2 event=repetition op=c.1", put_answered, put_returns}));
@@ -58,14 +58,14 @@ BOOST_AUTO_TEST_CASE(a_repetition_is_no_store) {
   BOOST_TEST(times_in(text, " repetition ") == 1, text);
 }
 
-BOOST_AUTO_TEST_CASE(a_log_without_repetitions_proves_only_the_first_store) {
+BOOST_AUTO_TEST_CASE(if_repetitions_are_not_logged_only_the_first_answer_is_shown_as_a_store) {
   const std::string text = narrated(with_client(
       "", {put_asked, put_arrives, put_answered, put_arrives, put_answered, put_returns}));
   BOOST_TEST(times_in(text, " store ") == 1, text);
   BOOST_TEST(times_in(text, "repetition") == 0, text);
 }
 
-BOOST_AUTO_TEST_CASE(the_stub_returns_only_what_its_caller_gets) {
+BOOST_AUTO_TEST_CASE(the_stub_is_said_to_return_an_answer_only_if_the_client_received_it) {
   BOOST_TEST(
       times_in(narrated(with_client("", {put_asked, put_arrives, put_answered, put_returns})),
                "the stub returns it") == 1);
@@ -75,7 +75,8 @@ BOOST_AUTO_TEST_CASE(the_stub_returns_only_what_its_caller_gets) {
   BOOST_TEST(times_in(late, "has stopped waiting") == 1, late);
 }
 
-BOOST_AUTO_TEST_CASE(a_client_that_is_older_than_the_run_shows_its_values_and_a_stranger_nothing) {
+BOOST_AUTO_TEST_CASE(
+    a_client_that_started_before_the_run_is_shown_but_a_client_of_another_run_is_not) {
   const std::string text = narrated(
       {"phase=2 event=started", "client=d event=request op=d.1 verb=get key=far", put_asked,
        put_arrives, put_answered, put_returns, "client=d event=timeout op=d.1"});
@@ -83,7 +84,7 @@ BOOST_AUTO_TEST_CASE(a_client_that_is_older_than_the_run_shows_its_values_and_a_
   BOOST_TEST(times_in(text, "far") == 0, text);
 }
 
-BOOST_AUTO_TEST_CASE(a_reply_joins_no_row_above_its_request) {
+BOOST_AUTO_TEST_CASE(a_reply_is_never_merged_into_a_row_above_its_request) {
   const auto sends = [](int from, int to, std::string_view what) {
     return fmt::format("phase=5 node={} event=send msg=1 to={} term=2 name={}", from, to, what);
   };
@@ -127,13 +128,13 @@ BOOST_AUTO_TEST_CASE(a_leader_of_an_earlier_release_counts_the_members_of_its_st
   BOOST_TEST(!members.voters(1, 3, 0).is_majority({1, 4}));
 }
 
-BOOST_AUTO_TEST_CASE(a_thread_that_has_waited_for_its_lock_says_so) {
+BOOST_AUTO_TEST_CASE(the_lock_step_says_that_the_thread_had_to_wait) {
   const std::string text = narrated(with_client(
       "", {put_arrives, "phase=2 event=lock op=c.1 shard=3 shards=8 waited=yes", put_answered}));
   BOOST_TEST(times_in(text, "shard 3 of 8: it had to wait") == 1, text);
 }
 
-BOOST_AUTO_TEST_CASE(a_refusal_without_a_logged_reason_gets_none) {
+BOOST_AUTO_TEST_CASE(a_refusal_shows_a_reason_only_if_the_replica_logged_one) {
   const std::string refusal =
       "phase=5 node=2 event=send msg=1 to=1 name=appended mismatch=4 term=3";
   const std::string why = "phase=5 node=2 event=append_refused term=3 for=1 previous=4 why=";
@@ -142,14 +143,14 @@ BOOST_AUTO_TEST_CASE(a_refusal_without_a_logged_reason_gets_none) {
   BOOST_TEST(times_in(narrated({why + "mismatch", refusal}), "go back") == 1);
 }
 
-BOOST_AUTO_TEST_CASE(an_earlier_release_tells_that_it_adopts_but_not_what) {
+BOOST_AUTO_TEST_CASE(a_leader_line_of_an_earlier_release_shows_that_it_finishes_earlier_ballots) {
   const std::string text =
       narrated({"phase=4 node=2 event=leader ballot=3.2.1 chosen=4 adopted=1"});
   BOOST_TEST(times_in(text, "node 2 is the leader") == 1, text);
   BOOST_TEST(times_in(text, "earlier ballots") == 1, text);
 }
 
-BOOST_AUTO_TEST_CASE(a_promise_stands_below_the_restart_of_its_acceptor) {
+BOOST_AUTO_TEST_CASE(a_promise_is_shown_after_the_restart_of_its_acceptor) {
   const std::string text =
       narrated({"phase=4 node=2 event=role_died role=acceptor",
                 "phase=4 node=1 event=send msg=1 to=2 name=prepare ballot=3.1.1 from_slot=6",

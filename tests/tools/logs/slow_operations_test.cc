@@ -1,4 +1,4 @@
-// The slowest operations.
+// Tests which operations SlowOperations keeps.
 #include "tools/logs/slow_operations.h"
 
 #include <boost/test/unit_test.hpp>
@@ -6,7 +6,7 @@
 namespace kv::logs {
 BOOST_AUTO_TEST_SUITE(tools_slow_operations)
 
-BOOST_AUTO_TEST_CASE(the_slowest_are_kept_and_the_first_that_failed) {
+BOOST_AUTO_TEST_CASE(the_slowest_operations_and_the_first_failed_ones_are_kept) {
   SlowOperations slow;
   for (std::uint64_t i = 1; i <= 1000; ++i) {
     const bool failed = i % 2 == 0;
@@ -28,10 +28,10 @@ BOOST_AUTO_TEST_CASE(the_slowest_are_kept_and_the_first_that_failed) {
       BOOST_TEST(each.call <= 200);
     }
   }
-  BOOST_TEST(fastest == 1000 - 2 * SlowOperations::slowest_max + 1);  // of the odd ones up to 999
+  BOOST_TEST(fastest == 1000 - 2 * SlowOperations::slowest_max + 1);  // among the odd latencies
 }
 
-BOOST_AUTO_TEST_CASE(only_what_was_under_way_in_the_time_looked_at_is_kept) {
+BOOST_AUTO_TEST_CASE(only_operations_that_overlap_the_requested_interval_are_kept) {
   SlowOperations slow;
   slow.look_for({20, 30}, {});
   const auto wants = [&slow](Micros call, std::optional<Micros> end) {
@@ -46,7 +46,7 @@ BOOST_AUTO_TEST_CASE(only_what_was_under_way_in_the_time_looked_at_is_kept) {
   BOOST_TEST(!wants(20, 30));
 }
 
-BOOST_AUTO_TEST_CASE(the_command_that_traces_it_is_one_that_a_shell_takes_as_it_stands) {
+BOOST_AUTO_TEST_CASE(the_trace_command_quotes_its_arguments_for_a_shell) {
   BOOST_TEST(trace_command_for("logs/a", "c.7") == "quintet trace logs/a --op=c.7");
   BOOST_TEST(trace_command_for("my logs", "$(x)") == "quintet trace 'my logs' --op='$(x)'");
   BOOST_TEST(trace_command_for("it's", "1") == R"(quintet trace 'it'\''s' --op=1)");

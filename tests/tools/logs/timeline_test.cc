@@ -1,4 +1,4 @@
-// What the model of a finished run says about its faults, members and gaps.
+// Tests the faults, members and gaps in the model of a finished run.
 #include <fmt/format.h>
 
 #include <boost/test/unit_test.hpp>
@@ -10,7 +10,8 @@ BOOST_AUTO_TEST_SUITE(tools_timeline)
 
 namespace {
 
-/// Each line has its time, and its fields from the event on. Those with `on` are the cluster's.
+/// Builds a model from lines that each have a time and the fields from the event on. A line with
+/// the field `on` counts as the cluster's.
 RunLog finished(const std::vector<std::pair<Micros, std::string>>& lines) {
   RunLog run;
   for (const auto& [at, event] : lines) {
@@ -67,7 +68,7 @@ BOOST_AUTO_TEST_CASE(a_paused_leader_is_back_when_its_node_is_resumed_by_its_num
              "pause leader 10-20; pause 3 30-40; pause 3 35-50; pause 4 60-70; down 70-; ");
 }
 
-BOOST_AUTO_TEST_CASE(a_dead_role_is_no_fault_and_ends_with_its_process) {
+BOOST_AUTO_TEST_CASE(a_dead_role_is_listed_apart_from_faults_and_ends_with_its_process) {
   const RunLog run = finished({{10, "role_died role=acceptor"},
                                {20, "role_born role=acceptor"},
                                {30, "role_died role=acceptor"},
@@ -80,7 +81,8 @@ BOOST_AUTO_TEST_CASE(a_dead_role_is_no_fault_and_ends_with_its_process) {
   BOOST_TEST(run.timeline().faults().at(0).restarts_at == 50);
 }
 
-BOOST_AUTO_TEST_CASE(a_removed_node_has_no_troubles_and_a_second_start_keeps_the_earlier_ones) {
+BOOST_AUTO_TEST_CASE(
+    a_removed_node_gets_no_new_troubles_and_a_cluster_restart_keeps_the_earlier_ones) {
   const RunLog run = finished({{1, "replica_ready on=1"},
                                {2, "replica_ready on=2"},
                                {3, "cluster_ready on=0"},
@@ -94,7 +96,7 @@ BOOST_AUTO_TEST_CASE(a_removed_node_has_no_troubles_and_a_second_start_keeps_the
   BOOST_TEST(run.timeline().members_at(20, 0).size() == 1U);
 }
 
-BOOST_AUTO_TEST_CASE(a_gap_lasts_until_its_notice_though_its_last_line_is_earlier) {
+BOOST_AUTO_TEST_CASE(a_gap_ends_at_its_notice_but_lines_can_be_missing_only_until_the_quiet_time) {
   const RunLog run = finished({{5, "started"},
                                {10, "skips_lines of=info"},
                                {30, "skipped_lines of=info quiet_us=10"},

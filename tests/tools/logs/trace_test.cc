@@ -1,4 +1,4 @@
-// The path of one operation, separated from all others in the same logs.
+// Tests that a trace separates one operation's path from all others in the same logs.
 #include "tools/logs/trace/trace.h"
 
 #include <unistd.h>
@@ -41,7 +41,7 @@ std::vector<Step> steps_of(const std::string& op, std::string_view text = log) {
   return traces.steps_of(op);
 }
 
-/// Lines of that phase, 2 ms apart.
+/// Returns a log of that phase with these lines, 2 ms apart.
 std::string log_of(int phase, const std::vector<std::string>& lines) {
   std::string text;
   for (std::size_t i = 0; i < lines.size(); ++i) {
@@ -51,7 +51,7 @@ std::string log_of(int phase, const std::vector<std::string>& lines) {
   return text;
 }
 
-/// "1:propose 2:append".
+/// Returns the node and event of each step: "1:propose 2:append".
 std::string path_of(const std::vector<Step>& steps) {
   std::string path;
   for (const Step& step : steps) {
@@ -60,7 +60,7 @@ std::string path_of(const std::vector<Step>& steps) {
   return path;
 }
 
-/// "2:forwarded>1:propose", with "?" for a step that no line shows.
+/// Returns the arrows as "2:forwarded>1:propose", with "?" for a step that no line shows.
 std::string messages_of(const std::vector<Step>& steps) {
   std::string text;
   for (const Arrow& arrow : arrows_of(steps)) {
@@ -87,7 +87,7 @@ BOOST_AUTO_TEST_CASE(only_the_first_commit_that_covers_an_entry_is_its_commit) {
   BOOST_TEST(steps[1].rest == "term=1 index=8 from=2");
 }
 
-BOOST_AUTO_TEST_CASE(an_entry_that_another_term_overwrites_has_none_of_its_steps) {
+BOOST_AUTO_TEST_CASE(the_steps_of_an_entry_that_overwrites_the_traced_entry_are_left_out) {
   const auto steps = steps_of("a.1", log_of(5, {"node=1 event=propose op=a.1 index=7 term=1",
                                                 "node=3 event=append term=2 from=2 last=7",
                                                 "node=2 event=acknowledged term=2 index=7 from=3",
@@ -136,7 +136,7 @@ BOOST_AUTO_TEST_CASE(a_forwarded_write_goes_to_the_leader_and_back_and_a_lost_co
              "2:forwarded~3:? 2:forwarded>1:propose 1:apply>2:forward_reply ");
 }
 
-BOOST_AUTO_TEST_CASE(many_copies_of_a_message_in_a_row_are_two_steps) {
+BOOST_AUTO_TEST_CASE(many_copies_of_a_message_in_a_row_are_folded_into_two_steps) {
   const auto steps = steps_of("a.1", log_of(4, {6, "node=2 event=read_query op=a.1 to=3"}));
   BOOST_TEST_REQUIRE(steps.size() == 2U);
   BOOST_TEST(steps[0].rest == "to=3 times=5");
@@ -160,7 +160,8 @@ BOOST_AUTO_TEST_CASE(lines_of_another_phase_are_no_steps_even_in_the_same_file) 
   BOOST_TEST(path_of(steps_of("a.1", raft + paxos)) == "1:propose 1:apply");
 }
 
-BOOST_AUTO_TEST_CASE(its_own_lines_those_of_its_transaction_and_the_faults_meanwhile_are_its_way) {
+BOOST_AUTO_TEST_CASE(
+    a_trace_has_the_operations_lines_its_transactions_lines_and_the_faults_during_it) {
   std::string events;
   for (const Step& step : steps_of("c.7")) {
     events += step.who + ":" + step.event + " ";
@@ -170,28 +171,29 @@ BOOST_AUTO_TEST_CASE(its_own_lines_those_of_its_transaction_and_the_faults_meanw
              "node 1:answer node 2:apply ");
 }
 
-BOOST_AUTO_TEST_CASE(a_step_knows_whose_message_it_was) {
+BOOST_AUTO_TEST_CASE(a_step_names_the_node_that_sent_its_message) {
   const std::vector<Step> steps = steps_of("c.7");
   BOOST_TEST(steps.at(3).node == 2U);
   BOOST_TEST(steps.at(3).from == 1U);
   BOOST_TEST(steps.at(3).rest == "txn=1.2.3 from=1");
 }
 
-BOOST_AUTO_TEST_CASE(a_participant_hears_from_the_coordinator_in_the_transaction) {
+BOOST_AUTO_TEST_CASE(the_sender_of_a_prepare_is_taken_from_the_transaction_id) {
   const std::string line =
       "2026-11-20T12:00:00.000100Z debug phase=3 node=2 role=participant event=prepare op=a.1 "
       "txn=4.1.9\n";
   BOOST_TEST(steps_of("a.1", line).at(0).from == 4U);
 }
 
-BOOST_AUTO_TEST_CASE(an_acceptor_hears_from_the_proposer_in_the_ballot) {
+BOOST_AUTO_TEST_CASE(the_sender_of_an_accept_is_taken_from_the_ballot) {
   const std::string line =
       "2026-11-20T12:00:00.000100Z debug phase=4 node=2 role=acceptor event=accept slot=9 "
       "ballot=7.3.1 op=a.1\n";
   BOOST_TEST(steps_of("a.1", line).at(0).from == 3U);
 }
 
-BOOST_AUTO_TEST_CASE(raft_tells_of_a_place_in_its_log_and_of_all_before_it) {
+BOOST_AUTO_TEST_CASE(
+    only_the_first_raft_append_and_acknowledgement_that_cover_the_index_are_steps) {
   const std::string at = "2026-11-20T12:00:00.0001";
   const std::string raft =
       at + "00Z debug phase=5 node=1 event=propose op=a.1 index=7 term=1\n" + at +
@@ -210,14 +212,14 @@ BOOST_AUTO_TEST_CASE(raft_tells_of_a_place_in_its_log_and_of_all_before_it) {
              "from=2; ");
 }
 
-BOOST_AUTO_TEST_CASE(the_text_has_a_line_a_step_and_a_mark_in_its_nodes_column) {
+BOOST_AUTO_TEST_CASE(the_text_has_one_line_for_each_step_with_a_mark_in_the_column_of_its_node) {
   const std::string text = to_text(steps_of("c.7"), 3);
   BOOST_TEST(text.find("          ms  cl  1 2 3\n") == 0U, text);
   BOOST_TEST(text.find("0.300      . o    prepare txn=1.2.3 from=1\n") != std::string::npos, text);
   BOOST_TEST(text.find("---- fault_begins on=3") != std::string::npos, text);
 }
 
-BOOST_AUTO_TEST_CASE(a_clock_that_was_set_back_is_told) {
+BOOST_AUTO_TEST_CASE(a_trace_warns_of_a_clock_that_was_set_back) {
   const std::string late =
       "2026-11-20T12:00:01.000000Z info client=c event=request op=c.1 verb=ping\n";
   const std::string early =
@@ -227,12 +229,12 @@ BOOST_AUTO_TEST_CASE(a_clock_that_was_set_back_is_told) {
   BOOST_TEST(wrong_clock(steps_of("c.7")).empty());
 }
 
-BOOST_AUTO_TEST_CASE(a_copy_of_a_log_beside_it_doubles_no_step) {
+BOOST_AUTO_TEST_CASE(a_copy_of_a_log_does_not_duplicate_steps) {
   const std::string twice = std::string{log} + std::string{log};
   BOOST_TEST(steps_of("c.7", twice).size() == steps_of("c.7").size());
 }
 
-BOOST_AUTO_TEST_CASE(an_operation_that_no_line_tells_of_has_no_steps) {
+BOOST_AUTO_TEST_CASE(an_operation_that_is_in_no_log_has_no_steps) {
   BOOST_TEST(steps_of("c.9").empty());
 }
 

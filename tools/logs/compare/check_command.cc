@@ -18,7 +18,8 @@ constexpr int exit_linearizable = 0;
 constexpr int exit_not_linearizable = 1;
 constexpr int exit_cannot_tell = 2;
 
-/// Reads another file. All must be of one kind, because histories and logs have different clocks.
+/// Reads one more file into `group`. The files must be all histories or all logs, because the two
+/// kinds have different clocks.
 Result<> read_one(const std::string& path, logs::Group& group) {
   std::error_code unknown;
   if (std::filesystem::is_directory(path, unknown)) {

@@ -8,19 +8,20 @@
 
 namespace kv::tools {
 
-/// What `quintet check` prints, and how it exits.
+/// The output and the exit code of `quintet check`.
 struct CheckReport {
-  /// 0: linearizable. 1: not linearizable, and `output` has the smallest piece that proves it.
-  /// 2: not decided.
+  /// 0: linearizable. 1: not linearizable, and `output` has the fewest operations that prove it. 2:
+  /// undecided.
   int exit_code = 0;
   std::string output;  // the verdict
   std::string error;   // notes, and the reason why a file can't be read
 };
 
-/// Checks the histories in `files` as one, so their times must be from one clock.
+/// Checks all `files` as one history, so their times must come from the same clock.
 CheckReport check_files(const std::vector<std::string>& files, const sim::CheckLimits& limits);
 
-/// The same with standard output and standard error. A wrong flag also gives 2.
+/// Runs check_files(), and prints its report to standard output and standard error. A wrong flag
+/// also gives exit code 2.
 int check_command(int argc, const char* const* argv);
 
 }  // namespace kv::tools

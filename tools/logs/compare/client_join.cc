@@ -17,13 +17,13 @@ constexpr std::uint32_t first_durable_phase = 3;
 /// A server accepts connections a moment before it logs that, and answers until it has stopped.
 constexpr Micros life_slack_us = 100'000;
 
-/// A quick look, which may be wrong only in saying yes.
+/// A fast test for a client's line. It may give false positives, but no false negatives.
 bool names_a_client(std::string_view line) {
   constexpr std::string_view name = "client=";
   return ::memmem(line.data(), line.size(), name.data(), name.size()) != nullptr;
 }
 
-/// "c7" of "c7.12"
+/// Returns the client's part of an operation ID: "c7" for "c7.12".
 std::string_view client_in_id(std::string_view id) {
   return id.substr(0, id.rfind('.'));
 }
@@ -39,7 +39,8 @@ void add_addresses(std::vector<std::string>& addresses, std::string_view text) {
   }
 }
 
-/// Whether a client that calls `called` arrives at `listened`, as far as logs can show it.
+/// Whether a connection to `called` reaches a server that listens at `listened`, as far as logs can
+/// show that.
 bool arrives_at(std::string_view called, std::string_view listened) {
   const auto host_of = [](std::string_view address) {
     return address.substr(0, address.rfind(':'));
@@ -53,7 +54,8 @@ bool arrives_at(std::string_view called, std::string_view listened) {
           is_here(host_of(called)) && is_here(host_of(listened)));
 }
 
-/// A client at the port of another protocol waits for no server.
+/// Whether this server listens at one of the client's addresses, with the client's transport. A
+/// client that calls the port of another transport belongs to no server.
 bool listens_to(const ServerLife& life, const auto& client) {
   for (std::size_t i = 0; i < life.addresses.size(); ++i) {
     const auto arrives = [&](const auto& called) { return arrives_at(called, life.addresses[i]); };
@@ -137,7 +139,7 @@ void ClientJoin::client_line(Micros at, std::string_view name, Event event,
   }
 }
 
-/// Its entry for the current file. Null if it has no ID.
+/// Finds or adds the operation's entry for the current file. Returns null if `id` is empty.
 ClientJoin::Operation* ClientJoin::operation_of(std::string_view id, Micros at,
                                                 std::uint32_t client) {
   if (id.empty()) {
@@ -182,12 +184,13 @@ void ClientJoin::read_servers(std::uint32_t folder) {
     static_cast<void>(read_timed_lines({file.path}, take));
   }
   for (std::size_t i = first; i < servers_.size(); ++i) {
-    const std::uint32_t phase = servers_[i].phase;  // 0: another system's
+    const std::uint32_t phase = servers_[i].phase;  // 0: the servers are not Quintet's
     servers_[i].lives.finish(phase == 0 || phase >= first_durable_phase);
   }
 }
 
-/// A line without a phase, such as one that is cut, belongs to the servers that were read last.
+/// Finds or adds the servers of this folder and phase. A line without a phase, such as a truncated
+/// one, belongs to the servers that were read last.
 std::uint32_t ClientJoin::servers_of(std::uint32_t folder, std::uint32_t phase) {
   for (std::size_t i = servers_.size(); i-- > 0 && servers_[i].folder == folder;) {
     std::uint32_t& known = servers_[i].phase;
@@ -211,7 +214,8 @@ void ClientJoin::request_line(Micros at, std::uint32_t servers, std::uint32_t no
     if (operation.answered && !operation.logged) {
       here.clock_skew = std::max({here.clock_skew, operation.at - at, at - operation.answered_at});
     }
-    // A copied run has the same IDs. Then each log belongs to the run in whose folder it lies.
+    // A copy of a run has the same IDs. Then each client's log belongs to the run in whose folder
+    // it lies.
     if (!operation.logged || files_[operation.file].folder == here.folder) {
       operation.logged = true;
       operation.logged_at = at;
@@ -263,8 +267,8 @@ void ClientJoin::place_all_of(Client& client) {
       logged.push_back(&operation);
     }
   }
-  std::size_t passed = 0;             // of `logged`
-  const Operation* before = nullptr;  // the last one that reached a server
+  std::size_t passed = 0;             // how many operations of `logged` the loop has passed
+  const Operation* before = nullptr;  // the last operation that reached a server
   for (const std::uint32_t i : client.operations) {
     Operation& operation = operations_[i];
     passed += operation.logged ? 1 : 0;
@@ -284,7 +288,8 @@ void ClientJoin::place_all_of(Client& client) {
   }
 }
 
-/// That of the life that logged it. If a node had two at that time, the client's address decides.
+/// Returns the store of the server process that logged the operation. If its node had two processes
+/// at that time, the client's target address decides.
 std::uint32_t ClientJoin::store_of(const Operation& logged) const {
   std::optional<std::uint32_t> store;
   const std::vector<ServerLife>& lives = servers_[logged.servers].lives.all();
@@ -303,8 +308,8 @@ std::uint32_t ClientJoin::store_of(const Operation& logged) const {
   return store.value_or(0);
 }
 
-/// The neighbour's place, if its store was served at the time of `operation`. The neighbour also
-/// shows how the clocks of client and server differ.
+/// Returns the neighbour's servers and store, if that store was being served at the time of
+/// `operation`. The neighbour also shows how far the clocks of client and server differ.
 std::optional<ClientJoin::Place> ClientJoin::beside(const Operation* neighbour,
                                                     const Operation& operation) const {
   if (neighbour == nullptr) {
@@ -319,8 +324,8 @@ std::optional<ClientJoin::Place> ClientJoin::beside(const Operation* neighbour,
   return served ? std::optional{Place{neighbour->servers, neighbour->store}} : std::nullopt;
 }
 
-/// Whether `at` lies between `life` and the next life of that server, which is before `end`. If a
-/// client got an answer meanwhile, another run had the address.
+/// Whether `at` lies between `life` and the same server's next life, which is searched up to `end`.
+/// Returns false if a client got an answer in that time, because then another run had the address.
 bool ClientJoin::awaits_restart(Micros at, const ServerLife* life, const ServerLife* end) const {
   const ServerLife* const next =
       std::ranges::find(life + 1, end, life->writer, &ServerLife::writer);
@@ -329,11 +334,12 @@ bool ClientJoin::awaits_restart(Micros at, const ServerLife* life, const ServerL
          (call == answered_calls_.end() || *call >= next->when.begin - life_slack_us);
 }
 
-/// Of several servers, the one that started last has the address. A cluster whose servers log no
-/// addresses may have any.
+/// Finds the server that listened at the client's target address. If several did, the one that
+/// started last wins. A cluster whose servers log no addresses matches any address.
 std::optional<ClientJoin::Place> ClientJoin::by_address(const Operation& operation) const {
   std::optional<Place> place;
-  std::pair<bool, Micros> best{false, INT64_MIN};  // whether it surely ran, and since when
+  // Whether the best server certainly ran then, and when it started.
+  std::pair<bool, Micros> best{false, INT64_MIN};
   for (std::uint32_t servers = 0; servers < servers_.size(); ++servers) {
     const std::vector<ServerLife>& lives = servers_[servers].lives.all();
     for (const ServerLife& life : lives) {

@@ -1,10 +1,10 @@
 // Finds the server that each operation of the clients' logs went to.
 //
 // A client does not know the phase, and its log can lie anywhere. So an operation belongs to the
-// run whose servers logged its ID. An operation that no server logged belongs to
-// 1. the server of the client's previous or next operation, if that ran when the answer came;
-// 2. or the server that listened at the client's address at that time;
-// 3. or, if it got no answer, the server of the client's previous or next operation.
+// run whose servers logged its ID. If no server logged it, the first matching rule decides:
+// 1. the server of the client's previous or next operation, if that server ran at the time;
+// 2. the server that listened at the client's target address at that time;
+// 3. if the operation got no answer, the server of the client's previous or next operation.
 #pragma once
 
 #include <cstdint>
@@ -27,10 +27,11 @@ namespace kv::logs {
 
 class ClientJoin {
  public:
-  /// Further operations stay in the folder of their log. Each takes about 100 bytes.
+  /// Operations beyond this limit count for the folder of their log. Each operation takes about 100
+  /// bytes.
   static constexpr std::size_t operations_max = 2'000'000;
   static constexpr std::size_t foreign_writes_max = ForeignWriteReader::writes_max;
-  /// A history is joined as a whole, by so many of its first IDs.
+  /// A history is assigned to a run as a whole, by looking up this many of its first IDs.
   static constexpr std::size_t history_ids_max = 100;
   static constexpr std::uint32_t none = UINT32_MAX;
 
@@ -40,7 +41,7 @@ class ClientJoin {
     std::uint32_t phase = 0;
     ServerLives lives;
     ForeignWriteReader foreign_writes;
-    /// The clocks of these servers and of their clients differ by at least so much.
+    /// The clocks of these servers and of their clients differ by at least this much.
     Micros clock_skew = 0;
   };
   struct File {
@@ -50,25 +51,26 @@ class ClientJoin {
     bool is_history = false;
   };
   struct Operation {
-    std::uint64_t id = 0;  // its hash
+    std::uint64_t id = 0;  // the hash of the operation's ID
     Micros at = 0;
     Micros logged_at = 0;  // by the server's clock
     std::uint32_t file = 0;
-    std::uint32_t client = 0;      // the process
+    std::uint32_t client = 0;      // the index of the client process
     std::uint32_t same_id = none;  // the previous operation with this ID, in another file
     std::uint32_t servers = none;
     std::uint32_t node = 0;
     std::uint32_t store = 0;
     bool answered = false;
-    bool logged = false;  // by a server
+    bool logged = false;  // a server logged the request
     Micros answered_at = INT64_MAX;
   };
 
-  /// First, for all files. The caller numbers the folders. A file that can't be read is skipped.
+  /// Step 1: call this for every file. The caller numbers the folders. An unreadable file is
+  /// skipped.
   void read_clients(const std::string& path, std::uint32_t folder);
-  /// Then, once for each folder that may have the servers.
+  /// Step 2: call this once for each folder that may hold logs of servers.
   void read_servers(std::uint32_t folder);
-  /// Last: places the operations that no server logged, and finds the stores.
+  /// Step 3: assigns the operations that no server logged, and finds each operation's store.
   void finish();
 
   const std::vector<File>& files() const { return files_; }
@@ -102,11 +104,13 @@ class ClientJoin {
   std::vector<File> files_;
   std::deque<Servers> servers_;
   std::vector<Client> clients_;
-  std::map<std::pair<std::uint32_t, std::string>, std::uint32_t> client_by_name_;  // in a folder
+  /// The key is the folder and the client's name.
+  std::map<std::pair<std::uint32_t, std::string>, std::uint32_t> client_by_name_;
   std::vector<Operation> operations_;
   std::vector<Micros> answered_calls_;  // sorted
   boost::unordered_flat_map<std::uint64_t, std::uint32_t> last_with_id_;
-  // Hashes. Only lines with an ID count for histories.
+  // Hashes of the keys and client names in the clients' files. A history's line counts only if it
+  // has an ID.
   boost::unordered_flat_set<std::uint64_t> log_keys_;
   boost::unordered_flat_set<std::uint64_t> history_keys_;
   boost::unordered_flat_set<std::uint64_t> history_clients_;

@@ -19,7 +19,7 @@ namespace {
 constexpr std::size_t slowest_shown = 4;
 constexpr std::size_t failed_shown = 2;
 
-/// The slowest first, then some that failed.
+/// Picks the slowest operations, followed by some that failed.
 std::vector<Notable> unusual_among(std::vector<Notable> all) {
   std::vector<Notable> failed;
   std::erase_if(all, [&failed](const Notable& each) {
@@ -36,7 +36,7 @@ std::vector<Notable> unusual_among(std::vector<Notable> all) {
   return chosen;
 }
 
-/// When something had a fault, or a server left out the steps that a close-up shows.
+/// Returns the times in which a fault was active, or a server skipped lines that a close-up needs.
 std::vector<Interval> unusual_times(const Group& group) {
   std::vector<Interval> times = transformed(group.log().timeline().troubles(), &Trouble::when);
   for (const Level level : {Level::debug, Level::info}) {
@@ -45,7 +45,8 @@ std::vector<Interval> unusual_times(const Group& group) {
   return united(std::move(times));
 }
 
-/// Those with that verb that met no fault, by their latency. Of many, it takes an even sample.
+/// Returns the operations with this verb that met no fault, sorted by latency. If there are many,
+/// returns an evenly spaced sample.
 std::vector<Notable> calm_among(const std::vector<Notable>& all, std::string_view verb,
                                 const std::vector<Interval>& unusual) {
   constexpr std::size_t sample_max = 63;
@@ -71,7 +72,8 @@ bool is_forwarded(const CloseUp& close_up) {
   });
 }
 
-/// The median of those that went straight to the leader or coordinator, so that phases compare.
+/// Picks the median of the operations that went straight to the leader or coordinator, so that the
+/// phases are comparable. If all were forwarded, picks the median of all.
 CloseUp usual_among(std::vector<CloseUp> calm) {
   const bool has_direct = !std::ranges::all_of(calm, is_forwarded);
   if (has_direct) {
@@ -86,7 +88,8 @@ CloseUp usual_among(std::vector<CloseUp> calm) {
   return usual;
 }
 
-/// More than a request, its answer, and what happened meanwhile.
+/// Whether the logs show protocol steps of the operation, beyond its request, its answer, and the
+/// faults and elections of that time.
 bool is_deep(const CloseUp& close_up) {
   return std::ranges::any_of(close_up.steps, [](const Step& step) {
     const Duty duty = type_of(step).duty;
@@ -94,7 +97,7 @@ bool is_deep(const CloseUp& close_up) {
   });
 }
 
-/// An operation that is in no client's log or history.
+/// Describes an operation from the servers' lines, because no client's log or history has it.
 Notable seen_by_servers(const std::string& op, const std::vector<Step>& steps) {
   Notable seen{.what = "an operation", .op = op};
   for (const Step& step : steps) {
@@ -163,7 +166,7 @@ Result<std::vector<CloseUp>> read_close_ups(const std::string& folder) {
     return looked;
   }
   std::vector<CloseUp> close_ups;
-  std::map<bool, std::vector<CloseUp>> calm;  // by whether they read
+  std::map<bool, std::vector<CloseUp>> calm;  // the key is true for reads
   for (std::size_t i = 0; i < looked->size(); ++i) {
     if (CloseUp& each = (*looked)[i]; is_deep(each)) {
       (i < unusual ? close_ups : calm[each.operation.what.starts_with("get ")])

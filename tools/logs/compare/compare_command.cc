@@ -28,7 +28,7 @@ constexpr int exit_nothing = 1;
 /// How many runs are read at once. Each may keep logs::Group::judged_max operations.
 constexpr std::size_t readers_max = 4;
 
-/// Files that can't be read become notes of the run.
+/// Reads and judges one run. Each file that can't be read becomes a note of the run.
 void read_one(logs::Group& run) {
   const logs::Files files = run.files();
   for (const std::string& file : files.readable) {
@@ -44,7 +44,7 @@ void read_one(logs::Group& run) {
   run.finish();
 }
 
-/// One thread for each of some runs, so that several cores work. Each run belongs to one thread.
+/// Reads the runs on several threads. Each run is read by a single thread.
 void read_all(std::vector<logs::Group>& runs) {
   std::atomic<std::size_t> next = 0;
   const auto work = [&runs, &next] {
@@ -70,7 +70,7 @@ std::vector<logs::Group> groups_of(std::vector<logs::FoundRun> runs) {
   return groups;
 }
 
-/// Further runs of a phase lie beside its folder: close_up/phase3_2pc beside phase3_2pc.
+/// Returns the folder of a phase's extra run, such as close_up/phase3_2pc for phase3_2pc.
 fs::path close_up_of(const logs::Group& group, std::string_view ending = "") {
   const fs::path run = (fs::path{group.folder()} / "").lexically_normal().parent_path();
   const fs::path above = run.parent_path();
@@ -78,8 +78,9 @@ fs::path close_up_of(const logs::Group& group, std::string_view ending = "") {
          run.filename().concat(ending);
 }
 
-/// The runs in which acceptors fail at random. They get no row, so that the comparison stays fair.
-/// A run by hand has none: such a folder beside it belongs to an earlier demo.
+/// Reads the extra runs in which acceptors fail at random. They get no row in the table, so that
+/// the comparison stays fair. A manual run has no such extra run: a folder beside it is left from
+/// an earlier demo.
 std::vector<logs::Group> read_lessons(const std::vector<logs::Group>& groups,
                                       const std::vector<logs::Row>& rows) {
   std::vector<logs::Group> lessons;
@@ -93,7 +94,8 @@ std::vector<logs::Group> read_lessons(const std::vector<logs::Group>& groups,
   return lessons;
 }
 
-/// The demo's load has a history and no steps, so the demo plays a script in a run of its own.
+/// Finds the usual write and read of a run. The demo's load has a history but logs no steps, so the
+/// demo plays a script in a separate run, which is read instead.
 Result<logs::UsualOperations> usual_operations_of(const logs::Group& group) {
   if (group.phase() == 0 || group.is_foreign()) {
     return logs::UsualOperations{};
@@ -107,7 +109,7 @@ Result<logs::UsualOperations> usual_operations_of(const logs::Group& group) {
   return logs::usual_operations_in(logs::logs_among(run.files().readable), run.log());
 }
 
-/// Files that can't be read become notes.
+/// Finds the usual operations of each run. Each file that can't be read adds a note.
 std::vector<logs::UsualOperations> read_usual(const std::vector<logs::Group>& groups,
                                               std::vector<std::string>& notes) {
   std::vector<logs::UsualOperations> all;
@@ -132,7 +134,7 @@ Result<> write_page(const std::string& path, const std::vector<logs::Group>& gro
       return slow.error();
     }
     for (logs::CloseUp& each : *slow) {
-      each.steps = {};  // its words are enough
+      each.steps = {};  // the page shows only the description
     }
     auto close_ups = logs::read_close_ups(close_up_of(groups[i]));
     if (!close_ups) {

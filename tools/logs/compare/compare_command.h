@@ -11,19 +11,20 @@
 
 namespace kv::tools {
 
-/// The runs in `folders`: see find_runs(). They are not read, but have their names and files.
+/// Returns the runs in `folders`, as find_runs() finds them. Each has its name and its list of
+/// files, but has not read them yet.
 std::vector<logs::Group> runs_in(const std::vector<std::string>& folders);
 
 struct JudgedRuns {
   std::vector<logs::Group> groups;
-  std::vector<std::string> notes;  // what concerns no single run
+  std::vector<std::string> notes;  // notes that concern no single run
 };
 
-/// The runs in all of `folders`, read and judged. Only *.log and *.jsonl are read, however deep.
-/// Fails if there is nothing to read.
+/// Finds, reads and judges the runs in all of `folders`. Only *.log and *.jsonl files are read, at
+/// any depth. Fails if there is nothing to read.
 Result<JudgedRuns> read_groups(const std::vector<std::string>& folders);
 
-/// The page of `--html`, without the runs of lessons.
+/// Writes the page of `--html`, without the extra runs in which acceptors fail.
 Result<> write_report(const std::string& path, const JudgedRuns& runs,
                       std::optional<logs::ReportSubject> subject = {});
 

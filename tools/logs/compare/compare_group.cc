@@ -15,7 +15,7 @@
 namespace kv::logs {
 namespace {
 
-/// How much longer an operation may take by the log's times than by its own duration.
+/// By the log's timestamps, an operation may take this much longer than its own `us` field says.
 constexpr Micros clock_slack = 10'000;
 
 std::optional<Wait::Kind> wait_of(Event event) {
@@ -27,20 +27,21 @@ std::optional<Wait::Kind> wait_of(Event event) {
              : std::nullopt;
 }
 
-/// Whether copies of a server's log would add to the sum of these events.
+/// Whether this event is added up, so that its duplicates from a copied log must be skipped.
 bool counts_once(Event event) {
   return event == Event::request || event == Event::answer || event == Event::retry ||
          event == Event::totals;
 }
 
-/// The node that a client of the judge asked: "n0" is node 1. 0: the line names none.
+/// Returns the node that a client of the judge asked, or 0 if the line names none. The judge's "n0"
+/// is node 1.
 std::uint32_t judged_node_in(std::string_view text) {
   const std::string_view name = json_text_in(text, R"("node")");
   const auto number = name.starts_with('n') ? number_of(name.substr(1)) : std::nullopt;
   return number ? static_cast<std::uint32_t>(*number + 1) : 0;
 }
 
-/// The time of day of the history's clock, if the line has it.
+/// Returns the wall-clock time at which the history's clock is 0, if the line has it.
 std::optional<std::int64_t> wall_in(std::string_view text) {
   const std::string_view wall = json_behind(text, "\"wall_ns\"");
   std::int64_t ns = 0;
@@ -48,8 +49,8 @@ std::optional<std::int64_t> wall_in(std::string_view text) {
   return failure == std::errc{} ? std::optional{ns} : std::nullopt;
 }
 
-/// The same for a whole history. It is in the first line, unless the lines were sorted. A pipe can
-/// only be read once, so it has none.
+/// Like wall_in(), but searches a whole history. The time is in the first line, unless the lines
+/// were sorted. Returns nothing for a pipe, which can be read only once.
 std::optional<std::int64_t> anchor_of(const std::string& path) {
   std::error_code unknown;
   if (!std::filesystem::is_regular_file(path, unknown)) {
@@ -66,7 +67,7 @@ std::optional<std::int64_t> anchor_of(const std::string& path) {
   return wall;
 }
 
-/// "No" if one of them is; otherwise "cannot tell" if one of them is; otherwise "yes".
+/// Returns the worse judgement. The order is "no", "cannot tell", "yes".
 Judgement worse_of(Judgement one, Judgement other) {
   for (const Verdict verdict : {Verdict::no, Verdict::cannot_tell, Verdict::yes}) {
     if (one.verdict == verdict || other.verdict == verdict) {
@@ -105,7 +106,7 @@ Result<> Group::read(const std::string& path) {
 void Group::finish(const sim::CheckLimits& limits) {
   end_reading();
   for (const auto& [why, of_a_history] : missed_) {
-    // Where the clients wrote histories, the logs are the servers', and hide no operation.
+    // If the clients wrote histories, an unreadable log is a server's, and hides no operation.
     histories_.doubt({.why = why, .hides = of_a_history});
     logged_.doubt({.why = why, .hides = !of_a_history && logged_.held() > 0});
   }
@@ -151,7 +152,7 @@ void Group::end_reading() {
     logged_.doubt({.why = "some operations of " + run + " are in no file: name its other logs too",
                    .hides = true});
   }
-  // Requests without an answer in any server's log: the server died, unless it skipped lines.
+  // A request that no server's log answers means that its server died, unless lines were skipped.
   const std::vector<Interval> spans = servers_.spans();
   const bool are_whole = !spans.empty() && log_.gaps(Level::info).empty();
   for (std::uint64_t i = servers_.asked(); i < server_requests_ && are_whole; ++i) {
@@ -159,7 +160,8 @@ void Group::end_reading() {
   }
 }
 
-/// A node that restarts does not log how its earlier doubts ended.
+/// Ends each open doubt at its node's next crash, because a restarted node does not log how its
+/// earlier doubts ended.
 void Group::end_doubts() {
   for (const auto& [name, number] : std::exchange(open_doubts_, {})) {
     KeyInDoubt& open = doubts_[number];
@@ -184,7 +186,7 @@ void Group::line(std::string_view text) {
   file_.has_event = false;
   if (text.find('\0') != text.npos) {
     const std::string why = place() + " has zero bytes, as after a power cut: lines are lost";
-    const bool hides = !tally_.unfinished;  // what was at the end came after all other lines
+    const bool hides = !tally_.unfinished;  // lines lost at the very end came after all others
     histories_.doubt({.why = why, .hides = hides && histories_.held() > 0});
     return logged_.doubt({.why = why, .hides = hides && logged_.held() > 0});
   }
@@ -214,8 +216,8 @@ void Group::line(std::string_view text) {
   odd_line(text);
 }
 
-/// A line that belongs to neither a log nor a history. In a log it doesn't matter, unless it looks
-/// like a client's line.
+/// Handles a line that belongs to neither a log nor a history. In a log, such a line is harmless
+/// unless it looks like a client's line.
 void Group::odd_line(std::string_view text) {
   ++not_understood_;
   const bool has_end = text.find("event=answer") != text.npos;
@@ -244,13 +246,13 @@ void Group::log_line(Micros at, std::string_view text) {
     file_.has_event = !head.rest.empty();
     if (!seen_.again(text)) {
       client_line(at, head.name, head.id, head.rest);
-    } else if (!file_.is_borrowed && !file_.is_default_log) {  // the source of client.log
+    } else if (!file_.is_borrowed && !file_.is_default_log) {  // client.log copies default logs
       ++repeated_;
     }
   }
 }
 
-/// A line of a server, or of the cluster. A simulator's clients have no names, and don't count.
+/// Handles a line of a server or of the cluster. The unnamed clients of a simulator are ignored.
 void Group::run_line(Micros at, std::string_view text, const LineHead& head) {
   if (file_.is_borrowed || head.author == Author::client ||
       (share_ && share_->phase != 0 && head.phase != share_->phase)) {
@@ -269,11 +271,11 @@ void Group::run_line(Micros at, std::string_view text, const LineHead& head) {
   } else if (head.id == Event::cannot_tell) {  // the judge knows more than its history shows
     histories_.doubt({.why = text_in(head.rest, "why"), .hides = true});
   } else if (head.id == Event::cluster_stopped && find_field(head.rest, "messages_sent")) {
-    totals_.line(at, 0, head.rest);  // the judge counts for its nodes
+    totals_.line(at, 0, head.rest);  // the judge counts the messages for its nodes
   }
 }
 
-// --- a client's ----------------------------------------------------------------------------------
+// --- clients' lines ------------------------------------------------------------------------------
 
 void Group::client_line(Micros at, std::string_view client, Event event, std::string_view fields) {
   if (const std::string op = share_ ? text_in(fields, "op") : "";
@@ -305,7 +307,7 @@ void Group::client_line(Micros at, std::string_view client, Event event, std::st
   ClientOperation& ended = client_log_.ended();
   const sim::Operation& operation = ended.operation;
   weigh_unfinished(operation.key, fields);
-  // The operation's own duration is right even if the clock was set meanwhile.
+  // The duration that the client measured is right even if the wall clock was set meanwhile.
   const auto us = static_cast<Micros>(client_log_.latency_ns() / 1000);
   const Micros earliest = us > 0 ? at - us - clock_slack : INT64_MIN;
   add_clients({.verb = operation.verb,
@@ -318,7 +320,7 @@ void Group::client_line(Micros at, std::string_view client, Event event, std::st
   hold_logged(ended, client_log_.ended_op());
 }
 
-/// The end of the value may be missing if the last line has no line end.
+/// If the file's last line has no line end, the value at its end may be truncated. Records that.
 void Group::weigh_unfinished(const std::string& key, std::string_view fields) {
   const auto value = tally_.unfinished ? find_field(fields, "value") : std::nullopt;
   if (!value || !fields.ends_with(*value) || (value->size() > 1 && value->ends_with('"'))) {
@@ -346,7 +348,7 @@ void Group::hold_logged(ClientOperation& logged, std::string_view op) {
   logged_.add(logged.operation, logged.line, logged.client);
 }
 
-// --- a server's ----------------------------------------------------------------------------------
+// --- servers' lines ------------------------------------------------------------------------------
 
 void Group::server_line(Micros at, std::uint32_t node, Event event, std::string_view fields) {
   const bool is_operation = event == Event::request || event == Event::answer;
@@ -357,7 +359,7 @@ void Group::server_line(Micros at, std::uint32_t node, Event event, std::string_
     server_answer(at, fields);
   } else if (event == Event::request && find_field(fields, "transport") &&
              find_field(fields, "verb")) {
-    // The other requests are the replica's own, or no operations of the store.
+    // Requests without these fields are the replica's own, or are not operations of the store.
     ++server_requests_;
     outcomes_.add_request(at, node, fields);
   } else if (event == Event::totals) {
@@ -387,8 +389,8 @@ void Group::wait_line(Micros at, std::uint32_t node, Wait::Kind kind, std::strin
   }
 }
 
-/// A participant tells of a transaction in doubt again and again, and once of its outcome. Short
-/// doubts have only the latter.
+/// A participant logs `in_doubt` repeatedly while it waits, and logs the outcome once. A short
+/// doubt has only the line with the outcome.
 void Group::doubt_line(Micros at, std::uint32_t node, Event event, std::string_view fields) {
   const auto us =
       static_cast<Micros>(number_in(fields, event == Event::in_doubt ? "age_us" : "in_doubt_us"));
@@ -434,7 +436,7 @@ void Group::server_answer(Micros at, std::string_view fields) {
       us = number_of(field.value).value_or(0);
     }
   }
-  if (!at_door || !verb || !status) {  // from the replica itself, or no operation of the store
+  if (!at_door || !verb || !status) {  // not a client's operation on the store
     return;
   }
   const Micros call = at - static_cast<Micros>(us);
@@ -461,7 +463,7 @@ void Group::history_line(std::string_view text) {
   has_history_ = file_.is_history = true;
   if (seen_.again(text)) {
     ++repeated_;
-    if (id_.empty()) {  // without an ID it may be a different, equal operation
+    if (id_.empty()) {  // without an ID, the line may be another operation that looks the same
       histories_.doubt({.why = file_.path + ": lines appear twice: are they copies?"});
     }
     return;

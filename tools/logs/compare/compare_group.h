@@ -1,9 +1,9 @@
-// The figures of one finished run: its operations, the servers' counts, and whether the clients'
-// view was linearizable. What happened to the cluster is in its RunLog, as for the steps.
+// The statistics of one finished run: its operations, the servers' counts, and whether the clients'
+// view was linearizable. Its RunLog holds the faults, leaders and members.
 //
 // There are three kinds of lines, recognized by their content: histories (JSON), clients' logs
-// (client=…) and servers' logs. Operations come from the clients. If there are no files of clients,
-// they come from the servers' front doors. A file of Jepsen is only judged, and gives no figures.
+// (client=…) and servers' logs. Operations come from the clients' files, or from the servers' logs
+// if there are no such files. A Jepsen file is only judged, and gives no statistics.
 #pragma once
 
 #include <cstdint>
@@ -33,7 +33,7 @@ namespace kv::logs {
 
 class Group {
  public:
-  /// How many operations are kept: see JudgedHistory.
+  /// The most operations that are kept for judging; see JudgedHistory.
   static constexpr std::size_t judged_max = 1'000'000;
   static constexpr std::size_t doubts_max = 20'000;
   static constexpr std::size_t waits_max = 100'000;
@@ -44,39 +44,41 @@ class Group {
         histories_(JudgedHistory::Before::nothing, held_max),
         logged_(JudgedHistory::Before::unknown, held_max) {}
 
-  /// Before the first file: only these lines count. Without a share, all do.
+  /// Limits the run to the files and lines of `share`. Without a share, all lines count. Call this
+  /// before the first file.
   void restrict_to(std::shared_ptr<const RunShare> share) { share_ = std::move(share); }
   const std::shared_ptr<const RunShare>& share() const { return share_; }
   /// The files to read: those of the share, or else those in the folder.
   Files files() const;
 
-  /// Reads a log or a history. Fails if it can't be read.
+  /// Reads a log or a history. Fails if the file can't be read.
   Result<> read(const std::string& path);
-  /// The error of the first line in the last file that belongs to no history or log. Empty if there
-  /// is none, or if the file is a log.
+  /// Returns an error message for the first line of the last file that is neither a history's nor a
+  /// log's line. It is empty if there is no such line, or if the file is a log.
   std::string odd_line() const { return file_.is_log ? std::string{} : file_.first_odd; }
-  /// A file of this run can't be read.
+  /// Records that a file of this run can't be read.
   void miss(const MissedFile& file) { missed_.push_back({file.why, has_history_name(file.path)}); }
 
-  /// After the last file, without a verdict.
+  /// Completes the statistics without judging the operations. Call this after the last file.
   void end_reading();
-  /// Reads all of files(), and calls end_reading(). It stops at the first file that fails.
+  /// Reads all of files(), and calls end_reading(). Stops at the first file that can't be read.
   Result<> read_files();
-  /// After the last file: judges the operations, and frees them.
+  /// Calls end_reading(), judges the operations, and frees them. Call this after the last file.
   void finish(const sim::CheckLimits& limits = {});
 
   const std::string& name() const { return name_; }
   const std::string& folder() const { return folder_; }
-  /// The clients' operations; or, if there are none, the servers'.
+  /// The operations that the clients logged, or those of the servers if the clients logged none.
   const OperationStats& operations() const { return seen_by_clients() ? clients_ : servers_; }
   bool seen_by_clients() const { return clients_.asked() > 0; }
   bool has_history() const { return has_history_; }
   /// The operations that the servers logged.
   const OperationStats& operations_at_servers() const { return servers_; }
   const Outcomes& outcomes() const { return outcomes_; }
-  /// Complete after end_reading().
+  /// The model of the run, which is complete after end_reading().
   const RunLog& log() const { return log_; }
-  /// When operations() lacks some, because only the servers' logs have them. Sorted.
+  /// Returns the sorted times in which operations() is incomplete: the clients logged nothing, and
+  /// the servers logged only a sample.
   std::vector<Interval> unseen_times() const;
   const ServerTotals& server_totals() const { return totals_; }
   bool has_totals() const { return totals_.any(); }
@@ -91,19 +93,20 @@ class Group {
   const std::vector<KeyInDoubt>& doubts() const { return doubts_; }
   const std::vector<Wait>& waits() const { return waits_; }
   const SlowOperations& slow() const { return slow_; }
-  /// Before the first file: see SlowOperations.
+  /// Filters slow(), as SlowOperations::look_for() does. Call this before the first file.
   void look_for(const Interval& within, std::string op) { slow_.look_for(within, std::move(op)); }
-  /// Before the first file: slow() keeps all good operations, up to judged_max.
+  /// Makes slow() keep all successful operations, up to `judged_max`. Call this before the first
+  /// file.
   void keep_all_operations() { slow_.keep_up_to(judged_max); }
-  /// From the first request to the last answer, with all pauses. Times for people count from its
-  /// start.
+  /// The time from the first request to the last answer, including all pauses. Times that are shown
+  /// to people count from its start.
   Interval load_span() const;
   std::uint64_t lines_not_understood() const { return not_understood_; }
   const Judgement& judgement() const { return judgement_; }
-  /// Things that were not understood and may affect the verdict, each with its file. After
-  /// finish().
+  /// Notes on input that was not understood and may affect the verdict, each with its file name.
+  /// Valid after finish().
   const std::vector<std::string>& notes() const { return notes_; }
-  /// How many operations of histories and of clients' logs are judged.
+  /// How many operations from histories, and from clients' logs, are held for judging.
   std::size_t from_histories() const { return histories_.held(); }
   std::size_t from_logs() const { return logged_.held(); }
 
@@ -111,14 +114,14 @@ class Group {
   struct File {  // the file that is being read
     std::string path;
     std::uint64_t lines_before = 0;
-    bool is_log = false;      // it has a line with a time
-    bool is_history = false;  // it has an operation in JSON
+    bool is_log = false;      // the file has a line with a timestamp
+    bool is_history = false;  // the file has an operation in JSON
     bool is_servers = false;
-    bool is_borrowed = false;                 // see RunShare
-    bool is_default_log = false;              // of a client
-    bool has_event = false;                   // the last line
-    std::string first_odd;                    // the error of the first line that belongs to neither
-    std::optional<sim::JepsenReader> jepsen;  // it has all further lines
+    bool is_borrowed = false;     // see RunShare
+    bool is_default_log = false;  // the file is one of `default_client_logs`
+    bool has_event = false;       // the last line was a client's, with fields after its event
+    std::string first_odd;        // see odd_line()
+    std::optional<sim::JepsenReader> jepsen;  // once set, this reader gets all further lines
   };
   struct MissedLines {
     std::string why;
@@ -164,7 +167,7 @@ class Group {
   ServerTotals totals_;
   Outcomes outcomes_;
   RunLog log_;
-  std::uint64_t retries_ = 0;  // by coordinators of 2PC
+  std::uint64_t retries_ = 0;  // how often 2PC coordinators retried a transaction
   std::uint64_t elections_ = 0;
   bool has_history_ = false;
   std::vector<KeyInDoubt> doubts_;
@@ -177,10 +180,10 @@ class Group {
   std::uint32_t jepsen_files_ = 0;
   std::vector<MissedLines> missed_;
   ClientLog client_log_;
-  Micros set_back_ = 0;       // how far the clock was set back, by client_log_
-  std::int64_t wall_ns_ = 0;  // of the current history
-  sim::Operation operation_;  // from the current line
-  std::string id_;            // the same
+  Micros set_back_ = 0;       // the largest backward jump of the clock that client_log_ has found
+  std::int64_t wall_ns_ = 0;  // the wall-clock time at which the current history's clock is 0
+  sim::Operation operation_;  // the operation of the current line
+  std::string id_;            // the ID of that operation
 
   JudgedHistory histories_;
   JudgedHistory logged_;

@@ -7,7 +7,8 @@
 namespace kv::logs {
 namespace {
 
-/// Each file is a history of its own: it has its own clock, and begins with an empty store.
+/// Gives each Jepsen file its own keys, because each is a separate history: it has its own clock,
+/// and begins with an empty store.
 std::string key_in_jepsen_file(std::string key, std::uint64_t file) {
   if (file > 1) {
     key += " (file " + std::to_string(file) + ")";
@@ -17,7 +18,8 @@ std::string key_in_jepsen_file(std::string key, std::uint64_t file) {
 
 }  // namespace
 
-/// One of our own logs may quote such a line in a value.
+/// Starts the Jepsen reader if this line is in one of Jepsen's formats. Quintet's own logs and
+/// histories never start it, because they may quote such a line in a value.
 bool Group::begins_jepsen(std::string_view text) {
   const auto form =
       file_.is_log || file_.is_history ? std::nullopt : sim::JepsenReader::form_of(text);
@@ -26,7 +28,7 @@ bool Group::begins_jepsen(std::string_view text) {
   }
   file_.jepsen.emplace(*form, std::bind_front(&Group::add_jepsen, this));
   if (form == sim::JepsenReader::Form::log) {
-    file_.first_odd.clear();  // for example what the build tool has printed
+    file_.first_odd.clear();  // the earlier lines were other output, such as the build tool's
   }
   ++jepsen_files_;
   return true;
@@ -63,7 +65,7 @@ void Group::add_jepsen(sim::Operation operation, std::uint64_t line) {
       file_.jepsen->form() != sim::JepsenReader::Form::maps) {
     if (operation.verb == Verb::get) {
       histories_.may_be_cut(operation.key, operation.value, place() + " may be cut");
-    } else if (operation.result == Status::conflict) {  // its error may be missing
+    } else if (operation.result == Status::conflict) {  // the line's error may be cut off
       histories_.doubt({.why = place() + " may be cut", .key = operation.key});
     }
   }

@@ -1,5 +1,4 @@
-// What a Group does with its share of the logs (see RunShare), and with logs that are only a
-// sample.
+// How a Group handles its share of the logs (see RunShare), and logs that are only a sample.
 #include <algorithm>
 #include <utility>
 
@@ -47,12 +46,13 @@ std::uint32_t Group::store_at(Micros at) const {
   return static_cast<std::uint32_t>(std::max<std::ptrdiff_t>(begun - 1, 0));
 }
 
-/// Keys are judged independently. So stores are too, if their keys differ.
+/// Gives each store its own keys. Keys are judged independently, so the stores then are too.
 std::string Group::key_in_store(std::string key, std::uint32_t store) {
   return store == 0 ? std::move(key) : key + " (store " + std::to_string(store + 1) + ")";
 }
 
-/// A server that ends in order while all are stopped has not crashed.
+/// Passes the step to the model, but drops a server's orderly exit while the whole cluster is being
+/// stopped, because that is not a crash.
 void Group::keep(Step step) {
   const auto is_near = [&step](const Interval& off) {
     return step.at + shutdown_max_us >= off.begin && step.at < off.end;
@@ -76,7 +76,8 @@ void Group::allow_for_foreign_writes() {
   if (!share_) {
     return;
   }
-  // If the servers logged few of a history's writes, its own clients spoke Redis or memcached.
+  // If the servers logged fewer than half of a history's writes, its clients spoke Redis or
+  // memcached. Then the writes in those protocols are not foreign to the history.
   const bool history_speaks_dialect =
       gaps.empty() && 2 * servers_.writes_asked() < clients_.writes_answered();
   const Micros offset = std::max<Micros>(wall_ns_ / 1000, 0);

@@ -14,33 +14,34 @@
 namespace kv::logs {
 namespace {
 
-/// With fewer writes for each second in which servers ran, heartbeats are much of their traffic.
+/// Below this rate of writes, heartbeats make up much of the servers' traffic.
 constexpr double busy_writes_per_second = 100;
-/// Writes that no log shows may raise the cost of a write by one part in so many.
+/// The cost of a write is still shown if there is at most one unlogged write for this many logged
+/// ones.
 constexpr std::uint64_t unlogged_one_in = 10;
-/// With fewer writes, the resends of one fault or of some failed writes outweigh their own cost.
+/// With fewer writes, the resends caused by a fault or by failed writes distort the average cost.
 constexpr double writes_that_outweigh_faults = 300;
-/// Among so few writes, one in so many may fail without a large effect on their cost.
+/// Even with so few writes, one in this many may fail without a large effect on the average cost.
 constexpr std::uint64_t failed_one_in = 20;
-/// The row may lack one in so many operations without a note.
+/// A note is added if the row lacks more than one in this many operations.
 constexpr std::uint64_t unnoted_one_in = 5;
-/// A run without a history is a load if it has so many operations, at this rate, for so long.
+/// A run without a history counts as a load if it reaches all three of these minimums.
 constexpr std::uint64_t load_operations_least = 200;
 constexpr double load_per_second_least = 10;
 constexpr Micros load_us_least = 500'000;
 /// A shorter outage may end before the replicas have elected a leader.
 constexpr Micros election_us_max = 2'000'000;
-/// The links of further nodes are not looked at.
+/// Nodes with higher numbers are ignored when checking which nodes reach a majority.
 constexpr std::uint32_t reach_nodes_max = 64;
 
-/// How much of the time with requests had at least one problem.
+/// Returns for how many seconds at least one fault was active while clients sent requests.
 double troubled_seconds(const Group& group) {
   const std::vector<Interval> spans = group.operations().served_spans();
   const std::vector<Interval> faults = transformed(group.log().timeline().faults(), &Trouble::when);
   return static_cast<double>(total_length(spans) - total_length(without(spans, faults))) * 1e-6;
 }
 
-/// Whether this node reaches a majority that can vote, during these troubles.
+/// Whether this node reaches a majority of members that can vote, while these troubles last.
 bool reaches_majority(const NodeSet& members, std::uint32_t node,
                       const std::vector<const Trouble*>& troubles) {
   NodeSet lost;
@@ -60,10 +61,11 @@ bool reaches_majority(const NodeSet& members, std::uint32_t node,
          common_nodes(lost, members).size() + majority(members.size()) <= members.size();
 }
 
-/// When no protocol could have written. All lists are sorted.
+/// The times in which no protocol could have written. All lists are sorted.
 struct HopelessTimes {
   std::vector<Interval> everywhere;  // no replica reached a majority
-  /// By node: it had failed, or reached no majority, or a storm raged. Node 0 has none.
+  /// For each node: when it had failed or reached no majority, or a storm delayed all links. Index
+  /// 0 is unused.
   std::vector<std::vector<Interval>> at_node;
 };
 
@@ -111,7 +113,8 @@ HopelessTimes hopeless_times_of(const Group& group) {
   return {merged(times.everywhere), transformed(times.at_node, merged)};
 }
 
-/// Whether each write that this outage hindered was sent to a replica that could not have written.
+/// Whether every write that failed or was slow in this outage had gone to a replica that could not
+/// have written.
 bool is_excused(const Group& group, const Interval& outage, const HopelessTimes& hopeless) {
   bool any = false;
   for (const Outcome& write : group.outcomes().all()) {
@@ -143,7 +146,7 @@ NodeSet lost_throughout(const Interval& time, const HopelessTimes& hopeless) {
   return lost;
 }
 
-/// The nodes without which a write succeeded during these faults.
+/// Returns the nodes that were lost throughout one of these faults while a write still succeeded.
 NodeSet dispensable_nodes(const Group& group, const std::vector<Interval>& faults,
                           const HopelessTimes& hopeless) {
   const std::vector<Interval> outages = without(faults, hopeless.everywhere);
@@ -158,13 +161,15 @@ NodeSet dispensable_nodes(const Group& group, const std::vector<Interval>& fault
   return dispensable;
 }
 
-/// A slow link stops no write of any phase, and a lost majority stops those of all. So neither
-/// tests anything. A write at a node without a majority says nothing about the majority.
+/// Counts the outages that test the protocol, and those in which it kept writing. A slow link stops
+/// no phase, and a lost majority stops all phases, so neither is a test. A write at a node that is
+/// cut off says nothing about the majority.
 void count_outages(const Group& group, Row& row) {
   const HopelessTimes hopeless = hopeless_times_of(group);
   std::vector<Interval> faults;
-  std::vector<Interval> of_replicas;  // or of links, but not only of a role
-  NodeSet crashed;                    // between a write and a read
+  // Faults of whole replicas or links, without those of a single role.
+  std::vector<Interval> of_replicas;
+  NodeSet crashed;  // the nodes that crashed between a write and a read
   const Timeline& timeline = group.log().timeline();
   for (const Trouble& trouble : timeline.faults()) {
     const bool is_crash = trouble.fault.kind == Fault::Kind::crash;
@@ -217,8 +222,9 @@ Speed speed_of(const OperationStats& operations, const load::Histogram& latency)
           .p99_us = quantile_in_us(latency, 0.99)};
 }
 
-/// The servers count the writes of all clients, also of those without a log. Nothing if they have
-/// taken many writes that no log has, as those of Redis's clients.
+/// Returns the number of writes by which the servers' totals must be divided. The totals cover all
+/// clients, also those without a log. Returns nothing if the servers took many writes that no log
+/// shows, such as those of Redis clients.
 std::optional<double> writes_behind_totals(const Group& group) {
   const OperationStats& known = group.operations();
   const OperationStats& logged = group.operations_at_servers();
@@ -230,7 +236,8 @@ std::optional<double> writes_behind_totals(const Group& group) {
   return static_cast<double>(writes);
 }
 
-/// The totals don't tell a write's own messages from those of failed writes, resends and repairs.
+/// Whether faults distort the average cost of so few writes. The totals don't separate a write's
+/// own messages from those of failed writes, resends and repairs.
 bool faults_outweigh(const Group& group, double writes) {
   if (!group.has_replicas() || writes >= writes_that_outweigh_faults) {
     return false;
@@ -284,7 +291,7 @@ void count_costs(const Group& group, Row& row) {
   row.syncs_per_write = group.is_foreign() ? std::nullopt : std::optional{costs->syncs / *writes};
 }
 
-/// The operations that only the servers logged, if the row lacks them and they are many.
+/// Returns how many operations only the servers logged, or 0 if they are too few for a note.
 std::uint64_t operations_of_others(const Group& group) {
   const std::uint64_t all = group.operations_at_servers().answered();
   const std::uint64_t others = all - std::min(all, group.operations().answered());

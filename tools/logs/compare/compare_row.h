@@ -19,7 +19,7 @@ struct Speed {
   double p99_us = 0;
 };
 
-/// The numbers of a row before they are rounded. Nothing: not applicable, or not counted.
+/// The unrounded numbers of a row. An empty optional means "not applicable" or "not counted".
 struct Row {
   std::string name;
   bool seen_by_clients = true;
@@ -43,32 +43,38 @@ struct Row {
   double longest_stall_s = 0;
   std::optional<double> without_writes_s;
   std::optional<double> without_reads_s;
-  double troubled_s = 0;  // how long a replica or link was down or paused while there were requests
-  std::uint64_t outages_with_writes = 0;  // of replicas or links, during which a write was tried
-  std::uint64_t outages_survived = 0;     // those of them in which one was acknowledged
-  bool lacked_majority = false;  // a write failed while too many were down; that is no such outage
-  std::uint64_t acceptors_failed = 0;  // how often, by --fail
+  /// How long a replica or link was down or paused while clients sent requests.
+  double troubled_s = 0;
+  /// Outages of replicas or links during which a write was tried.
+  std::uint64_t outages_with_writes = 0;
+  std::uint64_t outages_survived = 0;  // those outages in which a write was acknowledged
+  /// A write failed while no majority could run. Such a time is not in `outages_with_writes`.
+  bool lacked_majority = false;
+  std::uint64_t acceptors_failed = 0;  // how often an acceptor died, as by --fail
   bool went_down = false;              // a process was killed
   Judgement linearizable;
-  std::uint64_t not_understood = 0;  // lines
-  std::vector<std::string> notes;    // what these lines, and unread files, mean for the verdict
-  std::uint32_t phase = 0;           // 0: no server's line says it
-  /// Only the servers' logs have the operations, and they lack some. Then counts are too low, and
-  /// rates and outages are not known.
+  std::uint64_t not_understood = 0;  // how many lines were not understood
+  std::vector<std::string> notes;    // how those lines and unreadable files affect the verdict
+  std::uint32_t phase = 0;           // 0: no server's line names the phase
+  /// The operations come from the servers' logs, which hold only a sample. Then the counts are too
+  /// low, and rates and outages are unknown.
   bool is_sample = false;
-  /// The costs of a write include reads and idle traffic, since the logs don't count those apart.
+  /// The costs of a write are upper bounds: they include reads and idle traffic, because the logs
+  /// don't count those separately.
   bool costs_are_bounds = false;
-  std::optional<double> other_messages_per_second;  // those that no write caused
-  /// No load ran, so the rates only show how fast somebody typed.
+  std::optional<double> other_messages_per_second;  // messages that no write caused
+  /// The run was manual, without a load, so the rates only show how fast the user typed.
   bool is_by_hand = false;
-  Experiment experiment{};     // of a run by hand
-  std::string why_no_costs{};  // a note; empty: it has the costs of a write, or nothing to count
+  Experiment experiment{};  // filled only for a manual run
+  /// Why the costs of a write are missing; empty if they are known, or nothing was written.
+  std::string why_no_costs{};
   /// A connected majority acknowledged no write in an outage that was long enough for an election.
   bool majority_stood_still = false;
-  /// The logs don't show which nodes matter. So a trial counts only if it has hit each node.
+  /// The logs don't show which node leads. So the two flags below are set only if their test has
+  /// succeeded for every node.
   bool is_opaque = false;
-  bool wrote_without_replica = false;  // while it had failed or was cut off
-  bool read_after_crash = false;       // of a replica, which followed a write
+  bool wrote_without_replica = false;  // a write succeeded while a replica was down or cut off
+  bool read_after_crash = false;       // a replica crashed between a write and a successful read
 };
 
 Row row_of(const Group& group);

@@ -17,20 +17,20 @@ namespace kv::logs {
 namespace {
 
 constexpr std::string_view nothing = "-";
-/// A longer name of a run has a line of its own.
+/// A run with a longer name gets a separate line for that name.
 constexpr std::size_t name_columns_max = 16;
 constexpr std::size_t gap_columns_max = 4;
-/// A wider cell has a line for each of its outcomes.
+/// A cell that would be wider gets one line for each of its outcomes.
 constexpr std::size_t outcomes_columns_max = 17;
 
 /// The cells of one line, or the lines of one column.
 using Cells = std::vector<std::string>;
 
-/// Neighbours with the same heading stand close together below it.
+/// A column of a table. Adjacent columns with the same heading are grouped below that heading.
 struct Column {
   std::string_view heading;
   std::string_view title;
-  bool is_optional = false;  // it is left out if no run has a figure
+  bool is_optional = false;  // the column is left out if no run has a value for it
 };
 
 enum class Side : std::uint8_t { left, right };
@@ -64,7 +64,8 @@ std::string name_text(const Row& row) {
   return row.name + (row.seen_by_clients ? "" : " *");
 }
 
-/// The columns below each heading as lines of one width: the heading, the titles, and the cells.
+/// Returns one block for each heading. A block's lines have equal widths, and hold the heading, the
+/// column titles, and then the cells of each run.
 std::vector<Cells> blocks_of(const std::vector<Column>& columns, const std::vector<Cells>& lines,
                              Side side) {
   const auto align = [side](Cells& cells) {
@@ -93,7 +94,8 @@ std::vector<Cells> blocks_of(const std::vector<Column>& columns, const std::vect
   return blocks;
 }
 
-/// Begins a line with the name, in exactly `columns`. A wider name goes to `text` instead.
+/// Returns the start of a line: the name, padded to exactly `columns`. A wider name is appended to
+/// `text` as its own line, and the result is blank.
 std::string line_begun_with(const std::string& name, std::size_t columns, std::string& text) {
   const bool fits = columns_of(name) <= columns;
   text += fits ? "" : paragraph(name);
@@ -101,7 +103,7 @@ std::string line_begun_with(const std::string& name, std::size_t columns, std::s
   return line.append(columns - columns_of(line), ' ');
 }
 
-/// Each line has the name of its run, and then a cell for each column.
+/// Formats a table. Each of `lines` holds the name of a run, and then a cell for each column.
 std::string table_text(const std::string& kind, const std::vector<Column>& columns,
                        const std::vector<Cells>& lines, Side side) {
   const std::vector<Cells> blocks = blocks_of(columns, lines, side);
@@ -155,7 +157,8 @@ std::string experiment_table(const std::vector<Row>& rows) {
                     lines, Side::left);
 }
 
-/// The steps of the experiment that fill the empty cells of clusters, or of lone servers.
+/// Tells the user what to type to fill the "not tried" cells, either for the clusters or for the
+/// single servers.
 std::string missing_steps_text(std::vector<Row> rows, bool of_clusters) {
   std::erase_if(rows, [of_clusters](const Row& row) {
     return row.experiment.is_complete() || row.has_replicas != of_clusters;
@@ -164,7 +167,7 @@ std::string missing_steps_text(std::vector<Row> rows, bool of_clusters) {
     const auto lacks = [cell](const Row& row) { return (row.experiment.*cell).empty(); };
     return std::ranges::any_of(rows, lacks) ? steps : "";
   };
-  const std::string node = of_clusters ? " 2`" : " 1`";  // the student asks node 1
+  const std::string node = of_clusters ? " 2`" : " 1`";  // the student's client talks to node 1
   const std::string steps =
       unless_tried(&Experiment::earlier_writes, "`PUT a 1`, then ") + "`quintet ctl kill" + node +
       unless_tried(&Experiment::reads, ", then `GET a`") +
@@ -266,15 +269,16 @@ std::string advice_text(const std::vector<Row>& rows, Details details) {
 
 // --- both ----------------------------------------------------------------------------------------
 
-/// A proof has a line for each operation, and then sentences. In such a line, two blanks come
-/// before the file, which gets a line of its own here.
+/// Reformats a proof for the table's width. A proof has a line for each operation, and then
+/// sentences. In an operation's line, two blanks precede the file name, which is moved to a line of
+/// its own.
 std::string proof_text(const Judgement& judgement) {
   constexpr std::string_view wrong = "  <- wrong";
   constexpr std::size_t indent = 6;
   std::string text;
   std::string_view rest = judgement.why;
   std::vector<std::string_view> lines(judgement.result.piece.size());
-  std::size_t begin = SIZE_MAX;  // of the widest time
+  std::size_t begin = SIZE_MAX;  // the indentation that all lines share
   for (std::string_view& line : lines) {
     line = take_item(rest, '\n');
     begin = std::min(begin, line.find_first_not_of(' '));

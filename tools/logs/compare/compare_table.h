@@ -1,4 +1,4 @@
-// The comparison as text. Runs by hand have one table, and runs under load another.
+// Formats the comparison as text: one table for manual runs, and another for runs under load.
 #pragma once
 
 #include <cstdint>
@@ -10,21 +10,22 @@
 
 namespace kv::logs {
 
-/// What the text leaves out.
+/// Where the details go: the reasons for the advice, and the proofs that phases 1 and 2 lost data.
 enum class Details : std::uint8_t {
-  here,       // nothing
-  in_report,  // the reasons of the advice, and the proofs that phases 1 and 2 forgot
+  here,       // the text has them
+  in_report,  // the text leaves them to the HTML report
 };
 
-// All these texts are whole lines of at most comparison_columns.
+// All functions below return whole lines of at most `comparison_columns` columns.
 
-/// The tables with their legends, advice and notes. It leaves out rates and costs that no run has.
+/// Returns the tables with their legends, advice and notes. A column of rates or costs is left out
+/// if no run has a value for it.
 std::string to_text(const std::vector<Row>& rows, Details details = Details::here);
 
-/// What a run with failing acceptors showed.
+/// Summarizes a run in which acceptors failed at random.
 std::string lesson_text(const Row& row, Details details);
 
-/// Its further lines are indented.
+/// Wraps the words, and indents all lines after the first.
 std::string paragraph(std::string_view words);
 
 }  // namespace kv::logs

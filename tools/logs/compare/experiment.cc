@@ -8,10 +8,10 @@
 namespace kv::logs {
 namespace {
 
-/// What a read of one key may find, by the writes so far.
+/// The writes of one key so far, which decide what a read may find.
 struct KeyState {
-  const Outcome* put = nullptr;  // the last acknowledged write, if that has stored a value
-  // Until when other writes can have taken effect:
+  const Outcome* put = nullptr;  // the last acknowledged write, if it stored a value
+  // The latest times at which another write may have stored or erased the key:
   Micros stored_until = INT64_MIN;
   Micros erased_until = INT64_MIN;
 
@@ -44,7 +44,8 @@ std::string_view failure_of(const Outcome& operation) {
                                                          : "no server";
 }
 
-/// Empty if the operation says nothing about the time in which that server was down.
+/// Returns the operation's outcome while that server was down, or an empty string if the operation
+/// says nothing about that time.
 std::string_view outcome_during(const Trouble& down, const Outcome& operation) {
   const Interval& when = operation.when;
   if (!is_good(operation.status)) {
@@ -55,13 +56,14 @@ std::string_view outcome_during(const Trouble& down, const Outcome& operation) {
     const Micros waited = back_at - std::max(when.begin, down.when.begin);
     return when.end >= back_at && waited >= OperationStats::outage_least ? "waited" : "";
   }
-  // A replica of two-phase commit needs no other one to see that a write changes nothing.
+  // A 2PC replica can answer a write that changes nothing without asking the other replicas.
   return !changes_something(operation.verb) ? "answered"
          : operation.status == Status::ok   ? "done"
                                             : "no change";
 }
 
-/// Whether a write that no Outcome has can explain this read: one of Redis, a batch, an expiry.
+/// Whether this read can be explained by a change that has no Outcome: a write of a Redis client, a
+/// batch, or an expiry.
 bool is_explained_by_others(const Group& run, const Outcome& put, const Outcome& read) {
   const auto explains = [&](const auto& of_store) {
     const ForeignWrite& write = of_store.first;
@@ -73,7 +75,8 @@ bool is_explained_by_others(const Group& run, const Outcome& put, const Outcome&
          (run.share() && std::ranges::any_of(run.share()->written_by_others, explains));
 }
 
-/// For an answered read after a restart. Empty if another write can explain its answer.
+/// Says whether the key's last put was kept or lost, judging by a read after a restart. Returns an
+/// empty string if another write can explain the read's answer.
 std::string_view fate_of_put(const Group& run, const KeyState& key, const Outcome& read) {
   const Outcome& put = *key.put;
   const bool has_found = read.status == Status::ok;
@@ -100,7 +103,8 @@ Experiment experiment_in(const Group& run) {
   std::erase_if(operations, [](const Outcome& each) {
     return !sim::is_about_one_key(each.verb) || each.status == Status::bad_request;
   });
-  // A read can find each write that began before its answer.
+  // Sort writes by their begin and reads by their end: a read may see any write that began before
+  // its answer.
   std::ranges::stable_sort(operations, {}, [](const Outcome& each) {
     return changes_something(each.verb) ? each.when.begin : each.when.end;
   });

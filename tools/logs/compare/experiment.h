@@ -1,5 +1,5 @@
-// The course's experiment, as a run by hand has made it: what became of writes and reads while a
-// server was down, and of earlier writes after its restart.
+// The results of the course's experiment in a manual run: what happened to writes and reads while a
+// server was down, and whether earlier writes survived its restart.
 #pragma once
 
 #include <cstdint>
@@ -13,22 +13,23 @@
 namespace kv::logs {
 
 struct Experiment {
-  /// How often each outcome has occurred, such as "refused". Empty: it was not tried.
+  /// Counts how often each outcome, such as "refused", occurred. An empty cell was not tried.
   using Cell = std::map<std::string_view, std::uint64_t>;
-  static constexpr std::string_view lost_as_expected = "lost, as expected";  // without a disk
+  /// In a phase without a disk.
+  static constexpr std::string_view lost_as_expected = "lost, as expected";
 
   Cell writes;
   Cell reads;
-  Cell earlier_writes;               // one count for each read of such a write
-  std::uint64_t other_failures = 0;  // of operations that no cell has
+  Cell earlier_writes;  // one count for each read, after a restart, of an earlier write
+  std::uint64_t other_failures = 0;  // failed operations that belong to no cell
 
   bool is_complete() const { return !writes.empty() && !reads.empty() && !earlier_writes.empty(); }
 };
 
-/// A server is down after a crash, and while all servers are stopped.
+/// Evaluates the run. A server counts as down after a crash, and while all servers are stopped.
 Experiment experiment_in(const Group& run);
 
-/// "not tried", or "refused", or "2 done" and "1 refused".
+/// Returns the words for a cell: {"not tried"}, or {"refused"}, or {"2 done", "1 refused"}.
 std::vector<std::string> words_of(const Experiment::Cell& cell);
 
 }  // namespace kv::logs

@@ -12,11 +12,12 @@
 namespace kv::logs {
 namespace {
 
-/// What the earliest answers about a key show of the time before its first write.
+/// The earliest answers about a key, which show whether it had a value before its first write.
 struct Earliest {
   sim::HistoryTime write = sim::never_returned;  // when the first write was requested
-  sim::HistoryTime there = sim::never_returned;  // the first answer with a value
-  const sim::Operation* reader = nullptr;        // the first read with the value itself
+  // The first answer that shows that the key had a value.
+  sim::HistoryTime there = sim::never_returned;
+  const sim::Operation* reader = nullptr;  // the first operation that shows the value itself
   sim::HistoryTime reader_returned = sim::never_returned;
 };
 
@@ -137,7 +138,7 @@ void JudgedHistory::may_be_cut(std::string key, std::string text, std::string wh
   cuts_.push_back({std::move(key), std::move(text), std::move(why)});
 }
 
-/// If another line has a longer version of the value, this one was truncated.
+/// Turns each possibly truncated value into a doubt, if another line has a longer version of it.
 void JudgedHistory::weigh_cuts() {
   for (Cut& cut : std::exchange(cuts_, {})) {
     const auto longer = [&cut](const std::string& value) {
@@ -152,8 +153,8 @@ void JudgedHistory::weigh_cuts() {
   }
 }
 
-/// For keys with a value before the first requested write: adds a write of it. Returns one of these
-/// keys, or nothing.
+/// Adds an assumed put for each key that had a value before its first requested write. Returns one
+/// of these keys, if there is any.
 std::optional<std::string> JudgedHistory::assume_values_from_before() {
   std::unordered_map<std::string_view, Earliest> keys;
   for (const sim::Operation& operation : held_) {
@@ -180,7 +181,7 @@ std::optional<std::string> JudgedHistory::assume_values_from_before() {
   return before.empty() ? std::nullopt : std::optional{before.front().key};
 }
 
-/// Leaves the history as it was just before that time.
+/// Truncates the history to its state just before `end`.
 void JudgedHistory::end_at(sim::HistoryTime end) {
   drop_if([end](const sim::Operation& operation) {
     return (operation.verb == Verb::get ? operation.returned : operation.call) >= end;
@@ -193,8 +194,8 @@ void JudgedHistory::end_at(sim::HistoryTime end) {
   }
 }
 
-/// Drops the keys and answers whose failures could come from lines that were not understood.
-/// Returns a reason; empty if there are none.
+/// Drops the keys and answers whose violations could come from lines that were not understood.
+/// Returns one of the reasons, or an empty string if nothing is in doubt.
 std::string JudgedHistory::leave_out_doubtful() {
   std::string why = doubts_.empty() ? why_doubtful_from_ : doubts_.front();
   if (doubtful_from_ != sim::never_returned) {
@@ -211,8 +212,8 @@ std::string JudgedHistory::leave_out_doubtful() {
   return why;
 }
 
-/// Forgets the answers that a foreign write can explain. Returns the reason for one of them, if
-/// possible from the failed `piece`; empty if there are none.
+/// Discards the answers that a foreign write can explain. Returns the reason for one of them,
+/// preferably for one in the failed `piece`, or an empty string if there are none.
 std::string JudgedHistory::leave_out_explained(const std::vector<sim::Operation>& piece) {
   std::string why;
   if (foreign_writes_.empty()) {

@@ -26,49 +26,52 @@ enum class Verdict : std::uint8_t { yes, no, cannot_tell, nothing_to_judge };
 
 struct Judgement {
   Verdict verdict = Verdict::nothing_to_judge;
-  std::string why;  // no: the proof; cannot_tell: the reason
-  /// Above 1: there were too many operations, so only one in so many keys was judged.
+  std::string why;  // for `no`, the proof; for `cannot_tell`, the reason
+  /// If this is above 1, there were too many operations, and only one in this many keys was judged.
   std::uint64_t one_key_in = 1;
-  sim::CheckResult result;  // for the judged keys; its piece has the operations of the proof
-  std::size_t wrong = 0;    // no: the index of the wrong answer in that piece
-  Micros clock_offset = 0;  // add it to the piece's times to get those of the logs
+  sim::CheckResult result;  // covers the judged keys; its `piece` holds the operations of the proof
+  std::size_t wrong = 0;    // for `no`: the index of the wrong answer in `result.piece`
+  Micros clock_offset = 0;  // add this to the times in `result.piece` to get the times of the logs
 };
 
-/// Something that was not understood, or is missing.
+/// A reason to distrust the verdict: some input was not understood, or is missing.
 struct Doubt {
   std::string why;
-  std::string key;     // it only concerns this key; empty: any key
-  bool hides = false;  // it may hide a failure; false: it can only explain one
+  std::string key;     // the only key that the doubt concerns; empty: any key
+  bool hides = false;  // true: the doubt may hide a violation; false: it can only excuse one
 };
 
 class JudgedHistory {
  public:
-  /// The keys before the first operation. A history starts with an empty store; a client's log may
-  /// not.
+  /// The state of the keys before the first operation. A history starts with an empty store, but a
+  /// client's log may start later.
   enum class Before : std::uint8_t { nothing, unknown };
 
-  /// Keeps at most `held_max` operations of up to about 400 bytes each. If there are more, every
-  /// second key is dropped, repeatedly. Keys are judged independently.
+  /// Keeps at most `held_max` operations of up to about 400 bytes each. Whenever the limit is
+  /// reached, half of the keys are dropped. That is safe, because keys are judged independently.
   JudgedHistory(Before before, std::size_t held_max) : before_(before), held_max_(held_max) {}
 
-  /// Lines are counted through all files. The lines after the first `lines_before` are of `path`.
+  /// Starts the next file. Line numbers run through all files, and `lines_before` is the number of
+  /// lines in the earlier files.
   void begin_file(const std::string& path, std::uint64_t lines_before);
-  /// `line` has its answer, or its request if there is none. `client` is the name in a log.
+  /// Adds an operation. `line` is the line of its answer, or of its request if it has no answer.
+  /// `client` is the client's name in a log.
   void add(const sim::Operation& operation, std::uint64_t line, std::string_view client = {});
-  /// For an operation that is not about one key. If it may have written, it may explain each
-  /// answer after its call.
+  /// Call this instead of add() for an operation that is not about a single key. If that operation
+  /// may have written, it can explain any answer after its request.
   void pass_over(const sim::Operation& operation, std::uint64_t line);
   void doubt(Doubt doubt);
-  /// Answers that it can explain are not held against the servers. It has the operations' clock.
+  /// Excuses the answers that this write can explain. The write must use the operations' clock.
   void allow_for(ForeignWrite write) { foreign_writes_.push_back(std::move(write)); }
-  /// A truncated line has `text` of a value of `key`. That is a doubt if a longer value exists.
+  /// Records that a last line, which may be truncated, has `text` as a value of `key`. This becomes
+  /// a doubt if another operation has a longer value that begins with `text`.
   void may_be_cut(std::string key, std::string text, std::string why);
 
   std::size_t held() const { return held_.size(); }
-  /// The first reasons for doubt, each once.
+  /// The first few reasons for doubt, without duplicates.
   const std::vector<std::string>& doubts() const { return doubts_; }
 
-  /// Call it once, at the end. Frees the operations.
+  /// Returns the verdict, and frees the operations. Call this once, at the end.
   Judgement judge(const sim::CheckLimits& limits);
 
  private:
@@ -95,17 +98,18 @@ class JudgedHistory {
   const Before before_;
   const std::size_t held_max_;
   std::vector<sim::Operation> held_;
-  std::vector<std::uint64_t> lines_;  // of each of them; 0: it is assumed
+  /// The line of each operation in held_; 0: the operation is only assumed.
+  std::vector<std::uint64_t> lines_;
   std::vector<File> files_;
-  std::map<std::uint64_t, std::string> clients_;  // their names, by number
+  std::map<std::uint64_t, std::string> clients_;  // the clients' names, by number
   std::uint64_t one_key_in_ = 1;                  // a power of two
   std::vector<std::string> doubts_;
-  std::string hidden_;  // why there may be a failure that can't be seen
+  std::string hidden_;  // why a violation may be hidden; empty if none can be
   bool doubts_all_ = false;
   std::unordered_set<std::string> doubtful_keys_;
   std::vector<Cut> cuts_;
   std::vector<ForeignWrite> foreign_writes_;
-  // The first write that was passed over.
+  // The request time of the first write that pass_over() got, and the note about it.
   sim::HistoryTime doubtful_from_ = sim::never_returned;
   std::string why_doubtful_from_;
 };

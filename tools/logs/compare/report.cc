@@ -20,9 +20,9 @@ namespace {
 
 namespace json = boost::json;
 
-/// The page has so many buckets for a run, with those of its pauses.
+/// The most time buckets that the page draws for one run, counting the empty ones.
 constexpr std::int64_t page_buckets_max = 6000;
-// For the picture of a proof:
+// Limits for the picture of a proof:
 constexpr std::size_t bar_value_bytes_max = 24;
 constexpr std::size_t bar_faults_max = 4;
 
@@ -130,8 +130,8 @@ json::array json_of(const std::vector<Interval>& times, const Interval& span) {
   return list;
 }
 
-/// When clients asked, and when in vain. Nothing is claimed for a time of which the logs have only
-/// a sample.
+/// Adds the times in which clients sent requests, and the outages. Times for which the logs have
+/// only a sample are left out of both.
 void add_availability(json::object& object, const Group& group) {
   const OperationStats& operations = group.operations();
   const Interval span = group.load_span();
@@ -191,7 +191,7 @@ json::object lesson_json(const ReportedRun& run) {
   return object;
 }
 
-/// "cas k a b → conflict"
+/// Returns a label such as "cas k a b → conflict".
 std::string bar_label(const sim::Operation& operation) {
   std::string label{sim::op_name(operation)};
   const auto add = [&label](std::string_view value) {
@@ -213,8 +213,8 @@ std::string bar_label(const sim::Operation& operation) {
   return label;
 }
 
-/// The operations of the proof, and the last faults between its begin and the wrong answer. Null
-/// without a proof.
+/// Returns the operations of the proof, and the last few faults between the proof's begin and the
+/// wrong answer. Returns null if the run has no proof.
 json::value proof_bars_json(const ReportedRun& run) {
   const Judgement& judgement = run.row.linearizable;
   const std::vector<sim::Operation>& proof = judgement.result.piece;
@@ -246,7 +246,8 @@ json::value proof_bars_json(const ReportedRun& run) {
   return json::object{{"operations", std::move(operations)}, {"faults", json_of(faults, span)}};
 }
 
-/// The columns have the names that the judged program knows.
+/// Returns the diagram of the messages around the proof. Its columns have the node names that the
+/// judged program uses: n0, n1, and so on.
 json::object proof_json(const ReportedRun& run) {
   std::vector<Step> steps = run.around_proof;
   const auto name_of_node = [](std::uint32_t node) { return "n" + std::to_string(node - 1); };
@@ -277,7 +278,7 @@ json::value usual_json(const std::optional<Scene>& scene, const std::string& fau
                       {"fault", fault}};
 }
 
-/// Null without a subject.
+/// Returns null if the report is not about a judged program.
 json::value subject_json(const std::vector<ReportedRun>& runs, const ReportExtras& extras) {
   for (std::size_t i = 0; extras.subject && i < runs.size(); ++i) {
     if (const ReportSubject& subject = *extras.subject; subject.is_about(*runs[i].group)) {
@@ -342,7 +343,8 @@ std::string report_html(const std::vector<ReportedRun>& runs, const ReportExtras
   if (subject_json(runs, extras).is_null()) {
     return fill_page(report_page, report_json(runs, extras));
   }
-  // The program's text may look like a mark, so no search passes over it.
+  // The judged program's text may itself contain the placeholder. So both offsets are found before
+  // either is replaced.
   constexpr std::string_view mark = "@TITLE@";
   std::string page = fill_page(judged_page, report_json(runs, extras));
   const std::size_t first = page.find(mark);

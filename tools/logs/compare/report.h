@@ -16,33 +16,34 @@ namespace kv::logs {
 struct ReportedRun {
   const Group* group;
   Row row;
-  std::vector<CloseUp> slow;  // of the run itself, without their steps
+  std::vector<CloseUp> slow;  // the run's own slow operations, without their steps
   std::vector<CloseUp> close_ups;
   std::vector<Step> around_proof{};  // see read_steps_around_proof()
 };
 
-/// A page about one program of `quintet judge`. Other runs only stand in its table.
+/// Makes the page a report on one program that `quintet judge` has tested. Other runs appear only
+/// in the page's table.
 struct ReportSubject {
-  std::string folder;  // of its run
+  std::string folder;  // the folder of the program's run
   std::string command;
   std::string title;    // the verdict
-  std::string details;  // lines
-  Micros began = 0;     // the page shows times from here; its data counts from the first request
+  std::string details;  // the lines that follow the verdict
+  Micros began = 0;  // the page shows times from here, but its data counts from the first request
 
   bool is_about(const Group& run) const;
 };
 
-/// What the page shows beside the comparison.
+/// The contents of the page besides the comparison.
 struct ReportExtras {
   std::vector<std::string> notes;
   std::vector<ReportedRun> lessons;      // runs in which acceptors failed at random
-  std::vector<UsualOperations> usual{};  // of each run, or of none
+  std::vector<UsualOperations> usual{};  // one entry for each run, or empty
   std::optional<ReportSubject> subject{};
 };
 
 std::string report_html(const std::vector<ReportedRun>& runs, const ReportExtras& extras = {});
 
-/// The page's data: a JSON object that is safe inside a script element.
+/// Returns the page's data as a JSON object that is safe inside a script element.
 std::string report_json(const std::vector<ReportedRun>& runs, const ReportExtras& extras = {});
 
 }  // namespace kv::logs

@@ -32,7 +32,8 @@ bool has_file(const fs::path& folder, std::string_view name) {
   return fs::exists(folder / name, unknown);
 }
 
-/// Below a judge's folder are the program's own files, whatever they are called.
+/// Lists the files of a folder. The sub-folders of a judge's run are skipped, because they hold the
+/// judged program's own files, which can have any names.
 Files files_of(const fs::path& folder) {
   return has_file(folder, judge_lock_file) ? files_directly_in(folder) : files_in(folder);
 }
@@ -43,10 +44,10 @@ void leave_out(const fs::path& folder, Files& files) {
   std::erase_if(files.missed, [&](const MissedFile& file) { return file.path.starts_with(start); });
 }
 
-/// A write belongs to each store that was served at its time.
+/// Adds each foreign write to every store that was being served at the time of the write.
 void add_foreign_writes(const ClientJoin::Servers& servers, RunShare& share) {
   const bool has_disks = servers.phase != 1 && servers.phase != 2;
-  const Micros slack = 2 * servers.clock_skew;  // the logs show only a lower bound
+  const Micros slack = 2 * servers.clock_skew;  // the logs show only a lower bound of the skew
   for (const ForeignWriteReader::Found& found : servers.foreign_writes.found()) {
     std::set<std::uint32_t> stores;
     for (const ServerLife& life : servers.lives.all()) {
@@ -71,18 +72,18 @@ class RunFinder {
  private:
   enum class Kind : std::uint8_t {
     run,
-    other,  // a run only if a client outside of it talked to it
-    aside,  // never a run, and nobody is told of its operations
+    other,  // becomes a run only if a client that logs elsewhere talked to its servers
+    aside,  // never becomes a run, and no note mentions its operations
   };
   struct Folder {
     std::string path;
     Kind kind = Kind::run;
     Files files;
     bool has_servers = false;
-    std::optional<Micros> first_start;  // of its servers, if their logs have it
-    std::vector<std::uint32_t> runs;    // one for each phase in it
+    std::optional<Micros> first_start;  // the first start of its servers, if their logs have it
+    std::vector<std::uint32_t> runs;    // one run for each phase in the folder
   };
-  struct FileUse {        // how the operations of a file are placed
+  struct FileUse {        // where the operations of one file went
     bool shared = false;  // some went to servers in another folder
     bool answered = false;
     std::size_t left_out = 0;
@@ -162,7 +163,8 @@ void RunFinder::add_folder(const fs::path& path) {
   folders_.push_back({.path = path, .kind = Kind::other, .files = files_directly_in(path)});
 }
 
-/// An idle start gives way to the run that it has replaced, which then joins `earlier_runs`.
+/// Adds the folder of a run. If the run has no operation yet, the previous run in `before` is used
+/// instead, and its path is appended to `earlier_runs`.
 void RunFinder::add_run(const fs::path& run, std::vector<fs::path>& earlier_runs) {
   const fs::path before = run.parent_path() / before_folder;
   const fs::path earlier = before / run.filename();
@@ -179,7 +181,8 @@ void RunFinder::add_run(const fs::path& run, std::vector<fs::path>& earlier_runs
       {.path = run, .kind = gives_way ? Kind::aside : Kind::run, .files = files_of(run)});
 }
 
-/// So that `logs/phase5_raft` alone has its clients too.
+/// Adds the default client logs from the neighbouring folders, so that a folder such as
+/// `logs/phase5_raft` has its clients even if it is named alone.
 void RunFinder::add_default_logs_beside(const fs::path& run) {
   for (const std::string_view name : {phase_folders[0], phase_folders[1]}) {
     const fs::path beside = (run / ".." / name).lexically_normal();
@@ -207,7 +210,8 @@ FoundRuns RunFinder::find() {
   return std::move(found_);
 }
 
-/// Servers outside the runs are only read if an operation is still looking for its server.
+/// Reads the clients' files, and then the servers' logs. Logs outside the runs are read only while
+/// the server of some operation is still unknown.
 void RunFinder::read() {
   for (std::uint32_t folder = 0; folder < folders_.size(); ++folder) {
     for (const std::string& path : folders_[folder].files.readable) {
@@ -303,8 +307,9 @@ void RunFinder::describe_servers(FoundRun& run, const ClientJoin::Servers& serve
   }
 }
 
-/// Whether the operations of this file that no server is known for count for its folder. The place
-/// of a default log says nothing, so it counts only if nothing speaks against it.
+/// Whether this file's operations without a known server count for the file's own folder. The
+/// location of a default client log says nothing about its server, so such a log counts only if
+/// there is no evidence against it.
 bool RunFinder::stays_in_its_folder(std::uint32_t file) const {
   const ClientJoin::File& log = join_.files()[file];
   const Folder& folder = folders_[log.folder];
@@ -327,7 +332,8 @@ void RunFinder::share_operations() {
   for (std::uint32_t file = 0; file < uses_.size(); ++file) {
     stays.push_back(stays_in_its_folder(file));
   }
-  // A run reads all files of its clients: it checks that no operation of a client is missing.
+  // A run must read all files of its clients, because it checks that none of their operations is
+  // missing.
   std::set<std::pair<std::uint32_t, std::uint32_t>> runs_of_clients;
   std::set<std::pair<std::uint32_t, std::uint32_t>> files_of_clients;
   for (const Operation& operation : join_.operations()) {
@@ -357,7 +363,7 @@ void RunFinder::share_operations() {
   }
 }
 
-/// A history belongs to one run as a whole.
+/// Assigns each history, as a whole, to one run.
 void RunFinder::share_histories() {
   std::map<std::uint32_t, std::uint32_t> runs;  // by file
   for (const Operation& operation : join_.operations()) {
@@ -393,7 +399,8 @@ void RunFinder::borrow(std::uint32_t run, std::uint32_t file) {
   }
 }
 
-/// Also drops each folder without servers whose clients all talked to other runs.
+/// Adds the notes about operations that were left out. Also drops each folder without servers whose
+/// clients all talked to other runs.
 void RunFinder::tell_what_is_left_out() {
   std::size_t count = 0;
   std::vector<std::string> paths;

@@ -1,10 +1,12 @@
 // Finds the runs in folders of logs, and what belongs to each.
 //
-// A run is a sub-folder called phase…, judge… or etcd, or else the folder itself. Its servers' logs
-// lie in it. Its clients' logs can lie anywhere in the given folders: see ClientJoin. Servers in a
-// sub-folder with another name are a run if a client's log outside that sub-folder talked to them.
-// `before` and `close_up` never are. `examples` is not even read. A start by hand without an
-// operation is no run either: the run that it has moved to `before` takes its place.
+// A run is a sub-folder called phase…, judge… or etcd. Without such sub-folders, the folder itself
+// is the run. A run's folder holds its servers' logs, but its clients' logs can lie anywhere in the
+// given folders; see ClientJoin.
+//
+// A sub-folder with another name is a run if a client that logs outside it talked to its servers.
+// `before` and `close_up` are never runs, and `examples` is not read at all. A manually started run
+// without an operation is replaced by the previous run, which it has moved to `before`.
 #pragma once
 
 #include <string>
@@ -14,10 +16,10 @@
 
 namespace kv::logs {
 
-/// It marks the folder of a run of `quintet judge`.
+/// A file with this name marks the folder of a run of `quintet judge`.
 inline constexpr const char* judge_lock_file = "judge.lock";
 
-/// The sub-folder with the committed logs of each phase.
+/// The sub-folder with each phase's example logs, which are part of the repository.
 inline constexpr const char* examples_folder = "examples";
 
 struct FoundRun {
@@ -28,11 +30,12 @@ struct FoundRun {
 
 struct FoundRuns {
   std::vector<FoundRun> runs;
-  /// For people: which operations were left out, and which runs have several stores.
+  /// Notes for people: which operations were left out, and which runs have several stores.
   std::vector<std::string> notes;
 };
 
-/// Reads all logs once or twice. Memory grows with the operations of clients' logs only.
+/// Finds the runs by reading all logs once or twice. Memory grows only with the number of
+/// operations in clients' logs.
 FoundRuns find_runs(const std::vector<std::string>& folders);
 
 }  // namespace kv::logs

@@ -34,7 +34,7 @@ std::string outages_text(const Row& row) {
                      : "the majority acknowledged no write meanwhile.");
 }
 
-/// For replicas that were asked to write during an outage.
+/// Returns the advice for a cluster that was asked to write during an outage.
 Advice advice_after_outages(const Row& row) {
   const bool has_stopped = writes_stopped(row);
   const std::string no_loss = row.is_opaque ? "writes were not tried without each of its nodes"
@@ -58,7 +58,8 @@ Advice advice_after_outages(const Row& row) {
   return {"data that must not be lost, and must stay writable", because};
 }
 
-/// Only what the run has tested: see Row for the outages.
+/// Returns the advice for a linearizable run, limited to what the run has tested. Row explains the
+/// counts of outages.
 Advice advice_of_right_answers(const Row& row) {
   const double stopped = row.without_writes_s.value_or(0);
   if (row.lacked_majority && row.outages_with_writes == 0) {

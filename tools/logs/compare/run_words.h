@@ -1,5 +1,5 @@
-// Explains the numbers of a run in words: for which data the phase is suitable, and why. On the
-// first screen of the report, and below the table.
+// Explains the numbers of a run in words: for which data the phase is suitable, and why. The text
+// appears on the first screen of the report, and below the table.
 #pragma once
 
 #include <string>
@@ -9,27 +9,30 @@
 namespace kv::logs {
 
 struct Advice {
-  std::string trust;    // "data that must not be lost, if writing may wait": after "trust it with"
-  std::string because;  // a sentence about what this run showed
-  std::string briefly{};  // a few words of it, where `trust` alone would puzzle
+  /// Completes "trust it with …": "data that must not be lost, if writing may wait".
+  std::string trust;
+  std::string because;    // a sentence about what this run showed
+  std::string briefly{};  // a short form of `because`, set if `trust` alone would be puzzling
 };
 
-/// It recommends a run only for what that has tried. "Must not be lost" needs a crash between a
-/// write and a read. "Must stay writable" needs writes without a replica, in most outages and in
-/// all long ones.
+/// Recommends a phase only for what the run has tested. "Must not be lost" needs a crash between a
+/// write and a read. "Must stay writable" needs successful writes while a replica was missing, in
+/// most outages and in all long ones.
 Advice advice_of(const Row& row);
 
-/// Phase 1 or 2 has given a wrong answer, and its process was killed.
+/// Whether a run of phase 1 or 2 gave a wrong answer and had its process killed. These phases have
+/// no disk, so they are expected to lose data then.
 bool forgot_as_expected(const Row& row);
 
-/// What a run with failing acceptors showed: in two sentences, and with its figures.
+/// Summarize a run with failing acceptors. The short form has two sentences, and the long form adds
+/// the run's numbers.
 std::string short_lesson_of(const Row& row);
 std::string lesson_of(const Row& row);
 
-/// Operations a second, rounded for people.
+/// Formats the operations per second, rounded for people.
 std::string rate_text(const Speed& speed);
 
-/// The numbers behind the advice, in one line.
+/// Returns the numbers behind the advice, in one line.
 std::string figures_of(const Row& row);
 
 }  // namespace kv::logs

@@ -14,7 +14,8 @@
 namespace kv::logs {
 namespace {
 
-/// The last line of a process that was killed is known to this precision.
+/// Line times are kept in windows of this length, so the last line of a killed process is known to
+/// this precision.
 constexpr Micros while_us = 100'000;
 
 bool is_cluster(const ServerLife& life) {
@@ -35,7 +36,8 @@ void take_addresses(ServerLife& life, std::string_view fields) {
   while (next_field(fields, field)) {
     std::string value = unquoted(field.value);
     if (const std::size_t rpc = value.rfind(" rpc="); rpc != std::string::npos) {
-      value.erase(0, rpc + std::string_view{" rpc="}.size());  // of a replica's `ready` line
+      // A replica's `ready` line ends with this address.
+      value.erase(0, rpc + std::string_view{" rpc="}.size());
     }
     if (value.find(':') != std::string::npos) {
       life.addresses.push_back(value.substr(0, value.find(' ')));
@@ -86,8 +88,9 @@ void ServerLives::finish(bool durable) {
   }
 }
 
-/// A process that did not stop in order may have lost its last lines, or may still run. But it does
-/// not outlive its cluster, or a later process with its addresses.
+/// Returns the latest time at which the process may have run. A process that did not stop cleanly
+/// may have lost its last lines, or may still run. But it does not outlive its cluster, or a later
+/// process with the same addresses.
 Micros ServerLives::latest_end_of(const ServerLife& life) const {
   if (life.stopped) {
     return life.when.end;
@@ -112,9 +115,9 @@ void ServerLives::add_lives(const LogWriterName& writer, Lines& lines, bool dura
                         (&event == &lines.events.back() || (&event)[1].kind == Event::started ||
                          (&event)[1].kind == Event::stopped);
     if (failed) {
-      continue;  // mostly because the process before it still has the ports
+      continue;  // the start failed, usually because the previous process still had the ports
     }
-    // Phase 1 logs no start: its first line says where it listens.
+    // Phase 1 logs no `started` event: its first line says where it listens.
     const bool is_door = event.kind == Event::listening && find_field(event.fields, "tcp");
     if (event.kind == Event::started || (is_door && (has_door || !lives.back().start_logged))) {
       if (lives.back().when.begin == event.at) {
@@ -133,7 +136,8 @@ void ServerLives::add_lives(const LogWriterName& writer, Lines& lines, bool dura
       life.began_empty = find_field(event.fields, "records") == "0" &&
                          find_field(event.fields, "snapshot_record") == "0";
     } else {
-      // Two servers without disks can write one log at the same time. A replica logs two stops.
+      // Two diskless servers can write to one log at the same time, so a stop belongs to the latest
+      // life that is still open. A replica instead logs two stops for the same life.
       const auto open =
           std::ranges::find(lives.rbegin(), lives.rend(), false, &ServerLife::stopped);
       ServerLife& ending = durable || open == lives.rend() ? life : *open;
@@ -150,8 +154,8 @@ void ServerLives::add_lives(const LogWriterName& writer, Lines& lines, bool dura
   std::ranges::move(lives, std::back_inserter(lives_));
 }
 
-/// In doubt two lives have the same store. If one store were judged as two, each half would miss
-/// the other's writes.
+/// Assigns a store to each life. When unsure, two lives get the same store: if one store were
+/// judged as two, each half would miss the other's writes.
 void ServerLives::number_stores(bool durable) {
   for (const ServerLife& one : lives_) {
     for (const ServerLife& other : lives_) {
@@ -162,7 +166,8 @@ void ServerLives::number_stores(bool durable) {
       }
     }
   }
-  std::vector<std::size_t> earlier(lives_.size());  // a life of the same store; or the life itself
+  // union-find: an earlier life of the same store, or the life itself.
+  std::vector<std::size_t> earlier(lives_.size());
   std::iota(earlier.begin(), earlier.end(), 0);
   const auto first_of = [&earlier](std::size_t life) {
     while (earlier[life] != life) {
@@ -199,7 +204,7 @@ bool ServerLives::serve_together(const ServerLife& one, const ServerLife& other)
   return std::ranges::find(rivals_, folders) == rivals_.end();
 }
 
-/// The earlier life whose data this one should have.
+/// Returns the earlier life whose data this life should still have.
 std::optional<std::size_t> ServerLives::predecessor_of(std::size_t life, bool durable) const {
   const ServerLife& later = lives_[life];
   const bool servers_tell = std::ranges::any_of(lives_, [&](const ServerLife& each) {
@@ -213,7 +218,8 @@ std::optional<std::size_t> ServerLives::predecessor_of(std::size_t life, bool du
     if (before.writer.first != later.writer.first) {
       continue;
     }
-    if (!durable && before.writer == later.writer) {  // to forget is its fault only in a crash
+    // Lost data counts against a diskless server only after a crash.
+    if (!durable && before.writer == later.writer) {
       return before.stopped ? std::nullopt : std::optional{i};
     }
     if (durable &&

@@ -17,51 +17,54 @@
 
 namespace kv::logs {
 
-/// Who writes a line: a node, or 0 for `quintet cluster` itself; and the folder of its log.
+/// Identifies the writer of a log line: its node (0 for `quintet cluster` itself), and the folder
+/// of its log.
 using LogWriterName = std::pair<std::uint32_t, std::string>;
 
 struct ServerLife {
   LogWriterName writer;
-  Interval when;                       // until its last line, if it did not stop in order
-  bool start_logged = false;           // false: the log begins later, or its level is above info
-  bool stopped = false;                // in order, as by Ctrl-C
+  Interval when;              // ends at the last logged line if the process did not stop cleanly
+  bool start_logged = false;  // false if the log begins later, or its level is above info
+  bool stopped = false;       // the process stopped cleanly, as by Ctrl-C
   std::vector<std::string> addresses;  // HOST:PORT
-  std::vector<std::string> doors;      // for each address: tcp, udp, rpc …
-  std::string data;                    // its data directory; empty: none, or not logged
-  bool began_empty = false;            // that directory had no records
-  std::uint32_t store = 0;             // counts from 0, in the order of time
-  Micros gone_at = INT64_MAX;          // from then on, it surely does not run
+  std::vector<std::string> doors;      // the transport of each address: tcp, udp, rpc …
+  std::string data;            // the data directory; empty if there is none, or it is not logged
+  bool began_empty = false;    // that directory had no records
+  std::uint32_t store = 0;     // stores are numbered from 0, in time order
+  Micros gone_at = INT64_MAX;  // from this time on, the process certainly does not run
 };
 
 class ServerLives {
  public:
-  /// Lives beyond that are not told apart.
+  /// Starts, stops and similar events beyond this limit are ignored, so later lives merge.
   static constexpr std::size_t events_max = 8'000;
 
-  /// Takes the lines of servers and of `quintet cluster`, in about the order of their times.
-  /// `fields` is what follows the event.
+  /// Takes a line of a server or of `quintet cluster`. Lines should come roughly in time order.
+  /// `fields` is the part of the line after the event.
   void line(Micros at, const LogWriterName& writer, Event event, std::string_view fields);
-  /// After the last line. `durable`: the phase keeps its data on disks.
+  /// Call this after the last line. `durable` says whether the phase keeps its data on disks.
   void finish(bool durable);
 
-  /// Sorted by their starts.
+  /// Returns all lives, sorted by their starts.
   const std::vector<ServerLife>& all() const { return lives_; }
   std::uint32_t stores() const { return stores_; }
-  /// The times in which all servers were stopped on purpose, or not yet started. Sorted.
+  /// Returns the sorted times in which all servers were stopped on purpose, or not yet started.
   std::vector<Interval> switched_off() const;
-  /// Ends and restarts of servers that no `quintet cluster` watched, as it would have logged them.
+  /// For servers that ran without `quintet cluster`, returns the lines that it would have logged
+  /// about their starts and ends.
   std::vector<Step> unwatched() const;
 
  private:
   struct Milestone {
     Micros at = 0;
-    Event kind = Event::started;  // or listening, recovered, stopped
+    Event kind = Event::started;  // `started`, `listening`, `recovered` or `stopped`
     std::string fields;
     auto operator<=>(const Milestone&) const = default;
   };
   struct Lines {
     std::vector<Milestone> events;
-    std::vector<Micros> times;  // of the first line, and of the last line of each short while
+    /// The time of the first line, and of the last line in each short window.
+    std::vector<Micros> times;
     Micros while_began = 0;
     bool while_ended = true;
   };
@@ -74,10 +77,11 @@ class ServerLives {
   bool is_watched(const ServerLife& life) const;
 
   std::map<LogWriterName, Lines> lines_;
-  std::pair<const LogWriterName, Lines>* last_ = nullptr;  // of the last line
+  std::pair<const LogWriterName, Lines>* last_ = nullptr;  // the entry that the last line used
   std::size_t events_ = 0;
   std::vector<ServerLife> lives_;
-  std::vector<std::pair<std::string, std::string>> rivals_;  // folders of two clusters' data
+  /// Pairs of data folders that belong to different clusters.
+  std::vector<std::pair<std::string, std::string>> rivals_;
   std::uint32_t stores_ = 0;
 };
 

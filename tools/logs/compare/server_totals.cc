@@ -9,11 +9,11 @@
 namespace kv::logs {
 namespace {
 
-/// A replica with peers logs its totals once a second. After this time without them it has ended.
+/// A replica with peers logs its totals once a second. After this long a silence, it has ended.
 constexpr Micros totals_silence_max = 2'000'000;
-/// A process's counted writes stand for at most so many times as many uncounted ones.
+/// A process's costs are extrapolated to at most this many uncounted writes for each counted one.
 constexpr std::uint64_t extrapolation_max = 4;
-/// So few uncounted writes, as one in this number, change no figure much.
+/// Uncounted writes are negligible if they are at most one in this many writes.
 constexpr std::uint64_t negligible_one_in = 20;
 
 /// The fields of a `totals` line.
@@ -38,7 +38,7 @@ void ServerTotals::line(Micros at, std::uint32_t node, std::string_view fields) 
   any_ = true;
   Node& counted = nodes_[node];
   if (at <= counted.told_at) {
-    return;  // from a copy
+    return;  // the line comes from a copy of the log
   }
   counted.told_at = at;
   counts_writes_apart_ &= find_field(fields, "write_syncs").has_value();
@@ -79,8 +79,8 @@ Micros ServerTotals::counted_time() const {
   return total_length(united(std::move(times)));
 }
 
-/// From the last totals of a process to its end. A replica without peers is silent while it is
-/// idle.
+/// Returns the time from a process's last totals to its end. A replica without peers logs no totals
+/// while it is idle, so its silence does not show that it has ended.
 Interval ServerTotals::uncounted_time(std::uint32_t node, std::size_t process,
                                       const std::vector<Trouble>& troubles) const {
   const std::vector<Process>& processes = nodes_.at(node).processes;

@@ -1,5 +1,5 @@
-// Adds up the `totals` lines of servers, and finds what one write costs. Each line counts from the
-// start of its process.
+// Adds up the `totals` lines of servers, and calculates the cost of a write. Each such line holds
+// the counts since the start of its process.
 #pragma once
 
 #include <cstdint>
@@ -19,21 +19,21 @@ struct Totals {
   std::uint64_t bytes = 0;
   std::uint64_t records = 0;
   std::uint64_t syncs = 0;
-  // The part that clients' writes caused.
+  // The next fields count only the part that clients' writes caused.
   std::uint64_t write_messages = 0;
   std::uint64_t write_bytes = 0;
   std::uint64_t write_syncs = 0;
-  std::uint64_t write_requests = 0;  // also those of clients that no log shows
+  std::uint64_t write_requests = 0;  // includes the writes of clients that no log shows
 };
 
-/// What all writes of a run caused.
+/// The total cost of all writes of a run.
 struct WriteCosts {
   double messages = 0;
   double bytes = 0;
   double syncs = 0;
 };
 
-/// Give it each start once. Totals from a log's copy count once.
+/// Pass each start of a server only once. Duplicate `totals` lines from a copied log are ignored.
 class ServerTotals {
  public:
   void started(Micros at, std::uint32_t node);
@@ -41,25 +41,26 @@ class ServerTotals {
 
   bool any() const { return any_; }
   Totals sum() const;
-  /// Whether all lines count the traffic of writes apart. Those of release 0.3.0 don't.
+  /// Whether all lines count the traffic of writes separately. Lines of release 0.3.0 don't.
   bool counts_writes_apart() const { return counts_writes_apart_; }
   /// How long at least one process was counting.
   Micros counted_time() const;
 
-  /// A process that was killed, or still runs, has not logged the counts of its last second. The
-  /// writes of that time are charged like its earlier ones. Nothing if those are too few.
+  /// Estimates the cost of all writes. A process that was killed, or still runs, has not logged the
+  /// counts of its last second. Its writes in that time are assumed to cost as much as its earlier
+  /// ones. Returns nothing if there are too few earlier writes for that.
   std::optional<WriteCosts> write_costs(const OperationStats& operations,
                                         const std::vector<Trouble>& troubles) const;
 
  private:
   struct Process {
     Totals totals;
-    Interval counted;  // from its start, or else its first line, to its last line
+    Interval counted;  // from the start of the process, or else its first line, to its last line
     bool start_logged = false;
   };
   struct Node {
     std::vector<Process> processes;
-    Micros told_at = INT64_MIN;  // the last line of the current process
+    Micros told_at = INT64_MIN;  // the time of the current process's last line
   };
 
   Interval uncounted_time(std::uint32_t node, std::size_t process,

@@ -33,7 +33,8 @@ bool is_rotated(std::string_view rest) {
          rest.find_first_not_of("0123456789-_.T", 1) == rest.npos;
 }
 
-/// Its file's name as parts_of() knows it: Windows programs and old disks write CLIENT.LOG.
+/// Returns the file's name in lower case, as parts_of() expects it. Windows programs and old file
+/// systems write names such as CLIENT.LOG.
 std::string plain_name(const fs::path& path) {
   std::string name = path.filename();
   std::ranges::transform(name, name.begin(),
@@ -55,7 +56,7 @@ std::optional<Name> parts_of(std::string_view name) {
     parts.ending = ending;
     parts.rest = name.substr(at + ending.size());
     if (parts.rest.empty() || std::isalnum(static_cast<unsigned char>(parts.rest.front())) == 0) {
-      return parts;  // not x.logic
+      return parts;  // the test above rejects a name such as x.logic
     }
   }
   return std::nullopt;
@@ -65,8 +66,8 @@ bool has_ending(const std::string& path, std::string_view ending) {
   return parts_of(plain_name(path)).value_or(Name{}).ending == ending;
 }
 
-/// Sorts the parts of one log from the oldest on: .3, .2, .1 and then the log itself; dates from
-/// the earliest.
+/// Returns a sort key that puts the oldest part of a log first: .3, .2, .1, and then the log
+/// itself. Parts with a date in their names are sorted by that date.
 std::tuple<std::string, std::int64_t, std::string> order_of(const std::string& path) {
   const fs::path file{path};
   const std::string name = plain_name(file);
@@ -94,7 +95,8 @@ Files files_below(const std::string& folder, bool any_depth) {
     if (!any_depth && entry->is_directory(unknown)) {
       entry.disable_recursion_pending();
     } else if (entry->is_directory(unknown)) {
-      const fs::directory_iterator opened{path, unknown};  // only to learn whether it can be
+      // Only tests that the folder can be opened.
+      const fs::directory_iterator opened{path, unknown};
       if (unknown) {
         files.missed.push_back({path, path.string() + ": " + unknown.message()});
       }

@@ -30,7 +30,7 @@ bool is_compressed(std::string_view piece) {
                              [piece](std::string_view magic) { return piece.starts_with(magic); });
 }
 
-/// Splits text that comes in pieces into lines. Only lines across two pieces are copied.
+/// Splits text that arrives in chunks into lines. Only a line that spans two chunks is copied.
 class LineCutter {
  public:
   LineCutter(const std::function<void(std::string_view)>& take, FileTally& tally)
@@ -56,7 +56,7 @@ class LineCutter {
     }
   }
 
-  /// Call it after the last piece.
+  /// Passes on a last line that has no line end. Call this after the last chunk.
   void end() {
     tally_.unfinished = !rest_.empty();
     if (!rest_.empty() || overlong_) {
@@ -83,7 +83,7 @@ class LineCutter {
 
   const std::function<void(std::string_view)>& take_;
   FileTally& tally_;
-  char line_end_ = '\0';  // not known yet
+  char line_end_ = '\0';  // '\0' until the first chunk shows the kind of line end
   std::string rest_;      // an incomplete line
   bool overlong_ = false;
 };
@@ -291,7 +291,7 @@ std::uint64_t number_in(std::string_view fields, std::string_view name) {
   return number_of(find_field(fields, name).value_or("")).value_or(0);
 }
 
-/// Quotes inside texts have a backslash, so no text looks like a name.
+/// A quote inside a JSON string is escaped, so a plain search never mistakes a value for the name.
 std::string_view json_behind(std::string_view line, std::string_view name) {
   line.remove_prefix(std::min(line.find(name), line.size()));
   return line.substr(std::min(line.find_first_not_of(" :", name.size()), line.size()));

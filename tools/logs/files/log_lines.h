@@ -15,8 +15,8 @@
 
 namespace kv::logs {
 
-/// Longer lines are skipped and counted. A history's longest has two values of 1 MiB, and JSON may
-/// need six bytes for one.
+/// Longer lines are skipped and counted. The longest line of a history has two values of 1 MiB, and
+/// JSON may need six bytes to escape one byte.
 inline constexpr std::size_t line_bytes_max = std::size_t{16} * 1024 * 1024;
 
 struct FileTally {
@@ -26,37 +26,40 @@ struct FileTally {
   bool unfinished = false;  // the current line is the last one and has no line end
 };
 
-/// Passes each line of the file to `take`, without its line end; it is valid during that call. A
-/// last line without a line end counts too, but may be truncated. Adds to `tally`. Fails if the
-/// file can't be read.
+/// Passes each line of the file to `take`, without its line end. The view is valid only during that
+/// call. A last line without a line end is passed too, but may be truncated. Adds the file's counts
+/// to `tally`. Fails if the file can't be read.
 Result<> read_lines(const std::string& path, const std::function<void(std::string_view)>& take,
                     FileTally& tally);
 
-/// Tries to read the first bytes of the file. The error begins with its name.
+/// Tries to read the first bytes of the file, and fails if it is unreadable or compressed. The
+/// error message begins with the path.
 Result<> probe_file(const std::string& path);
-/// Its form in release 0.2.0: the error's text, or nothing.
+/// The form of probe_file() in release 0.2.0. Returns the error message, or an empty string.
 inline std::string why_unreadable(const std::string& path) {
   const Result<> probed = probe_file(path);
   return probed ? "" : probed.error().message;
 }
 
-/// As read_lines(), but removes what grep, docker compose or journalctl add before the time.
+/// Like read_lines(), but removes the prefix that grep, docker compose or journalctl put before the
+/// timestamp.
 Result<> read_log_lines(const std::string& path, const std::function<void(std::string_view)>& take,
                         FileTally& tally);
 
-/// As read_log_lines(), for the lines that have a time. It stops at the first file that fails.
+/// Like read_log_lines(), but reads several files, and passes on only the lines with a timestamp.
+/// Stops at the first file that can't be read.
 Result<> read_timed_lines(const std::vector<std::string>& files,
                           const std::function<void(std::int64_t, std::string_view)>& take);
 
-/// The part of `line` from its time on; the whole line if it has no time near its beginning.
+/// Returns `line` from its timestamp on, or the whole line if no timestamp is near its beginning.
 std::string_view from_time(std::string_view line);
 
-/// Where another line begins within this one, which a crash had cut; 0: nowhere. A quoted value may
-/// hold a whole line.
+/// A crash can truncate a line, so that the next line continues it. Returns the offset at which
+/// such a second line begins, or 0 if there is none. A log line inside a quoted value is ignored.
 std::size_t next_line_in(std::string_view line);
 
-/// Converts the 27 bytes at the beginning of a line to microseconds since 1970. It remembers the
-/// last second, because the next line mostly has the same.
+/// Converts the timestamp in the first 27 bytes of a line to microseconds since 1970. The reader
+/// caches the last second that it parsed, because the next line usually has the same second.
 class TimeReader {
  public:
   std::optional<std::int64_t> read(std::string_view line);
@@ -66,18 +69,19 @@ class TimeReader {
   std::int64_t second_ = -1;
 };
 
-/// What follows the time and the level of a log line.
+/// Returns the part of a log line after its timestamp and level.
 std::string_view fields_of(std::string_view line);
 
-/// The value of `name` in `fields`, exactly as written (with quotes and escapes). Nothing if there
-/// is none. Text inside the quotes of other fields does not count.
+/// Returns the value of `name` in `fields` exactly as written, with quotes and escapes, or nothing
+/// if the field is absent. Text inside the quoted values of other fields never matches.
 std::optional<std::string_view> find_field(std::string_view fields, std::string_view name);
 
-/// Removes the next field from the front of `fields`. False at the end.
+/// One `name=value` pair of a log line.
 struct Field {
   std::string_view name;
   std::string_view value;  // exactly as written
 };
+/// Removes the next field from the front of `fields`. Returns false if no field is left.
 inline bool next_field(std::string_view& fields, Field& field);
 
 /// Decodes a value that append_logfmt_value() wrote.
@@ -92,15 +96,16 @@ inline std::string_view take_item(std::string_view& list, char separator) {
   return item;
 }
 
-/// The decoded value of `name` in `fields`. It is empty if there is no such field.
+/// Returns the decoded value of `name` in `fields`, or an empty string if the field is absent.
 std::string text_in(std::string_view fields, std::string_view name);
 
-/// The value of `name` in `fields`. It is 0 if there is no such field, or if it is no number.
+/// Returns the value of `name` in `fields`, or 0 if the field is absent or is not a number.
 std::uint64_t number_in(std::string_view fields, std::string_view name);
 
-/// The rest of a history's line, from the value of `name` on. `name` has its quotes.
+/// Returns the rest of a history's JSON line, from the value of `name` on. Pass `name` with its
+/// quotes.
 std::string_view json_behind(std::string_view line, std::string_view name);
-/// That value, if it is a text without escapes.
+/// Returns the value of `name` in a JSON line. The value must be a string without escapes.
 std::string_view json_text_in(std::string_view line, std::string_view name);
 
 // Names and values are short, so this loop is faster than a call to memchr().

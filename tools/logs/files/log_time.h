@@ -1,4 +1,4 @@
-// The time of log lines.
+// Timestamps and time intervals, as all log tools use them.
 #pragma once
 
 #include <cstdint>

@@ -11,17 +11,17 @@
 
 namespace kv::logs {
 
-/// Remembers lines by a hash of 64 bits. Takes about 70 MiB at most; after lines_max lines, all
-/// others count as new.
+/// Remembers lines by a 64-bit hash, in at most about 70 MiB. After `lines_max` lines, every
+/// further line counts as new.
 class SeenLines {
  public:
   static constexpr std::size_t lines_max = std::size_t{4} * 1024 * 1024;
 
-  /// Whether the same `line` came before. A client's line is the same with any phase, since
-  /// `quintet run` marks its copy with the right one.
+  /// Records `line`, and returns whether it was seen before. The phase field of a client's line is
+  /// ignored, because `quintet run` writes the real phase into its copy of that line.
   bool again(std::string_view line) {
     if (seen_.size() == lines_max / 4) {
-      seen_.reserve(lines_max);  // to grow once more, when full, would take half as much again
+      seen_.reserve(lines_max);  // a later rehash would need 50 % more memory at its peak
     }
     const std::size_t client = line.substr(0, client_column_max).find(" client=");
     const std::uint64_t hash = client == line.npos ? hash_of(line)
@@ -31,7 +31,8 @@ class SeenLines {
   }
 
  private:
-  static constexpr std::size_t client_column_max = 50;  // behind the time, level and phase
+  /// `client=` follows the time, level and phase.
+  static constexpr std::size_t client_column_max = 50;
 
   boost::unordered_flat_set<std::uint64_t> seen_;
 };

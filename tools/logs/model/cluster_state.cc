@@ -15,7 +15,7 @@ using Changed = Change::Kind;
 constexpr std::uint32_t phase_of_two_phase_commit = 3;
 constexpr std::uint32_t phase_of_paxos = 4;
 
-/// The node that a line of the cluster is about.
+/// Returns the node that a line of the cluster's log is about.
 std::uint32_t node_struck_by(const Step& step) {
   return static_cast<std::uint32_t>(number_in(step, "on"));
 }
@@ -122,7 +122,7 @@ void ClusterState::on_ready(const Step& step, Changes& out) {
 }
 
 void ClusterState::lose_disk(std::uint32_t number, Changes& out) {
-  if (is_ready_ && members_.now().size() == 1) {  // it founds a new cluster
+  if (is_ready_ && members_.now().size() == 1) {  // a single replica founds a new cluster
     out.push_back({Changed::data_lost, number});
   } else if (!std::exchange(nodes_[number].lacks_disk, true)) {
     out.push_back({Changed::disk_lost, number});
@@ -178,7 +178,8 @@ void ClusterState::on_member_change(const Step& step, Changes& out) {
   }
 }
 
-/// A real cluster logs its change when that is complete.
+/// Handles a new member list. Only a simulated run reports the change here: a real cluster logs
+/// `member_change` when the change is complete.
 void ClusterState::on_list(const NodeSet& before, Changes& out) {
   for (auto& [number, node] : nodes_) {
     if (before.contains(number) != is_member(number)) {
@@ -190,7 +191,8 @@ void ClusterState::on_list(const NodeSet& before, Changes& out) {
   }
 }
 
-/// A crash counts when its process ends, and a role's restart when its server logs that.
+/// Handles the begin or end of a fault. A crash is reported later, when the process ends, and a
+/// role's restart is reported when its server logs it.
 void ClusterState::on_fault(const Step& step, bool begins, Changes& out) {
   using enum Fault::Kind;
   const Fault fault = fault_in(step.rest);
@@ -202,7 +204,7 @@ void ClusterState::on_fault(const Step& step, bool begins, Changes& out) {
                   [&fault](Role role) { return fault.kills(role); });
     out.push_back({Changed::role_stopped, fault.node, fault.role});
   } else if (fault.links.empty() && run_.is_simulated && (fault.cuts() || fault.kind == slow)) {
-    return;  // both ends were the same node
+    return;  // both ends of the link were the same node
   } else if (fault.cuts() && begins) {
     for (const auto& link : fault.links) {
       ++cuts_[link];
@@ -258,7 +260,7 @@ void ClusterState::on_pause(const Step& step, std::uint32_t number, bool begins,
   }
 }
 
-/// Returns the links that no other fault cuts.
+/// Ends one cut of each of these links. Returns the links that no other fault still cuts.
 NodeLinks ClusterState::heal(const NodeLinks& links) {
   NodeLinks healed;
   for (const auto& link : links) {
@@ -282,7 +284,7 @@ void ClusterState::on_server_step(const Step& step, Changes& out) {
     take_role(step.node, Role::follower, step.at);
   } else if (is_campaign(step.id, step.rest)) {
     take_role(step.node, Role::candidate, step.at);
-  } else if (step.id == Event::listening) {  // phase 1 logs no start
+  } else if (step.id == Event::listening) {  // phase 1 logs no `started` event
     timeline_.add_restart(step.at, step.node);
   } else if (step.id == Event::started) {
     timeline_.add_restart(step.at, step.node);
@@ -292,10 +294,12 @@ void ClusterState::on_server_step(const Step& step, Changes& out) {
   } else if (step.id == Event::remembers_nothing) {
     run_.is_diskless = true;
     nodes_[step.node].forgetful_until = step.at;
-  } else if (step.id == Event::refused && field_of(step, "from").empty()) {  // else: a connection
+  } else if (step.id == Event::refused && field_of(step, "from").empty()) {
+    // Peers refused this node's disk. A line with `from` is about a refused connection instead.
     Node& node = nodes_[step.node];
     node.was_refused = !node.is_up;
-    // No line says when a simulated operator has replaced the disk. So it stays a hindrance.
+    // No line says when a simulated operator has replaced the disk, so in such a run the disk
+    // remains a hindrance and never counts as lost.
     if (node.is_up && is_member(step.node) && !run_.is_operated) {
       lose_disk(step.node, out);
     }
@@ -310,7 +314,7 @@ void ClusterState::on_server_step(const Step& step, Changes& out) {
 /// A simulated node logs its own crash and start.
 void ClusterState::on_simulated_step(const Step& step, Changes& out) {
   if (step.id == Event::crash) {
-    const bool was_up = nodes_[step.node].is_up;  // or else it has died during its recovery
+    const bool was_up = nodes_[step.node].is_up;  // false if the node died during its recovery
     on_end(step.node, step.at);
     if (was_up) {
       out.push_back({.kind = Changed::down, .node = step.node, .ends_by_itself = true});
@@ -351,7 +355,8 @@ void ClusterState::on_role(const Step& step, bool dies, Changes& out) {
   std::vector roles{role};
   if (role == Role::all) {  // only a simulator of Paxos logs that
     roles = {Role::proposer, Role::acceptor, Role::learner};
-  } else if (role == Role::learner && run_.is_diskless) {  // its acceptor ends and starts with it
+  } else if (role == Role::learner && run_.is_diskless) {
+    // A diskless acceptor dies and restarts together with its learner.
     roles.push_back(Role::acceptor);
   }
   for (const Role each : roles) {
@@ -435,7 +440,7 @@ bool ClusterState::reaches_majority(std::uint32_t from, const NodeSet& voters) c
          majority(members_.now().size());
 }
 
-/// `writes` if the cluster can still recover.
+/// Checks for a permanent loss of disks or memories. Returns `writes` if the cluster can recover.
 Availability ClusterState::loss() const {
   const std::size_t all = members_.now().size();
   const auto count = [this](const auto& holds) {
@@ -448,7 +453,8 @@ Availability ClusterState::loss() const {
       all - lost < needed) {
     return {.kind = Availability::Kind::disks_lost, .count = lost, .members = all};
   }
-  // An acceptor gets its memory back only from a majority that has theirs.
+  // A diskless acceptor recovers its state only from a majority of acceptors that still have
+  // theirs.
   for (const auto& [number, one] : nodes_) {
     if (!run_.is_diskless || !one.forgot_at) {
       continue;

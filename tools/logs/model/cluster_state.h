@@ -1,5 +1,5 @@
-// Follows what each node and link is like over time: who runs, who leads, and whether writes are
-// possible. It learns that from the logs of a cluster or a simulator.
+// Tracks the state of each node and link over time: which nodes run, which node leads, and whether
+// writes are possible. The input is the logs of a cluster or a simulator.
 #pragma once
 
 #include <cstddef>
@@ -17,30 +17,31 @@
 
 namespace kv::logs {
 
-/// What the lines of its servers have said about a run so far.
+/// The settings of a run, as far as the log lines so far have shown them.
 struct RunFacts {
-  std::uint32_t phase = 0;  // 0: no line says it
-  std::uint32_t nodes = 0;  // the highest number of a node
-  bool is_foreign = false;  // another system's replicas, which log no syncs and elections
+  std::uint32_t phase = 0;  // 0: no line has named the phase
+  std::uint32_t nodes = 0;  // the highest node number
+  bool is_foreign = false;  // the replicas are not Quintet's, and log no syncs or elections
   bool is_simulated = false;
-  bool is_operated = false;    // a simulated operator changes its members and disks
+  bool is_operated = false;    // a simulated operator changes members and disks
   bool is_leaderless = false;  // Paxos with --leader none
   bool is_diskless = false;    // Paxos with --acceptor diskless
 
-  // What the logs have. Both need the level debug.
-  bool logs_steps = false;  // phases 3 to 5: messages with their names. Phases 1 and 2: repetitions
+  // The next two flags say which details the logs contain. Both need the log level debug.
+  /// Phases 3 to 5 log each message with its name, and phases 1 and 2 log repeated requests.
+  bool logs_steps = false;
   bool logs_syncs = false;
 
-  /// Whether a vote or an acceptance is known to wait for a disk.
+  /// Whether the logs show that a vote or an acceptance waits for a disk sync.
   bool has_disks() const { return logs_syncs && !is_diskless; }
 
   void see(const LineHead& head, std::string_view fields);
 };
 
-/// What a line has changed.
+/// A change of the cluster's state, caused by one log line.
 struct Change {
   enum class Kind : std::uint8_t {
-    // Of `node`:
+    // These kinds concern `node`:
     up,
     down,
     paused,
@@ -53,13 +54,13 @@ struct Change {
     disk_damaged,
     disk_full,
     disk_has_room,
-    // Of its `role`:
-    role_stopped,  // until a command restarts it
+    // These kinds concern the `role` of that node:
+    role_stopped,  // the role stays down until a command restarts it
     role_died,
     role_born,
-    // Of `links`:
+    // These kinds concern `links`:
     cut,
-    healing,  // one by one
+    healing,  // the links are about to heal one by one
     healed,
     still_cut,
     slow,
@@ -67,7 +68,7 @@ struct Change {
     storm,
     storm_over,
     all_healed,
-    // Of a simulated disk, clock or thread, as `text` says:
+    // These kinds concern a simulated disk, clock or thread, and `text` describes the fault:
     fault_begins,
     fault_ends,
   };
@@ -76,31 +77,32 @@ struct Change {
   Role role = Role::replica;
   NodeLinks links{};
   std::string text{};
-  bool ends_by_itself = false;  // it needs no command
-  bool is_random = false;       // a role's failure by --fail, unless it ends a leader
+  bool ends_by_itself = false;  // the fault ends without a command
+  bool is_random = false;  // --fail caused this role's failure, and the role was not the leader
 };
 
 /// Whether writes are possible, and if not, why.
 struct Availability {
   enum class Kind : std::uint8_t {
     writes,
-    maybe,  // it depends on a node whose disk or thread has a fault
+    maybe,  // writes depend on a node whose disk or thread has a fault
     // Two-phase commit:
     too_few_for_all,
     no_coordinator_reaches_all,
     some_coordinators_cut,
-    some_coordinators_dead,  // those of `nodes`
+    some_coordinators_dead,  // `nodes` lists the nodes whose coordinator is dead
     // Paxos and Raft:
     no_majority,
     no_reach,
-    // All three:
+    // All three protocols:
     no_role,
     disks_lost,
     memories_lost,
   };
   Kind kind = Kind::writes;
-  Role role = Role::replica;  // what is missing
-  std::size_t count = 0;      // of those that run, or that are lost
+  Role role = Role::replica;  // the role that is missing
+  /// How many instances of the role run, or how many disks or memories are lost.
+  std::size_t count = 0;
   std::size_t members = 0;
   NodeSet nodes{};
 
@@ -114,24 +116,29 @@ struct Availability {
 
 class ClusterState {
  public:
-  static constexpr std::size_t roles_max = 100;  // of each node; it keeps the latest
+  /// How many of each node's latest role changes are kept.
+  static constexpr std::size_t roles_max = 100;
 
-  /// Give it all lines of the cluster and of the servers, in the order of their times. The
-  /// replicas' first start and the orderly stop of the whole cluster are no changes.
+  /// Updates the state, and returns the changes. Pass all lines of the cluster and of the servers
+  /// in time order. The replicas' first start and the orderly stop of the whole cluster return no
+  /// changes.
   std::vector<Change> see(const Step& step, const RunFacts& run);
 
-  /// Nothing before the cluster is ready, and in phases 1 and 2.
+  /// Returns nothing before the cluster is ready, while it stops, and in phases 1 and 2.
   std::optional<Availability> availability() const;
   const Members& members() const { return members_; }
-  /// It also has the earlier starts of the cluster.
+  /// The timeline also covers earlier starts of the cluster.
   const Timeline& timeline() const { return timeline_; }
-  /// Whether it says that it leads. An earlier leader may say so too, until it steps down.
+  /// Whether the node believes that it leads. A deposed leader also believes that, until it steps
+  /// down.
   bool leads(std::uint32_t node) const { return role_at(node, INT64_MAX) == Role::leader; }
   NodeSet leaders() const;
-  /// `leader`, `candidate` or `follower`; `replica` while it is down. Nothing if no line tells.
+  /// Returns `leader`, `candidate` or `follower`, or `replica` while the node is down. Returns
+  /// nothing if no line shows the node's role at that time.
   std::optional<Role> role_at(std::uint32_t node, Micros at) const;
   bool is_voter(std::uint32_t node) const;
-  /// The members that are neither down nor paused, have their disk, and whose `role` lives.
+  /// Returns the members that are neither down nor paused, have their disk, and whose `role` is
+  /// alive.
   NodeSet running_with(Role role) const;
   bool has_faulty_links() const { return !cuts_.empty() || slow_faults_ > 0; }
   bool is_stopping() const { return is_stopping_; }
@@ -141,15 +148,19 @@ class ClusterState {
 
   struct Node {
     bool is_up = false;
-    bool lacks_disk = false;    // its disk is no member's
-    bool was_refused = false;   // before it was up; only then the cluster says if its disk is new
-    bool is_untouched = false;  // it is known to have accepted nothing, so it can't forget
+    bool lacks_disk = false;  // the node's disk is not that of a member
+    /// Peers refused the node before it was up. Only the cluster's `replica_ready` line says
+    /// whether its disk is new on purpose.
+    bool was_refused = false;
+    bool is_untouched = false;  // the node has accepted nothing, so it has nothing to forget
     std::uint32_t pauses = 0;
-    std::uint32_t hindrances = 0;     // faults of its disk or thread, which may or may not stop it
-    std::optional<Micros> killed_at;  // a busy machine hears of the process's end much later
+    /// Open faults of its disk or thread, which may or may not stop the node.
+    std::uint32_t hindrances = 0;
+    /// When the kill signal was sent. A busy machine logs the end of the process much later.
+    std::optional<Micros> killed_at;
     std::set<Role> dead_roles;
     std::set<Role> dead_by_chance;
-    /// A diskless acceptor surely remembered nothing from the first time to the second.
+    /// From `forgot_at` to `forgetful_until`, a diskless acceptor certainly remembered nothing.
     std::optional<Micros> forgot_at;
     Micros forgetful_until = 0;
   };
@@ -186,9 +197,10 @@ class ClusterState {
   bool is_stopping_ = false;
   std::map<std::uint32_t, Node> nodes_;
   std::map<NodeLinks::value_type, std::uint32_t> cuts_;  // how many faults cut each link
-  std::uint32_t slow_faults_ = 0;                        // slow links and storms
+  std::uint32_t slow_faults_ = 0;  // how many slow-link faults and storms are active
   Timeline timeline_;
-  std::map<std::uint32_t, std::map<Micros, Role>> roles_;  // of each node, from that time on
+  /// Each node's roles, by the time at which they began.
+  std::map<std::uint32_t, std::map<Micros, Role>> roles_;
 };
 
 }  // namespace kv::logs

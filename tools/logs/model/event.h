@@ -1,4 +1,4 @@
-// The events that the tools tell apart. event_table.cc says what each means in its phase.
+// The log events that the tools distinguish. event_table.cc says what each means in its phase.
 #pragma once
 
 #include <cstdint>
@@ -7,7 +7,7 @@
 namespace kv::logs {
 
 // clang-format off
-/// Each has the name that it has in the logs.
+/// Each enumerator has the same name as its event in the logs.
 #define QUINTET_LOG_EVENTS(EVENT)                                                                  \
   /* operations */                                                                                 \
   EVENT(request) EVENT(answer) EVENT(answered) EVENT(timeout) EVENT(lost) EVENT(not_sent)          \
@@ -38,7 +38,7 @@ enum class Event : std::uint8_t { QUINTET_LOG_EVENTS(QUINTET_ENUMERATOR) other }
 #undef QUINTET_ENUMERATOR
 // clang-format on
 
-/// `other` for all further names.
+/// Returns `Event::other` for a name that is not in the list above.
 Event event_named(std::string_view name);
 
 /// Whether this event of a server can change the list of members.
@@ -46,7 +46,7 @@ constexpr bool lists_members(Event event) {
   return event == Event::members || event == Event::membership || event == Event::leader;
 }
 
-/// Whether this event of a real client has the result of an operation.
+/// Whether this event in a real client's log carries the result of an operation.
 constexpr bool ends_an_operation(Event event) {
   return event == Event::answer || event == Event::timeout || event == Event::lost ||
          event == Event::not_sent;

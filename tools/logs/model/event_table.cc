@@ -19,7 +19,7 @@ void declare(EventRows& rows, std::initializer_list<EventType> types) {
   }
 }
 
-/// Events with nothing but a kind and a duty. Blanks separate `names`.
+/// Declares events that have only a kind and a duty. Blanks separate `names`.
 void declare(EventRows& rows, EventKind kind, std::string_view names, Duty duty = Duty::none) {
   while (!names.empty()) {
     const std::string_view name = take_item(names, ' ');
@@ -42,7 +42,7 @@ EventRows events_of_clients() {
   return rows;
 }
 
-/// The simulators log as a cluster does.
+/// The simulators log the same events as `quintet cluster`.
 EventRows events_of_clusters() {
   using enum EventKind;
   EventRows rows;
@@ -92,7 +92,8 @@ EventRows events_of_all_servers() {
   return rows;
 }
 
-/// A participant's record of the outcome is not forced, and an abort needs none.
+/// `commit` and `abort` are not of the kind `sync`: a participant does not force its record of the
+/// outcome to disk, and an abort needs no record.
 EventRows events_of_two_phase_commit() {
   using enum EventKind;
   EventRows rows;
@@ -178,7 +179,7 @@ EventRows events_of_raft() {
   return rows;
 }
 
-/// The first row that fits.
+/// Returns the first row with this name whose `only_with` field the line has, or null.
 const EventType* row_in(const EventRows& rows, std::string_view name, std::string_view fields) {
   const auto [begin, end] = rows.equal_range(name);
   const auto found = std::find_if(begin, end, [fields](const auto& row) {

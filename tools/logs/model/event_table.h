@@ -1,4 +1,5 @@
-// Declares what each log event is. Traces, diagrams and explanations know events only from here.
+// Declares the meaning of each log event. Traces, diagrams and explanations get all their knowledge
+// of events from this table.
 //
 // A new event of a server needs a row in event_table.cc, or a test fails.
 #pragma once
@@ -10,69 +11,72 @@
 
 namespace kv::logs {
 
-/// Who wrote a line. Its fields say that, never the name or the place of its file.
+/// The kind of program that wrote a line. The line's fields decide this, never its file's path.
 enum class Author : std::uint8_t { server, client, cluster };
 
 enum class EventKind : std::uint8_t {
-  local,    // the node did it alone
+  local,    // a step inside one node
   message,  // a message left or arrived
-  timer,    // a timeout ended
-  sync,  // the node wrote a record that the protocol needs on disk; a message may have asked for it
+  timer,    // a timer expired
+  sync,     // the node wrote a record that must reach the disk, perhaps because of a message
 };
 std::string_view kind_name(EventKind kind);
 
-/// What an event means for an operation.
+/// The part that an event plays in an operation.
 enum class Duty : std::uint8_t {
   none,
-  request,   // it is asked for
-  answer,    // it is answered
-  begins,    // the coordinator or leader asks the others
-  names,     // says which slot and ballot have the operation, and is no step itself
-  stores,    // a replica keeps it
-  agrees,    // the coordinator or leader hears of that
+  request,   // a client requests the operation
+  answer,    // the operation is answered
+  begins,    // the coordinator or leader sends the operation to the other replicas
+  names,     // the line only says which slot and ballot hold the operation, and is not a step
+  stores,    // a replica stores the operation
+  agrees,    // the coordinator or leader learns that a replica has stored it
   decides,   // enough replicas have agreed, or the coordinator aborts
-  applies,   // a replica executes it
-  campaign,  // a step of an election; it concerns all operations at that time
-  leads,     // the same: the election is won
-  fault,     // the same for a fault and its end
+  applies,   // a replica executes the operation
+  campaign,  // a step of an election, which concerns all operations at that time
+  leads,     // an election is won; this also concerns all operations
+  fault,     // a fault begins or ends; this also concerns all operations
 };
 
 constexpr bool concerns_all(Duty duty) {
   return duty == Duty::campaign || duty == Duty::leads || duty == Duty::fault;
 }
 
-/// Where a line names the other end of its message.
+/// Says which field of a log line names the node at the other end of a message.
 enum class OtherEnd : std::uint8_t {
   none,
   client,
-  from,         // in that field
-  to,           // in that field
-  leader,       // in that field
-  candidate,    // in `for`
-  coordinator,  // in `txn`: NODE.BOOT.NUMBER
-  proposer,     // in `ballot`: ROUND.NODE.BOOT
-  decider,      // nowhere: the news comes from the leader that decided
+  from,         // the field `from`
+  to,           // the field `to`
+  leader,       // the field `leader`
+  candidate,    // the field `for`
+  coordinator,  // the field `txn`: NODE.BOOT.NUMBER
+  proposer,     // the field `ballot`: ROUND.NODE.BOOT
+  decider,      // no field: the message comes from the leader that decided
 };
 
 struct EventType {
   std::string_view name;
-  std::string_view only_with;  // a field that this row needs: "decision=abort"
+  std::string_view only_with;  // the row applies only to lines with this field: "decision=abort"
   EventKind kind = EventKind::local;
   Duty duty = Duty::none;
-  /// The message that arrived, and the events (separated by blanks) at which its sender sends it.
+  /// For an event at which a message arrives: how to find the sender, and the events (separated by
+  /// blanks) at which the sender may have sent it.
   OtherEnd sender = OtherEnd::none;
   std::string_view sent_at;
-  /// The message that leaves, and the event with which its receiver logs it.
+  /// For an event at which a message leaves: how to find the receiver, and the events with which
+  /// the receiver may log the arrival.
   OtherEnd receiver = OtherEnd::none;
   std::string_view arrives_as;
-  std::string_view place;  // the field with its slot or log index
-  bool covers = false;     // it is about all entries up to that place
+  std::string_view place;  // the name of the field that holds the slot or log index
+  bool covers = false;     // the event concerns all entries up to that slot or index
 };
 
-/// `names` is an EventType's `sent_at` or `arrives_as`.
+/// Whether `event` is in the blank-separated list `names`, such as an EventType's `sent_at`.
 bool is_among(std::string_view event, std::string_view names);
 
-/// `fields` are those of the line. `phase` counts only for servers. Null: it is not declared.
+/// Looks up the event of a line with these `fields`. `phase` matters only for lines of servers.
+/// Returns null if the event is not declared.
 const EventType* declared_event(Author author, std::uint32_t phase, std::string_view name,
                                 std::string_view fields = {});
 

@@ -9,14 +9,14 @@
 namespace kv::logs {
 namespace {
 
-// Both are in the order of their enumerations.
+// Both arrays are in the order of their enumerations, Role and Fault::Kind.
 constexpr std::array<std::string_view, 12> role_names{
     "replica", "client", "coordinator", "participant", "proposer", "acceptor",
     "learner", "leader", "follower",    "candidate",   "raft",     "all"};
 constexpr std::array<std::string_view, 10> fault_kind_names{
     "", "crash", "pause", "kill", "cut", "partition", "slow", "storm", "disk", "busy"};
 
-/// The first enumerator if the name is unknown.
+/// Returns the first enumerator if the name is unknown.
 template <typename Enum, std::size_t size>
 Enum enumerator_named(const std::array<std::string_view, size>& names, std::string_view name) {
   const auto* const found = std::ranges::find(names, name);
@@ -27,7 +27,7 @@ std::uint32_t node_named(std::string_view word) {
   return static_cast<std::uint32_t>(number_of(word).value_or(0));
 }
 
-/// All links between different groups of "1,2|3,4,5".
+/// Returns all links between different groups of a partition such as "1,2|3,4,5".
 NodeLinks links_between_groups(std::string_view groups) {
   NodeLinks links;
   NodeSet earlier;

@@ -1,4 +1,4 @@
-// A fault, from its line in the log of a cluster, a simulator or the judge.
+// Parses a fault from its line in the log of a cluster, a simulator or the judge.
 #pragma once
 
 #include <cstdint>
@@ -11,10 +11,10 @@ namespace kv::logs {
 
 /// Node 0 is the client.
 using NodeSet = std::set<std::uint32_t>;
-/// Each has one direction: from the first node to the second.
+/// Directed links: each leads from the first node of its pair to the second.
 using NodeLinks = std::set<std::pair<std::uint32_t, std::uint32_t>>;
 
-/// What a node or one of its threads does. `all` stands for all of its threads.
+/// The role of a node or of one of its threads. `all` stands for all threads of the node.
 enum class Role : std::uint8_t {
   replica,
   client,
@@ -30,15 +30,15 @@ enum class Role : std::uint8_t {
   all,
 };
 std::string_view name_of(Role role);
-/// `replica` for an unknown name.
+/// Returns `Role::replica` for an unknown name.
 Role role_named(std::string_view name);
 
 struct Fault {
   enum class Kind : std::uint8_t {
-    other,  // a wrong clock
+    other,  // for example a wrong clock
     crash,
     pause,
-    kill,  // of one role
+    kill,  // kills one role of a node
     cut,
     partition,
     slow,
@@ -47,7 +47,7 @@ struct Fault {
     busy,
   };
   Kind kind = Kind::other;
-  std::uint32_t node = 0;  // 0: none
+  std::uint32_t node = 0;  // 0: the fault names no node
   NodeLinks links{};
   Role role = Role::replica;
 
@@ -58,21 +58,22 @@ struct Fault {
   bool kills(Role wanted) const {
     return kind == Kind::kill && (role == wanted || role == Role::all);
   }
-  /// Whether it is about the link between the two, in either direction.
+  /// Whether the fault affects the link between the two nodes, in either direction.
   bool is_between(std::uint32_t one, std::uint32_t other) const {
     return links.contains({one, other}) || links.contains({other, one});
   }
 };
 
-/// From the fields of a `fault_begins` or `fault_ends`.
+/// Parses the fields of a `fault_begins` or `fault_ends` line.
 Fault fault_in(std::string_view fields);
 
-/// From its text, such as "partition 1,2|3,4,5". Releases before 0.4.0 log no more than that.
+/// Parses a fault's description, such as "partition 1,2|3,4,5". Releases before 0.4.0 log only that
+/// text.
 Fault fault_from_text(std::uint32_t node, std::string_view what);
 
-/// Reads "1,2,3", and skips what is no number.
+/// Parses a list such as "1,2,3". Skips items that are not numbers.
 NodeSet nodes_in_field(std::string_view field);
-/// Reads "1>2,2>1", and skips what is no link.
+/// Parses a list such as "1>2,2>1". Skips items that are not links.
 NodeLinks links_in_field(std::string_view field);
 
 }  // namespace kv::logs

@@ -7,18 +7,18 @@
 
 namespace kv::logs {
 
-/// Sorts them, and joins those that overlap. Intervals that only touch stay apart.
+/// Sorts the intervals, and joins those that overlap. Intervals that only touch stay apart.
 std::vector<Interval> united(std::vector<Interval> intervals);
 
-/// As united(), but it also joins intervals that only touch.
+/// Like united(), but also joins intervals that only touch.
 std::vector<Interval> merged(std::vector<Interval> intervals);
 
-/// The parts of `wholes` that lie outside `holes`, which are sorted by their begins. An interval
-/// without a length stays unless it lies inside a hole.
+/// Returns the parts of `wholes` that lie outside `holes`. `holes` must be sorted by begin. An
+/// interval of length zero is kept unless it lies inside a hole.
 std::vector<Interval> without(const std::vector<Interval>& wholes,
                               const std::vector<Interval>& holes);
 
-/// Whether one of `wholes`, which are sorted and apart, contains all of `part`.
+/// Whether one of `wholes` contains all of `part`. `wholes` must be sorted, and must not overlap.
 bool covers(const std::vector<Interval>& wholes, const Interval& part);
 
 Micros total_length(const std::vector<Interval>& intervals);

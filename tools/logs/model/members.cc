@@ -10,7 +10,8 @@
 namespace kv::logs {
 namespace {
 
-/// "1,2,3.4" has an incarnation of Paxos. "1,2,3 from 3,4,5 learners 6" is a joint list of Raft.
+/// Parses the field `members`. In Paxos, "1,2,3.4" means that node 3 has incarnation 4. In Raft,
+/// "1,2,3 from 3,4,5 learners 6" is a joint configuration with one learner.
 Voters voters_in(const Step& step) {
   const std::string field = text_in(step.rest, "members");
   Voters voters;
@@ -69,7 +70,8 @@ void Members::see(const Step& step) {
   }
 }
 
-/// A simulated operator keeps some nodes as spares, so only the servers know its founders.
+/// A simulated operator keeps some nodes as spares. In such a run only the servers' lines show
+/// which nodes founded the cluster.
 void Members::see_cluster(const Step& step) {
   const auto node = static_cast<std::uint32_t>(number_in(step, "on"));
   const std::string_view verb = step.id == Event::member_change ? field_of(step, "verb") : "";
@@ -88,7 +90,8 @@ void Members::see_cluster(const Step& step) {
   }
 }
 
-/// The proposer logs a list before it is on disk. So it counts once a second member has it.
+/// The node that proposes a list logs it before it is on disk. So a list counts only once a second
+/// member has logged it, unless it has a single member.
 void Members::see_two_phase(const Step& step) {
   const std::uint64_t number = number_in(step, "list");
   const NodeSet nodes = nodes_in_field(field_of(step, "nodes"));
@@ -98,7 +101,7 @@ void Members::see_two_phase(const Step& step) {
   last_logged_ = std::max(last_logged_, number);
 }
 
-/// A leader before 0.6.0 does not say where its list begins.
+/// Before release 0.6.0, a leader's line does not name the slot from which its list applies.
 void Members::see_paxos(const Step& step) {
   const Voters voters = voters_in(step);
   const std::uint64_t stated =
@@ -111,8 +114,8 @@ void Members::see_paxos(const Step& step) {
   }
 }
 
-/// Raft 6: a leader uses the last list in its log, committed or not. A new leader before 0.6.0 does
-/// not name it.
+/// Raft 6: a leader uses the last list in its log, committed or not. Before release 0.6.0, a new
+/// leader does not log its list, so the newest known list is assumed.
 void Members::see_raft(const Step& step) {
   Voters voters = voters_in(step);
   if (!voters.lists.empty()) {
@@ -124,7 +127,7 @@ void Members::see_raft(const Step& step) {
   keep_latest(of_leader_[step.node]);
 }
 
-/// A replica that lags behind logs old lists.
+/// Makes `nodes` the newest list, unless it is older: a replica that lags behind logs old lists.
 void Members::renew(std::uint64_t version, const NodeSet& nodes) {
   if (version >= version_) {
     version_ = version;
@@ -140,7 +143,8 @@ Voters Members::voters(std::uint32_t leader, Micros at, std::uint64_t slot) cons
   if (own == of_leader_.end()) {
     return {};
   }
-  const auto later = own->second.lower_bound(at);  // a decision can bring the next list at once
+  // A decision can start the next list in the same microsecond, so the list before `at` counts.
+  const auto later = own->second.lower_bound(at);
   return later == own->second.begin() ? Voters{} : std::prev(later)->second;
 }
 

@@ -16,7 +16,7 @@ namespace {
 struct MessageType {
   std::uint32_t phase = 0;  // 0: any
   std::string_view name;
-  MessageKind kind = MessageKind::other;  // its fields may make it another one
+  MessageKind kind = MessageKind::other;  // refine_kind() may change this by the line's fields
   StepTopic topic = StepTopic::other;
   Role sender = Role::replica;
   Role receiver = Role::replica;
@@ -63,7 +63,7 @@ const MessageType& message_type(std::uint32_t phase, std::string_view name) {
       {5, raft::labels::install_snapshot.name, install_snapshot, Topic::catch_up, leader, follower},
       {5, raft::labels::installed.name, other, Topic::catch_up, replica, leader},
 
-      // These have the same names in all protocols that have them.
+      // These messages have the same names in all protocols that use them.
       {0, paxos::labels::forward.name, forward, Topic::operation, follower, leader},
       {0, raft::labels::forward_reply.name, forward_reply, Topic::operation, leader, follower},
       {0, paxos::labels::heartbeat.name, heartbeat, Topic::idle, leader, follower},
@@ -83,7 +83,7 @@ const MessageType& message_type(std::uint32_t phase, std::string_view name) {
   return found == std::end(types) ? unknown : *found;
 }
 
-/// Reads the fields that mean the same in all kinds.
+/// Reads the fields that have the same meaning in all kinds of messages.
 void read_message_fields(std::string_view fields, Message& message) {
   for (Field field; next_field(fields, field);) {
     const std::string_view name = field.name;
@@ -110,13 +110,14 @@ void read_message_fields(std::string_view fields, Message& message) {
   }
 }
 
-/// A ballot is ROUND.NODE.BOOT.
+/// Returns a sort key for a ballot, which is written ROUND.NODE.BOOT.
 auto order_of_ballot(std::string_view ballot) {
   const auto next = [&ballot] { return number_of(take_item(ballot, '.')).value_or(0); };
   return std::tuple{next(), next(), next()};
 }
 
-/// Tells requests and replies of the same name apart.
+/// Several kinds of messages share one name in the log, such as a granted and a refused vote. This
+/// function distinguishes them by their other fields.
 void refine_kind(Message& message) {
   using enum MessageKind;
   const Step& line = *message.line;
@@ -130,7 +131,7 @@ void refine_kind(Message& message) {
   } else if (message.kind == appended && !field_of(line, "mismatch").empty()) {
     message.kind = append_refused;
     message.topic = StepTopic::other;
-    message.sender = Role::replica;  // a leader refuses an earlier leader too
+    message.sender = Role::replica;  // the sender may be a leader that refuses an earlier leader
   } else if (message.kind == refused &&
              order_of_ballot(field_of(line, "promised")) > order_of_ballot(message.round)) {
     message.reason = Reason::higher_round;
@@ -239,7 +240,8 @@ std::optional<Message> message_of(const Step& step) {
 
 std::vector<Message> messages_in(StepWindow steps) {
   std::vector<Message> messages;
-  // A process numbers its messages anew, so the latest one with these ends and this number counts.
+  // A restarted process numbers its messages from the start again. So a `receive` line belongs to
+  // the latest message with the same sender, receiver and number.
   std::map<std::tuple<std::uint32_t, std::uint32_t, std::uint64_t>, std::size_t> places;
   for (const Step& step : steps) {
     const std::optional<Message> message = message_of(step);

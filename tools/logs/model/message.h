@@ -1,4 +1,4 @@
-// The messages between replicas: what each kind means, and what one of them carries.
+// The messages between replicas: the meaning of each kind, and the contents of one message.
 #pragma once
 
 #include <cstdint>
@@ -64,8 +64,8 @@ enum class StepTopic : std::uint8_t {
   members,
   catch_up,
   other,
-  operation,  // for writes
-  idle,       // heartbeats and the like: they matter only if an operation waits for them
+  operation,  // the messages of a client's write
+  idle,       // heartbeats and similar messages, which matter only if an operation waits for them
 };
 
 /// Why a replica refuses a request, or a leader gives up.
@@ -89,56 +89,60 @@ enum class Reason : std::uint8_t {
   own_disk_hangs,
   no_member,
 };
-/// From the field `why` or `says`.
+/// Parses the value of the field `why` or `says`.
 Reason reason_named(std::string_view value);
 
 /// The slots or log indexes that a line names.
 struct Places {
   std::uint64_t first = 0;
-  std::uint64_t last = 0;     // 0: none
-  std::string_view ranges{};  // "1-3,5-5" if some between the two are missing
+  std::uint64_t last = 0;     // 0: the line names no slot or index
+  std::string_view ranges{};  // set only if the range has holes: "1-3,5-5"
 
   bool has(std::uint64_t place) const;
 };
-/// Those of an `accepted` or `acknowledged`.
+/// Returns the slots or log indexes that an `accepted` or `acknowledged` line confirms.
 Places places_agreed_in(const Step& step);
 
-/// From its `send` line, its `receive` line, or both. It refers to the first of them.
+/// One message, built from its `send` line, its `receive` line, or both. The message points into
+/// the earlier of these lines, which must outlive it.
 struct Message {
   MessageKind kind = MessageKind::other;
   StepTopic topic = StepTopic::other;
-  std::string_view name{};  // in the log
+  std::string_view name{};  // as written in the log
   std::uint32_t from = 0;
   std::uint32_t to = 0;
-  Role sender = Role::replica;    // in which role the node sends it
-  Role receiver = Role::replica;  // to which role it is addressed
+  Role sender = Role::replica;    // the role that sends the message
+  Role receiver = Role::replica;  // the role to which the message is addressed
   std::uint64_t number = 0;
   const Step* line = nullptr;
   std::optional<Micros> arrived_at{};
 
-  std::string_view round{};     // its ballot, term or transaction
-  Places places{};              // that it carries, confirms or refuses
-  std::uint64_t chosen = 0;     // Paxos: all slots up to here are chosen
-  std::uint64_t heartbeat = 0;  // the number of the leader's heartbeat; 0: it needs no reply
+  std::string_view round{};  // its ballot, term or transaction
+  Places places{};           // the slots or indexes that the message carries, confirms or refuses
+  std::uint64_t chosen = 0;  // Paxos: all slots up to here are chosen
+  std::uint64_t heartbeat = 0;  // the number of the leader's heartbeat round; 0: no reply is needed
   Reason reason = Reason::unknown;
 
-  /// The time of its arrival if its sender has logged nothing.
+  /// The time of sending. If the sender did not log the message, this is the time of its arrival.
   Micros sent_at() const { return line->at; }
   bool arrived_by(Micros at) const { return arrived_at && *arrived_at <= at; }
-  /// The replica that fetches what it has missed with this message; 0: it is no such message.
+  /// For a catch-up message, returns the replica that is catching up. Otherwise returns 0.
   std::uint32_t fetcher() const;
 
-  /// A message of two-phase commit has many items. Returns the one about this transaction.
+  /// A message of two-phase commit carries items about many transactions. Returns the item about
+  /// this transaction, if there is one.
   std::optional<Message> item_about(std::string_view transaction) const;
-  /// Whether a `forward` of two-phase commit has this operation. An empty `op`: one without an ID.
+  /// Whether this is a `forward` of two-phase commit that carries the operation `op`. An empty `op`
+  /// stands for an operation without an ID.
   bool forwards(std::string_view op) const;
 };
 
-/// Nothing if the step is neither `send` nor `receive`, or if it names no message. In two-phase
-/// commit it has the first item.
+/// Parses a `send` or `receive` line. Returns nothing for other lines, and for lines without a
+/// message name. In two-phase commit, the result describes the message's first item.
 std::optional<Message> message_of(const Step& step);
 
-/// In the order of sending. A message that arrives twice has its first arrival.
+/// Returns the messages in the order of sending. If a message arrives twice, its first arrival
+/// counts.
 std::vector<Message> messages_in(StepWindow steps);
 
 }  // namespace kv::logs

@@ -59,7 +59,8 @@ std::vector<Step> RunLog::take_until(Micros until) {
   return due;
 }
 
-/// Erasing moves all other steps, so it waits until a quarter can go.
+/// Erasing from the front moves all remaining steps. So old steps are erased only once they make up
+/// a quarter of all steps.
 void RunLog::forget_before(Micros at) {
   auto kept = std::ranges::lower_bound(steps_, at, {}, &Step::at);
   if (static_cast<std::size_t>(steps_.end() - kept) > steps_max) {
@@ -102,22 +103,23 @@ void RunLog::see_gap(const Step& step) {
                   step.at - static_cast<Micros>(number_in(step, "quiet_us")),
                   step.node,
                   level()};
-    if (!end_gaps(gap)) {  // its begin is in a lost file
+    if (!end_gaps(gap)) {  // the `skips_lines` line is in a missing file
       gaps_.push_back(gap);
     }
-  } else if (step.id == Event::dropped_lines) {  // it does not tell since when
+  } else if (step.id == Event::dropped_lines) {  // the line does not say when dropping began
     gaps_.push_back({{started_at_[step.node], step.at}, step.at, step.node});
   } else if (step.id == Event::started || step.id == Event::listening) {  // phase 1 logs no start
     started_at_[step.node] = step.at;
     end_gaps({{0, step.at}, step.at, step.node});
   } else if (step.id == Event::replica_ended ||
              (step.id == Event::fault_begins && fault_in(step.rest).kind == Fault::Kind::pause)) {
-    // That node has nothing more to skip, and can't say so.
+    // A dead or paused node skips no further lines, but can't log that. So its gaps end here.
     end_gaps({{0, INT64_MAX}, step.at, static_cast<std::uint32_t>(number_in(step, "on"))});
   }
 }
 
-/// Gives the open gaps of that node and level the two ends of `end`. False if there is none.
+/// Closes the open gaps that match the node and level of `end`, with the times of `end`. Returns
+/// false if no such gap is open.
 bool RunLog::end_gaps(const Gap& end) {
   bool found = false;
   for (Gap& gap : gaps_) {
@@ -150,7 +152,7 @@ std::vector<Interval> RunLog::gaps(Level level) const {
 
 // --- refusals ------------------------------------------------------------------------------------
 
-/// The reply leaves later, after a sync.
+/// Remembers the reason for a refusal. The reply itself is logged later, after a sync.
 void RunLog::see_refusal(const Step& step, MessageKind kind) {
   if (refusals_.size() >= refusals_max) {
     refusals_.clear();

@@ -37,7 +37,8 @@ LineHead head_of(std::string_view fields) {
   }
   head.rest = fields;
   if (head.author == Author::server && head.node == 0 && head.phase >= 3) {
-    // Replicas name their node. A simulator writes these for its clients and its faults.
+    // Lines of replicas always name their node. So this line is a simulator's, about one of its
+    // clients or faults.
     const bool of_faults = declared_event(Author::cluster, 0, head.event) != nullptr;
     head.author = of_faults ? Author::cluster : Author::client;
   }
@@ -51,7 +52,7 @@ bool is_campaign(Event event, std::string_view fields) {
   return event == Event::candidate || (event == Event::prepare && find_field(fields, "ballot"));
 }
 
-/// Failover::failure_of_ping() makes that ID.
+/// Failover::failure_of_ping() creates the IDs that contain "-ping.".
 bool is_address_probe(std::string_view op, std::string_view fields) {
   return op.find("-ping.") != std::string_view::npos && find_field(fields, "verb") == "ping";
 }

@@ -12,22 +12,22 @@
 
 namespace kv::logs {
 
-/// What a line says up to its event. Later fields never say who wrote it.
+/// The fields of a line up to its event. Only these fields identify the line's author.
 struct LineHead {
   Author author = Author::server;
-  std::uint32_t phase = 0;  // of a server or cluster; clients don't know it
-  std::uint32_t node = 0;   // 0: no server
-  std::string_view name;    // of a client
-  std::string_view event;   // empty: it is no line of a log
-  Event id = Event::other;  // of that event
-  std::string_view rest{};  // the fields behind the event
+  std::uint32_t phase = 0;  // set for a server or the cluster; clients don't know the phase
+  std::uint32_t node = 0;   // 0: the author is not a server
+  std::string_view name;    // the client's name, if the author is a client
+  std::string_view event;   // empty: the text is not a log line
+  Event id = Event::other;  // `event` as an enumerator
+  std::string_view rest{};  // the fields after the event
 };
 LineHead head_of(std::string_view fields);
 
 /// Whether this event of a server starts an election of Raft or a ballot of Paxos.
 bool is_campaign(Event event, std::string_view fields);
-/// Whether a server logs the PING with which a client chooses between its addresses. Nobody has
-/// typed that PING, so it is no operation.
+/// Whether this server line is about the PING with which a client chooses one of its addresses. No
+/// user has typed that PING, so it does not count as an operation.
 bool is_address_probe(std::string_view op, std::string_view fields);
 
 struct Step {
@@ -39,27 +39,27 @@ struct Step {
   std::uint32_t from = 0;  // the node whose message arrived; 0: none
   Author author = Author::server;
   std::uint32_t phase = 0;
-  std::string round;  // its term, ballot or transaction; empty: it has none
+  std::string round;  // the line's term, ballot or transaction; empty if it has none
   Event id = Event::other;
   Duty duty = Duty::none;
-  std::string op{};  // as it is written; empty: it has none
+  std::string op{};  // the operation's ID as written in the line; empty if it has none
 };
 Step step_of(Micros at, std::string_view fields);
 
-/// The field as it is written. Empty if there is none.
+/// Returns the field's value as written, with its quotes. It is empty if the field is absent.
 std::string_view field_of(const Step& step, std::string_view name);
-/// 0 if there is none.
+/// Returns the field's value as a number, or 0 if the field is absent.
 std::uint64_t number_in(const Step& step, std::string_view name);
 
-/// Sorted by time.
+/// A range of steps, sorted by time.
 using StepWindow = std::span<const Step>;
 StepWindow part_of(StepWindow steps, const Interval& when);
 
 /// An event that is not declared counts as a local step.
 const EventType& type_of(const Step& step);
-/// The slot or log index in these fields.
+/// Returns the slot or log index in these fields, if events of this type have one.
 std::optional<std::uint64_t> place_in(const EventType& type, std::string_view fields);
-/// The node that these fields name as that end; 0: none.
+/// Returns the node that these fields name as the other end of a message, or 0 if they name none.
 std::uint32_t node_at(OtherEnd end, std::string_view fields);
 
 }  // namespace kv::logs

@@ -1,5 +1,5 @@
-// What has happened in a run, and when: its faults, its leaders and its members. ClusterState
-// writes it. The steps, the comparison and the traces read it.
+// The faults, leaders and members of a run over time. ClusterState writes the timeline. The steps,
+// the comparison and the traces read it.
 #pragma once
 
 #include <cstddef>
@@ -17,12 +17,15 @@ namespace kv::logs {
 
 /// A time in which a replica or one of its roles is down, or a fault affects links.
 struct Trouble {
-  Interval when;           // it ends at INT64_MAX while it lasts
-  std::uint32_t node = 0;  // 0: links
-  std::string what;        // text for people; of a dead role, the role's name
+  Interval when;           // ends at INT64_MAX while the trouble lasts
+  std::uint32_t node = 0;  // 0: the trouble affects links
+  std::string what;        // a description for people; for a dead role, the role's name
   Fault fault{};
-  bool is_dead_role = false;  // as its server has logged; the order to kill a role is a fault
-  /// Of a crash: when the next process began. That process serves a moment before `when` ends.
+  /// True if a server logged that its role died. The command to kill a role is a separate trouble,
+  /// for which this is false.
+  bool is_dead_role = false;
+  /// For a crash: when the next process started. That process already serves requests a moment
+  /// before `when` ends.
   Micros restarts_at = INT64_MAX;
 };
 
@@ -34,27 +37,30 @@ struct Leadership {
 /// Record events in the order of their times.
 class Timeline {
  public:
-  static constexpr std::size_t events_max = 20'000;  // of each kind; it keeps the latest
+  /// Only this many of the latest events of each kind are kept.
+  static constexpr std::size_t events_max = 20'000;
 
-  /// A node that is no member has no troubles, and a node that is down can't crash again.
+  /// Starts a trouble. The call is ignored for a node that is not a member, and for a crash of a
+  /// node that is already down.
   void begin(Trouble trouble);
-  /// Ends at most `most` troubles, the oldest first. Returns how many.
+  /// Ends at most `most` of the troubles that `is_meant` selects, the oldest first. Returns how
+  /// many it ended.
   std::size_t end(Micros at, const std::function<bool(const Trouble&)>& is_meant,
                   std::size_t most = SIZE_MAX);
   void add_restart(Micros at, std::uint32_t node);
   void add_leader(const Leadership& leadership);
   void set_members(Micros at, const NodeSet& members);
 
-  // These three are sorted by their begins.
+  // The next three methods return their troubles sorted by begin.
   std::vector<Trouble> troubles(const Interval& during = all_time) const;
   /// The troubles without the dead roles.
   std::vector<Trouble> faults(const Interval& during = all_time) const;
   std::vector<Trouble> dead_roles(Role role, const Interval& during = all_time) const;
 
   const std::deque<Leadership>& leaders() const { return leaders_; }
-  /// Each list, from its time on. The first list has the founders.
+  /// Each member list, by the time from which it applies. The first list holds the founders.
   const std::map<Micros, NodeSet>& member_lists() const { return members_; }
-  /// Before the first list, the members are nodes 1 to `nodes`.
+  /// Returns the members at that time. Before the first list, these are the nodes 1 to `nodes`.
   NodeSet members_at(Micros at, std::uint32_t nodes) const;
 
  private:

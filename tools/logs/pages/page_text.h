@@ -1,4 +1,4 @@
-// The files of this folder as text in the program. CMake writes the definitions from
+// The files of this folder, embedded in the program as text. CMake generates the definitions from
 // page_text.cc.in.
 #pragma once
 
@@ -6,11 +6,12 @@
 
 namespace kv::logs {
 
-/// report.html with its styles and scripts. Its charts are drawn on canvases without a library:
-/// that could not draw the bands and marks that we need, and a build would need a download.
+/// report.html with its styles and scripts. Its charts are drawn on canvases without a library: a
+/// library could not draw the bands and marks that we need, and the build would have to download
+/// it.
 extern const std::string_view report_page;
 
-/// judged.html, for a ReportSubject. It also has the mark @TITLE@, twice.
+/// judged.html, for a ReportSubject. It also contains the placeholder @TITLE@, twice.
 extern const std::string_view judged_page;
 
 /// trace.html with its scripts. See fill_page().

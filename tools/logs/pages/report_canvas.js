@@ -1,4 +1,4 @@
-// What all charts share: colours, the time axis, labels and the tooltip.
+// The parts that all charts share: colours, the time axis, labels and the tooltip.
 
 /**
  * @typedef {object} Chart
@@ -8,7 +8,8 @@
  */
 
 /**
- * The states of a service. Their places in a row differ too, for readers who don't see all colours.
+ * How each state of a service is drawn. The bars also differ in height and position, for readers
+ * who don't see all colours.
  * @type {Record<string, [color: string, top: number, height: number]>}
  */
 const shades = { both: ["#1a7f4b", 0, 22], reads: ["#e8b021", 0, 9], writes: ["#56b4e9", 13, 9],
@@ -23,9 +24,9 @@ const hueName = i => "--hue" + i % 7;
 const hue = i => style(hueName(i));
 
 /** @type {Interval} */
-let view = [0, longestRunMs]; // what all charts show
+let view = [0, longestRunMs]; // the time range that all charts show
 const right = 16;
-let left = 150; // of the charts; on a phone names stand above their rows
+let left = 150; // the charts' left margin; on a phone, names stand above their rows instead
 
 /** @param {number} width */
 const isNarrow = width => width < 600;
@@ -98,7 +99,8 @@ function drawLabel(draw, text, x, y, align, color) {
 }
 
 /**
- * Labels of a row from left to right: each within the chart, and none over the one before.
+ * Draws a row of labels from left to right. Each label stays within the chart, and a label that
+ * would overlap the previous one is skipped.
  * @param {Chart} chart
  * @param {number} y
  * @returns {(text: string, x: number, color: string) => void} draws the next label
@@ -106,7 +108,7 @@ function drawLabel(draw, text, x, y, align, color) {
 function rowOfLabels({ draw, width }, y) {
   let free = 0;
   return (text, x, color) => {
-    if (x < free) return; // it costs much to measure thousands
+    if (x < free) return; // skip early, because measuring thousands of labels is slow
     const wide = draw.measureText(text).width;
     const begin = Math.max(0, Math.min(x, width - wide));
     if (begin < free) return;
@@ -116,7 +118,7 @@ function rowOfLabels({ draw, width }, y) {
 }
 
 /**
- * Times of trouble as pale bands behind a chart.
+ * Draws the times of trouble as pale bands behind a chart.
  * @param {Chart} chart
  * @param {(Interval | Trouble)[]} troubles
  * @param {number} top

@@ -1,7 +1,8 @@
 // The charts of availability and throughput, and of Paxos while its acceptors fail.
 
 /**
- * A key of `shades`, or nothing while no client asked. What nobody asked for is not missing.
+ * Returns the state of bucket `i` as a key of `shades`, or undefined if no client asked. Reads or
+ * writes that no client asked for don't count as unavailable.
  * @param {Timeline} run
  * @param {number[][]} buckets each begins with its time, and lasts until the next
  * @param {number} i
@@ -22,7 +23,7 @@ function barState(run, buckets, i) {
   };
   /** @type {(asked: Interval[], outages: Interval[]) => string} */
   const stateOf = (asked, outages) => {
-    const askedMs = covered(asked, 1); // its last millisecond belongs to it
+    const askedMs = covered(asked, 1); // an interval includes its last millisecond
     return 2 * covered(outages, 0) > (askedMs || end - begin) ? "down" : askedMs ? "up" : "idle";
   };
   if (!covered(run.reads_asked, 1) && !covered(run.writes_asked, 1)) return undefined;
@@ -33,7 +34,7 @@ function barState(run, buckets, i) {
 }
 
 /**
- * The run as times of one state each, to the millisecond.
+ * Divides the run into intervals that each have one state, to the millisecond.
  * @param {Timeline} run
  * @returns {[beginMs: number, endMs: number, state: string][]}
  */
@@ -52,7 +53,8 @@ function statesOf(run) {
 }
 
 /**
- * Outages are drawn last, so that a short one stays visible, and a short success does not grow.
+ * Draws a run's row of states. Outages are drawn last, so that a short outage stays visible, and a
+ * short success does not look longer than it was.
  * @param {Chart} chart
  * @param {Run} run
  * @param {number} top
@@ -84,7 +86,7 @@ function drawStates({ draw, width }, run, top) {
 }
 
 /**
- * Below a run's row: its faults, and the times of which the logs have only a sample.
+ * Draws, below a run's row, its faults and the times for which the logs have only a sample.
  * @param {Chart} chart
  * @param {Run} run
  * @param {number} top of the row
@@ -102,7 +104,7 @@ function drawFaults(chart, run, top) {
   }
 }
 
-/** A row for each run: when writes and reads were possible, its verdict, and its faults. */
+/** Draws a row for each run: when writes and reads were possible, its verdict, and its faults. */
 function drawBars() {
   const name = isNarrow(byId("bars", HTMLElement).clientWidth) ? 16 : 0, row = 52 + name / 2;
   const chart = newChart("bars", runs.length * row + 24, 12), { draw, width } = chart;
@@ -129,8 +131,9 @@ function drawBars() {
 }
 
 /**
- * The mean rate of each quarter of a second. An outage is never part of a mean, so it keeps its
- * length. No step covers a time in which no client asked, or of which the logs have only a sample.
+ * Returns the mean rate of each quarter of a second, as steps of a line. An outage is never part of
+ * a mean, so it keeps its length. No step covers a time in which no client asked, or for which the
+ * logs have only a sample.
  * @param {Run} run
  * @param {1 | 2} column of a bucket: 1 has the reads, 2 the writes
  */
@@ -157,7 +160,7 @@ function ratesOf(run, column) {
 }
 
 /**
- * The axis is logarithmic, and its foot stands for 0.
+ * Draws the rates of all runs. The axis is logarithmic, and its lowest tick stands for 0.
  * @param {string} id
  * @param {1 | 2} column of a bucket
  */
@@ -215,7 +218,8 @@ function timesWithoutMajority(run) {
 }
 
 /**
- * Each lesson has its own time, from the start to the end of its load.
+ * Draws a run with failing acceptors. Each such chart has its own time axis, from the start to the
+ * end of its load.
  * @param {Lesson} run
  * @param {number} i
  */

@@ -16,7 +16,7 @@
  */
 
 /**
- * What the charts show of a run.
+ * The data that the charts show for a run.
  * @typedef {object} Timeline
  * @property {number} nodes
  * @property {number} length_ms
@@ -33,7 +33,7 @@
  */
 
 /**
- * What the card of a run says.
+ * The contents of a run's card.
  * @typedef {object} Advice
  * @property {string} name
  * @property {number} verdict linearizable, not linearizable, cannot tell, not judged: 0 to 3
@@ -42,14 +42,14 @@
  * @property {string} because
  * @property {string} figures
  * @property {string[]} notes
- * @property {boolean} forgot it has no disk, and was killed
+ * @property {boolean} forgot the server has no disk, and lost data when it was killed
  * @property {boolean} by_hand no load ran, so its rates say nothing
  * @property {string} write_while_down what became of the writes of a run by hand
  * @property {string} read_while_down
  * @property {string} earlier_write
- * @property {number} writes that succeeded
+ * @property {number} writes how many writes succeeded
  * @property {boolean} sample the logs lack operations
- * @property {boolean} costs_are_bounds they include other traffic than that of writes
+ * @property {boolean} costs_are_bounds the costs include other traffic than that of writes
  */
 
 /**
@@ -67,7 +67,7 @@ const byHandColumns = {
   read_while_down: "a read while a server was down",
   earlier_write: "the earlier write, after its restart" };
 
-/** The same for runs under load. */
+/** The fields that the table of runs under load shows, with their headings. */
 const columns = {
   name: "phase", operations: "operations", writes_per_second: "writes per s",
   write_p50_ms: "write p50 ms", write_p99_ms: "write p99 ms", reads_per_second: "reads per s",
@@ -80,7 +80,7 @@ const columns = {
 /**
  * The program that a page of `quintet judge` is about.
  * @typedef {object} Subject
- * @property {number} run its index
+ * @property {number} run the index of the program's run
  * @property {string} command
  * @property {string} details what the terminal says after the verdict
  * @property {number} began_us the start of the run, on the clock of the diagram's steps
@@ -90,16 +90,16 @@ const columns = {
 /** @type {{ runs: Run[], lessons: Lesson[], notes: string[], subject: Subject | null }} */
 const { runs: allRuns, lessons, notes, subject } =
     JSON.parse(byId("data", HTMLElement).textContent);
-/** Of the charts. */
+/** The runs that the charts show. */
 const runs = subject ? [allRuns[subject.run]] : allRuns;
-/** Readers see the data's times so much later: a judged run counts from its start. */
+/** This offset is added to all displayed times, because a judged run counts from its start. */
 const shownLaterMs = subject?.load_began_ms ?? 0;
 
 /** @type {(ms: number, decimals: number) => string} */
 const timeText = (ms, decimals) => ((ms + shownLaterMs) / 1000).toFixed(decimals) + " s";
 
 /**
- * Node 1 of the data is n0 to a judged program.
+ * On a judged program's page, renames the nodes as the program knows them: node 1 becomes n0.
  * @param {string} text
  * @param {RegExp} nodes its first group is a node's number
  */
@@ -110,7 +110,7 @@ function withNodeNames(text, nodes = /\bnode (\d)\b/g) {
 const longestRunMs = Math.max(1, ...runs.map(run => run.length_ms));
 
 /**
- * Whole buckets from the load's begin to its end, empty ones too.
+ * Returns all buckets from the load's begin to its end, including the empty ones.
  * @param {Run} run
  */
 function bucketsOf(run) {

@@ -1,7 +1,7 @@
 // The latency chart of one run: the median, changes of the leader, and slow operations.
 
 /**
- * A slow operation's place in the chart.
+ * A slow operation's position in the chart.
  * @typedef {{ x: number, y: number, words: string, command: string }} Spot
  */
 
@@ -49,7 +49,7 @@ function drawLeaders(chart, run, bottom) {
 }
 
 /**
- * The line has a gap where no answer came.
+ * Draws the median latency. The line has a gap where no answer came.
  * @param {Chart} chart
  * @param {Run} run
  * @param {(ms: number) => number} y
@@ -70,7 +70,7 @@ function drawMedian({ draw, width }, run, y, color) {
 }
 
 /**
- * A dot for each answered operation, and a cross for each that was refused or ended unknown.
+ * Draws a dot for each answered operation, and a cross for each that was refused or ended unknown.
  * @param {Chart} chart
  * @param {Run} run
  * @param {(ms: number) => number} y

@@ -20,7 +20,7 @@ function zoomTo(beginMs, endMs) {
 }
 
 /**
- * Dragging across a chart shows that time in all of them.
+ * Makes a drag across this chart zoom all charts to the selected time.
  * @param {HTMLCanvasElement} canvas
  */
 function makeZoomable(canvas) {
@@ -55,7 +55,8 @@ function addChoiceOfPhase() {
 }
 
 /**
- * Charts are pictures: for paper they are drawn anew, as wide as a page, in the colours for white.
+ * Redraws the charts for printing or for the screen. Canvases are bitmaps, so printing needs them
+ * redrawn at the page's width, in the colours for white paper.
  * @param {boolean} printing
  */
 function setPrinting(printing) {

@@ -1,12 +1,12 @@
-// Single operations: why they took their time, and their space-time diagrams.
+// Shows single operations: the reasons for their latency, and their space-time diagrams.
 
 const closeUps = runs.flatMap(run => run.near.map(data => ({ run, data })));
 
 /**
- * The main cause stands out.
+ * Shows the explanation of an operation, with its main cause in bold.
  * @param {string} id of the element that gets the words
  * @param {string} words
- * @param {string} [command] tells the same, and each step, in a terminal
+ * @param {string} [command] prints the same explanation, and each step, in a terminal
  */
 function tellWhy(id, words, command) {
   if (subject) words = withNodeNames(words).replace(/ of client (?=\d)/, " of client c");
@@ -15,7 +15,10 @@ function tellWhy(id, words, command) {
   if (command) box.append(make("br"), make("code", command));
 }
 
-/** An empty copy of the page's SVG element. A new one would need the address of SVG's namespace. */
+/**
+ * Returns an empty copy of the page's SVG element. Creating a new one would need the URL of SVG's
+ * namespace, and the page contains no URLs.
+ */
 function newSvg() {
   const svg = /** @type {SVGSVGElement} */ (byId("space", SVGSVGElement).cloneNode());
   svg.removeAttribute("id");
@@ -42,7 +45,7 @@ function untilAnswered(data) {
   return { ...data, steps: data.steps.filter(step => step.at <= end) };
 }
 
-/** One write of each phase, side by side: the usual one, or the slowest of its close-ups. */
+/** Draws one write of each phase side by side: the usual one, or the slowest of its close-ups. */
 function drawWrites() {
   const usual = byId("way", HTMLSelectElement).value === "usual";
   byId("ways", HTMLElement).replaceChildren(...runs.flatMap(run => {

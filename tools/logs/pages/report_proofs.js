@@ -1,4 +1,4 @@
-// Why a run is not linearizable: the operations of its proof as bars in time.
+// Shows why a run is not linearizable, by drawing the operations of its proof as bars over time.
 
 /**
  * One line of the picture.
@@ -15,7 +15,8 @@ function spanTimeText({ begin, end }) {
 }
 
 /**
- * An operation takes microseconds, and a crash seconds. So each begin and end gets the same room.
+ * Draws the proof's bars. An operation takes microseconds and a crash takes seconds, so the axis is
+ * not to scale: all begins and ends are evenly spaced.
  * @param {ProofBars} proof
  */
 function proofTimeline({ operations, faults }) {
@@ -26,7 +27,7 @@ function proofTimeline({ operations, faults }) {
       look: wrong ? "wrong" : return_ms === null ? "unknown" : "" })),
     ...faults.map(fault =>
       ({ begin: fault[0], end: fault[1], label: troubleText(fault), look: "fault" }))];
-  // Equal times overlap: neither operation came first.
+  // Bars with equal times overlap, because neither operation came first.
   const times = [...new Set(spans.flatMap(({ begin, end }) => [begin, end]))];
   times.sort((one, other) => one - other);
   const room = 100 / times.length, timeline = make("div", undefined, "timeline");
@@ -71,7 +72,7 @@ function addProofs() {
     box.id = "proof" + i;
     lines.append(make("summary", "The proof, with its lines in the logs", "soft"),
                  make("pre", why));
-    if (subject) { // its details have the reason and the lines
+    if (subject) { // the page's details already have the reason and the lines
       box.append(proofTimeline(proof_bars));
     } else {
       const excuse = forgot ? "It has no disk, so it is expected to forget. " : "";

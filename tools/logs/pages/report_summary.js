@@ -88,7 +88,7 @@ function cellText(value) {
 }
 
 /**
- * What stands before a figure that is only a bound.
+ * Returns the sign, "≤ " or "≥ ", that precedes a number that is only a bound.
  * @param {Run} run
  * @param {keyof typeof columns | keyof typeof byHandColumns} key
  */
@@ -100,7 +100,7 @@ function markOf(run, key) {
 }
 
 /**
- * A column for each run. A table without runs is hidden, with its section.
+ * Fills a table with a column for each run. A table without runs is hidden, with its section.
  * @param {string} id
  * @param {Run[]} shown
  * @param {Partial<typeof columns & typeof byHandColumns>} headings

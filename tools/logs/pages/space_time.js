@@ -68,7 +68,7 @@ function addArrowToSvg(svg, x, y, toX, toY, look) {
 }
 
 /**
- * Time runs down, with a line for each step, and more room where nothing happened for long.
+ * Draws the diagram. Time runs down, with a line for each step, and extra space after a long wait.
  * @param {SVGSVGElement} svg
  * @param {SpaceTime} data has at least one step
  * @param {(words: string) => void} tell gets the log line of the step that the reader chooses

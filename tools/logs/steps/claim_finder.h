@@ -1,4 +1,5 @@
-// The class behind protocol_claims.h. Each protocol has a file with its part of it.
+// The class that implements protocol_claims.h. Its methods are in protocol_claims.cc,
+// transaction_claims.cc (two-phase commit) and round_claims.cc (Paxos and Raft).
 #pragma once
 
 #include <algorithm>
@@ -13,7 +14,7 @@
 
 namespace kv::logs {
 
-/// Null if none fits.
+/// Returns the first element for which `fits` is true, or null.
 template <typename Range, typename Fits>
 const std::ranges::range_value_t<Range>* first_of(const Range& range, Fits fits) {
   const auto found = std::ranges::find_if(range, fits);
@@ -32,23 +33,23 @@ class ClaimFinder {
   std::uint32_t syncs() const { return static_cast<std::uint32_t>(syncs_.size()); }
 
  private:
-  /// A leader has given the write a slot or a log index.
+  /// One attempt to commit the write: a leader has given it a slot or a log index.
   struct Attempt {
     const Step* begin = nullptr;
     std::uint64_t place = 0;
   };
-  /// What one leader does about that place, from `begin` on.
+  /// One leader's work on that slot or index, from `begin` on.
   struct Round {
     std::uint32_t leader = 0;
     std::uint64_t place = 0;
     Micros begin = 0;
     const Step* decision = nullptr;
-    NodeSet agreed{};  // whom the leader had heard before the decision
+    NodeSet agreed{};  // the nodes whose agreement the leader had before the decision
     NodeSet asked{};
     NodeSet answered{};
-    Micros asked_at = 0;     // when its first message left
-    Micros answered_at = 0;  // when the last of those has answered
-    Micros last_at = 0;      // of its messages before the decision
+    Micros asked_at = 0;     // when the leader's first message left
+    Micros answered_at = 0;  // when the last node of `answered` replied
+    Micros last_at = 0;      // the time of the round's last message before the decision
   };
 
   // protocol_claims.cc
@@ -86,7 +87,7 @@ class ClaimFinder {
   Scene& scene_;
   const std::vector<Message> messages_;
   std::set<const Step*> syncs_;
-  std::string round_;  // the ballot, term or transaction of the claims that are added now
+  std::string round_;  // the ballot, term or transaction that new claims get
 };
 
 }  // namespace kv::logs

@@ -21,7 +21,7 @@ struct FaultSentence {
   std::string advice{};
 };
 
-/// The other roles' names are nouns.
+/// Returns a role's name for use in a sentence. Only `raft` and `all` are not nouns already.
 std::string role_as_noun(Role role) {
   return role == Role::raft  ? "raft role"
          : role == Role::all ? "roles"
@@ -183,7 +183,8 @@ std::vector<Scene> FaultWords::tell(const Step& step, std::span<const Change> ch
   return out;
 }
 
-/// The restart of a role is told if its failure was.
+/// Whether this change is left to the summary. A role's restart is reported only if its failure
+/// was.
 bool FaultWords::is_summed_up(const Change& change, Micros at, std::vector<Scene>& out) {
   if (!change.is_random) {
     return false;
@@ -220,7 +221,8 @@ std::vector<Scene> FaultWords::sum_up(Micros at) {
   return {std::move(scene)};
 }
 
-/// After a change that is not told, it only corrects what it has said, or tells the end.
+/// Reports whether writes are possible, if that has changed. After an unreported change
+/// (`is_silent`), reports only an improvement, or that the cluster cannot recover.
 void FaultWords::tell_consequences(const RunLog& log, bool is_silent, std::vector<Scene>& out) {
   const std::optional<Availability> now = log.cluster().availability();
   if (!now || *now == told_ || told_.is_final() ||
@@ -242,15 +244,16 @@ void FaultWords::tell_consequences(const RunLog& log, bool is_silent, std::vecto
   }
 }
 
-/// A replica knows only that its peers are silent. The cluster knows why. Advice about a single
-/// peer names flags and ports that the person did not choose.
+/// Returns the warning for a replica's advice, or an empty string if it would mislead. A replica
+/// knows only that its peers are silent, but the cluster's log shows why. Advice about a single
+/// peer is dropped, because it names flags and ports that the user did not choose.
 std::string FaultWords::warning_of(const Step& advice, const RunLog& log) const {
   const ClusterState& cluster = log.cluster();
   const std::string_view about = field_of(advice, "about");
   const bool is_over = !field_of(advice, "over").empty();
   const NodeSet missing = nodes_in_field(text_in(advice.rest, "missing"));
   const NodeSet running = cluster.running_with(Role::replica);
-  // In two-phase commit, each replica would repeat what the cluster or the first one has said.
+  // In two-phase commit, each replica would repeat what the cluster or the first replica has said.
   const bool is_echo = advice.phase == 3 && about == "quorum" &&
                        (is_over ? !running.empty() && advice.node != *running.begin()
                                 : !missing.empty() && told_.kind != Availability::Kind::writes &&

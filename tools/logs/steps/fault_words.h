@@ -1,5 +1,5 @@
-// Tells people about the faults of a cluster: each fault, its end, when writes stop, when the
-// cluster cannot recover, and what its servers warn of.
+// Describes the faults of a cluster for people: each fault, its end, when writes stop, when the
+// cluster cannot recover, and the servers' warnings.
 #pragma once
 
 #include <cstddef>
@@ -17,19 +17,23 @@
 
 namespace kv::logs {
 
-/// A sentence names nodes only as "node 2" or "nodes 1, 2 and 3", and has no times, ports, paths or
-/// process IDs. Its postscript may have advice: ": `quintet ctl restart 2` starts it".
+/// Makes one sentence for each event. A sentence names nodes only as "node 2" or "nodes 1, 2 and
+/// 3", and has no times, ports, paths or process IDs. Its postscript may give advice, such as ":
+/// `quintet ctl restart 2` starts it".
 class FaultWords {
  public:
-  /// So many random failures of roles are told. Then it sums them up, once in each interval.
+  /// This many random failures of roles are reported one by one. Later ones are summarized once in
+  /// each `summary_interval`.
   static constexpr std::uint64_t random_failures_max = 3;
   static constexpr Micros summary_interval = 60'000'000;
 
-  /// For a step that `log` has just seen, with the changes that it has made.
+  /// Returns the sentences about a step that `log` has just seen. `changes` is the result of that
+  /// call.
   std::vector<Scene> tell(const Step& step, std::span<const Change> changes, const RunLog& log);
-  /// The random failures that are not told yet, if the interval is over by then.
+  /// Returns a summary of the unreported random failures, if `summary_interval` has passed by `at`.
   std::vector<Scene> sum_up(Micros at);
-  /// For a line of that node's standard error. Empty if its log has the same advice.
+  /// Returns the sentence for a line on that node's standard error. It is empty if the node's log
+  /// already had the same advice.
   std::string tell_warning(std::uint32_t node, std::string_view line) const;
 
  private:
@@ -42,7 +46,7 @@ class FaultWords {
   std::set<std::pair<std::uint32_t, Role>> told_dead_;
   std::map<Role, std::uint64_t> untold_failures_;
   Micros summed_up_at_ = 0;
-  std::set<std::pair<std::uint32_t, std::string>> advice_;  // of each node
+  std::set<std::pair<std::uint32_t, std::string>> advice_;  // the advice that each node has logged
 };
 
 }  // namespace kv::logs

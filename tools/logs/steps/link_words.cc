@@ -12,15 +12,16 @@
 namespace kv::logs {
 namespace {
 
-/// More don't fit into a line.
+/// A sentence names at most this many sides of a partition, because more don't fit into a line.
 constexpr std::size_t sides_named_max = 3;
 
-/// Without "and", which joins the sides.
+/// Returns "nodes 1, 2, 3". The list has no "and", because that word separates the sides.
 std::string side_text(const NodeSet& nodes) {
   return (nodes.size() == 1 ? "node " : "nodes ") + joined(nodes, ", ");
 }
 
-/// The groups, if `links` are exactly those between all of them, in both directions. Else empty.
+/// Returns the sides of a partition, if `links` are exactly the links between different sides, in
+/// both directions. Otherwise returns an empty list.
 std::vector<NodeSet> sides_of(const NodeLinks& links, const NodeSet& nodes) {
   std::map<NodeSet, NodeSet> by_targets;
   for (const std::uint32_t from : nodes) {

@@ -11,28 +11,29 @@ namespace kv::logs {
 
 struct LoggedOperation {
   std::string id;
-  Interval when;  // from its first request to its end, at a server or its client
+  Interval when;  // from the first request to the operation's end, at a server or at its client
   RunFacts run{};
   std::uint32_t target = 0;  // the node that its client asks; 0: not known
-  Micros lines_until = 0;    // later than its end, for late answers
+  /// Lines up to this time count; it is after the end, to include late answers.
+  Micros lines_until = 0;
 
-  // What is known from lines before `when`:
-  std::string title{};        // empty: that of its request
-  bool is_alone = false;      // no other write of its key can be on its way
-  bool is_reused = false;     // its client has used the ID before, by mistake
-  bool was_answered = false;  // by a server
-  bool is_abandoned = false;  // its client has ended it
+  // The next fields come from lines before `when`.
+  std::string title{};        // empty: the title is made from the request
+  bool is_alone = false;      // no other write of the same key can be in flight
+  bool is_reused = false;     // the client has used this ID before, by mistake
+  bool was_answered = false;  // a server has answered this ID before
+  bool is_abandoned = false;  // the client has stopped waiting for the operation
 };
 
-/// What the logs have about one operation. All steps point into `window`.
+/// The log lines about one operation. All steps point into `window`.
 struct OperationSteps {
   const LoggedOperation& operation;
   const RunLog& log;
   StepWindow window;
-  std::vector<const Step*> requests{};  // at servers
-  std::vector<const Step*> answers{};   // of servers
-  std::vector<const Step*> own{};       // the others that name it
-  Interval at_server{};                 // from its first request to its last answer
+  std::vector<const Step*> requests{};  // the servers' `request` lines
+  std::vector<const Step*> answers{};   // the servers' `answer` lines
+  std::vector<const Step*> own{};       // the other lines that name the operation
+  Interval at_server{};                 // from the first request to the last answer
   bool has_id = true;
   bool is_read = false;  // a GET
 };

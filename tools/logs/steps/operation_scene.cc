@@ -14,7 +14,7 @@
 namespace kv::logs {
 namespace {
 
-constexpr std::size_t value_bytes_max = 256;  // as in the logs of clients
+constexpr std::size_t value_bytes_max = 256;  // clients log values up to the same length
 
 std::string_view verb_of(const Step& request) {
   return field_of(request, field_of(request, "verb").empty() ? "method" : "verb");
@@ -42,8 +42,9 @@ class OperationScene {
   OperationSteps steps_;
   Scene scene_;
   std::string_view verb_;
-  std::ptrdiff_t repetitions_ = 0;  // the last ones among the store's answers
-  const Step* end_ = nullptr;       // at its client
+  // This many of the store's last answers were for repeated requests.
+  std::ptrdiff_t repetitions_ = 0;
+  const Step* end_ = nullptr;  // the client's line that ends the operation
 };
 
 OperationScene::OperationScene(const LoggedOperation& operation, const RunLog& log)
@@ -66,10 +67,11 @@ OperationScene::OperationScene(const LoggedOperation& operation, const RunLog& l
   }
 }
 
-/// Returns the request of its client, if that is logged.
+/// Sorts the operation's lines into the lists of steps_. Returns the client's request line, or null
+/// if it is not logged.
 const Step* OperationScene::sort_steps() {
   const Step* at_client = nullptr;
-  bool is_asked_anew = false;  // that is another scene
+  bool is_asked_anew = false;  // a request after the end begins another scene
   for (const Step& step : steps_.window) {
     const bool is_over = step.at > operation_.when.end;
     if (step.op != operation_.id) {
@@ -92,8 +94,9 @@ const Step* OperationScene::sort_steps() {
   return at_client;
 }
 
-/// A request without an ID has a name only in its `request` and `answer`. Its other steps have its
-/// key. They may be those of another request, unless it is alone, or has succeeded with them.
+/// Finds the steps of a request that came without an ID. Only its `request` and `answer` lines name
+/// it, and its other steps name only its key. They could belong to another request, so they count
+/// only if this write was alone, or if it succeeded and each event occurs once.
 void OperationScene::find_steps_without_id(const Step& request) {
   const std::string_view key = field_of(request, "key");
   std::vector<const Step*> found;
@@ -136,7 +139,7 @@ void OperationScene::add_request(const Step& request) {
   claim.text = field_of(request, "thread");
 }
 
-/// Only for the first request of a connection.
+/// Adds the opening of the connection, but only if this is the connection's first request.
 void OperationScene::add_connection(const Step& request) {
   const Step* before = nullptr;
   for (const Step& step : steps_.log.between({request.at - operation_lead, request.at})) {
@@ -152,7 +155,8 @@ void OperationScene::add_connection(const Step& request) {
   }
 }
 
-/// A log without repetitions proves only that the first answer has executed a write.
+/// Adds the step in which phase 1 or 2 executed a write. If the log does not record repetitions,
+/// only the first answer proves an execution.
 void OperationScene::add_execution(const Step& answer) {
   const auto results = [this](const auto& is_placed) {
     return std::ranges::count_if(steps_.answers, [&](const Step* each) {
@@ -172,7 +176,8 @@ void OperationScene::add_execution(const Step& answer) {
   }
 }
 
-/// Then the scene of that other write stands before this one.
+/// Whether another write of the key succeeded before the client had this answer. The scene of that
+/// other write then appears before this one.
 bool OperationScene::is_overwritten(const Step& answer) const {
   std::set<std::string_view> later;
   const StepWindow after_answer = part_of(steps_.window, {answer.at + 1, operation_.when.end});
@@ -190,7 +195,8 @@ bool OperationScene::is_overwritten(const Step& answer) const {
   return false;
 }
 
-/// Of several answers with the client's result, no line says which one it got.
+/// Adds a server's answer. It is marked as received only if no other answer has the client's
+/// result, because no line says which of several the client got.
 void OperationScene::add_answer(const Step& answer) {
   if (is_stores_answer(answer) && verb_ == "get") {
     add(Fact::read, answer);
@@ -226,7 +232,7 @@ void OperationScene::add_work(const Step& step) {
   }
 }
 
-/// A simulated client logs `answered` also when it gives up.
+/// Adds a step if the client gave up. A simulated client logs `answered` in that case too.
 void OperationScene::add_end() {
   const bool is_unknown = end_->id == Event::answered && field_of(*end_, "result") == "unknown";
   const bool was_told = std::ranges::any_of(

@@ -11,13 +11,15 @@
 
 namespace kv::logs {
 
-/// Lines so long before an operation's request can belong to it: its client's, and its connection.
+/// Lines up to this long before an operation's request can belong to it: the client's own line, and
+/// the line of its connection.
 inline constexpr Micros operation_lead = 1'000'000;
 
 bool is_write_verb(std::string_view verb);
-/// Whether the store has executed the operation of this `answer`.
+/// Whether this `answer` line shows that the store has executed the operation.
 bool is_stores_answer(const Step& answer);
-/// "PUT colour blue", from the request of a client or a server. Servers log no values.
+/// Returns a title such as "PUT colour blue", from the request line of a client or a server.
+/// Servers log no values, so their titles have "…" instead.
 std::string title_of(const Step& request);
 
 Scene scene_of(const LoggedOperation& operation, const RunLog& log);

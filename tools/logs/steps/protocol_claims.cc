@@ -20,7 +20,8 @@ Claim& ClaimFinder::add(Fact fact, Micros at, std::uint32_t node, Role role) {
   return add({.fact = fact, .at = at, .from = node, .sender = role, .round = round_});
 }
 
-/// Returns the node's first sync in that time. Null if it has none.
+/// Counts the node's first sync in that time for the operation, and returns it. Returns null if
+/// there is none.
 const Step* ClaimFinder::count_sync(std::uint32_t node, const Interval& when) {
   const Step* const sync = first_of(part_of(steps_.window, when), [node](const Step& step) {
     return step.id == Event::sync && step.node == node;
@@ -42,7 +43,8 @@ void ClaimFinder::add_silent(const NodeSet& asked, const NodeSet& answered, Clai
   }
 }
 
-/// A node logs `event` just before it sends a message of this kind. Returns the last one.
+/// Adds the messages of this kind that the operation caused. A node logs `event` just before it
+/// sends such a message. Returns the last message, or null.
 const Message* ClaimFinder::add_hops(Event event, MessageKind kind) {
   const Message* last = nullptr;
   for (const Step* const step : steps_.own) {
@@ -58,7 +60,8 @@ const Message* ClaimFinder::add_hops(Event event, MessageKind kind) {
   return last;
 }
 
-/// A node logs `event` just after a message of this kind has arrived. Returns the last one.
+/// Adds the messages of this kind that arrived for the operation. A node logs `event` just after
+/// such an arrival. Returns the last message, or null.
 const Message* ClaimFinder::add_arrivals(Event event, MessageKind kind) {
   const Message* last = nullptr;
   for (const Step* const step : steps_.own) {
@@ -74,7 +77,7 @@ const Message* ClaimFinder::add_arrivals(Event event, MessageKind kind) {
     if (latest != nullptr && step->at <= steps_.at_server.end) {
       Claim claim = claim_of(*latest);
       claim.shown_at = step->at;
-      claim.last = count == 1 ? claim.last : 0;  // it may be that of another read
+      claim.last = count == 1 ? claim.last : 0;  // the index may belong to another read
       add_once(std::move(claim));
       last = latest;
     }
@@ -84,7 +87,7 @@ const Message* ClaimFinder::add_arrivals(Event event, MessageKind kind) {
 
 void ClaimFinder::add_write() {
   const std::size_t before = scene_.claims.size();
-  for (const Message& message : messages_) {  // 2PC logs no step for a copy
+  for (const Message& message : messages_) {  // 2PC logs a resent forward only as a message
     if (steps_.has_id && message.forwards(scene_.op) && message.sent_at() <= steps_.at_server.end) {
       add(claim_of(message));
       scene_.lead = message.to;
@@ -120,11 +123,11 @@ void ClaimFinder::add_write() {
 
 // --- reads ---------------------------------------------------------------------------------------
 
-/// The leader's first round of heartbeats in that time. The reply to a later round confirms this
-/// one too. Returns whether the logs explain a granted read: by that round, by a lease of Paxos, or
+/// Adds the leader's first round of heartbeats in that time. A reply to a later round confirms this
+/// round too. Returns whether the logs explain a granted read: by that round, by a Paxos lease, or
 /// because the leader is the only voter.
 bool ClaimFinder::add_confirmation(const Interval& when, bool is_granted) {
-  // One that only its receiver has logged left before the read came.
+  // A heartbeat that only its receiver has logged was sent before the read arrived.
   const auto is_heartbeat = [this](const Message& each) {
     return each.line->id == Event::send && each.from == scene_.lead && each.heartbeat != 0 &&
            (each.kind == MessageKind::heartbeat || each.kind == MessageKind::append_entries);
@@ -137,7 +140,7 @@ bool ClaimFinder::add_confirmation(const Interval& when, bool is_granted) {
   NodeSet asked{scene_.lead};
   NodeSet answered = asked;
   NodeSet in_time = asked;
-  const auto is_confirmed = [&] {  // a part of a log may lack the members
+  const auto is_confirmed = [&] {  // a partial log may not name the members
     return (voters.lists.empty() ? Voters{{asked}} : voters).is_majority(in_time);
   };
   if (first == nullptr) {
@@ -155,7 +158,8 @@ bool ClaimFinder::add_confirmation(const Interval& when, bool is_granted) {
     Claim& claim = claims.emplace_back(claim_of(message));
     claim.message = asks ? MessageKind::heartbeat : MessageKind::confirmed;
     claim.sender = asks ? Role::leader : Role::follower;
-    claim.cost = first->kind == MessageKind::heartbeat ? 1 : 0;  // or else a write has caused it
+    // A write pays for an append_entries.
+    claim.cost = first->kind == MessageKind::heartbeat ? 1 : 0;
     if (!asks && message.arrived_by(when.end)) {
       in_time.insert(message.from);
     } else if (!asks) {
@@ -207,7 +211,7 @@ void ClaimFinder::add_read() {
   scene_.has_cost = run_.logs_steps && scene_.lead != 0 && (is_explained || !scene_.has_succeeded);
 }
 
-// --- around it -----------------------------------------------------------------------------------
+// --- catching up, ballots and failures during an operation ---------------------------------------
 
 /// Whether that node has a request of the operation, and has not answered it yet.
 bool ClaimFinder::is_waiting(std::uint32_t node, Micros at) const {
@@ -223,8 +227,8 @@ bool ClaimFinder::answers_within(std::uint32_t node, const Interval& when) const
       steps_.answers, [&](const Step* each) { return each->node == node && when.has(each->at); });
 }
 
-/// A replica that is behind must fetch what it lacks before it can answer. In Raft it refuses an
-/// append, and the leader then sends earlier entries.
+/// Adds the messages by which a lagging replica catches up before it can answer. In Raft the
+/// replica refuses an append, and the leader then sends earlier entries.
 void ClaimFinder::add_fetches() {
   std::map<std::uint32_t, std::uint64_t> refused;  // the index that each follower lacks
   for (const Message& each : messages_) {
@@ -238,14 +242,15 @@ void ClaimFinder::add_fetches() {
     if (refuses) {
       refused[each.from] = each.places.last;
     } else if (!repairs) {
-      claim.first = claim.last = 0;  // the place of a snapshot is no attempt of this operation
+      claim.first = claim.last = 0;  // a snapshot's index is not an attempt of this operation
     }
     scene_.is_usual = false;
     add_once(std::move(claim));
   }
 }
 
-/// Without a leader, a proposer asks for promises when its own clients need them.
+/// Adds the ballots of leaderless Paxos, where a proposer asks for promises when its own clients
+/// need them.
 void ClaimFinder::add_ballots() {
   std::map<std::string_view, Micros> ballots;
   for (const Message& message : messages_) {
@@ -277,7 +282,8 @@ void ClaimFinder::add_once(Claim claim) {
   }
 }
 
-/// The dead roles that the operation needs: all at its own nodes, and elsewhere those that vote.
+/// Adds the dead roles that the operation needs: any role at the nodes that handle it, and the
+/// voting roles at the other nodes.
 void ClaimFinder::add_failures() {
   for (const Trouble& failure : steps_.log.timeline().troubles(steps_.at_server)) {
     const Role role = failure.fault.role;

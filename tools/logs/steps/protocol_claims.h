@@ -7,11 +7,11 @@
 
 namespace kv::logs {
 
-/// Needs the scene's `asked`, `writes` and `has_succeeded`. It adds claims in no order, and sets
-/// `lead`, `syncs` and `has_cost`. It clears `is_usual` if a replica was silent.
+/// Adds the claims, unsorted. The scene's `asked`, `writes` and `has_succeeded` must be set. The
+/// function sets `lead`, `syncs` and `has_cost`, and clears `is_usual` if a replica was silent.
 void add_protocol_claims(const OperationSteps& steps, Scene& scene);
 
-/// Gives each node that a claim calls `replica` the role that it had at that time.
+/// Replaces the generic role `replica` in each claim by the role that the node had at that time.
 void find_roles(const ClusterState& cluster, Scene& scene);
 
 }  // namespace kv::logs

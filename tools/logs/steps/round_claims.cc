@@ -1,4 +1,4 @@
-// The claims about a write of Paxos or Raft: what each leader has done about its slot or entry.
+// The claims about a write in Paxos or Raft: what each leader did with the write's slot or entry.
 #include <map>
 
 #include "tools/logs/steps/claim_finder.h"
@@ -15,7 +15,8 @@ bool is_agreement_on(const Step& step, std::uint64_t place, std::string_view rou
          places_agreed_in(step).has(place);
 }
 
-/// "3 of 5". No single count is true while two lists decide.
+/// Sets the claim's count of votes, as in "3 of 5". The count is left out during a joint
+/// configuration, where no single count would be true.
 void count_in(Claim& claim, const NodeSet& agreed, const Voters& voters) {
   if (voters.lists.size() == 1 && voters.is_majority(agreed)) {
     claim.nodes = common_nodes(agreed, voters.lists.front());
@@ -26,7 +27,8 @@ void count_in(Claim& claim, const NodeSet& agreed, const Voters& voters) {
 
 }  // namespace
 
-/// A decision can follow the end of its operation, where the model has stopped.
+/// Returns the voters at time `at`. The model has seen steps only up to the operation's end, but
+/// the decision can come later. So a copy of the members is advanced to `at`.
 Voters ClaimFinder::voters_of(const Round& round, Micros at) const {
   Members members = steps_.log.cluster().members();
   const StepWindow until_then = part_of(steps_.window, {scene_.at, at});
@@ -36,7 +38,8 @@ Voters ClaimFinder::voters_of(const Round& round, Micros at) const {
   return members.voters(round.leader, at, round.place);
 }
 
-/// Raft's next leader commits an entry without proposing it again.
+/// Adds the claims of one attempt. In Raft this may include a second round, because the next leader
+/// commits an entry without proposing it again.
 void ClaimFinder::add_attempt(const Attempt& attempt) {
   const Step& begin = *attempt.begin;
   const StepWindow later{&begin, steps_.window.data() + steps_.window.size()};
@@ -102,7 +105,8 @@ void ClaimFinder::add_round(Round& round) {
   count_in(claim, round.agreed, voters_of(round, at));
 }
 
-/// Copies after the decision count only for the replica that must answer.
+/// Adds the leader's `accept` or `append_entries` messages. A resend after the decision counts only
+/// if it goes to the replica that must answer the client.
 void ClaimFinder::add_requests(Round& round) {
   const Micros until = round.decision == nullptr ? steps_.at_server.end : round.decision->at;
   round.asked_at = round.last_at = round.begin;
@@ -119,7 +123,8 @@ void ClaimFinder::add_requests(Round& round) {
   }
 }
 
-/// It stands after the messages that leave with it.
+/// Adds the leader's own copy of the entry. It is shown after the messages that leave at the same
+/// time.
 void ClaimFinder::add_own_copy(Round& round) {
   const Step* const own = first_of(steps_.window, [&](const Step& step) {
     return step.node == round.leader && step.from == round.leader && step.at >= round.begin &&
@@ -139,8 +144,9 @@ void ClaimFinder::add_own_copy(Round& round) {
   }
 }
 
-/// A reply can arrive before the decision, and wait for the leader's thread. Or it never counts,
-/// because its node or disk may not vote.
+/// Whether the decision was made without this reply. A late reply can even arrive before the
+/// decision, and wait for the leader's thread. A reply that never counts, because its node or disk
+/// may not vote, is not late.
 bool ClaimFinder::is_late(const Message& reply, const Round& round) const {
   if (round.decision == nullptr || round.agreed.contains(reply.from)) {
     return false;
@@ -157,7 +163,7 @@ bool ClaimFinder::is_late(const Message& reply, const Round& round) const {
          });
 }
 
-/// One for each replica: the first that arrived. Those that the decision did not wait for stand
+/// Adds each replica's first reply to arrive. Replies that the decision did not wait for are shown
 /// after the client's answer.
 void ClaimFinder::add_replies(Round& round) {
   std::map<std::uint32_t, const Message*> replies;
@@ -188,7 +194,8 @@ void ClaimFinder::add_replies(Round& round) {
   }
 }
 
-/// A value of Paxos is chosen once a majority has accepted it, whoever knows that.
+/// Adds the claims of a round without a decision. In Paxos the value may still be chosen: that
+/// needs only the acceptance of a majority, even if no node learns of it.
 void ClaimFinder::add_failed_round(const Round& round) {
   NodeSet answered = round.answered;
   NodeSet refusers;
@@ -229,7 +236,8 @@ void ClaimFinder::add_failed_round(const Round& round) {
   }
 }
 
-/// Without an ID, only the place tells which write of that key is applied.
+/// Whether this step applies the write. For a write without an ID, only the slot or index shows
+/// which write of that key is applied.
 bool ClaimFinder::is_applied(const Step& step, const std::vector<Attempt>& attempts) const {
   if (step.duty != Duty::applies || steps_.has_id) {
     return step.duty == Duty::applies && step.op == scene_.op;
@@ -239,8 +247,9 @@ bool ClaimFinder::is_applied(const Step& step, const std::vector<Attempt>& attem
          field_of(step, "key") == field_of(*attempts.front().begin, "key");
 }
 
-/// A leader tells the waiting replica at once, in Raft by its forward_reply. All others learn it
-/// with a message that the leader sends anyway.
+/// Adds how the other replicas learn the decision. The leader informs the replica with the waiting
+/// client at once, in Raft by its `forward_reply`. All others learn it from a message that the
+/// leader sends anyway.
 void ClaimFinder::add_learners(const std::vector<Attempt>& attempts) {
   round_.clear();
   std::set<std::uint64_t> repeated;

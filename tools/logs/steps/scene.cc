@@ -10,7 +10,7 @@
 namespace kv::logs {
 namespace {
 
-/// A later message to another node is no part of the same broadcast.
+/// Messages to different nodes count as one broadcast if they leave within this time.
 constexpr Micros broadcast_time_max = 20'000;
 
 bool has_all(const NodeSet& nodes, const NodeSet& part) {
@@ -26,8 +26,8 @@ bool can_join(const SceneRow& row, const SceneRow& other) {
   return row.to == other.to || (row.from == other.from && row.from.size() == 1 && leaves_with_it);
 }
 
-/// A request and its replies are one exchange, which has the name of the request. `other`: the
-/// message can be a part of any.
+/// A request and its replies form one exchange. Returns the kind of that request, or `other` if the
+/// message can be part of any exchange.
 MessageKind exchange_of(MessageKind kind) {
   using enum MessageKind;
   constexpr std::pair<MessageKind, MessageKind> replies[] = {{forward, forward_reply},
@@ -48,7 +48,8 @@ MessageKind exchange_of(MessageKind kind) {
   return found == std::end(replies) ? other : found->first;
 }
 
-/// Two exchanges can overlap in any order, so they don't part each other's rows.
+/// Whether `earlier` may have caused `later`. Messages of different exchanges can overlap in any
+/// order, so they never count as causes of each other.
 bool may_cause(const Claim& earlier, const Claim& later) {
   if (!earlier.to) {
     const bool is_aside = earlier.fact == Fact::own_copy || earlier.fact == Fact::read;
@@ -84,7 +85,7 @@ bool repeats(const SceneRow& later, const SceneRow& earlier) {
   });
 }
 
-/// The first one that takes `row`; null if none does.
+/// Returns the earliest row into which `row` can be merged, or null.
 SceneRow* row_to_join(std::vector<SceneRow>& rows, const SceneRow& row) {
   const bool is_of_client = row.from.contains(0) || row.to.contains(0);
   SceneRow* found = nullptr;
@@ -93,7 +94,7 @@ SceneRow* row_to_join(std::vector<SceneRow>& rows, const SceneRow& row) {
     if (can_join(*each, row) && (!has_passed_cause || repeats(row, *each))) {
       found = &*each;
     }
-    if (is_of_client) {  // what a client sends and gets stays in its order
+    if (is_of_client) {  // a client's requests and answers keep their order
       break;
     }
     has_passed_cause = has_passed_cause || may_cause(*each, row);

@@ -14,13 +14,14 @@
 namespace kv::logs {
 namespace {
 
-/// A client logs an answer within this time after its server, unless its log is elsewhere by now.
+/// A client logs an answer within this time after its server did, unless the client now logs to
+/// another file.
 constexpr Micros client_answer_timeout = 1'000'000;
-/// A node that begins to skip lines so soon after an operation may lack its late answers.
+/// If a node begins to skip lines this soon after an operation, its log may lack late answers.
 constexpr Micros late_answer_time = 20'000;
 constexpr Micros reading_step = 100'000;
 
-/// "tcp 127.0.0.1:1111", "127.0.0.1:1111,127.0.0.1:1112"
+/// Returns "1111" for "tcp 127.0.0.1:1111" and for "127.0.0.1:1111,127.0.0.1:1112".
 std::string_view first_port_in(std::string_view addresses) {
   addresses = addresses.substr(0, addresses.find(','));
   addresses.remove_prefix(addresses.rfind(':') + 1);
@@ -31,7 +32,8 @@ Scene notice_at(Micros at, std::string title) {
   return {.kind = Scene::Kind::notice, .at = at, .title = std::move(title)};
 }
 
-/// Whether one more fits: `burst` at once, and then one in each interval. Each moves `until` on.
+/// A rate limit that allows `burst` events at once, and then one in each `operation_interval`.
+/// Returns whether an event at `at` is allowed, and if so, advances the limit's clock `until`.
 bool take_turn(Micros& until, Micros at, std::int64_t burst) {
   until = std::max(until, at - burst * SceneReader::operation_interval);
   const bool fits = until + SceneReader::operation_interval <= at;
@@ -122,7 +124,8 @@ void SceneReader::read_client(const Step& step) {
   }
   const auto target = targets_.find(step.who);
   if (target == targets_.end() && !log_.facts().is_simulated && step.duty != Duty::answer) {
-    // It talks to another run, or it is older than this one. Only a server's line can tell.
+    // The client talks to another run, or started before this run. Only a server's line can decide
+    // which.
     if (step.duty == Duty::request && strangers_.size() < open_max) {
       strangers_.emplace(step.op, step);
     }
@@ -135,7 +138,7 @@ void SceneReader::read_client(const Step& step) {
     strangers_.erase(step.op);
     const auto found = open_.find(step.op);
     if (found != open_.end() && found->second.asked == 0 && step.id == Event::answer) {
-      open_.erase(found);  // its server has skipped its lines, or is of another run
+      open_.erase(found);  // the server has skipped the lines, or belongs to another run
     }
     close(step.op, step.at);
     if (const auto known = known_.find(step.op); known != known_.end()) {
@@ -192,7 +195,8 @@ void SceneReader::read_request(const Step& step) {
   opened->operation.when.end = opened->operation.when.begin;
 }
 
-/// The server of phases 1 and 2 logs that only in its answer.
+/// Reports a write that takes effect after it was shown without an OK. The server of phases 1 and 2
+/// logs the execution only in its answer.
 void SceneReader::read_execution(const Step& step) {
   const auto found = known_.find(step.op);
   const bool executes = step.phase <= 2
@@ -214,8 +218,8 @@ void SceneReader::read_execution(const Step& step) {
 
 void SceneReader::read_message(const Step& step) {
   const std::optional<Message> message = log_.message_with_reason(step);
-  // Without a leader, ballots are idle traffic unless an operation waits for them.
-  // What a replica fetches before it answers is in the scene of that operation.
+  // Two kinds of messages get no side scene. Ballots of leaderless Paxos are idle traffic unless an
+  // operation waits for them. A replica's catch-up before it answers is in that operation's scene.
   if (message && !log_.cluster().is_stopping() &&
       (message->fetcher() == 0 || !is_asked(message->fetcher())) &&
       !(log_.facts().is_leaderless && message->topic == StepTopic::election)) {
@@ -255,7 +259,7 @@ void SceneReader::tell_news(const Step& step) {
   const NodeSet leaders = is_quiet ? NodeSet{} : log_.cluster().leaders();
   const std::vector<Change> changes = log_.see(step);
   for (Scene& scene : is_quiet ? std::vector<Scene>{} : faults_.tell(step, changes, log_)) {
-    // What follows is another scene. Roles fail all the time, so only their restarts count.
+    // Later messages start a new side scene. Roles fail often, so only their restarts end a scene.
     if (scene.kind == Scene::Kind::fault || (scene.change && step.id == Event::role_born)) {
       take_side_scene(INT64_MAX);
       side_.forget();
@@ -302,7 +306,7 @@ SceneReader::Open* SceneReader::open(const Step& request) {
   }
   if (const auto old = open_.find(id); request.author == Author::client && old != open_.end() &&
                                        old->second.operation.is_abandoned) {
-    close(id, request.at - 1);  // its client uses the ID again, by mistake
+    close(id, request.at - 1);  // the client reuses the ID by mistake
   }
   const auto [known, is_new] = known_.try_emplace(id);
   if (is_new) {
@@ -371,7 +375,8 @@ void SceneReader::close_due(Micros now) {
   }
 }
 
-/// False if too many were shown, or if lines of it may be missing.
+/// Adds the operation's scene. Returns false instead if the rate limit is reached, or if some of
+/// the operation's lines may be missing.
 bool SceneReader::show(Open& closed, Known& known) {
   const Interval& when = closed.operation.when;
   const Interval with_late{when.begin, when.end + late_answer_time};
@@ -406,8 +411,9 @@ void SceneReader::take_side_scene(Micros now) {
   }
 }
 
-/// A write can be the reason why a replica catches up. So that scene waits for each write that
-/// began before its last message. While such a write is open, the scene lies after `now`.
+/// Moves a catch-up scene below each write that began before its last message, because such a write
+/// can be the reason for the catch-up. While such a write is open, the scene's time is set after
+/// `now`, which holds it back.
 void SceneReader::put_below_its_writes(Scene& catch_up, Micros now) const {
   const Micros last_at = catch_up.claims.back().at;
   for (const Scene& each : scenes_) {

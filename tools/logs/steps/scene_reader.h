@@ -1,5 +1,5 @@
-// Turns the lines of a run's logs into scenes while the logs grow. It is told the time, so the same
-// lines give the same scenes, in `quintet run` and afterwards.
+// Turns the lines of a run's logs into scenes while the logs grow. The caller passes in the time,
+// so the same lines give the same scenes, both live in `quintet run` and afterwards.
 #pragma once
 
 #include <cstddef>
@@ -19,36 +19,40 @@
 
 namespace kv::logs {
 
-/// Use it from one thread at a time.
+/// Not thread-safe: use a SceneReader from one thread at a time.
 class SceneReader {
  public:
-  /// A scene waits so long for lines: servers collect them, and some answers come late.
+  /// A scene waits this long for further lines, because servers buffer their lines, and some
+  /// answers come late.
   static constexpr Micros delay = 250'000;
   /// An operation without an answer is shown after this time.
   static constexpr Micros answer_timeout = 6'000'000;
-  /// So many operations are shown at once, and then one in each interval until they pause. The
-  /// same holds for malformed packets.
+  /// The rate limit: a burst of this many operations is shown, and then one in each
+  /// `operation_interval`, until operations pause for `pause_least`. Malformed packets have the
+  /// same burst and rate.
   static constexpr std::int64_t burst_operations_max = 50;
   static constexpr Micros operation_interval = 1'000'000;
   static constexpr Micros pause_least = 150'000;
-  /// With more requests than this waiting to be read, there is a load: then only a few are shown.
+  /// More unread requests than `waiting_requests_max` mean that a load runs. Then the burst shrinks
+  /// to `load_operations_max`.
   static constexpr std::int64_t waiting_requests_max = 200;
   static constexpr std::int64_t load_operations_max = 3;
-  /// How often it says that it shows a sample.
+  /// The time between two notices that only a sample is shown.
   static constexpr Micros notice_interval = 10'000'000;
-  static constexpr std::size_t open_max = 10'000;  // operations; also clients and keys
+  /// The most operations, clients or keys that are tracked at once.
+  static constexpr std::size_t open_max = 10'000;
 
-  /// `shows_all`: it takes no samples, whatever that costs.
+  /// With `shows_all`, the reader shows every operation instead of a sample, whatever that costs.
   explicit SceneReader(bool shows_all = false) : shows_all_(shows_all) {}
 
-  /// A line of a server, of the cluster, or of any client, in any order.
+  /// Adds a line of a server, of the cluster, or of any client. Lines may come in any order.
   void add(std::string_view line) { log_.add(line); }
-  /// The caller has left out lines of that time.
+  /// Records that the caller has skipped lines of that time.
   void miss(const Interval& when) { log_.miss(when); }
 
-  /// The scenes that have ended until `delay` before `now`, in their order.
+  /// Returns the scenes that ended at least `delay` before `now`, in order.
   std::vector<Scene> take(Micros now);
-  /// All the rest. No line follows.
+  /// Returns all remaining scenes. Call this after the last line.
   std::vector<Scene> finish();
 
   const FaultWords& faults() const { return faults_; }
@@ -56,19 +60,19 @@ class SceneReader {
  private:
   struct Open {
     LoggedOperation operation;
-    bool has_client = false;  // its client's log has it
-    std::uint32_t asked = 0;  // the node that logged its request last
-    Micros due = 0;           // then it is shown, whatever is missing
-    std::string key{};        // of a write, once a server has it
-    bool has_result = false;  // of the store
+    bool has_client = false;  // the client's log has the operation
+    std::uint32_t asked = 0;  // the last node that logged the request
+    Micros due = 0;           // at this time the operation is shown, even if lines are missing
+    std::string key{};        // the key of a write, once a server has logged the request
+    bool has_result = false;  // the last answer came from the store
   };
-  /// What outlasts the scene of an operation, since its ID can come again.
+  /// Facts about an operation that are kept after its scene, because its ID can appear again.
   struct Known {
     std::string title{};
     bool is_conditional = false;
     bool is_reused = false;
-    bool was_answered = false;  // by a server
-    bool has_ended = false;     // at its client
+    bool was_answered = false;  // a server has answered the operation
+    bool has_ended = false;     // the client has logged the operation's end
     bool is_executed = false;
     bool is_uncertain = false;  // a write that was shown without an OK
   };
@@ -107,8 +111,9 @@ class SceneReader {
   Micros read_until_ = 0;
 
   std::map<std::string, std::uint32_t, std::less<>> nodes_by_port_;
-  std::map<std::string, std::uint32_t, std::less<>> targets_;  // by client
-  std::map<std::string, Step, std::less<>> strangers_;  // open requests of other clients, by ID
+  std::map<std::string, std::uint32_t, std::less<>> targets_;  // the node that each client talks to
+  /// Open requests of clients that are not in targets_, by ID.
+  std::map<std::string, Step, std::less<>> strangers_;
   std::map<std::string, Open, std::less<>> open_;
   std::map<std::string, Known, std::less<>> known_;
   std::deque<std::string> known_ids_;  // the oldest first
@@ -116,24 +121,27 @@ class SceneReader {
   Micros operations_ran_until_ = 0;
   bool is_under_load_ = false;
 
-  Micros shown_until_ = 0;    // each operation that is shown moves it on by operation_interval
-  Micros dropped_until_ = 0;  // the same for malformed packets
-  std::uint64_t hidden_ = 0;  // since the last notice
+  /// The rate limit's clock: each shown operation adds `operation_interval`.
+  Micros shown_until_ = 0;
+  Micros dropped_until_ = 0;  // a second such clock, for malformed packets
+  std::uint64_t hidden_ = 0;  // operations not shown since the last notice
   std::uint64_t hidden_drops_ = 0;
   Micros noticed_at_ = INT64_MIN / 2;
 };
 
-/// Passes on the scenes of these logs. It fails if one can't be read, or if together they have more
-/// than `finished_log_bytes_max`.
+/// The limit on the total size of the logs that read_scenes() reads from files.
 inline constexpr std::size_t finished_log_bytes_max = std::size_t{512} * 1024 * 1024;
+/// Passes the scenes of these logs to `take`. Fails if a file can't be read, or if the files
+/// together exceed `finished_log_bytes_max`.
 Result<> read_scenes(const std::vector<std::string>& files,
                      const std::function<void(const Scene&)>& take);
 
-/// The same for the lines of a finished run, which are in the order of their times.
+/// A log line with its timestamp.
 struct TimedLine {
   Micros at = 0;
   std::string text;
 };
+/// Passes the scenes of a finished run to `take`. `lines` must be in time order.
 void read_scenes(const std::vector<TimedLine>& lines, SceneReader reader,
                  const std::function<void(const Scene&)>& take);
 

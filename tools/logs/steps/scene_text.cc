@@ -17,7 +17,7 @@
 namespace kv::logs {
 namespace {
 
-/// Where the parts of a row begin.
+/// The columns at which the parts of a row begin.
 struct Columns {
   std::size_t name = 0;
   std::size_t remark = 0;
@@ -48,7 +48,8 @@ std::string joined_by_colon(const std::string& facts, const std::string& remark)
   return facts + (facts.empty() || remark.empty() ? "" : ": ") + remark;
 }
 
-/// A row with a source stays one line: its remark gives way to its facts, or else its source goes.
+/// Formats one row. The row's source is shown only if everything fits on one line. To make it fit,
+/// the remark is dropped in favour of the facts; if that is not enough, the source is dropped.
 std::string terminal_row(const SceneRow& row, std::uint32_t phase, const Columns& columns) {
   std::string line = "  " + numbers_of(row.from, phase);
   line += row.to.empty() ? "" : " → " + numbers_of(row.to, phase);
@@ -83,7 +84,8 @@ std::string terminal_row(const SceneRow& row, std::uint32_t phase, const Columns
   return text + wrapped(std::move(line), row.source, columns.source, columns.end);
 }
 
-/// Without a terminal, it stays one line however long its value is.
+/// Formats a scene's title. Without a terminal, the title stays one line, however long its value
+/// is.
 std::string title_lines(const Scene& scene, const std::string& place, const Columns& columns,
                         bool is_terminal) {
   std::string line = scene.title;
@@ -160,7 +162,8 @@ std::string terminal_text(const Scene& scene, std::size_t width) {
   const std::vector<SceneRow> rows = rows_of(scene);
   const bool is_sent_again = std::ranges::count(scene.claims, Fact::resend, &Claim::fact) > 0;
   for (const SceneRow& row : rows) {
-    // Phases 3 to 5 have their lesson behind the request, and the title names its node.
+    // Phases 3 to 5 hide the request's row: their lesson comes after it, and the title names the
+    // node.
     if (scene.phase <= 2 || row.name != "request" || is_sent_again) {
       text += terminal_row(row, scene.phase, columns);
     }
@@ -176,7 +179,8 @@ std::string StepsText::letter_of(std::uint32_t node) const {
   return rank < 26 ? std::string(1, static_cast<char>('A' + rank)) : std::to_string(node);
 }
 
-/// "leader", "leader B", "followers B C". The first leader needs no letter while it leads.
+/// Returns "leader", "leader B" or "followers B C". The first leader needs no letter while it
+/// leads.
 std::string StepsText::names_of(const NodeSet& nodes, Role role) const {
   if (nodes.contains(0) || phase_ <= 2) {
     return nodes.contains(0) ? "client" : "server";
@@ -196,7 +200,7 @@ std::string StepsText::names_of(const NodeSet& nodes, Role role) const {
   return text + (letters.size() > 1 ? "s " : " ") + joined(letters, " ");
 }
 
-/// "leader A and followers B C"
+/// Returns a text such as "leader A and followers B C".
 std::string StepsText::names_in_sentence(const NodeSet& nodes, const Scene& scene) const {
   if (phase_ <= 2) {
     return "the server";
@@ -264,12 +268,12 @@ std::vector<StepsText::Line> StepsText::lines_of(const Scene& scene) {
   text.first_lead_ = scene.lead == 0 ? scene.asked : scene.lead;
   std::vector<Line> lines = text.joined_lines_of(scene);
   if (scene.phase > 2 && !lines.empty()) {
-    lines.erase(lines.begin());  // the request
+    lines.erase(lines.begin());  // drops the request's row
   }
   return lines;
 }
 
-/// A value stays one line, however long it is.
+/// Formats the rows of a scene. A row with a value stays one line, however long it is.
 std::string StepsText::text_of_rows(const Scene& scene) const {
   std::string text;
   for (const Line& line : joined_lines_of(scene)) {
@@ -282,7 +286,7 @@ std::string StepsText::text_of_rows(const Scene& scene) const {
   Scene without_copies{.title = {}, .syncs = scene.syncs};
   for (const SceneRow& row : rows_of(scene)) {
     if (row.to.empty() && row.messages > 0) {
-      return text;  // how many ask each other, and how often, is left to chance
+      return text;  // omit the cost: the number of inquiries differs from run to run
     }
     without_copies.messages += row.messages - row.resent;
   }

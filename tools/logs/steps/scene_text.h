@@ -13,26 +13,29 @@ namespace kv::logs {
 
 inline constexpr std::string_view steps_file_name = "steps.txt";
 
-/// Whole lines, with the numbers of nodes. A sentence begins with its local time. `width` is that
-/// of terminal_columns(). With 0 the lines have at most 100 columns, but a title is never broken.
+/// Formats a scene as whole lines, with nodes named by their numbers. A sentence begins with its
+/// local time. Pass terminal_columns() as `width`. With 0, the lines have at most 100 columns, but
+/// a title is never wrapped.
 std::string terminal_text(const Scene& scene, std::size_t width = 0);
 
-/// The same for rows alone.
+/// Like terminal_text(), but formats only these rows.
 std::string rows_text(const std::vector<SceneRow>& rows, std::uint32_t phase, std::size_t width);
 
-/// "8 messages between replicas, 5 syncs"
+/// Returns a text such as "8 messages between replicas, 5 syncs".
 std::string cost_text(const Scene& scene);
 
-/// Writes the scenes of one run so that another run of the same operations gives the same text:
-/// without times and IDs, with the nodes named by their roles, and with replies in one row in
-/// whichever order they came. Copies of a message are left out, also of the cost. The first leader
-/// or coordinator is A. The others are B, C … in the order of their numbers.
+/// Formats the scenes of one run so that another run of the same operations gives the same text.
+/// The text has no times or IDs, names nodes by their roles, and joins replies in one row in
+/// whichever order they came. Resent messages are left out, also from the cost.
+///
+/// The first leader or coordinator is A. The other nodes are B, C … in the order of their numbers.
 class StepsText {
  public:
-  /// `diff -y` shows so much of each file.
+  /// `diff -y` shows this many columns of each file.
   static constexpr std::size_t columns_max = 61;
 
-  /// Whole lines. Empty for the founding of a cluster, which is left to chance.
+  /// Returns the scene as whole lines. The result is empty for the founding of a cluster, whose
+  /// steps differ from run to run.
   std::string of(const Scene& scene);
 
   struct Line {
@@ -40,7 +43,7 @@ class StepsText {
     std::string name;
     std::string remark;
   };
-  /// The rows of one operation, as the first scene of a run.
+  /// Returns the rows of one operation, formatted as if it were the first scene of a run.
   static std::vector<Line> lines_of(const Scene& scene);
 
  private:
@@ -52,7 +55,7 @@ class StepsText {
   std::string text_of_rows(const Scene& scene) const;
 
   std::uint32_t phase_ = 0;
-  std::uint32_t first_lead_ = 0;  // 0: there was none when the text began
+  std::uint32_t first_lead_ = 0;  // 0: no leader was known when the text began
   std::uint32_t lead_ = 0;
   bool is_leaderless_ = false;
   bool has_begun_ = false;

@@ -17,7 +17,7 @@ bool has_fact(const Scene& scene, Fact fact) {
   return std::ranges::find(scene.claims, fact, &Claim::fact) != scene.claims.end();
 }
 
-/// There can be any number of these. All other claims are rare, and always told.
+/// Whether this kind of claim can occur in any number. All other claims are rare, and always shown.
 bool is_routine(const Claim& claim) {
   return claim.fact == Fact::message || claim.fact == Fact::decision || claim.fact == Fact::abort;
 }
@@ -44,7 +44,7 @@ std::string title_of_side_scene(const Scene& scene, StepTopic topic) {
 
 bool SideScenes::is_copy(const Message& message) {
   if (message.round.empty() && message.places.last == 0) {
-    return false;  // its line does not tell
+    return false;  // the line has too few fields to recognize a resend
   }
   if (sent_.size() >= remembered_max) {
     sent_.clear();
@@ -79,7 +79,8 @@ void SideScenes::add(const Message& message, bool operation_runs) {
   const bool decides = message.kind == MessageKind::commit || message.kind == MessageKind::abort;
   const bool unblocks = decides && blocked_.contains({message.to, std::string{message.round}});
   const bool is_in_operation = message.topic == StepTopic::operation && operation_runs && !unblocks;
-  // Candidates of Paxos also catch up. Raft's reply to a heartbeat is an `appended` too.
+  // Two kinds of messages are noise: a Paxos candidate's catch-up during an election, and an
+  // `appended` outside any scene, which is Raft's reply to a heartbeat.
   const bool is_aside = open_
                             ? message.topic == StepTopic::catch_up && topic_ == StepTopic::election
                             : message.kind == MessageKind::appended;
@@ -102,7 +103,7 @@ void SideScenes::add(const Step& step, const RunLog& log, bool operation_runs) {
   } else if (step.id == Event::leader && !log.facts().is_leaderless) {
     add_victory(step, log.facts());
   } else if (step.id == Event::started || step.id == Event::start) {
-    sent_.clear();  // that node gets its messages anew
+    sent_.clear();  // the restarted node gets the same messages again
   } else if (step.phase == 3 && step.duty == Duty::decides && open_ && !operation_runs) {
     const bool commits = field_of(step, "decision") == "commit";
     add(claim_of(commits ? Fact::decision : Fact::abort, step, Role::coordinator),
@@ -112,7 +113,8 @@ void SideScenes::add(const Step& step, const RunLog& log, bool operation_runs) {
   }
 }
 
-/// Most random failures are not told, so a reader would blame only the others.
+/// Names the dead voters when a leader loses its majority. Most random failures are not reported,
+/// so a reader would otherwise blame only the reported ones.
 void SideScenes::add_dead_voters(const Step& step, const RunLog& log) {
   const Role voter = step.phase == 4 ? Role::acceptor : Role::raft;
   NodeSet dead;
@@ -126,7 +128,8 @@ void SideScenes::add_dead_voters(const Step& step, const RunLog& log) {
   }
 }
 
-/// A candidate logs its new term. Before its pre-vote, it still has the old one.
+/// Records a candidate, and reports earlier terms that ended in a split vote. A `candidate` line
+/// has the new term, but a `pre_candidate` line still has the old one.
 void SideScenes::add_candidacy(const Step& step) {
   const std::uint64_t term = number_in(step, "term");
   const std::uint64_t next = step.id == Event::candidate ? term : term + 1;

@@ -1,5 +1,6 @@
-// Makes scenes of what no operation's scene has: elections, blocked transactions, catching up, and
-// the writes of clients whose requests are not logged. It leaves out what only repeats.
+// Makes side scenes, which show events outside any operation's scene: elections, blocked
+// transactions, catching up, and the writes of clients whose requests are not logged. Scenes that
+// only repeat earlier ones are left out.
 #pragma once
 
 #include <cstddef>
@@ -15,41 +16,45 @@
 
 namespace kv::logs {
 
-/// Give it messages and steps in the order of their times.
+/// Pass messages and steps in time order.
 class SideScenes {
  public:
-  /// A scene ends after such a silence, and lasts at most so long.
+  /// A scene ends after a silence of `silence_least`, or when it has lasted `length_max`.
   static constexpr Micros silence_least = 100'000;
   static constexpr Micros length_max = 500'000;
-  /// A scene has so many messages about leaders and members, and so many others. It counts the
-  /// rest.
+  /// A scene shows at most this many messages about leaders and members, and this many other
+  /// messages. Further messages are only counted.
   static constexpr std::size_t election_messages_max = 1000;
   static constexpr std::size_t other_messages_max = 32;
-  /// The same message within this time is a copy.
+  /// The same message within this time counts as a resend.
   static constexpr Micros copy_within = 5'000'000;
-  /// A leader misses a voter for about so long before it steps down.
+  /// A leader steps down after its voters have been silent for about this long.
   static constexpr Micros missed_for = 250'000;
-  static constexpr std::size_t remembered_max = 4096;  // messages; also blocked participants
-  /// Writes without a logged request are shown at most so often.
+  /// The most messages, or blocked participants, that are remembered.
+  static constexpr std::size_t remembered_max = 4096;
+  /// Writes without a logged request are shown at most once in this time.
   static constexpr Micros repetition_interval = 1'000'000;
 
-  /// `operation_runs`: then messages for writes are in an operation's scene.
+  /// Adds a message. If `operation_runs` is true, messages for writes are skipped, because the
+  /// operation's scene shows them.
   void add(const Message& message, bool operation_runs);
-  /// Call it before `log` sees this step of a server.
+  /// Adds a step of a server. Call this before `log` sees the step.
   void add(const Step& step, const RunLog& log, bool operation_runs);
 
-  /// The scene that has ended by then, unless it has only messages of kinds that were shown since
-  /// forget(). So an election that nobody can win is shown once.
+  /// Returns the scene that has ended by `now`. A scene is dropped if all its kinds of messages
+  /// were already shown since the last forget(). So an election that no node can win is shown only
+  /// once.
   std::optional<Scene> take(Micros now);
-  /// When the scene began that has not ended yet; INT64_MAX if there is none.
+  /// Returns when the open scene began, or INT64_MAX if no scene is open.
   Micros open_since() const { return open_ ? open_->at : INT64_MAX; }
-  /// Something else was shown, so the next scene is news again.
+  /// Call this after other output, so that the next scene is shown even if it repeats an earlier
+  /// one.
   void forget() { kinds_shown_.clear(); }
 
  private:
   struct Term {
     NodeSet candidates;
-    bool is_over = false;  // it has a leader, or its split vote is told
+    bool is_over = false;  // the term has a leader, or its split vote was reported
   };
 
   bool is_copy(const Message& message);
@@ -64,10 +69,11 @@ class SideScenes {
   Micros last_at_ = 0;
   std::size_t election_messages_ = 0;
   std::size_t other_messages_ = 0;
-  std::map<std::string, Micros> sent_;  // each message's ends and fields, and its last time
+  /// Maps each message's nodes and fields to when it was last sent.
+  std::map<std::string, Micros> sent_;
   std::set<std::tuple<MessageKind, Reason, std::string>> kinds_shown_;
   Micros shown_at_ = 0;
-  std::map<std::uint64_t, Term> terms_;                      // the latest ones of Raft
+  std::map<std::uint64_t, Term> terms_;                      // the latest terms of Raft
   std::set<std::pair<std::uint32_t, std::string>> blocked_;  // participants and transactions
 };
 

@@ -20,17 +20,19 @@ constexpr std::uint32_t without_leader = 40;  // stands for phase 4 with --leade
 struct StepWords {
   std::uint32_t phase = 0;  // 0: any
   std::variant<Fact, MessageKind> step;
-  std::string_view name{};  // empty: the claim's
+  std::string_view name{};  // empty: the claim's own name is used
   std::string_view remark{};
   std::string_view source{};
-  /// The claim's fate, reason or transport, if the words need one. The first row that fits counts.
+  /// If set, the row applies only to claims with this fate, reason or transport. The first matching
+  /// row is used.
   std::variant<std::monostate, Fate, Reason, std::string_view> only_with{};
 };
 
 using Sent = MessageKind;
 
-// A message has its name in the log, unless its content makes the step: "vote no", "commit".
-// A remark says what holds whenever its claim is made. Facts of one run come from the claim.
+// A message's row has the message's name from the log, unless its content is the point of the step,
+// as in "vote no" or "commit". A remark must be true for every claim of its row. The details of one
+// run come from the claim.
 constexpr StepWords all_words[] = {
     // Phases 1 and 2.
     {0, Fact::connect, "connect", "the server accepts a TCP connection"},
@@ -205,7 +207,8 @@ constexpr std::array<PhaseWords, 6> all_phase_words{{
     {"Phase 5: Raft. The replicas elect a leader.", "leader"},
 }};
 
-/// Behind a protocol, the transport is no lesson any more.
+/// Looks up the words for a claim. Rows for one transport apply only in phases 1 and 2, because the
+/// later phases teach the protocol instead.
 const StepWords& words_for(const Claim& claim, const Scene& scene) {
   static constexpr StepWords none;
   using Key = decltype(StepWords::step);
@@ -220,7 +223,7 @@ const StepWords& words_for(const Claim& claim, const Scene& scene) {
   return found == std::end(all_words) ? none : *found;
 }
 
-/// "slot 2", "index 5 to 7"; empty if it has no place.
+/// Returns "slot 2" or "index 5 to 7", or an empty string if the claim has no slot or index.
 std::string place_text(const Claim& claim, const Scene& scene) {
   const std::string_view noun = scene.phase == 4 ? "slot" : "index";
   return claim.last == 0 ? ""
@@ -324,10 +327,11 @@ SceneRow row_of(const Claim& claim, const Scene& scene) {
   return row;
 }
 
-/// A slot or log index, or a transaction.
+/// Identifies one attempt of a write: its slot or log index, or its transaction.
 using Try = std::pair<std::uint64_t, std::string_view>;
 
-/// Empty for a claim that is about none, or about a range.
+/// Returns the attempt that a claim is about. It is empty if the claim is about no attempt, or
+/// about a range of entries.
 Try try_of(const Claim& claim, const Scene& scene) {
   if (scene.phase == 3) {
     return {0, claim.fact == Fact::blocked ? std::string_view{} : claim.round};
@@ -340,7 +344,7 @@ Try try_of(const Claim& claim, const Scene& scene) {
   return {is_about_one ? claim.last : 0, {}};
 }
 
-/// In their order. An operation may need several.
+/// Returns the attempts of a scene in their order. An operation may need several.
 std::vector<Try> tries_in(const Scene& scene) {
   std::vector<Try> tries;
   for (const Claim& claim : scene.claims) {
@@ -365,7 +369,7 @@ std::vector<SceneRow> rows_of(const Scene& scene) {
   for (const Claim& claim : scene.claims) {
     SceneRow row = row_of(claim, scene);
     const auto own = std::ranges::find(tries, try_of(claim, scene));
-    // Within one try, most rows are about the same place as the row before.
+    // Name the slot, index or transaction in each row, unless the operation has a single attempt.
     if (own != tries.end() && (tries.size() > 1 || scene.kind != Scene::Kind::operation)) {
       const std::string about =
           scene.phase == 3 ? round_text(claim, scene) : place_text({.last = claim.last}, scene);

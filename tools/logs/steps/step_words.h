@@ -1,4 +1,4 @@
-// What each claim means, for a student. All words of the rows of the five phases are here.
+// Explains each claim in words for a student. The texts of all rows of the five phases are here.
 #pragma once
 
 #include <cstdint>
@@ -10,20 +10,21 @@
 
 namespace kv::logs {
 
-/// Its claims in words. Those with the same words share a row.
+/// Turns the scene's claims into rows. Claims with the same words share a row.
 std::vector<SceneRow> rows_of(const Scene& scene);
-/// The same without what differs from run to run. So a late reply joins the others.
+/// Like rows_of(), but without the details that differ between runs. So a late reply shares the row
+/// of the other replies.
 std::vector<SceneRow> rows_without_facts(const Scene& scene);
 
-/// For a claim that stands alone, such as a malformed packet.
+/// Returns the sentence for a claim that stands alone, such as a malformed packet.
 std::string sentence_of(const Claim& claim);
 
-/// A key or value, with escapes only for what is not printable.
+/// Formats a key or value. Only unprintable bytes are escaped.
 std::string as_typed(std::string_view bytes);
 
 struct PhaseWords {
   std::string_view title;
-  std::string_view lead;  // what the node is called that asks the others
+  std::string_view lead;  // the name of the role that asks the other replicas
 };
 const PhaseWords& phase_words(std::uint32_t phase);
 

@@ -10,7 +10,8 @@ bool is_vote(const Message& item) {
 
 }  // namespace
 
-/// Whether its sender has synced between its step with that duty and this reply.
+/// Whether the reply's sender has synced between its step with the duty `recorded_by` and the
+/// reply.
 bool ClaimFinder::is_on_disk(const Message& reply, Duty recorded_by) {
   const Step* const record = first_of(steps_.window, [&](const Step& step) {
     return step.node == reply.from && step.round == round_ && step.duty == recorded_by;
@@ -19,8 +20,8 @@ bool ClaimFinder::is_on_disk(const Message& reply, Duty recorded_by) {
          run_.has_disks();
 }
 
-/// All copies of a vote have the fate of the first that arrives. A participant that has forgotten
-/// the transaction may answer a late Prepare differently, which counts for nothing.
+/// Adds a vote. All copies of a vote share the fate of the first copy that arrives. A participant
+/// that has forgotten the transaction may answer a late Prepare differently; that vote is ignored.
 void ClaimFinder::add_vote(const Message& vote, const std::vector<Message>& items,
                            Micros decided_at) {
   Micros arrived_at = INT64_MAX;
@@ -66,8 +67,8 @@ void ClaimFinder::add_transaction(const Step& begin) {
       if (item.arrived_by(until)) {
         voters.insert(item.from);
       }
-    } else if (item.kind ==
-               MessageKind::inquire) {  // each asks each other one, so they are one row
+    } else if (item.kind == MessageKind::inquire) {
+      // Each participant asks all others, so the inquiries share one row without a receiver.
       Claim& claim = add(claim_of(item));
       claim.fact = Fact::inquires;
       claim.to.reset();
@@ -82,13 +83,13 @@ void ClaimFinder::add_transaction(const Step& begin) {
       add(claim_of(item));
     }
     if (item.kind == MessageKind::vote_request) {
-      if (asked.empty()) {  // --presumed commit has a record before Prepare
+      if (asked.empty()) {  // --presumed commit syncs a record before Prepare
         count_sync(begin.node, {begin.at, item.sent_at()});
       }
       asked.insert(item.to);
     }
   }
-  if (!has_no) {  // the coordinator waits for no vote after that
+  if (!has_no) {  // after a no, the coordinator waits for no further vote
     add_silent(asked, voters, {.at = until, .sender = Role::participant, .shown_at = until - 1});
   }
   if (decision != nullptr) {
@@ -96,7 +97,8 @@ void ClaimFinder::add_transaction(const Step& begin) {
   }
 }
 
-/// An abort needs no record at the coordinator. It is certain once all others have one.
+/// Adds the decision. An abort needs no record at the coordinator, and is certain once all other
+/// replicas have recorded it.
 void ClaimFinder::add_outcome(const Step& decision, const std::vector<Message>& items) {
   const bool commits = field_of(decision, "decision") == "commit";
   const Message* const told = first_of(items, [&decision](const Message& item) {
@@ -104,7 +106,7 @@ void ClaimFinder::add_outcome(const Step& decision, const std::vector<Message>& 
   });
   Claim& claim =
       add(commits ? Fact::decision : Fact::abort, decision.at, decision.node, Role::coordinator);
-  claim.shown_at = decision.at - 1;  // a simulator sends its messages at the same time
+  claim.shown_at = decision.at - 1;  // in a simulator, the messages have the same time
   claim.on_disk =
       commits && (told != nullptr || scene_.has_succeeded) && run_.has_disks() &&
       count_sync(decision.node, {decision.at, told == nullptr ? scene_.at : told->sent_at()}) !=
@@ -127,7 +129,7 @@ void ClaimFinder::add_outcome(const Step& decision, const std::vector<Message>& 
       count_sync(item.from, {decision.at, item.sent_at()});
     }
   }
-  for (const Step& step : steps_.window) {  // --presumed commit needs no ack for this record
+  for (const Step& step : steps_.window) {  // with --presumed commit, no ack reveals this sync
     if (step.duty == Duty::applies && step.round == round_ && step.node != decision.node) {
       count_sync(step.node, {step.at, INT64_MAX});
     }

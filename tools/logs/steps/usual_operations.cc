@@ -19,17 +19,18 @@
 namespace kv::logs {
 namespace {
 
-// Around an operation: for its connection, and for late answers.
+// The times before and after an operation in which its connection and late answers are logged.
 constexpr Micros usual_lead = 100'000;
 constexpr Micros usual_trail = 1'000'000;
 constexpr Micros usual_trail_least = 50'000;
 constexpr std::size_t outline_indent = 11;
 constexpr std::size_t outline_end = comparison_columns - std::string_view{" messages syncs"}.size();
 constexpr std::size_t faults_named_max = 3;
-/// The scenes that are tried read at most so many lines together.
+/// All candidate scenes together may read at most this many lines.
 constexpr std::size_t lines_tried_max = 10 * UsualOperations::lines_max;
 
-/// The lines of a role's own server say when it was dead, so the order to kill it is left out.
+/// Returns the faults of that time. A command to kill a role is left out, because the role's own
+/// server logs when the role was really dead.
 std::vector<Trouble> faults_during(const Interval& when, const RunLog& run) {
   std::vector<Trouble> faults = run.timeline().troubles(when);
   std::erase_if(faults, [](const Trouble& each) {
@@ -51,7 +52,7 @@ std::string clause_of(const Trouble& trouble) {
   }
 }
 
-/// Why the cost of this scene is not the usual one. Empty: it is.
+/// Says why the cost of this scene is not the usual one. Returns an empty string if it is usual.
 std::string fault_text(const Scene& scene, const Interval& when, const RunLog& run) {
   std::vector<std::string> clauses = transformed(faults_during(when, run), clause_of);
   if (clauses.size() > faults_named_max) {
@@ -77,14 +78,14 @@ std::string fault_text(const Scene& scene, const Interval& when, const RunLog& r
 struct Candidate {
   LoggedOperation operation;
   bool writes = false;
-  bool is_calm = true;   // it met no fault
-  std::size_t rank = 0;  // among those of its server and kind
+  bool is_calm = true;   // the operation met no fault
+  std::size_t rank = 0;  // the order among the candidates of the same server and kind
 };
 
 /// Adds the first answered writes and reads in a server's log.
 Result<> add_candidates(const std::string& file, const RunLog& run, std::vector<Candidate>& found) {
-  RunFacts facts;                                      // at that line
-  std::array<std::array<std::size_t, 2>, 2> counts{};  // by is_calm and writes
+  RunFacts facts;                                      // the facts up to the current line
+  std::array<std::array<std::size_t, 2>, 2> counts{};  // indexed by is_calm and writes
   return read_timed_lines({file}, [&](Micros at, std::string_view line) {
     if (std::ranges::min(counts[1]) >= UsualOperations::candidates_max) {
       return;
@@ -138,16 +139,18 @@ Result<> add_lines_around(const std::vector<Candidate>& candidates,
 
 constexpr int merit_max = 3;
 
-/// Phase 2's lesson is RPC.
+/// Scores a candidate: 2 points if it met no fault, and 1 if it went straight to the leader or
+/// coordinator. In phase 2, that point is for using RPC, which is the phase's lesson.
 int merit_of(const Scene& scene, std::string_view fault) {
   const bool is_direct =
       scene.phase == 2 ? scene.transport == "RPC" : scene.lead == 0 || scene.lead == scene.asked;
   return (fault.empty() ? 2 : 0) + (is_direct ? 1 : 0);
 }
 
-/// Its steps in a few words: "accept ×4, accepted ×4".
+/// Summarizes the scene's steps in a few words: "accept ×4, accepted ×4".
 std::string outline_of(const Scene& scene) {
-  std::vector<std::pair<std::string, std::uint32_t>> steps;  // with their messages
+  // Each step's name and its number of messages.
+  std::vector<std::pair<std::string, std::uint32_t>> steps;
   for (const SceneRow& row : rows_of(scene)) {
     const bool is_told = scene.phase <= 2 || row.messages > 0 || row.name == "read";
     if (!is_told || row.to.contains(0) || row.name == "connect") {
@@ -171,7 +174,7 @@ std::string usual_lines(std::uint32_t phase, const std::optional<Scene>& scene,
     return name + (phase > 2 ? "none was made, or its steps are not logged (--log-steps)\n"
                              : "none was made\n");
   }
-  // The figures are short, so the steps may reach below their heading.
+  // The numbers are narrower than their heading, so the steps may extend under that heading.
   constexpr std::size_t overhang = 5;
   const std::string outline =
       wrapped(name, outline_of(*scene), outline_indent, outline_end + overhang);
@@ -215,7 +218,7 @@ Result<UsualOperations> usual_operations_in(const std::vector<std::string>& file
       continue;
     }
     each.operation.lines_until = around(each.operation).end;
-    each.operation.when.begin -= usual_lead;  // its request is logged a moment before it is timed
+    each.operation.when.begin -= usual_lead;  // the request is logged just before its timing starts
     lines_tried += run.between(around(each.operation)).size();
     Scene scene = scene_of(each.operation, run);
     std::string fault = fault_text(scene, when, run);

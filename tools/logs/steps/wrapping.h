@@ -16,18 +16,19 @@ namespace kv::logs {
 inline constexpr std::size_t terminal_columns_least = 60;
 inline constexpr std::size_t terminal_columns_max = 100;
 
-/// The width of the terminal at the standard output, within those limits. 0: it is no terminal.
+/// Returns the width of the terminal at standard output, clamped to those limits. Returns 0 if
+/// standard output is not a terminal.
 inline std::size_t terminal_columns() {
   const std::size_t columns = host::window_columns(STDOUT_FILENO);
   return columns == 0 ? 0 : std::clamp(columns, terminal_columns_least, terminal_columns_max);
 }
 
-/// Whole lines, wrapped for that width if there is a terminal.
+/// Wraps whole lines to the terminal's width. Without a terminal, the lines stay as they are.
 inline std::string fitted(std::string_view lines) {
   return wrapped_lines(lines, terminal_columns());
 }
 
-// Names of release 0.6.0.
+// Release 0.6.0 had these names in this namespace.
 using kv::columns_of;
 using kv::pad_to;
 using kv::wrapped;

@@ -17,7 +17,7 @@ namespace kv::logs {
 namespace {
 
 constexpr std::size_t parts_told = 5;
-/// How long after its trouble a leader may be replaced for it.
+/// An election is blamed on a leader's trouble if it begins within this time after that trouble.
 constexpr Micros noticed_within = 1'000'000;
 
 constexpr std::string_view paxos_leader_rule =
@@ -31,7 +31,8 @@ bool lasts_at(const Interval& when, Micros at) {
   return when.begin <= at && at < when.end;
 }
 
-/// A fault, or the request of a client without a log, can precede the start of the run.
+/// Formats a time since the start of the run. The time can be negative, because a fault, or the
+/// request of a client without a log, can precede that start.
 std::string at_text(Micros at) {
   constexpr Micros rounded_away = 5'000;
   return fmt::format("{:.2f} s{}", static_cast<double>(at < 0 ? -at : at) * 1e-6,
@@ -59,7 +60,7 @@ std::string end_text(const Notable& operation) {
   return "unknown: it may have been executed or not";
 }
 
-/// A history knows an operation as "put KEY".
+/// Returns the key from the operation's description, which has the form "put KEY".
 std::string_view key_of(const Notable& operation) {
   const std::string_view what = operation.what;
   return what.substr(std::min(what.find(' ') + 1, what.size()));
@@ -67,7 +68,7 @@ std::string_view key_of(const Notable& operation) {
 
 Interval time_of(const Notable& operation, const std::vector<Step>& steps) {
   Interval when{operation.call, std::max(operation.call, operation.end)};
-  if (operation.status == Status::unknown) {  // nobody knows its end
+  if (operation.status == Status::unknown) {  // the client saw no end, so use the last step
     for (const Step& step : steps) {
       when.end = step.node > 0 ? std::max(when.end, step.at) : when.end;
     }
@@ -89,7 +90,7 @@ void add_to(std::vector<Part>& parts, Part part) {
 
 }  // namespace
 
-// --- what the cluster was like -------------------------------------------------------------------
+// --- the state of the cluster --------------------------------------------------------------------
 
 Causes::Causes(Run run) : run_(std::move(run)), troubles_(run_.timeline.troubles()) {
   for (const Interval& when : shared_stalls(run_.timeline, run_.nodes, run_.waits)) {
@@ -100,8 +101,8 @@ Causes::Causes(Run run) : run_(std::move(run)), troubles_(run_.timeline.troubles
   }
 }
 
-/// An election lasts from the event that made it necessary (if that is not known, from its winner's
-/// campaign) until there is a leader.
+/// An election lasts from the trouble that caused it until there is a leader. If that trouble is
+/// not known, the election begins with the winner's campaign.
 void Causes::find_elections() {
   Leadership last;
   for (const Leadership& next : run_.timeline.leaders()) {
@@ -118,8 +119,8 @@ void Causes::find_elections() {
   }
 }
 
-/// The latest thing that kept the leader from leading before that campaign. It may be over: others
-/// notice it late.
+/// Returns the latest trouble that stopped the leader before that campaign, or null. The trouble
+/// may already be over, because the other nodes notice it late.
 const Trouble* Causes::trouble_of_leader(const Leadership& leader, Micros campaign) const {
   const Trouble* latest = nullptr;
   for (const Trouble& trouble : troubles_) {
@@ -175,7 +176,7 @@ std::string Causes::told(const Interval& when) const {
              : "from " + at_text(when.begin - run_.zero) + " to " + at_text(when.end - run_.zero);
 }
 
-/// Of its node: "was down from 1.02 s to 1.21 s".
+/// Describes the trouble as the state of its node: "was down from 1.02 s to 1.21 s".
 std::string Causes::state_of(const Trouble& trouble) const {
   if (trouble.fault.kind == Fault::Kind::kill) {
     return fmt::format("had a dead {} {}", name_of(trouble.fault.role), told(trouble.when));
@@ -187,7 +188,8 @@ std::string Causes::state_of(const Trouble& trouble) const {
          told(trouble.when);
 }
 
-/// Why `waits` waited for `for_node`: ": node 4 was down from …". Empty if the logs don't say.
+/// Says why the node `waits` had to wait for `for_node`: ": node 4 was down from …". Returns an
+/// empty string if the logs show no reason.
 std::string Causes::reason(const Moment& moment, std::uint32_t waits,
                            std::uint32_t for_node) const {
   for (const Trouble* const trouble : moment.meanwhile.troubles) {
@@ -218,7 +220,8 @@ std::set<std::uint32_t> Causes::slow_disks(const Moment& moment) {
   return slow;
 }
 
-/// Empty if the disk of `node` was not slow. Names all disks that were slow with it.
+/// Names all disks that were slow at this moment, if that of `node` was one of them. Otherwise
+/// returns an empty string.
 std::string Causes::disk_reason(const Moment& moment, std::uint32_t node) {
   const std::set<std::uint32_t> slow = slow_disks(moment);
   if (!slow.contains(node)) {
@@ -231,8 +234,9 @@ std::string Causes::disk_reason(const Moment& moment, std::uint32_t node) {
 
 // --- what the operation waited for ---------------------------------------------------------------
 
-/// A node that is down or paused is a cause of its own, unless all are. So with `despite_stopped`
-/// false, only stalls of every node count.
+/// Tests whether all nodes stalled or were paused together. A single node that is down or paused is
+/// a separate cause. So unless `despite_stopped` is true, a stall counts only while every node
+/// runs.
 bool Causes::by_stall(const Moment& moment, bool despite_stopped, Part& part) const {
   std::set<std::uint32_t> stopped;
   std::set<std::uint32_t> paused;
@@ -284,7 +288,8 @@ bool Causes::by_election(const Moment& moment, Part& part) const {
   return true;
 }
 
-/// Two-phase commit needs them all.
+/// Two-phase commit needs the vote of every node, so any stopped node, dead role or cut link delays
+/// a write.
 bool Causes::by_vote(const Moment& moment, Part& part) const {
   const auto& troubles = moment.meanwhile.troubles;
   const auto missing = std::ranges::find_if(troubles, [&](const Trouble* each) {
@@ -304,8 +309,8 @@ bool Causes::by_vote(const Moment& moment, Part& part) const {
   return true;
 }
 
-/// The coordinator may itself wait for somebody's vote: for that of a node in trouble, or of one
-/// that was slow.
+/// Tests whether the key was locked by an earlier write in doubt. That write's coordinator may
+/// itself wait for the vote of a node that is in trouble or slow.
 bool Causes::by_doubt(const Moment& moment, Part& part) const {
   const auto& doubts = moment.meanwhile.doubts;
   const auto doubt = std::ranges::find_if(doubts, [&](const KeyInDoubt* each) {
@@ -337,7 +342,7 @@ bool Causes::by_doubt(const Moment& moment, Part& part) const {
   return true;
 }
 
-/// Long waits that a server logged.
+/// Tests the long waits that a server has logged.
 bool Causes::by_wait(const Moment& moment, Part& part) const {
   for (const Wait* const wait : moment.meanwhile.waits) {
     const bool mine = wait->op.empty() ? run_.phase != 3 : wait->op == moment.op;
@@ -401,8 +406,9 @@ bool Causes::by_leader(const Moment& moment, Part& part) const {
   return true;
 }
 
-/// One of the two nodes was in trouble, or a majority was slow. A missing last vote explains the
-/// wait without a further reason, and then the disk of the waiting node does not matter.
+/// Adds why one node waited for another: one of the two was in trouble, or the disks of a majority
+/// were slow. A wait for the last vote needs no further reason, and then the disk of the waiting
+/// node does not matter.
 void Causes::add_reason(const Moment& moment, Part& part) const {
   part.why = reason(moment, part.waits, part.node);
   Part disks;

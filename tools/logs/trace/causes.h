@@ -1,9 +1,9 @@
 // Explains what an operation waited for. Divides its time into parts that add up to the whole.
 //
-// The logs have three sources: the state of replicas and links (the timeline), long waits
-// (waits, and keys in doubt), and what each node did for the operation (steps; complete only at
-// --log-level debug). A fault counts only while it lasts, so no cause comes after its effect. Time
-// that none of them explains is "not logged".
+// The logs give three kinds of evidence: the state of replicas and links (the timeline), long waits
+// and keys in doubt, and each node's steps for the operation (complete only at
+// `--log-level debug`). A fault counts only while it lasts, so no cause comes after its effect.
+// Time that no evidence explains is reported as "not logged".
 #pragma once
 
 #include <cstdint>
@@ -22,8 +22,8 @@ namespace kv::logs {
 /// The times in which all running nodes stalled together, sorted and without overlaps. Replicas on
 /// one machine share its disk and its cores, so then the node that answers last is not the cause.
 ///
-/// A node stalls while it waits long for its disk, or has a long queue. Its stall is shared if each
-/// other running node stalls for at least half of that time; there must be such a node.
+/// A node stalls while it waits long for its disk, or has a long queue. Its stall is shared if at
+/// least one other node runs, and each other running node stalls for at least half of that time.
 std::vector<Interval> shared_stalls(const Timeline& timeline, std::uint32_t nodes,
                                     const std::vector<Wait>& waits);
 
@@ -35,12 +35,13 @@ class Causes {
     Timeline timeline;
     std::vector<KeyInDoubt> doubts;
     std::vector<Wait> waits;
-    Micros zero = 0;  // times are told from here on
+    Micros zero = 0;  // the times in explanations count from here
   };
   explicit Causes(Run run);
 
-  /// Sorted by length; time that is not logged comes last. The lengths add up to the operation's
-  /// time. If it never ended, they add up to the time until its last step.
+  /// Divides the operation's time into parts, the longest first; time that is not logged comes
+  /// last. The lengths add up to the operation's time, or to the time until its last step if it
+  /// never ended.
   std::vector<Part> divide(const Notable& operation, const std::vector<Step>& steps) const;
 
   /// Says in sentences what the operation was, how it ended, and what it waited for.
@@ -50,19 +51,19 @@ class Causes {
   struct Election {
     Interval when;
     std::string what;
-    std::uint32_t lost = 0;  // the leader whose trouble made it necessary; 0: not known
+    std::uint32_t lost = 0;  // the leader whose failure caused the election; 0: not known
   };
-  struct Stall {  // of all nodes
+  struct Stall {  // a time in which all nodes stalled
     Interval when;
   };
-  struct Meanwhile {  // what happened during an operation
+  struct Meanwhile {  // the events that overlap an operation
     std::vector<const Trouble*> troubles;
     std::vector<const Election*> elections;
     std::vector<const KeyInDoubt*> doubts;
     std::vector<const Wait*> waits;
     std::vector<const Stall*> stalls;
   };
-  struct Moment {  // of an operation's time, in which nothing changed
+  struct Moment {  // a part of an operation's time in which nothing changed
     const Meanwhile& meanwhile;
     Micros at = 0;
     std::uint32_t asked = 0;  // the node that has the request, or gets it next; 0: not known
@@ -83,7 +84,8 @@ class Causes {
   static std::set<std::uint32_t> slow_disks(const Moment& moment);
   static std::string disk_reason(const Moment& moment, std::uint32_t node);
 
-  // Each says whether that is what the operation waited for, and how.
+  // Each by_…() method tests one possible cause. If the operation waited for that cause at this
+  // moment, the method describes it in `part` and returns true.
   bool by_stall(const Moment& moment, bool despite_stopped, Part& part) const;
   bool by_asked_node(const Moment& moment, Part& part) const;
   bool by_election(const Moment& moment, Part& part) const;

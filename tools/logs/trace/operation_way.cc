@@ -8,10 +8,10 @@ namespace {
 
 /// A phase's words for the steps by which it agrees on a write.
 struct Protocol {
-  std::string_view queue;  // what the write waits for before the others are asked
-  std::string_view votes;  // what an agreement is called
-  std::string_view leads;  // what the node that asks is called
-  std::string_view after;  // what the write waits for after the decision
+  std::string_view queue;  // describes the wait before the other replicas are asked
+  std::string_view votes;  // the word for a replica's agreement
+  std::string_view leads;  // the word for the node that asks the others
+  std::string_view after;  // describes the wait after the decision
   std::string_view rule;
 };
 
@@ -56,12 +56,12 @@ Part last_vote(const Protocol& protocol, std::uint32_t waits, std::uint32_t last
 
 class Walk {
  public:
-  /// `late`: the node that took the request only after its client had the answer from another one;
-  /// 0: none.
+  /// `late` is a node that took the request only after the client had its answer from another node,
+  /// or 0 if there is none.
   Walk(std::uint32_t phase, const std::vector<const Step*>& steps, std::uint32_t late)
       : phase_(phase), protocol_(protocol_of(phase)), steps_(steps), late_(late) {}
 
-  /// What lies before the step of that number.
+  /// Describes the stretch that ends at the step with the index `next`.
   Stretch before(std::size_t next) const {
     Stretch stretch{.when = {}, .asked = asked_, .decided = stage_ == Stage::decided, .usual = {}};
     switch (stage_) {
@@ -90,7 +90,7 @@ class Walk {
       stage_ = Stage::on_the_way;
       answer_ = find_field(step.rest, "result").value_or("");
     } else if (protocol_ == nullptr || stage_ == Stage::on_the_way) {
-      return;  // after the answer, or when no client waits
+      return;  // the step comes after the answer, or while no client waits
     } else if (duty == Duty::begins) {
       stage_ = Stage::voting;
       leads_ = step.node;
@@ -156,7 +156,7 @@ class Walk {
             .waits = asked_};
   }
 
-  /// The one that came last is what it waited for.
+  /// Describes the wait for votes. The vote that came last before the decision counts as its cause.
   Part votes_from(std::size_t next) const {
     Part part{.what = "for the " + std::string{protocol_->votes} + "s of the others",
               .rule = protocol_->rule,
@@ -176,7 +176,7 @@ class Walk {
   Stage stage_ = Stage::on_the_way;
   const std::uint32_t late_;
   std::uint32_t asked_ = 0;
-  std::uint32_t leads_ = 0;  // who asked the others
+  std::uint32_t leads_ = 0;  // the node that asked the others
   std::string_view answer_;
 };
 

@@ -13,7 +13,7 @@ namespace json = boost::json;
 
 namespace {
 
-/// The event, and what tells it from others of its name.
+/// Returns a step's label: its event, and the fields that distinguish it from similar steps.
 std::string label_of(const Step& step) {
   if (const auto given = find_field(step.rest, "label")) {
     return unquoted(*given);

@@ -1,5 +1,5 @@
-// The space-time diagram of the pages: nodes as lines, messages as arrows, and a shape for each
-// kind of step. It can be read by keyboard.
+// The space-time diagram of the HTML pages: nodes as lines, messages as arrows, and a shape for
+// each kind of step. A reader can step through the diagram by keyboard.
 #pragma once
 
 #include <string>
@@ -17,15 +17,14 @@ namespace kv::logs {
 /// diagram, and @DATA@ the data from script_json().
 std::string fill_page(std::string_view page, const std::string& data);
 
-/// The data for drawSpaceTime().
+/// Returns the data for drawSpaceTime().
 boost::json::object space_time_data(const std::string& op, const std::string& words,
                                     const std::vector<Step>& steps, std::uint32_t nodes);
 
-/// JSON that is safe inside a script element: it contains nothing that looks like the element's
-/// end.
+/// Serializes JSON so that it is safe inside a script element: every `<` is escaped.
 std::string script_json(const boost::json::value& value);
 
-/// A page with the diagram of one operation. `words` say why it took as long as it did.
+/// Returns a page with the diagram of one operation. `words` explains the operation's latency.
 std::string trace_html(const std::string& op, const std::string& words,
                        const std::vector<Step>& steps, std::uint32_t nodes);
 

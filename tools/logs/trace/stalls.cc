@@ -1,4 +1,4 @@
-// Finds the stalls of all nodes, for Causes.
+// Finds the times in which all nodes stalled together, for Causes.
 #include <algorithm>
 #include <iterator>
 #include <map>

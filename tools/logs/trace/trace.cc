@@ -16,12 +16,12 @@
 namespace kv::logs {
 namespace {
 
-/// How long before an operation's first line, and after its last, other lines can be about it.
-/// Beyond that, a cluster with new disks may have used the same numbers.
+/// Lines without an ID can belong to an operation from this long before its first line until this
+/// long after its last. Beyond that, a cluster with new disks may have used the same numbers.
 constexpr Micros trace_lead = 50'000;
 constexpr Micros trace_trail = 1'000'000;
 
-/// Steps with the same time stand in the order of cause and effect.
+/// Sorts the steps by time. Steps with the same time are put in the order of cause and effect.
 void sort_steps(std::vector<Step>& steps) {
   std::ranges::stable_sort(steps, {}, [](const Step& step) {
     const Duty duty = type_of(step).duty;
@@ -33,7 +33,7 @@ void sort_steps(std::vector<Step>& steps) {
   });
 }
 
-/// A replica that restarts may apply an entry again.
+/// Keeps only each node's first apply of an entry, because a restarted replica may apply it again.
 void drop_replays(std::vector<Step>& steps) {
   std::set<std::pair<std::uint32_t, std::uint64_t>> applied;
   std::erase_if(steps, [&applied](const Step& step) {
@@ -43,7 +43,8 @@ void drop_replays(std::vector<Step>& steps) {
   });
 }
 
-/// Of many copies of a message in a row, the first stands for all but the last: "times=5".
+/// Folds three or more copies of a message in a row into two steps. The first step stands for all
+/// copies but the last, and gets their count as a field: "times=5".
 void fold_resends(std::vector<Step>& steps) {
   std::vector<Step> folded;
   for (auto first = steps.begin(); first != steps.end();) {
@@ -61,7 +62,8 @@ void fold_resends(std::vector<Step>& steps) {
   steps = std::move(folded);
 }
 
-/// Within one turn, Raft of release 0.3.0 logs an apply before the commit that caused it.
+/// Moves the deciding node's apply step to the time of its decision. Within one turn, Raft of
+/// release 0.3.0 logs an apply before the commit that caused it.
 void apply_after(const Step& decision, std::uint64_t place, std::vector<Step>& steps) {
   for (Step& step : steps) {
     const EventType& type = type_of(step);
@@ -107,7 +109,7 @@ void Traces::own_line(Micros at, std::string_view text) {
   const std::string_view fields = fields_of(text);
   const auto op = find_field(fields, "op");
   const auto found = op ? ways_.find(unquoted(*op)) : ways_.end();
-  // Some keep copies beside their logs.
+  // Duplicate lines are skipped, because some users keep copies beside their logs.
   if (found != ways_.end() && counts(head_of(fields)) && !seen_.again(text)) {
     keep(step_of(at, fields), found->second.own);
   }
@@ -137,7 +139,8 @@ void Traces::find_ties(Way& way) {
   }
 }
 
-/// A line with an ID is about that operation alone.
+/// Handles the lines without an ID, in the second pass. A line with an ID concerns only that
+/// operation, so it is skipped here.
 void Traces::other_line(Micros at, std::string_view text) {
   const std::string_view fields = fields_of(text);
   const LineHead head = head_of(fields);
@@ -171,7 +174,7 @@ void Traces::entry_line(Micros at, std::string_view fields, const EventType& typ
   if (type.duty == Duty::begins) {
     rounds_[step.node] = step.round;
   } else if (step.round.empty()) {
-    step.round = rounds_[step.node];  // Paxos: a proposer hears only answers to its last ballot
+    step.round = rounds_[step.node];  // a Paxos proposer hears only answers to its last ballot
   }
   const std::string sort = fmt::format("{} {} {} {}", step.node, step.event, step.from, step.round);
   for (Way* const way : with_entries_) {
@@ -194,7 +197,8 @@ void Traces::keep(Step step, std::vector<Step>& steps) {
   }
 }
 
-/// Elections count until the last answer: later ones delay nobody.
+/// Adds the faults and elections during the operation. Elections count only until the last answer,
+/// because later ones did not delay it.
 void Traces::add_meanwhile(const Way& way, std::vector<Step>& steps) const {
   const auto answer = std::find_if(way.own.rbegin(), way.own.rend(), [](const Step& step) {
     return type_of(step).duty == Duty::answer;
@@ -232,9 +236,9 @@ std::vector<Step> Traces::steps_of(std::string_view op) const {
       if (type_of(step).duty == Duty::decides) {
         apply_after(step, place, steps);
       }
+      // One line can be about two entries of a retried operation, but is added only once.
       if (picked.emplace(step.at, step.node, step.event, step.rest).second) {
-        steps.push_back(
-            std::move(step));  // one line can be about two entries of a retried operation
+        steps.push_back(std::move(step));
       }
     }
   }

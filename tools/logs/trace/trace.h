@@ -22,23 +22,26 @@ namespace kv::logs {
 /// The paths of several operations, read together.
 class Traces {
  public:
-  static constexpr std::size_t steps_max = 400'000;      // of all operations together
-  static constexpr std::size_t way_steps_max = 20'000;   // of one
-  static constexpr std::size_t ties_max = 64;            // transactions or entries of one
-  static constexpr std::size_t meanwhile_max = 100'000;  // lines of elections and faults
-  /// How many lines of one node, event, sender and round may be about an entry.
+  static constexpr std::size_t steps_max = 400'000;     // the limit for all operations together
+  static constexpr std::size_t way_steps_max = 20'000;  // the limit for one operation
+  static constexpr std::size_t ties_max = 64;  // the most transactions or entries of one operation
+  /// The most lines about elections and faults.
+  static constexpr std::size_t meanwhile_max = 100'000;
+  /// For each entry, at most this many lines with the same node, event, sender and round are kept.
   static constexpr std::size_t candidates_max = 4;
 
-  /// Only servers of `phase` count. 0: those of any phase.
+  /// Prepares to trace the operations `ops`. Only servers of `phase` count, or all servers if it is
+  /// 0.
   explicit Traces(const std::vector<std::string>& ops, std::uint32_t phase = 0);
   Traces(const Traces&) = delete;
   Traces& operator=(const Traces&) = delete;
 
-  /// Reads each file twice, since any file can have the line that connects an operation with lines
-  /// without its ID. Fails if one can't be read.
+  /// Reads each file twice, because any file can have the line that connects an operation to lines
+  /// without its ID. Fails if a file can't be read.
   Result<> read(const std::vector<std::string>& files);
 
-  /// Sorted by time. Faults only from shortly before the first step to the last.
+  /// Returns the operation's steps in time order. Faults are included only from shortly before the
+  /// first step until the last step.
   std::vector<Step> steps_of(std::string_view op) const;
 
  private:
@@ -48,8 +51,8 @@ class Traces {
   };
   struct Way {
     std::vector<Step> own;
-    std::uint32_t phase = 0;  // of the servers that logged it
-    Interval when;            // other lines can be about it only then
+    std::uint32_t phase = 0;  // the phase of the servers that logged the operation
+    Interval when;            // lines without the operation's ID count only in this time
     std::vector<Step> of_transactions;
     std::map<std::uint64_t, Entry> entries;  // by slot or index
   };
@@ -66,17 +69,18 @@ class Traces {
   std::map<std::string, Way, std::less<>> ways_;
   std::multimap<std::string, Way*, std::less<>> transactions_;
   std::vector<Way*> with_entries_;
-  std::map<std::uint32_t, std::string> rounds_;  // by node: the last in which it began something
+  /// The last round in which each node proposed something.
+  std::map<std::uint32_t, std::string> rounds_;
   std::vector<Step> meanwhile_;
   std::size_t steps_ = 0;
   SeenLines seen_;
 };
 
-/// The steps as text: a line for each step, a column for each node.
+/// Formats the steps as text, with a line for each step and a column for each node.
 std::string to_text(const std::vector<Step>& steps, std::uint32_t nodes);
 
-/// Reports that a client's answer comes before its request, so a clock was set meanwhile. Empty if
-/// not.
+/// Returns a warning if a client's answer comes before its request, which means that a clock was
+/// set back. Otherwise returns an empty string.
 std::string wrong_clock(const std::vector<Step>& steps);
 
 }  // namespace kv::logs

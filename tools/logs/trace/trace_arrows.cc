@@ -18,7 +18,8 @@ bool is_other_end(const Step& step, const Step& other, std::uint32_t node,
          (any_round || step.round == other.round);
 }
 
-/// The node that decided before that step, if it still leads. 0: none.
+/// Returns the node that made the last decision before the step `at`. Returns 0 if there is none,
+/// or if an election was won since.
 std::uint32_t decider_before(const std::vector<Step>& steps, std::size_t at) {
   while (at-- > 0) {
     const Duty duty = type_of(steps[at]).duty;
@@ -46,7 +47,8 @@ std::optional<Arrow> arriving_at(const std::vector<Step>& steps, std::size_t at)
   return arrow;
 }
 
-/// If the node sends it again, a later arrival counts for the later copy.
+/// Returns the message that leaves at the step `at`. If the node resends it, a later arrival
+/// belongs to the later copy.
 std::optional<Arrow> leaving_at(const std::vector<Step>& steps, std::size_t at) {
   const Step& step = steps[at];
   const EventType& type = type_of(step);
@@ -70,7 +72,8 @@ std::optional<Arrow> leaving_at(const std::vector<Step>& steps, std::size_t at) 
   return arrow;
 }
 
-/// A message of `quintet judge`. Its arrival is a step only if it is late, and has the same number.
+/// Returns a message that `quintet judge` has logged. The arrival has its own step, with the same
+/// message number, only if the message was late.
 std::optional<Arrow> numbered_at(const std::vector<Step>& steps, std::size_t at) {
   const Step& step = steps[at];
   const auto number = step.id == Event::send ? find_field(step.rest, "msg") : std::nullopt;

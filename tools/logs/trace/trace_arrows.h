@@ -10,19 +10,20 @@
 
 namespace kv::logs {
 
-/// Node 0 is the client. At least one of the two steps is known.
+/// A message between two steps. Node 0 is the client. At least one of the two steps is known.
 struct Arrow {
   std::uint32_t from = 0;
   std::uint32_t to = 0;
-  std::optional<std::size_t> sent;     // the index of the step that caused it
-  std::optional<std::size_t> arrived;  // the index of the step at which it arrived
-  bool unseen = false;                 // no line shows that it arrived: it may be lost
+  std::optional<std::size_t> sent;     // the index of the step that sent the message
+  std::optional<std::size_t> arrived;  // the index of the step at which the message arrived
+  bool unseen = false;                 // no line shows the arrival, so the message may be lost
 };
 
-/// `steps` are sorted by time.
+/// Returns the messages between `steps`, which must be sorted by time.
 std::vector<Arrow> arrows_of(const std::vector<Step>& steps);
 
-/// The highest number of a node that has a step, or sends or receives a message. At least 1.
+/// Returns the highest number of a node that has a step, or sends or receives a message. The result
+/// is at least 1.
 std::uint32_t nodes_in(const std::vector<Step>& steps);
 
 }  // namespace kv::logs

@@ -47,7 +47,7 @@ void name_missed(const logs::Group& run) {
   }
 }
 
-/// Says what the seconds in an explanation count from, in local time.
+/// Returns a sentence with the local time from which the seconds in an explanation count.
 std::string zero_text(const logs::Group& run) {
   constexpr logs::Micros second = 1'000'000;
   const logs::Micros zero = run.load_span().begin;
@@ -63,11 +63,11 @@ std::string zero_text(const logs::Group& run) {
   return fmt::format("0 s is {}.{:03} {}.\n", time.data(), zero % second / 1000, zone.data());
 }
 
-// --- by its ID -----------------------------------------------------------------------------------
+// --- one operation, by its ID --------------------------------------------------------------------
 
 struct Found {
   logs::CloseUp close_up;
-  std::string run;   // its name; empty: the operation belongs to none
+  std::string run;   // the run's name; empty if the operation belongs to no run
   std::string zero;  // see zero_text()
 };
 
@@ -97,7 +97,8 @@ Result<> look_in(logs::Group& run, const std::string& op, std::vector<Found>& al
   return {};
 }
 
-/// For an operation of no run: its client reached no server, or one whose log is missing.
+/// Searches all logs for an operation that belongs to no run: its client reached no server, or that
+/// server's log is missing.
 Result<Found> look_everywhere(const std::vector<std::string>& folders, const std::string& op) {
   std::vector<std::string> files;
   for (const std::string& folder : folders) {
@@ -124,7 +125,8 @@ Result<Found> look_everywhere(const std::vector<std::string>& folders, const std
   return found;
 }
 
-/// An ID that was typed by hand can occur in several runs. Each is shown alone.
+/// Prints the trace of one operation. An ID that was typed by hand can occur in several runs; then
+/// each run gets its own trace.
 int trace_one(const std::vector<std::string>& folders, const std::string& op,
               const std::string& html) {
   std::vector<Found> all;
@@ -165,10 +167,10 @@ int trace_one(const std::vector<std::string>& folders, const std::string& op,
 /// The settings of --slowest and --between.
 struct Search {
   std::uint64_t slowest = 0;             // 0: not given
-  std::optional<logs::Interval> within;  // from the start of the load
+  std::optional<logs::Interval> within;  // counts from the start of the load
 };
 
-/// "2s 3s": times from the start of the load.
+/// Parses the value of --between, such as "2s 3s". The times count from the start of the load.
 std::string read_interval(std::string_view text, std::optional<logs::Interval>& interval) {
   const std::size_t blank = text.find(' ');
   if (blank == std::string_view::npos) {
@@ -185,7 +187,7 @@ std::string read_interval(std::string_view text, std::optional<logs::Interval>& 
   return why;
 }
 
-/// A flag has one value: `--between 2s 3s` becomes `--between "2s 3s"`.
+/// The flag parser takes one value for each flag, so `--between 2s 3s` becomes `--between "2s 3s"`.
 std::vector<std::string> with_intervals_joined(int argc, const char* const* argv) {
   std::vector<std::string> arguments(argv, argv + argc);
   for (std::size_t i = 0; i + 2 < arguments.size(); ++i) {
@@ -222,7 +224,7 @@ int list_slowest(const std::vector<std::string>& folders, const Search& search) 
     if (const Result<> read = run.read_files(); !read) {
       return fail_trace(read.error().message);
     }
-    // The beginning of the load is only known now. So read the part that counts again.
+    // The start of the load is known only now. So --between needs a second pass over the files.
     logs::Group part{run.name(), run.folder()};
     part.restrict_to(run.share());
     if (search.within) {

@@ -9,7 +9,7 @@
 namespace kv::logs {
 namespace {
 
-/// Lines of one turn, or of clocks that nearly agree, can stand in the wrong order by so much.
+/// Lines of one turn, or from clocks that nearly agree, can be out of order by up to this time.
 constexpr Micros disorder_max = 1000;
 
 class EntryLines {
@@ -51,7 +51,8 @@ class EntryLines {
   }
 
  private:
-  /// The line of `node` in that round that names exactly this place. Only Paxos has such lines.
+  /// Returns the line of `node` in that round that names exactly this slot, or null. Only Paxos has
+  /// such lines.
   const Step* exact_line(Duty duty, std::uint32_t node, const std::string& round) const {
     const auto found = std::ranges::find_if(candidates_, [&](const Step& step) {
       const EventType& type = type_of(step);
@@ -60,7 +61,8 @@ class EntryLines {
     return found == candidates_.end() ? nullptr : &*found;
   }
 
-  /// Within one turn, a leader's acceptor can log before its proposer.
+  /// Returns the time at which a step is shown. Within one turn, a leader's acceptor can log before
+  /// its proposer, so its step is moved after the proposal.
   Micros time_of_step(const Step& step) const {
     const Step* const cause = type_of(step).duty == Duty::stores
                                   ? exact_line(Duty::begins, step.node, step.round)
@@ -72,7 +74,8 @@ class EntryLines {
     return std::ranges::any_of(candidates_, [](const Step& step) { return !type_of(step).covers; });
   }
 
-  /// A later leader decides our entry only if it then applies the operation there.
+  /// Whether this step decides the traced entry. A later leader's decision counts only if that
+  /// leader then applies the operation at this slot or index.
   bool decides_it(const Step& step) const {
     if (type_of(step).duty != Duty::decides) {
       return false;
@@ -95,7 +98,8 @@ class EntryLines {
       return !holders_.contains(step.node) && !skipped_it;
     }
     if (type.duty == Duty::agrees && has_exact_lines()) {
-      // An acceptor can accept later slots without this one. Its log says so, if we have its log.
+      // An acceptor can accept later slots without this one. Its own log shows that, if it is
+      // there.
       const Step* const stored = exact_line(Duty::stores, step.from, step.round);
       return stored == nullptr ? !applied_.contains(step.from)
                                : stored->at <= step.at + disorder_max;
@@ -106,9 +110,10 @@ class EntryLines {
   static constexpr Micros catch_up_least = 100'000;
 
   const std::vector<Step>& candidates_;
-  std::set<std::string> rounds_;             // whose leaders had our entry at this place
-  std::set<std::uint32_t> holders_;          // the nodes that have it so far
-  std::map<std::uint32_t, Micros> applied_;  // by node
+  // The rounds whose leaders had the traced entry at this slot or index.
+  std::set<std::string> rounds_;
+  std::set<std::uint32_t> holders_;          // the nodes that have the entry so far
+  std::map<std::uint32_t, Micros> applied_;  // when each node applied the entry
   const Step* decision_ = nullptr;
 };
 

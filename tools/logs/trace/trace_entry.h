@@ -1,8 +1,8 @@
 // Picks the lines that are about one entry of a replicated log.
 //
-// Most lines of Paxos and Raft name no operation, only a place: a slot or an index. That is not
-// enough, since another ballot or term may put another entry there. And a line about all entries
-// up to a place counts only if it is the first to reach ours.
+// Most lines of Paxos and Raft name no operation, only a slot or an index. That alone is not
+// enough, because another ballot or term may put another entry there. Also, a line about all
+// entries up to an index counts only if it is the first such line that reaches the traced entry.
 #pragma once
 
 #include <cstdint>
@@ -12,8 +12,9 @@
 
 namespace kv::logs {
 
-/// `own` are the lines with the operation's ID. `candidates` have no ID, and name or cover `place`.
-/// Both are sorted by time.
+/// Returns the candidates that are about the operation's entry at the given slot or index. `own`
+/// are the lines with the operation's ID. `candidates` have no ID, and name or cover that slot or
+/// index. Both lists must be sorted by time.
 std::vector<Step> steps_of_entry(std::uint64_t place, const std::vector<Step>& own,
                                  const std::vector<Step>& candidates);
 
