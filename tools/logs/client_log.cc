@@ -100,7 +100,7 @@ ClientLog::Heard ClientLog::request(Micros at, std::string_view client, std::str
     return Heard::not_understood;
   }
   open.operation.verb = *verb;
-  watch_clock(asking, ended_.key(), at);
+  check_clock(asking, ended_.key(), at);
   if (const auto lone = lone_ends_.find(ended_.key()); lone != lone_ends_.end()) {
     LoneEnd found = std::move(lone->second);
     found.end.value = found.end.value ? std::optional<std::string_view>{found.value} : std::nullopt;
@@ -199,8 +199,8 @@ ClientLog::Client& ClientLog::client_of(std::string_view name) {
   if (last_ == nullptr || name != last_client_) {
     auto found = clients_.find(name);
     if (found == clients_.end()) {
-      const bool room = clients_.size() < names_max;  // further clients share one entry
-      found = clients_.try_emplace(room ? std::string{name} : std::string{}).first;
+      const bool has_space = clients_.size() < names_max;  // further clients share one entry
+      found = clients_.try_emplace(has_space ? std::string{name} : std::string{}).first;
       found->second.number = found->second.number == 0 ? clients_.size() : found->second.number;
     }
     last_client_ = found->first;
@@ -228,7 +228,7 @@ ClientLog::Numbers* ClientLog::numbers_of(Client& client, std::string_view op) {
 
 /// Detects a clock that was set back: then an operation with a higher sequence number has an
 /// earlier time. This works in whatever order the lines come.
-void ClientLog::watch_clock(Client& client, std::string_view op, Micros at) {
+void ClientLog::check_clock(Client& client, std::string_view op, Micros at) {
   const std::size_t dot = std::min(op.rfind('.'), op.size());
   const std::string_view run = op.substr(0, dot);
   const std::uint64_t sequence = number_of(op.substr(std::min(dot + 1, op.size()))).value_or(0);

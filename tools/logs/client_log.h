@@ -108,7 +108,7 @@ class ClientLog {
   Heard complete(Open::node_type open, const End& end);
   Client& client_of(std::string_view name);
   Numbers* numbers_of(Client& client, std::string_view op);
-  void watch_clock(Client& client, std::string_view op, Micros at);
+  void check_clock(Client& client, std::string_view op, Micros at);
 
   Open open_;
   Open::node_type ended_;  // reused for the next request

@@ -47,7 +47,7 @@ void Moments::add(const Interval& interval) {
   added_ = {floor_divided(interval.begin, width_) * width_,
             (floor_divided(interval.end, width_) + 1) * width_ - 1};
   for (Micros at = interval.begin; at <= interval.end;) {
-    make_room(at);
+    widen_to_fit(at);
     const std::int64_t first = floor_divided(at, width_);
     const std::int64_t last =
         std::min(floor_divided(interval.end, width_), floor_divided(first, 64) * 64 + 63);
@@ -56,7 +56,7 @@ void Moments::add(const Interval& interval) {
   }
 }
 
-void Moments::make_room(Micros at) {
+void Moments::widen_to_fit(Micros at) {
   while (chunks_.size() >= chunks_max &&
          !chunks_.contains(floor_divided(floor_divided(at, width_), chunk_moments))) {
     widen();
@@ -203,15 +203,15 @@ std::vector<Interval> Standstills::failures_within(const std::vector<Interval>& 
 
 std::vector<Interval> Standstills::asked_within(const Interval& span) const {
   std::vector<Interval> asked;
-  bool waits_on = false;  // a client still waits for an operation that never ended
+  bool still_waits = false;  // a client still waits for an operation that never ended
   for (Micros at = open_.first_from(span.begin); at <= span.end;
        at = open_.first_from(at + open_.precision())) {
-    const bool goes_on = !asked.empty() && (at - asked.back().end < outage_least || waits_on);
-    if (!goes_on) {
+    const bool continues = !asked.empty() && (at - asked.back().end < outage_least || still_waits);
+    if (!continues) {
       asked.push_back({at, at});
     }
     asked.back().end = at;
-    waits_on = never_ended_.first_from(at) <= at || (waits_on && good_.first_from(at) > at);
+    still_waits = never_ended_.first_from(at) <= at || (still_waits && good_.first_from(at) > at);
   }
   return asked;
 }
@@ -316,10 +316,10 @@ void OperationStats::add(const Finished& operation, std::size_t source) {
 /// Samples only the writes that show whether the replicas could agree. A write that changes nothing
 /// needs no other replica, and a write that reached no server says nothing about them.
 void OperationStats::sample_write(const Finished& operation) {
-  const bool tells = operation.reached_a_server && operation.status != Status::not_found &&
-                     operation.status != Status::conflict &&
-                     operation.status != Status::bad_request;
-  if (!tells || writes_asked_ % one_write_in_ != 0) {
+  const bool is_informative = operation.reached_a_server && operation.status != Status::not_found &&
+                              operation.status != Status::conflict &&
+                              operation.status != Status::bad_request;
+  if (!is_informative || writes_asked_ % one_write_in_ != 0) {
     return;
   }
   sampled_writes_.push_back({.when = {operation.call, operation.end.value_or(INT64_MAX)},

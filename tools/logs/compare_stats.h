@@ -39,7 +39,7 @@ class Moments {
   template <typename Take>
   static void each_bit(const Chunk& chunk, Take take);
   void set(std::int64_t moment, std::uint64_t bits = 1);
-  void make_room(Micros at);
+  void widen_to_fit(Micros at);
   void widen();
 
   Micros width_ = 1000;  // the time that one bit stands for

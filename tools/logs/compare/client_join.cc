@@ -208,7 +208,7 @@ void ClientJoin::request_line(Micros at, std::uint32_t servers, std::uint32_t no
   const auto found = last_with_id_.find(hash_of(find_field(fields, "op").value_or("")));
   Servers& here = servers_[servers];
   const std::uint32_t last = found == last_with_id_.end() ? none : found->second;
-  weigh_write(at, here, node, fields, last != none && operations_[last].client != none);
+  check_foreign_write(at, here, node, fields, last != none && operations_[last].client != none);
   for (std::uint32_t i = last; i != none; i = operations_[i].same_id) {
     Operation& operation = operations_[i];
     if (operation.answered && !operation.logged) {
@@ -225,8 +225,8 @@ void ClientJoin::request_line(Micros at, std::uint32_t servers, std::uint32_t no
   }
 }
 
-void ClientJoin::weigh_write(Micros at, Servers& servers, std::uint32_t node,
-                             std::string_view fields, bool is_in_a_log) {
+void ClientJoin::check_foreign_write(Micros at, Servers& servers, std::uint32_t node,
+                                     std::string_view fields, bool is_in_a_log) {
   const Verb verb = named<Verb>(find_field(fields, "verb").value_or("")).value_or(Verb::get);
   if (!changes_something(verb)) {
     return;
@@ -254,11 +254,11 @@ void ClientJoin::finish() {
   }
   std::ranges::sort(answered_calls_);
   for (Client& client : clients_) {
-    place_all_of(client);
+    assign_all_of(client);
   }
 }
 
-void ClientJoin::place_all_of(Client& client) {
+void ClientJoin::assign_all_of(Client& client) {
   std::ranges::stable_sort(client.operations, {}, [this](auto i) { return operations_[i].at; });
   std::vector<const Operation*> logged;
   for (const std::uint32_t i : client.operations) {
@@ -274,15 +274,16 @@ void ClientJoin::place_all_of(Client& client) {
     passed += operation.logged ? 1 : 0;
     if (!operation.logged) {
       const Operation* const next = passed < logged.size() ? logged[passed] : nullptr;
-      std::optional<Place> place = beside(passed > 0 ? logged[passed - 1] : nullptr, operation);
-      place = place ? place : beside(next, operation);
-      place = place ? place : by_address(operation);
+      std::optional<Destination> destination =
+          by_neighbour(passed > 0 ? logged[passed - 1] : nullptr, operation);
+      destination = destination ? destination : by_neighbour(next, operation);
+      destination = destination ? destination : by_address(operation);
       const Operation* const followed = before != nullptr ? before : next;
-      if (!place && !operation.answered && followed != nullptr) {
-        place = Place{followed->servers, followed->store};
+      if (!destination && !operation.answered && followed != nullptr) {
+        destination = Destination{followed->servers, followed->store};
       }
-      operation.servers = place.value_or(Place{}).servers;
-      operation.store = place.value_or(Place{}).store;
+      operation.servers = destination.value_or(Destination{}).servers;
+      operation.store = destination.value_or(Destination{}).store;
     }
     before = operation.logged || operation.answered ? &operation : before;
   }
@@ -310,8 +311,8 @@ std::uint32_t ClientJoin::store_of(const Operation& logged) const {
 
 /// Returns the neighbour's servers and store, if that store was being served at the time of
 /// `operation`. The neighbour also shows how far the clocks of client and server differ.
-std::optional<ClientJoin::Place> ClientJoin::beside(const Operation* neighbour,
-                                                    const Operation& operation) const {
+std::optional<ClientJoin::Destination> ClientJoin::by_neighbour(const Operation* neighbour,
+                                                                const Operation& operation) const {
   if (neighbour == nullptr) {
     return std::nullopt;
   }
@@ -321,7 +322,7 @@ std::optional<ClientJoin::Place> ClientJoin::beside(const Operation* neighbour,
         return life.store == neighbour->store && at >= life.when.begin &&
                at <= life.when.end + (life.stopped ? 0 : life_slack_us);
       });
-  return served ? std::optional{Place{neighbour->servers, neighbour->store}} : std::nullopt;
+  return served ? std::optional{Destination{neighbour->servers, neighbour->store}} : std::nullopt;
 }
 
 /// Whether `at` lies between `life` and the same server's next life, which is searched up to `end`.
@@ -336,32 +337,32 @@ bool ClientJoin::awaits_restart(Micros at, const ServerLife* life, const ServerL
 
 /// Finds the server that listened at the client's target address. If several did, the one that
 /// started last wins. A cluster whose servers log no addresses matches any address.
-std::optional<ClientJoin::Place> ClientJoin::by_address(const Operation& operation) const {
-  std::optional<Place> place;
+std::optional<ClientJoin::Destination> ClientJoin::by_address(const Operation& operation) const {
+  std::optional<Destination> destination;
   // Whether the best server certainly ran then, and when it started.
   std::pair<bool, Micros> best{false, INT64_MIN};
   for (std::uint32_t servers = 0; servers < servers_.size(); ++servers) {
     const std::vector<ServerLife>& lives = servers_[servers].lives.all();
     for (const ServerLife& life : lives) {
-      const auto tells_address = [&life](const ServerLife& each) {
+      const auto logs_address = [&life](const ServerLife& each) {
         return each.store == life.store && !each.addresses.empty();
       };
       const bool has_address =
           may_run_at(life, operation.at) || awaits_restart(operation.at, &life, &lives.back() + 1);
       if (!life.start_logged || !has_address ||
           (!listens_to(life, clients_[operation.client]) &&
-           (life.writer.first != 0 || std::ranges::any_of(lives, tells_address)))) {
+           (life.writer.first != 0 || std::ranges::any_of(lives, logs_address)))) {
         continue;
       }
       const std::pair claim{operation.at >= life.when.begin && operation.at <= life.when.end,
                             life.when.begin};
       if (claim > best) {
         best = claim;
-        place = Place{servers, life.store};
+        destination = Destination{servers, life.store};
       }
     }
   }
-  return place;
+  return destination;
 }
 
 }  // namespace kv::logs

@@ -83,7 +83,7 @@ class ClientJoin {
     std::string door;  // tcp, udp or rpc; empty: not known
     std::vector<std::uint32_t> operations;
   };
-  struct Place {
+  struct Destination {
     std::uint32_t servers = none;
     std::uint32_t store = 0;
   };
@@ -93,13 +93,14 @@ class ClientJoin {
   Operation* operation_of(std::string_view id, Micros at, std::uint32_t client);
   std::uint32_t servers_of(std::uint32_t folder, std::uint32_t phase);
   void request_line(Micros at, std::uint32_t servers, std::uint32_t node, std::string_view fields);
-  void weigh_write(Micros at, Servers& servers, std::uint32_t node, std::string_view fields,
-                   bool is_in_a_log);
-  void place_all_of(Client& client);
+  void check_foreign_write(Micros at, Servers& servers, std::uint32_t node, std::string_view fields,
+                           bool is_in_a_log);
+  void assign_all_of(Client& client);
   std::uint32_t store_of(const Operation& logged) const;
-  std::optional<Place> beside(const Operation* neighbour, const Operation& operation) const;
+  std::optional<Destination> by_neighbour(const Operation* neighbour,
+                                          const Operation& operation) const;
   bool awaits_restart(Micros at, const ServerLife* life, const ServerLife* end) const;
-  std::optional<Place> by_address(const Operation& operation) const;
+  std::optional<Destination> by_address(const Operation& operation) const;
 
   std::vector<File> files_;
   std::deque<Servers> servers_;

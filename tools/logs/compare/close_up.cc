@@ -47,21 +47,21 @@ std::vector<Interval> unusual_times(const Group& group) {
 
 /// Returns the operations with this verb that met no fault, sorted by latency. If there are many,
 /// returns an evenly spaced sample.
-std::vector<Notable> calm_among(const std::vector<Notable>& all, std::string_view verb,
-                                const std::vector<Interval>& unusual) {
+std::vector<Notable> fault_free_among(const std::vector<Notable>& all, std::string_view verb,
+                                      const std::vector<Interval>& unusual) {
   constexpr std::size_t sample_max = 63;
-  std::vector<const Notable*> calm;
+  std::vector<const Notable*> fault_free;
   for (const Notable& each : all) {
     const auto next = std::ranges::lower_bound(unusual, each.call, {}, &Interval::end);
     if (each.what.starts_with(verb) && is_good(each.status) && !each.op.empty() &&
         (next == unusual.end() || next->begin > each.end)) {
-      calm.push_back(&each);
+      fault_free.push_back(&each);
     }
   }
-  std::ranges::stable_sort(calm, {}, &Notable::latency_ns);
-  std::vector<Notable> sample(std::min(calm.size(), sample_max));
+  std::ranges::stable_sort(fault_free, {}, &Notable::latency_ns);
+  std::vector<Notable> sample(std::min(fault_free.size(), sample_max));
   for (std::size_t i = 0; i < sample.size(); ++i) {
-    sample[i] = *calm[(2 * i + 1) * calm.size() / (2 * sample.size())];
+    sample[i] = *fault_free[(2 * i + 1) * fault_free.size() / (2 * sample.size())];
   }
   return sample;
 }
@@ -74,12 +74,12 @@ bool is_forwarded(const CloseUp& close_up) {
 
 /// Picks the median of the operations that went straight to the leader or coordinator, so that the
 /// phases are comparable. If all were forwarded, picks the median of all.
-CloseUp usual_among(std::vector<CloseUp> calm) {
-  const bool has_direct = !std::ranges::all_of(calm, is_forwarded);
+CloseUp usual_among(std::vector<CloseUp> fault_free) {
+  const bool has_direct = !std::ranges::all_of(fault_free, is_forwarded);
   if (has_direct) {
-    std::erase_if(calm, is_forwarded);
+    std::erase_if(fault_free, is_forwarded);
   }
-  CloseUp usual = std::move(calm[(calm.size() - 1) / 2]);
+  CloseUp usual = std::move(fault_free[(fault_free.size() - 1) / 2]);
   usual.is_usual = true;
   usual.words +=
       has_direct
@@ -90,7 +90,7 @@ CloseUp usual_among(std::vector<CloseUp> calm) {
 
 /// Whether the logs show protocol steps of the operation, beyond its request, its answer, and the
 /// faults and elections of that time.
-bool is_deep(const CloseUp& close_up) {
+bool has_protocol_steps(const CloseUp& close_up) {
   return std::ranges::any_of(close_up.steps, [](const Step& step) {
     const Duty duty = type_of(step).duty;
     return step.node > 0 && duty != Duty::request && duty != Duty::answer && !concerns_all(duty);
@@ -159,21 +159,22 @@ Result<std::vector<CloseUp>> read_close_ups(const std::string& folder) {
   std::vector<Notable> chosen = unusual_among(all);
   const std::size_t unusual = chosen.size();
   for (const std::string_view verb : {"put ", "get "}) {
-    std::ranges::move(calm_among(all, verb, unusual_times(group)), std::back_inserter(chosen));
+    std::ranges::move(fault_free_among(all, verb, unusual_times(group)),
+                      std::back_inserter(chosen));
   }
   auto looked = look_closely(group, chosen);
   if (!looked) {
     return looked;
   }
   std::vector<CloseUp> close_ups;
-  std::map<bool, std::vector<CloseUp>> calm;  // the key is true for reads
+  std::map<bool, std::vector<CloseUp>> fault_free;  // the key is true for reads
   for (std::size_t i = 0; i < looked->size(); ++i) {
-    if (CloseUp& each = (*looked)[i]; is_deep(each)) {
-      (i < unusual ? close_ups : calm[each.operation.what.starts_with("get ")])
+    if (CloseUp& each = (*looked)[i]; has_protocol_steps(each)) {
+      (i < unusual ? close_ups : fault_free[each.operation.what.starts_with("get ")])
           .push_back(std::move(each));
     }
   }
-  for (auto& [reads, some] : calm) {
+  for (auto& [reads, some] : fault_free) {
     close_ups.push_back(usual_among(std::move(some)));
   }
   return close_ups;

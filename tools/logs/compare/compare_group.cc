@@ -51,7 +51,7 @@ std::optional<std::int64_t> wall_in(std::string_view text) {
 
 /// Like wall_in(), but searches a whole history. The time is in the first line, unless the lines
 /// were sorted. Returns nothing for a pipe, which can be read only once.
-std::optional<std::int64_t> anchor_of(const std::string& path) {
+std::optional<std::int64_t> wall_time_of(const std::string& path) {
   std::error_code unknown;
   if (!std::filesystem::is_regular_file(path, unknown)) {
     return std::nullopt;
@@ -86,7 +86,7 @@ Result<> Group::read(const std::string& path) {
   file_.is_borrowed = share_ && share_->borrowed.contains(path);
   histories_.begin_file(path, tally_.lines);
   logged_.begin_file(path, tally_.lines);
-  wall_ns_ = anchor_of(path).value_or(wall_ns_);
+  wall_ns_ = wall_time_of(path).value_or(wall_ns_);
   const std::uint64_t overlong = tally_.overlong;
   Result<> read = read_lines(
       path, [this](std::string_view text) { line(text); }, tally_);
@@ -98,7 +98,7 @@ Result<> Group::read(const std::string& path) {
     end_jepsen();
   }
   if (tally_.unfinished && file_.is_log && !file_.is_servers && !file_.has_event) {
-    logged_.doubt({.why = place() + " is cut"});
+    logged_.doubt({.why = file_and_line() + " is cut"});
   }
   return read;
 }
@@ -178,14 +178,15 @@ Interval Group::load_span() const {
   return spans.empty() ? Interval{} : Interval{spans.front().begin, spans.back().end};
 }
 
-std::string Group::place() const {
+std::string Group::file_and_line() const {
   return file_.path + ": line " + std::to_string(tally_.lines - file_.lines_before);
 }
 
 void Group::line(std::string_view text) {
   file_.has_event = false;
   if (text.find('\0') != text.npos) {
-    const std::string why = place() + " has zero bytes, as after a power cut: lines are lost";
+    const std::string why =
+        file_and_line() + " has zero bytes, as after a power cut: lines are lost";
     const bool hides = !tally_.unfinished;  // lines lost at the very end came after all others
     histories_.doubt({.why = why, .hides = hides && histories_.held() > 0});
     return logged_.doubt({.why = why, .hides = hides && logged_.held() > 0});
@@ -205,10 +206,10 @@ void Group::line(std::string_view text) {
     file_.is_log = true;
     if (text.find('\x1b') != text.npos) {
       return logged_.doubt(
-          {.why = place() + " has colour codes: save it without them", .hides = true});
+          {.why = file_and_line() + " has colour codes: save it without them", .hides = true});
     }
     if (const std::size_t next = next_line_in(text); next > 0) {
-      logged_.doubt({.why = place() + " begins with one that is cut"});
+      logged_.doubt({.why = file_and_line() + " begins with one that is cut"});
       return line(text.substr(next));
     }
     return log_line(*at, text);
@@ -223,13 +224,13 @@ void Group::odd_line(std::string_view text) {
   const bool has_end = text.find("event=answer") != text.npos;
   if (text.find("client=") != text.npos && (has_end || text.find("event=request") != text.npos)) {
     logged_.doubt(
-        {.why = place() + " has no time, as 2026-11-20T12:00:00.123456Z, before its level",
+        {.why = file_and_line() + " has no time, as 2026-11-20T12:00:00.123456Z, before its level",
          .hides = true});
     file_.is_log = true;
   } else if (!file_.is_log && file_.first_odd.empty()) {
     sim::Operation none;
     const Result<> read = sim::read_operation(text, none);
-    file_.first_odd = place() + ": " + (read ? "" : read.error().message);
+    file_.first_odd = file_and_line() + ": " + (read ? "" : read.error().message);
   }
 }
 
@@ -287,16 +288,18 @@ void Group::client_line(Micros at, std::string_view client, Event event, std::st
   if (client_log_.set_back() > set_back_) {
     set_back_ = client_log_.set_back();
     clients_.begin_source();
-    logged_.doubt(
-        {.why = place() + ": the clock was set back, so the order is not known", .hides = true});
+    logged_.doubt({.why = file_and_line() + ": the clock was set back, so the order is not known",
+                   .hides = true});
   }
   switch (heard) {
     case ClientLog::Heard::nothing:
-      return event == Event::request ? weigh_unfinished(text_in(fields, "key"), fields) : void();
+      return event == Event::request ? check_truncated_value(text_in(fields, "key"), fields)
+                                     : void();
     case ClientLog::Heard::not_understood:
       ++not_understood_;
-      return logged_.doubt({.why = place() + (tally_.unfinished ? " is cut" : " lacks something"),
-                            .hides = !tally_.unfinished});
+      return logged_.doubt(
+          {.why = file_and_line() + (tally_.unfinished ? " is cut" : " lacks something"),
+           .hides = !tally_.unfinished});
     case ClientLog::Heard::too_many_alone:
       return logged_.doubt({.why = "more than " + std::to_string(ClientLog::alone_max) +
                                    " requests of clients' logs have no answer",
@@ -306,7 +309,7 @@ void Group::client_line(Micros at, std::string_view client, Event event, std::st
   }
   ClientOperation& ended = client_log_.ended();
   const sim::Operation& operation = ended.operation;
-  weigh_unfinished(operation.key, fields);
+  check_truncated_value(operation.key, fields);
   // The duration that the client measured is right even if the wall clock was set meanwhile.
   const auto us = static_cast<Micros>(client_log_.latency_ns() / 1000);
   const Micros earliest = us > 0 ? at - us - clock_slack : INT64_MIN;
@@ -321,7 +324,7 @@ void Group::client_line(Micros at, std::string_view client, Event event, std::st
 }
 
 /// If the file's last line has no line end, the value at its end may be truncated. Records that.
-void Group::weigh_unfinished(const std::string& key, std::string_view fields) {
+void Group::check_truncated_value(const std::string& key, std::string_view fields) {
   const auto value = tally_.unfinished ? find_field(fields, "value") : std::nullopt;
   if (!value || !fields.ends_with(*value) || (value->size() > 1 && value->ends_with('"'))) {
     return;
@@ -329,7 +332,7 @@ void Group::weigh_unfinished(const std::string& key, std::string_view fields) {
   const bool quoted = value->starts_with('"');
   logged_.may_be_cut(key_in_store(key, store_of(text_in(fields, "op"))),
                      unquoted(quoted ? std::string{*value} + '"' : std::string{*value}),
-                     place() + " is cut");
+                     file_and_line() + " is cut");
 }
 
 void Group::hold_logged(ClientOperation& logged, std::string_view op) {
@@ -456,9 +459,10 @@ std::uint64_t Group::hidden_aborts() const {
 void Group::history_line(std::string_view text) {
   if (const Result<> read = read_operation(text); !read) {
     ++not_understood_;
-    return histories_.doubt({.why = place() + (tally_.unfinished ? " is cut, and was left out"
-                                                                 : ": " + read.error().message),
-                             .hides = !tally_.unfinished});
+    return histories_.doubt(
+        {.why = file_and_line() +
+                (tally_.unfinished ? " is cut, and was left out" : ": " + read.error().message),
+         .hides = !tally_.unfinished});
   }
   has_history_ = file_.is_history = true;
   if (seen_.again(text)) {

@@ -132,7 +132,7 @@ class Group {
   void log_line(Micros at, std::string_view text);
   void odd_line(std::string_view text);
   void client_line(Micros at, std::string_view client, Event event, std::string_view fields);
-  void weigh_unfinished(const std::string& key, std::string_view fields);
+  void check_truncated_value(const std::string& key, std::string_view fields);
   void run_line(Micros at, std::string_view text, const LineHead& head);
   void keep(Step step);
   void server_line(Micros at, std::uint32_t node, Event event, std::string_view fields);
@@ -149,7 +149,7 @@ class Group {
   void add_clients(const Finished& finished, std::size_t source, const sim::Operation& operation,
                    std::string_view id, bool has_value = true);
   void hold_logged(ClientOperation& logged, std::string_view op);
-  std::string place() const;
+  std::string file_and_line() const;
   std::uint32_t store_of(std::string_view op) const;
   std::uint32_t store_at(Micros at) const;
   static std::string key_in_store(std::string key, std::uint32_t store);

@@ -37,7 +37,7 @@ bool Group::begins_jepsen(std::string_view text) {
 void Group::jepsen_line(std::string_view text) {
   if (const Result<> read = file_.jepsen->read(text, tally_.lines); !read) {
     ++not_understood_;
-    histories_.doubt({.why = place() +
+    histories_.doubt({.why = file_and_line() +
                              (tally_.unfinished ? " may be cut, and was left out: " : ": ") +
                              read.error().message,
                       .hides = !tally_.unfinished});
@@ -46,7 +46,7 @@ void Group::jepsen_line(std::string_view text) {
 
 void Group::end_jepsen() {
   if (const Result<> ended = file_.jepsen->finish(); !ended) {
-    histories_.doubt({.why = place() + ": " + ended.error().message,
+    histories_.doubt({.why = file_and_line() + ": " + ended.error().message,
                       .hides = file_.jepsen->open_map_has_several_events()});
   }
   for (const auto& [line, key] : file_.jepsen->keys_of_other_models()) {
@@ -64,9 +64,9 @@ void Group::add_jepsen(sim::Operation operation, std::uint64_t line) {
   if (tally_.unfinished && line == tally_.lines &&
       file_.jepsen->form() != sim::JepsenReader::Form::maps) {
     if (operation.verb == Verb::get) {
-      histories_.may_be_cut(operation.key, operation.value, place() + " may be cut");
+      histories_.may_be_cut(operation.key, operation.value, file_and_line() + " may be cut");
     } else if (operation.result == Status::conflict) {  // the line's error may be cut off
-      histories_.doubt({.why = place() + " may be cut", .key = operation.key});
+      histories_.doubt({.why = file_and_line() + " may be cut", .key = operation.key});
     }
   }
   histories_.add(operation, line, std::to_string(operation.client));

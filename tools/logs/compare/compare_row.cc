@@ -24,7 +24,7 @@ constexpr double writes_that_outweigh_faults = 300;
 /// Even with so few writes, one in this many may fail without a large effect on the average cost.
 constexpr std::uint64_t failed_one_in = 20;
 /// A note is added if the row lacks more than one in this many operations.
-constexpr std::uint64_t unnoted_one_in = 5;
+constexpr std::uint64_t missing_without_note_one_in = 5;
 /// A run without a history counts as a load if it reaches all three of these minimums.
 constexpr std::uint64_t load_operations_least = 200;
 constexpr double load_per_second_least = 10;
@@ -295,10 +295,10 @@ void count_costs(const Group& group, Row& row) {
 std::uint64_t operations_of_others(const Group& group) {
   const std::uint64_t all = group.operations_at_servers().answered();
   const std::uint64_t others = all - std::min(all, group.operations().answered());
-  return others * unnoted_one_in > all ? others : 0;
+  return others * missing_without_note_one_in > all ? others : 0;
 }
 
-void tell_of_other_clients(const Group& group, Row& row) {
+void add_note_on_other_clients(const Group& group, Row& row) {
   if (const std::uint64_t others = operations_of_others(group); others > 0) {
     row.notes.push_back(fmt::format(
         "clients without a log, such as bench, made {}{} more operation{}{}",
@@ -307,7 +307,7 @@ void tell_of_other_clients(const Group& group, Row& row) {
   }
 }
 
-void weigh_skipped_lines(const Group& group, Row& row) {
+void account_for_skipped_lines(const Group& group, Row& row) {
   if (group.log().gaps(Level::info).empty()) {
     return;
   }
@@ -356,13 +356,13 @@ Row row_of(const Group& group) {
           .notes = group.notes(),
           .phase = group.phase()};
   count_outages(group, row);
-  weigh_skipped_lines(group, row);
+  account_for_skipped_lines(group, row);
   row.is_by_hand = !group.has_history() && !row.is_sample && !is_load(operations);
   row.experiment = row.is_by_hand ? experiment_in(group) : Experiment{};
   if (group.has_totals()) {
     count_costs(group, row);
   }
-  tell_of_other_clients(group, row);
+  add_note_on_other_clients(group, row);
   row.has_replicas = group.has_replicas();
   if (group.has_replicas() && !group.is_foreign()) {
     row.elections = group.elections();

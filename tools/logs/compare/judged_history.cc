@@ -16,7 +16,7 @@ namespace {
 struct Earliest {
   sim::HistoryTime write = sim::never_returned;  // when the first write was requested
   // The first answer that shows that the key had a value.
-  sim::HistoryTime there = sim::never_returned;
+  sim::HistoryTime had_value = sim::never_returned;
   const sim::Operation* reader = nullptr;  // the first operation that shows the value itself
   sim::HistoryTime reader_returned = sim::never_returned;
 };
@@ -33,20 +33,20 @@ bool found_a_value(const sim::Operation& operation) {
   }
 }
 
-bool tells_the_value(const sim::Operation& operation) {
+bool shows_the_value(const sim::Operation& operation) {
   return operation.result == Status::ok &&
          (operation.verb == Verb::get || operation.verb == Verb::compare_and_set);
 }
 
-void take_note(Earliest& earliest, const sim::Operation& operation) {
+void update_earliest(Earliest& earliest, const sim::Operation& operation) {
   if (operation.verb == Verb::put || operation.verb == Verb::compare_and_set) {
     earliest.write = std::min(earliest.write, operation.call);
   }
   if (!found_a_value(operation)) {
     return;
   }
-  earliest.there = std::min(earliest.there, operation.returned);
-  if (tells_the_value(operation) && operation.returned < earliest.reader_returned) {
+  earliest.had_value = std::min(earliest.had_value, operation.returned);
+  if (shows_the_value(operation) && operation.returned < earliest.reader_returned) {
     earliest.reader = &operation;
     earliest.reader_returned = operation.returned;
   }
@@ -139,7 +139,7 @@ void JudgedHistory::may_be_cut(std::string key, std::string text, std::string wh
 }
 
 /// Turns each possibly truncated value into a doubt, if another line has a longer version of it.
-void JudgedHistory::weigh_cuts() {
+void JudgedHistory::check_cuts() {
   for (Cut& cut : std::exchange(cuts_, {})) {
     const auto longer = [&cut](const std::string& value) {
       return value.size() > cut.text.size() && value.starts_with(cut.text);
@@ -158,13 +158,13 @@ void JudgedHistory::weigh_cuts() {
 std::optional<std::string> JudgedHistory::assume_values_from_before() {
   std::unordered_map<std::string_view, Earliest> keys;
   for (const sim::Operation& operation : held_) {
-    take_note(keys[operation.key], operation);
+    update_earliest(keys[operation.key], operation);
   }
   const sim::HistoryTime begin =
       held_.empty() ? sim::HistoryTime{} : std::ranges::min(held_, {}, &sim::Operation::call).call;
   std::vector<sim::Operation> before;
   for (const auto& [key, earliest] : keys) {
-    if (earliest.there >= earliest.write) {
+    if (earliest.had_value >= earliest.write) {
       continue;
     }
     sim::Operation put{.verb = Verb::put, .key = std::string{key}, .result = Status::ok};
@@ -237,7 +237,7 @@ std::string JudgedHistory::leave_out_explained(const std::vector<sim::Operation>
 }
 
 Judgement JudgedHistory::judge(const sim::CheckLimits& limits) {
-  weigh_cuts();
+  check_cuts();
   Judgement judgement{.verdict = Verdict::cannot_tell,
                       .one_key_in = one_key_in_,
                       .result = sim::check_history(held_, limits)};

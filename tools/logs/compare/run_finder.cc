@@ -94,7 +94,7 @@ class RunFinder {
   void add_run(const fs::path& run, std::vector<fs::path>& earlier_runs);
   void add_default_logs_beside(const fs::path& run);
   void read();
-  void weigh_files();
+  void classify_files();
   void add_runs_of(std::uint32_t folder);
   void describe_servers(FoundRun& run, const ClientJoin::Servers& servers);
   bool stays_in_its_folder(std::uint32_t file) const;
@@ -102,7 +102,7 @@ class RunFinder {
   void share_operations();
   void share_histories();
   void borrow(std::uint32_t run, std::uint32_t file);
-  void tell_what_is_left_out();
+  void report_left_out();
 
   std::vector<Folder> folders_;
   ClientJoin join_;
@@ -168,8 +168,8 @@ void RunFinder::add_folder(const fs::path& path) {
 void RunFinder::add_run(const fs::path& run, std::vector<fs::path>& earlier_runs) {
   const fs::path before = run.parent_path() / before_folder;
   const fs::path earlier = before / run.filename();
-  const bool gives_way = has_file(before, run.filename().string()) && is_idle_run(run);
-  if (gives_way) {
+  const bool is_replaced = has_file(before, run.filename().string()) && is_idle_run(run);
+  if (is_replaced) {
     folders_.push_back({.path = earlier, .files = files_of(earlier)});
     earlier_runs.push_back(earlier);
     found_.notes.push_back(fmt::format("{} has no operation yet, so its row shows {}", run.string(),
@@ -178,7 +178,7 @@ void RunFinder::add_run(const fs::path& run, std::vector<fs::path>& earlier_runs
     found_.notes.push_back(fmt::format("the demo's run is now in {}", earlier.string()));
   }
   folders_.push_back(
-      {.path = run, .kind = gives_way ? Kind::aside : Kind::run, .files = files_of(run)});
+      {.path = run, .kind = is_replaced ? Kind::aside : Kind::run, .files = files_of(run)});
 }
 
 /// Adds the default client logs from the neighbouring folders, so that a folder such as
@@ -200,13 +200,13 @@ void RunFinder::add_default_logs_beside(const fs::path& run) {
 
 FoundRuns RunFinder::find() {
   read();
-  weigh_files();
+  classify_files();
   for (std::uint32_t folder = 0; folder < folders_.size(); ++folder) {
     add_runs_of(folder);
   }
   share_operations();
   share_histories();
-  tell_what_is_left_out();
+  report_left_out();
   return std::move(found_);
 }
 
@@ -233,7 +233,7 @@ void RunFinder::read() {
   join_.finish();
 }
 
-void RunFinder::weigh_files() {
+void RunFinder::classify_files() {
   uses_.resize(join_.files().size());
   for (const ClientJoin::Servers& servers : join_.servers()) {
     Folder& folder = folders_[servers.folder];
@@ -401,7 +401,7 @@ void RunFinder::borrow(std::uint32_t run, std::uint32_t file) {
 
 /// Adds the notes about operations that were left out. Also drops each folder without servers whose
 /// clients all talked to other runs.
-void RunFinder::tell_what_is_left_out() {
+void RunFinder::report_left_out() {
   std::size_t count = 0;
   std::vector<std::string> paths;
   for (std::size_t file = 0; file < uses_.size(); ++file) {

@@ -16,7 +16,7 @@ namespace {
 
 /// Line times are kept in windows of this length, so the last line of a killed process is known to
 /// this precision.
-constexpr Micros while_us = 100'000;
+constexpr Micros line_window_us = 100'000;
 
 bool is_cluster(const ServerLife& life) {
   return life.writer.first == 0;
@@ -68,9 +68,9 @@ void ServerLives::line(Micros at, const LogWriterName& writer, Event event,
   if (is_milestone && events_++ < events_max) {
     lines.events.push_back({at, kind, std::string{fields}});
   }
-  if (is_milestone || lines.while_ended || std::abs(at - lines.while_began) > while_us) {
-    lines.while_ended = is_milestone || lines.times.empty();
-    lines.while_began = at;
+  if (is_milestone || lines.window_ended || std::abs(at - lines.window_began) > line_window_us) {
+    lines.window_ended = is_milestone || lines.times.empty();
+    lines.window_began = at;
     lines.times.push_back(at);
   }
   lines.times.back() = std::max(lines.times.back(), at);
@@ -207,10 +207,10 @@ bool ServerLives::serve_together(const ServerLife& one, const ServerLife& other)
 /// Returns the earlier life whose data this life should still have.
 std::optional<std::size_t> ServerLives::predecessor_of(std::size_t life, bool durable) const {
   const ServerLife& later = lives_[life];
-  const bool servers_tell = std::ranges::any_of(lives_, [&](const ServerLife& each) {
+  const bool servers_log_starts = std::ranges::any_of(lives_, [&](const ServerLife& each) {
     return !is_cluster(each) && each.start_logged && serve_together(each, later);
   });
-  if (later.began_empty || (is_cluster(later) && (servers_tell || !durable))) {
+  if (later.began_empty || (is_cluster(later) && (servers_log_starts || !durable))) {
     return std::nullopt;
   }
   for (std::size_t i = life; i-- > 0;) {

@@ -65,8 +65,8 @@ class ServerLives {
     std::vector<Milestone> events;
     /// The time of the first line, and of the last line in each short window.
     std::vector<Micros> times;
-    Micros while_began = 0;
-    bool while_ended = true;
+    Micros window_began = 0;
+    bool window_ended = true;
   };
 
   void add_lives(const LogWriterName& writer, Lines& lines, bool durable);

@@ -31,16 +31,16 @@ constexpr std::pair<std::string_view, std::uint64_t Totals::*> counts[] = {
 
 void ServerTotals::started(Micros at, std::uint32_t node) {
   nodes_[node].processes.push_back({.totals = {}, .counted = {at, at}, .start_logged = true});
-  nodes_[node].told_at = at;
+  nodes_[node].logged_at = at;
 }
 
 void ServerTotals::line(Micros at, std::uint32_t node, std::string_view fields) {
   any_ = true;
   Node& counted = nodes_[node];
-  if (at <= counted.told_at) {
+  if (at <= counted.logged_at) {
     return;  // the line comes from a copy of the log
   }
-  counted.told_at = at;
+  counted.logged_at = at;
   counts_writes_apart_ &= find_field(fields, "write_syncs").has_value();
   Totals now;
   for (const auto& [name, count] : counts) {

@@ -60,7 +60,7 @@ class ServerTotals {
   };
   struct Node {
     std::vector<Process> processes;
-    Micros told_at = INT64_MIN;  // the time of the current process's last line
+    Micros logged_at = INT64_MIN;  // the time of the current process's last line
   };
 
   Interval uncounted_time(std::uint32_t node, std::size_t process,

@@ -35,7 +35,7 @@ bool is_rotated(std::string_view rest) {
 
 /// Returns the file's name in lower case, as parts_of() expects it. Windows programs and old file
 /// systems write names such as CLIENT.LOG.
-std::string plain_name(const fs::path& path) {
+std::string lower_case_name(const fs::path& path) {
   std::string name = path.filename();
   std::ranges::transform(name, name.begin(),
                          [](unsigned char each) { return static_cast<char>(std::tolower(each)); });
@@ -63,14 +63,14 @@ std::optional<Name> parts_of(std::string_view name) {
 }
 
 bool has_ending(const std::string& path, std::string_view ending) {
-  return parts_of(plain_name(path)).value_or(Name{}).ending == ending;
+  return parts_of(lower_case_name(path)).value_or(Name{}).ending == ending;
 }
 
 /// Returns a sort key that puts the oldest part of a log first: .3, .2, .1, and then the log
 /// itself. Parts with a date in their names are sorted by that date.
 std::tuple<std::string, std::int64_t, std::string> order_of(const std::string& path) {
   const fs::path file{path};
-  const std::string name = plain_name(file);
+  const std::string name = lower_case_name(file);
   const Name parts = parts_of(name).value_or(Name{.stem = name});
   const std::string rest{parts.rest};
   const std::string log = file.parent_path() / (std::string{parts.stem}.append(parts.ending));
@@ -100,7 +100,7 @@ Files files_below(const std::string& folder, bool any_depth) {
       if (unknown) {
         files.missed.push_back({path, path.string() + ": " + unknown.message()});
       }
-    } else if (parts_of(plain_name(path)) && entry->is_regular_file(unknown)) {
+    } else if (parts_of(lower_case_name(path)) && entry->is_regular_file(unknown)) {
       if (const Result<> probed = probe_file(path)) {
         files.readable.push_back(path);
       } else {

@@ -17,40 +17,40 @@
 namespace kv::logs {
 namespace {
 
-constexpr std::size_t piece_bytes = std::size_t{1024} * 1024;
+constexpr std::size_t read_chunk_bytes = std::size_t{1024} * 1024;
 constexpr std::size_t prefix_bytes_max = 256;  // a path, or a container's name
-constexpr std::size_t stamp_bytes = 27;        // 2026-11-20T12:00:00.123456Z
+constexpr std::size_t timestamp_bytes = 27;    // 2026-11-20T12:00:00.123456Z
 
 /// Recognizes gzip, zstd, xz and bzip2 by their first bytes.
-bool is_compressed(std::string_view piece) {
+bool is_compressed(std::string_view chunk) {
   return std::ranges::any_of(std::array<std::string_view, 4>{"\x1f\x8b", "\x28\xb5\x2f\xfd",
                                                              "\xfd"
                                                              "7zXZ",
                                                              "BZh"},
-                             [piece](std::string_view magic) { return piece.starts_with(magic); });
+                             [chunk](std::string_view magic) { return chunk.starts_with(magic); });
 }
 
 /// Splits text that arrives in chunks into lines. Only a line that spans two chunks is copied.
-class LineCutter {
+class LineSplitter {
  public:
-  LineCutter(const std::function<void(std::string_view)>& take, FileTally& tally)
+  LineSplitter(const std::function<void(std::string_view)>& take, FileTally& tally)
       : take_(take), tally_(tally) {}
 
-  void add(std::string_view piece) {
+  void add(std::string_view chunk) {
     if (line_end_ == '\0') {
-      const bool old_mac = piece.find('\n') == piece.npos && piece.find('\r') != piece.npos;
+      const bool old_mac = chunk.find('\n') == chunk.npos && chunk.find('\r') != chunk.npos;
       line_end_ = old_mac ? '\r' : '\n';
     }
-    while (!piece.empty()) {
-      const std::size_t at = piece.find(line_end_);
-      const std::string_view part = piece.substr(0, at);
-      piece.remove_prefix(std::min(part.size() + 1, piece.size()));
-      if (at != piece.npos && rest_.empty() && !overlong_) {
-        give(part);
+    while (!chunk.empty()) {
+      const std::size_t at = chunk.find(line_end_);
+      const std::string_view part = chunk.substr(0, at);
+      chunk.remove_prefix(std::min(part.size() + 1, chunk.size()));
+      if (at != chunk.npos && rest_.empty() && !overlong_) {
+        emit(part);
         continue;
       }
       keep(part);
-      if (at != piece.npos) {
+      if (at != chunk.npos) {
         finish();
       }
     }
@@ -71,12 +71,12 @@ class LineCutter {
   }
 
   void finish() {
-    overlong_ ? void(++tally_.overlong) : give(rest_);
+    overlong_ ? void(++tally_.overlong) : emit(rest_);
     overlong_ = false;
     rest_.clear();
   }
 
-  void give(std::string_view line) {
+  void emit(std::string_view line) {
     ++tally_.lines;
     take_(line.ends_with('\r') ? line.substr(0, line.size() - 1) : line);
   }
@@ -120,9 +120,9 @@ Result<> read_lines(const std::string& path, const std::function<void(std::strin
     return Error{path + ": " + std::strerror(errno)};
   }
   ::posix_fadvise(file.number(), 0, 0, POSIX_FADV_SEQUENTIAL);
-  std::vector<char> buffer(piece_bytes);
+  std::vector<char> buffer(read_chunk_bytes);
   wire::TextDecoder decoder;
-  LineCutter lines{take, tally};
+  LineSplitter lines{take, tally};
   tally.unfinished = false;
   bool first = true;
   while (true) {
@@ -130,9 +130,9 @@ Result<> read_lines(const std::string& path, const std::function<void(std::strin
     if (got < 0 && errno == EINTR) {
       continue;
     }
-    const std::string_view piece{buffer.data(),
+    const std::string_view chunk{buffer.data(),
                                  static_cast<std::size_t>(std::max<ssize_t>(got, 0))};
-    if (got < 0 || (first && is_compressed(piece))) {
+    if (got < 0 || (first && is_compressed(chunk))) {
       return Error{path + ": " +
                    (got < 0 ? std::strerror(errno) : "is compressed: unpack it first")};
     }
@@ -140,8 +140,8 @@ Result<> read_lines(const std::string& path, const std::function<void(std::strin
       break;
     }
     first = false;
-    tally.bytes += piece.size();
-    lines.add(decoder.decode(piece));
+    tally.bytes += chunk.size();
+    lines.add(decoder.decode(chunk));
   }
   lines.end();
   return {};
@@ -174,9 +174,9 @@ Result<> read_timed_lines(const std::vector<std::string>& files,
 std::string_view from_time(std::string_view line) {
   const auto has_time_at = [line](std::size_t at) {
     return line[at + 4] == '-' && line[at + 10] == 'T' && line[at + 19] == '.' &&
-           line[at + stamp_bytes - 1] == 'Z';
+           line[at + timestamp_bytes - 1] == 'Z';
   };
-  for (std::size_t at = 0; at + stamp_bytes <= line.size() && at <= prefix_bytes_max; ++at) {
+  for (std::size_t at = 0; at + timestamp_bytes <= line.size() && at <= prefix_bytes_max; ++at) {
     if (has_time_at(at)) {
       return line.substr(at);
     }
@@ -189,10 +189,10 @@ std::size_t next_line_in(std::string_view line) {
   const std::size_t first = line.find(context);
   const std::size_t second = first == line.npos ? first : line.find(context, first + 1);
   const std::size_t level = second == line.npos ? 0 : line.rfind(' ', second - 1);
-  if (level < stamp_bytes || !TimeReader{}.read(line.substr(level - stamp_bytes))) {
+  if (level < timestamp_bytes || !TimeReader{}.read(line.substr(level - timestamp_bytes))) {
     return 0;
   }
-  const std::size_t begin = level - stamp_bytes;
+  const std::size_t begin = level - timestamp_bytes;
   const bool quoted = std::ranges::count(line.substr(0, begin), '"') % 2 == 1 &&
                       line.find('"', second) != line.npos;
   return quoted ? 0 : begin;
@@ -200,7 +200,8 @@ std::size_t next_line_in(std::string_view line) {
 
 std::optional<std::int64_t> TimeReader::read(std::string_view line) {
   constexpr std::size_t second_bytes = 19;  // without the fraction
-  if (line.size() < stamp_bytes || line[second_bytes] != '.' || line[stamp_bytes - 1] != 'Z') {
+  if (line.size() < timestamp_bytes || line[second_bytes] != '.' ||
+      line[timestamp_bytes - 1] != 'Z') {
     return std::nullopt;
   }
   if (second_ < 0 || std::memcmp(line.data(), second_text_, second_bytes) != 0) {
@@ -213,7 +214,7 @@ std::optional<std::int64_t> TimeReader::read(std::string_view line) {
     }
   }
   std::int64_t fraction = 0;
-  for (std::size_t i = second_bytes + 1; i < stamp_bytes - 1; ++i) {
+  for (std::size_t i = second_bytes + 1; i < timestamp_bytes - 1; ++i) {
     if (line[i] < '0' || line[i] > '9') {
       return std::nullopt;
     }

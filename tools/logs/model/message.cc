@@ -166,13 +166,13 @@ Reason reason_named(std::string_view value) {
   return found == reasons.end() ? unknown : found->second;
 }
 
-bool Places::has(std::uint64_t place) const {
+bool Places::has(std::uint64_t index) const {
   bool is_in_range = ranges.empty();
   for (std::string_view rest = ranges; !is_in_range && !rest.empty();) {
     std::string_view range = take_item(rest, ',');
-    is_in_range = number_of(take_item(range, '-')) <= place && place <= number_of(range);
+    is_in_range = number_of(take_item(range, '-')) <= index && index <= number_of(range);
   }
-  return is_in_range && first <= place && place <= last;
+  return is_in_range && first <= index && index <= last;
 }
 
 Places places_agreed_in(const Step& step) {
@@ -242,17 +242,17 @@ std::vector<Message> messages_in(StepWindow steps) {
   std::vector<Message> messages;
   // A restarted process numbers its messages from the start again. So a `receive` line belongs to
   // the latest message with the same sender, receiver and number.
-  std::map<std::tuple<std::uint32_t, std::uint32_t, std::uint64_t>, std::size_t> places;
+  std::map<std::tuple<std::uint32_t, std::uint32_t, std::uint64_t>, std::size_t> indexes;
   for (const Step& step : steps) {
     const std::optional<Message> message = message_of(step);
     if (!message) {
       continue;
     }
-    const auto [place, is_new] = places.try_emplace({message->from, message->to, message->number});
+    const auto [found, is_new] = indexes.try_emplace({message->from, message->to, message->number});
     if (is_new || step.id == Event::send) {
-      place->second = messages.size();
+      found->second = messages.size();
       messages.push_back(*message);
-    } else if (std::optional<Micros>& arrival = messages[place->second].arrived_at; !arrival) {
+    } else if (std::optional<Micros>& arrival = messages[found->second].arrived_at; !arrival) {
       arrival = step.at;
     }
   }

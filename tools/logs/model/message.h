@@ -98,7 +98,7 @@ struct Places {
   std::uint64_t last = 0;     // 0: the line names no slot or index
   std::string_view ranges{};  // set only if the range has holes: "1-3,5-5"
 
-  bool has(std::uint64_t place) const;
+  bool has(std::uint64_t index) const;
 };
 /// Returns the slots or log indexes that an `accepted` or `acknowledged` line confirms.
 Places places_agreed_in(const Step& step);

@@ -30,13 +30,13 @@ function proofTimeline({ operations, faults }) {
   // Bars with equal times overlap, because neither operation came first.
   const times = [...new Set(spans.flatMap(({ begin, end }) => [begin, end]))];
   times.sort((one, other) => one - other);
-  const room = 100 / times.length, timeline = make("div", undefined, "timeline");
+  const stepPercent = 100 / times.length, timeline = make("div", undefined, "timeline");
   for (const span of spans.sort((one, other) => one.begin - other.begin)) {
     const line = make("div", undefined, span.look), words = make("div", span.label);
     const track = make("div"), bar = make("div", undefined, "bar");
     const first = times.indexOf(span.begin), last = times.indexOf(span.end);
-    bar.style.marginLeft = (first + 0.25) * room + "%";
-    bar.style.width = (last - first + 0.5) * room + "%";
+    bar.style.marginLeft = (first + 0.25) * stepPercent + "%";
+    bar.style.width = (last - first + 0.5) * stepPercent + "%";
     words.append(make("small", spanTimeText(span)));
     track.append(bar);
     line.append(words, track);

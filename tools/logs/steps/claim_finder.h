@@ -36,12 +36,12 @@ class ClaimFinder {
   /// One attempt to commit the write: a leader has given it a slot or a log index.
   struct Attempt {
     const Step* begin = nullptr;
-    std::uint64_t place = 0;
+    std::uint64_t index = 0;
   };
   /// One leader's work on that slot or index, from `begin` on.
   struct Round {
     std::uint32_t leader = 0;
-    std::uint64_t place = 0;
+    std::uint64_t index = 0;
     Micros begin = 0;
     const Step* decision = nullptr;
     NodeSet agreed{};  // the nodes whose agreement the leader had before the decision

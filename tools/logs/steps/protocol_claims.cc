@@ -101,7 +101,7 @@ void ClaimFinder::add_write() {
     const bool begins = step->duty == (scene_.phase == 4 ? Duty::names : Duty::begins);
     const Attempt attempt{step, place_in(type_of(*step), step->rest).value_or(0)};
     const bool is_known = std::ranges::any_of(attempts, [&](const Attempt& each) {
-      return each.place == attempt.place && each.begin->round == step->round;
+      return each.index == attempt.index && each.begin->round == step->round;
     });
     if (begins && !is_known && step->at <= steps_.at_server.end) {
       attempts.push_back(attempt);

@@ -6,13 +6,13 @@
 namespace kv::logs {
 namespace {
 
-bool is_decision_of(const Step& step, std::uint64_t place) {
-  return step.duty == Duty::decides && place_in(type_of(step), step.rest) >= place;
+bool is_decision_of(const Step& step, std::uint64_t index) {
+  return step.duty == Duty::decides && place_in(type_of(step), step.rest) >= index;
 }
 
-bool is_agreement_on(const Step& step, std::uint64_t place, std::string_view round) {
+bool is_agreement_on(const Step& step, std::uint64_t index, std::string_view round) {
   return step.duty == Duty::agrees && (step.round.empty() || step.round == round) &&
-         places_agreed_in(step).has(place);
+         places_agreed_in(step).has(index);
 }
 
 /// Sets the claim's count of votes, as in "3 of 5". The count is left out during a joint
@@ -35,7 +35,7 @@ Voters ClaimFinder::voters_of(const Round& round, Micros at) const {
   for (const Step& step : until_then) {
     members.see(step);
   }
-  return members.voters(round.leader, at, round.place);
+  return members.voters(round.leader, at, round.index);
 }
 
 /// Adds the claims of one attempt. In Raft this may include a second round, because the next leader
@@ -45,37 +45,37 @@ void ClaimFinder::add_attempt(const Attempt& attempt) {
   const StepWindow later{&begin, steps_.window.data() + steps_.window.size()};
   const Step* const adoption = first_of(steps_.window, [&](const Step& step) {
     return step.id == Event::adopt && step.round == round_ &&
-           number_in(step, "slot") == attempt.place;
+           number_in(step, "slot") == attempt.index;
   });
   if (adoption != nullptr) {
     add(claim_of_election(*adoption));
   }
   if (const std::uint64_t commands = number_in(begin, "commands"); commands > 1) {
     Claim& claim = add(claim_of(Fact::shares, begin, Role::leader));
-    claim.first = claim.last = attempt.place;
+    claim.first = claim.last = attempt.index;
     claim.count = static_cast<std::uint32_t>(commands);
   }
-  Round round{.leader = begin.node, .place = attempt.place, .begin = begin.at};
+  Round round{.leader = begin.node, .index = attempt.index, .begin = begin.at};
   round.decision = first_of(later, [&](const Step& step) {
-    return step.node == begin.node && step.round == round_ && is_decision_of(step, attempt.place);
+    return step.node == begin.node && step.round == round_ && is_decision_of(step, attempt.index);
   });
   add_round(round);
   const Step* const commit = first_of(later, [&](const Step& step) {
-    return is_decision_of(step, attempt.place) && step.at <= steps_.at_server.end;
+    return is_decision_of(step, attempt.index) && step.at <= steps_.at_server.end;
   });
   const bool has_survived = std::ranges::any_of(steps_.own, [&](const Step* step) {
     return commit != nullptr && step > commit && step->node == commit->node &&
-           step->duty == Duty::applies && number_in(*step, "index") == attempt.place;
+           step->duty == Duty::applies && number_in(*step, "index") == attempt.index;
   });
   const bool is_inherited = has_survived && std::ranges::any_of(later, [&](const Step& step) {
                               return step.id == Event::leader && step.round == commit->round &&
-                                     number_in(step, "last") > attempt.place;
+                                     number_in(step, "last") > attempt.index;
                             });
   if (round.decision == nullptr && is_inherited) {
     round_ = commit->round;
     scene_.lead = commit->node;
     scene_.is_usual = false;
-    round = {.leader = commit->node, .place = attempt.place, .begin = begin.at, .decision = commit};
+    round = {.leader = commit->node, .index = attempt.index, .begin = begin.at, .decision = commit};
     add_round(round);
   }
 }
@@ -86,7 +86,7 @@ void ClaimFinder::add_round(Round& round) {
     if (&step == round.decision) {
       break;
     }
-    if (step.node == round.leader && is_agreement_on(step, round.place, round_)) {
+    if (step.node == round.leader && is_agreement_on(step, round.index, round_)) {
       round.agreed.insert(step.from);
     }
   }
@@ -99,9 +99,9 @@ void ClaimFinder::add_round(Round& round) {
   const Micros at = round.decision->at;
   const Role role = scene_.phase == 4 ? Role::acceptor : Role::replica;
   add_silent(round.asked, round.answered,
-             {.at = at, .sender = role, .last = round.place, .fate = Fate::enough});
+             {.at = at, .sender = role, .last = round.index, .fate = Fate::enough});
   Claim& claim = add(Fact::decision, at, round.leader, Role::leader);
-  claim.first = claim.last = round.place;
+  claim.first = claim.last = round.index;
   count_in(claim, round.agreed, voters_of(round, at));
 }
 
@@ -113,7 +113,7 @@ void ClaimFinder::add_requests(Round& round) {
   for (const Message& message : messages_) {
     const bool asks =
         message.kind == MessageKind::accept || message.kind == MessageKind::append_entries;
-    if (asks && message.round == round_ && message.places.has(round.place) &&
+    if (asks && message.round == round_ && message.places.has(round.index) &&
         (round.asked.insert(message.to).second || message.sent_at() <= until ||
          is_waiting(message.to, message.sent_at()))) {
       add(claim_of(message));
@@ -128,7 +128,7 @@ void ClaimFinder::add_requests(Round& round) {
 void ClaimFinder::add_own_copy(Round& round) {
   const Step* const own = first_of(steps_.window, [&](const Step& step) {
     return step.node == round.leader && step.from == round.leader && step.at >= round.begin &&
-           is_agreement_on(step, round.place, round_);
+           is_agreement_on(step, round.index, round_);
   });
   if (own == nullptr) {
     return;
@@ -138,7 +138,7 @@ void ClaimFinder::add_own_copy(Round& round) {
   const bool has_synced = count_sync(round.leader, {round.begin, own->at}) != nullptr;
   if (!round.asked.empty() && (has_synced || run_.is_diskless)) {
     Claim& claim = add(Fact::own_copy, own->at, round.leader, Role::leader);
-    claim.first = claim.last = round.place;
+    claim.first = claim.last = round.index;
     claim.on_disk = !run_.is_diskless;
     claim.shown_at = std::min(round.asked_at, own->at);
   }
@@ -159,7 +159,7 @@ bool ClaimFinder::is_late(const Message& reply, const Round& round) const {
   return (voters.lists.empty() || std::ranges::any_of(voters.lists, has_sender)) &&
          std::ranges::any_of(steps_.window, [&](const Step& step) {
            return &step > round.decision && step.node == round.leader && step.from == reply.from &&
-                  is_agreement_on(step, round.place, round_);
+                  is_agreement_on(step, round.index, round_);
          });
 }
 
@@ -170,7 +170,7 @@ void ClaimFinder::add_replies(Round& round) {
   for (const Message& message : messages_) {
     const bool agrees =
         message.kind == MessageKind::accepted || message.kind == MessageKind::appended;
-    if (agrees && message.round == round_ && message.places.has(round.place)) {
+    if (agrees && message.round == round_ && message.places.has(round.index)) {
       const Message*& best = replies.try_emplace(message.from, &message).first->second;
       best = message.arrived_at.value_or(INT64_MAX) < best->arrived_at.value_or(INT64_MAX)
                  ? &message
@@ -182,7 +182,7 @@ void ClaimFinder::add_replies(Round& round) {
     round.last_at = std::max(round.last_at, std::min(reply->sent_at(), steps_.at_server.end));
     round.answered_at = std::max(round.answered_at, reply->sent_at());
     Claim& claim = add(claim_of(*reply));
-    claim.first = claim.last = round.place;
+    claim.first = claim.last = round.index;
     claim.on_disk =
         count_sync(node, {round.begin, reply->sent_at()}) != nullptr && run_.has_disks();
     if (!reply->arrived_at) {
@@ -222,13 +222,13 @@ void ClaimFinder::add_failed_round(const Round& round) {
   add_silent(round.asked, answered,
              {.at = round.last_at,
               .sender = scene_.phase == 4 ? Role::acceptor : Role::replica,
-              .last = round.place,
+              .last = round.index,
               .fate = is_chosen     ? Fate::enough
                       : are_too_few ? Fate::too_few
                                     : Fate::untold});
   if (is_chosen) {
     Claim& claim = add(Fact::unnoticed, round.answered_at, round.leader, Role::leader);
-    claim.first = claim.last = round.place;
+    claim.first = claim.last = round.index;
     count_in(claim, round.answered, voters);
   }
   if (end != nullptr && (scene_.phase == 5 || end->round == round_)) {
@@ -243,7 +243,7 @@ bool ClaimFinder::is_applied(const Step& step, const std::vector<Attempt>& attem
     return step.duty == Duty::applies && step.op == scene_.op;
   }
   return step.op.empty() && scene_.has_succeeded && attempts.size() == 1 &&
-         place_in(type_of(step), step.rest) == attempts.front().place &&
+         place_in(type_of(step), step.rest) == attempts.front().index &&
          field_of(step, "key") == field_of(*attempts.front().begin, "key");
 }
 
@@ -262,14 +262,14 @@ void ClaimFinder::add_learners(const std::vector<Attempt>& attempts) {
     if (!is_applied(step, attempts)) {
       continue;
     }
-    const std::uint64_t place = place_in(type_of(step), step.rest).value_or(0);
+    const std::uint64_t index = place_in(type_of(step), step.rest).value_or(0);
     const bool waits = scene_.phase == 4 && step.node == scene_.asked && step.node != scene_.lead &&
                        step.at <= steps_.at_server.end;
     const Message* const news = first_of(messages_, [&](const Message& each) {
-      return waits && each.to == step.node && each.chosen >= place && each.arrived_by(step.at);
+      return waits && each.to == step.node && each.chosen >= index && each.arrived_by(step.at);
     });
     const bool decides = std::ranges::any_of(steps_.window, [&](const Step& each) {
-      return each.node == step.node && &each < &step && is_decision_of(each, place);
+      return each.node == step.node && &each < &step && is_decision_of(each, index);
     });
     const std::size_t before = scene_.claims.size();
     if (news != nullptr && told.insert(step.node).second) {
@@ -279,7 +279,7 @@ void ClaimFinder::add_learners(const std::vector<Attempt>& attempts) {
       claim.cost = news->kind == MessageKind::heartbeat && news->heartbeat == 0 ? 1 : 0;
     }
     if (const std::string_view skipped = field_of(step, "skipped"); !skipped.empty()) {
-      if (step.at <= steps_.at_server.end && repeated.insert(place).second) {
+      if (step.at <= steps_.at_server.end && repeated.insert(index).second) {
         add(skipped == "repetition" ? Fact::repetition : Fact::skips, step.at, step.node,
             scene_.phase == 4 ? Role::learner : Role::replica);
       }
@@ -288,7 +288,7 @@ void ClaimFinder::add_learners(const std::vector<Attempt>& attempts) {
           .shown_at = answers_within(step.node, {step.at, INT64_MAX}) ? step.at : INT64_MAX;
     }
     for (Claim& claim : std::span{scene_.claims}.subspan(before)) {
-      claim.first = claim.last = place;
+      claim.first = claim.last = index;
     }
   }
 }

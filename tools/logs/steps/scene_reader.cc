@@ -34,7 +34,7 @@ Scene notice_at(Micros at, std::string title) {
 
 /// A rate limit that allows `burst` events at once, and then one in each `operation_interval`.
 /// Returns whether an event at `at` is allowed, and if so, advances the limit's clock `until`.
-bool take_turn(Micros& until, Micros at, std::int64_t burst) {
+bool passes_rate_limit(Micros& until, Micros at, std::int64_t burst) {
   until = std::max(until, at - burst * SceneReader::operation_interval);
   const bool fits = until + SceneReader::operation_interval <= at;
   until += fits ? SceneReader::operation_interval : 0;
@@ -106,7 +106,7 @@ void SceneReader::read(const Step& step) {
       side_.add(step, log_, operation_runs(step.at));
     }
   }
-  tell_news(step);
+  report_changes(step);
   if (step.author == Author::server) {
     read_server(step);
   }
@@ -126,8 +126,8 @@ void SceneReader::read_client(const Step& step) {
   if (target == targets_.end() && !log_.facts().is_simulated && step.duty != Duty::answer) {
     // The client talks to another run, or started before this run. Only a server's line can decide
     // which.
-    if (step.duty == Duty::request && strangers_.size() < open_max) {
-      strangers_.emplace(step.op, step);
+    if (step.duty == Duty::request && unassigned_requests_.size() < open_max) {
+      unassigned_requests_.emplace(step.op, step);
     }
     return;
   }
@@ -135,7 +135,7 @@ void SceneReader::read_client(const Step& step) {
     opened->has_client = true;
     opened->operation.target = target == targets_.end() ? 0 : target->second;
   } else if (step.duty == Duty::answer) {
-    strangers_.erase(step.op);
+    unassigned_requests_.erase(step.op);
     const auto found = open_.find(step.op);
     if (found != open_.end() && found->second.asked == 0 && step.id == Event::answer) {
       open_.erase(found);  // the server has skipped the lines, or belongs to another run
@@ -145,7 +145,7 @@ void SceneReader::read_client(const Step& step) {
       known->second.has_ended = true;
     }
   } else if (step.id == Event::malformed || step.id == Event::unsolicited) {
-    tell_dropped(step);
+    report_dropped(step);
   }
 }
 
@@ -158,7 +158,7 @@ void SceneReader::read_server(const Step& step) {
     read_message(step);
   } else if (step.id == Event::malformed ||
              (step.id == Event::rpc_dropped && field_of(step, "malformed") == "yes")) {
-    tell_dropped(step);
+    report_dropped(step);
   } else {
     read_addresses(step);
   }
@@ -175,7 +175,8 @@ void SceneReader::read_server(const Step& step) {
 }
 
 void SceneReader::read_request(const Step& step) {
-  if (const auto asked = strangers_.extract(step.op); asked && targets_.size() < open_max) {
+  if (const auto asked = unassigned_requests_.extract(step.op);
+      asked && targets_.size() < open_max) {
     targets_[asked.mapped().who] = step.node;
     read_client(asked.mapped());
   }
@@ -212,7 +213,7 @@ void SceneReader::read_execution(const Step& step) {
     claim.text = known.title;
     claim.fate =
         (result.empty() ? known.is_conditional : result != "ok") ? Fate::conditional : Fate::untold;
-    tell(Scene::Kind::notice, std::move(claim));
+    report(Scene::Kind::notice, std::move(claim));
   }
 }
 
@@ -254,7 +255,7 @@ bool SceneReader::is_asked(std::uint32_t node) const {
 
 // --- sentences -----------------------------------------------------------------------------------
 
-void SceneReader::tell_news(const Step& step) {
+void SceneReader::report_changes(const Step& step) {
   const bool is_quiet = step.id == Event::send || !step.op.empty();
   const NodeSet leaders = is_quiet ? NodeSet{} : log_.cluster().leaders();
   const std::vector<Change> changes = log_.see(step);
@@ -268,7 +269,7 @@ void SceneReader::tell_news(const Step& step) {
     add_scene(std::move(scene));
   }
   if (step.duty == Duty::leads && !log_.cluster().is_stopping() && !log_.facts().is_leaderless) {
-    tell(Scene::Kind::leader, claim_of(Fact::leads, step, Role::leader));
+    report(Scene::Kind::leader, claim_of(Fact::leads, step, Role::leader));
     scenes_.back().lead = step.node;
     scenes_.back().postscript =
         fmt::format(", in {} {}", step.phase == 4 ? "ballot" : "term", step.round);
@@ -279,8 +280,8 @@ void SceneReader::tell_news(const Step& step) {
   }
 }
 
-void SceneReader::tell_dropped(const Step& step) {
-  if (!shows_all_ && !take_turn(dropped_until_, step.at, burst_operations_max)) {
+void SceneReader::report_dropped(const Step& step) {
+  if (!shows_all_ && !passes_rate_limit(dropped_until_, step.at, burst_operations_max)) {
     ++hidden_drops_;
     return;
   }
@@ -288,10 +289,10 @@ void SceneReader::tell_dropped(const Step& step) {
                          Role::replica);
   claim.count = static_cast<std::uint32_t>(number_in(step, "bytes"));
   claim.text = text_in(step.rest, "why");
-  tell(Scene::Kind::notice, std::move(claim));
+  report(Scene::Kind::notice, std::move(claim));
 }
 
-void SceneReader::tell(Scene::Kind kind, Claim claim) {
+void SceneReader::report(Scene::Kind kind, Claim claim) {
   Scene scene{.kind = kind, .at = claim.at, .title = sentence_of(claim)};
   scene.claims.push_back(std::move(claim));
   add_scene(std::move(scene));
@@ -382,7 +383,7 @@ bool SceneReader::show(Open& closed, Known& known) {
   const Interval with_late{when.begin, when.end + late_answer_time};
   const std::int64_t burst = is_under_load_ ? load_operations_max : burst_operations_max;
   if ((closed.asked != 0 && log_.has_gap(closed.asked, with_late)) ||
-      (!shows_all_ && !take_turn(shown_until_, when.end, burst))) {
+      (!shows_all_ && !passes_rate_limit(shown_until_, when.end, burst))) {
     return false;
   }
   Scene scene = scene_of(closed.operation, log_);

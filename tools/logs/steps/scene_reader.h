@@ -91,9 +91,9 @@ class SceneReader {
   void read_addresses(const Step& step);
   bool operation_runs(Micros at) const;
   bool is_asked(std::uint32_t node) const;
-  void tell_news(const Step& step);
-  void tell_dropped(const Step& step);
-  void tell(Scene::Kind kind, Claim claim);
+  void report_changes(const Step& step);
+  void report_dropped(const Step& step);
+  void report(Scene::Kind kind, Claim claim);
   Open* open(const Step& request);
   void close(const std::string& id, Micros at);
   void close_due(Micros now);
@@ -113,7 +113,7 @@ class SceneReader {
   std::map<std::string, std::uint32_t, std::less<>> nodes_by_port_;
   std::map<std::string, std::uint32_t, std::less<>> targets_;  // the node that each client talks to
   /// Open requests of clients that are not in targets_, by ID.
-  std::map<std::string, Step, std::less<>> strangers_;
+  std::map<std::string, Step, std::less<>> unassigned_requests_;
   std::map<std::string, Open, std::less<>> open_;
   std::map<std::string, Known, std::less<>> known_;
   std::deque<std::string> known_ids_;  // the oldest first

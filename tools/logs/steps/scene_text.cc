@@ -86,17 +86,17 @@ std::string terminal_row(const SceneRow& row, std::uint32_t phase, const Columns
 
 /// Formats a scene's title. Without a terminal, the title stays one line, however long its value
 /// is.
-std::string title_lines(const Scene& scene, const std::string& place, const Columns& columns,
+std::string title_lines(const Scene& scene, const std::string& location, const Columns& columns,
                         bool is_terminal) {
   std::string line = scene.title;
   pad_to(columns.source, line);
-  if (!is_terminal || columns_of(line + place) <= columns.end) {
-    return wrapped(line + place, "", 0, columns.end);
+  if (!is_terminal || columns_of(line + location) <= columns.end) {
+    return wrapped(line + location, "", 0, columns.end);
   }
   return wrapped("", scene.title, 0, columns.end) +
-         (place.empty()
+         (location.empty()
               ? ""
-              : wrapped(std::string(columns.source, ' '), place, columns.source, columns.end));
+              : wrapped(std::string(columns.source, ' '), location, columns.source, columns.end));
 }
 
 std::string local_time_of(Micros at) {
@@ -106,7 +106,7 @@ std::string local_time_of(Micros at) {
   return fmt::format("{:02}:{:02}:{:02} ", local.tm_hour, local.tm_min, local.tm_sec);
 }
 
-std::string place_of(const Scene& scene) {
+std::string location_text_of(const Scene& scene) {
   const std::string transport = scene.transport.empty() ? "" : "over " + scene.transport;
   return scene.phase <= 2 || scene.asked == 0
              ? transport
@@ -158,7 +158,7 @@ std::string terminal_text(const Scene& scene, std::size_t width) {
     const std::string time = local_time_of(scene.at);
     return wrapped(time, scene.title + scene.postscript, time.size(), columns.end);
   }
-  std::string text = title_lines(scene, place_of(scene), columns, width != 0);
+  std::string text = title_lines(scene, location_text_of(scene), columns, width != 0);
   const std::vector<SceneRow> rows = rows_of(scene);
   const bool is_sent_again = std::ranges::count(scene.claims, Fact::resend, &Claim::fact) > 0;
   for (const SceneRow& row : rows) {

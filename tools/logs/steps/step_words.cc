@@ -224,7 +224,7 @@ const StepWords& words_for(const Claim& claim, const Scene& scene) {
 }
 
 /// Returns "slot 2" or "index 5 to 7", or an empty string if the claim has no slot or index.
-std::string place_text(const Claim& claim, const Scene& scene) {
+std::string slot_or_index_text(const Claim& claim, const Scene& scene) {
   const std::string_view noun = scene.phase == 4 ? "slot" : "index";
   return claim.last == 0 ? ""
          : claim.first == 0 || claim.first == claim.last
@@ -240,7 +240,7 @@ std::string facts_of_message(const Claim& claim, const Scene& scene) {
   switch (claim.message) {
     case Sent::accept:
     case Sent::append_entries:
-      return place_text(claim, scene) + ", " + round_text(claim, scene);
+      return slot_or_index_text(claim, scene) + ", " + round_text(claim, scene);
     case Sent::vote_request:
     case Sent::prepare:
     case Sent::promise:
@@ -249,7 +249,7 @@ std::string facts_of_message(const Claim& claim, const Scene& scene) {
     case Sent::request_vote:
       return round_text(claim, scene);
     case Sent::read_grant:
-      return place_text(claim, scene);
+      return slot_or_index_text(claim, scene);
     case Sent::heartbeat:
       return claim.cost == 0 ? "in an append_entries" : "";
     default:
@@ -272,9 +272,10 @@ std::string facts_of(const Claim& claim, const Scene& scene) {
     case Fact::aborts_at_last:
       return round_text(claim, scene);
     case Fact::shares:
-      return fmt::format("{} commands in {}", claim.count, place_text(claim, scene));
+      return fmt::format("{} commands in {}", claim.count, slot_or_index_text(claim, scene));
     case Fact::adopts:
-      return place_text(claim, scene) + (claim.text.empty() ? "" : ", from ballot " + claim.text);
+      return slot_or_index_text(claim, scene) +
+             (claim.text.empty() ? "" : ", from ballot " + claim.text);
     case Fact::failed:
       return "its " + std::string{name_of(claim.sender)} +
              (claim.sender == Role::raft ? " role" : "");
@@ -284,7 +285,7 @@ std::string facts_of(const Claim& claim, const Scene& scene) {
     case Fact::repetition:
     case Fact::skips:
     case Fact::truncates:
-      return place_text(claim, scene);
+      return slot_or_index_text(claim, scene);
     case Fact::stub:
     case Fact::request:
     case Fact::work:
@@ -371,8 +372,8 @@ std::vector<SceneRow> rows_of(const Scene& scene) {
     const auto own = std::ranges::find(tries, try_of(claim, scene));
     // Name the slot, index or transaction in each row, unless the operation has a single attempt.
     if (own != tries.end() && (tries.size() > 1 || scene.kind != Scene::Kind::operation)) {
-      const std::string about =
-          scene.phase == 3 ? round_text(claim, scene) : place_text({.last = claim.last}, scene);
+      const std::string about = scene.phase == 3 ? round_text(claim, scene)
+                                                 : slot_or_index_text({.last = claim.last}, scene);
       const bool is_said = row.facts.find(scene.phase == 3   ? "transaction "
                                           : scene.phase == 4 ? "slot "
                                                              : "index ") != std::string::npos;

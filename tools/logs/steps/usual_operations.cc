@@ -137,11 +137,11 @@ Result<> add_lines_around(const std::vector<Candidate>& candidates,
   return {};
 }
 
-constexpr int merit_max = 3;
+constexpr int candidate_score_max = 3;
 
 /// Scores a candidate: 2 points if it met no fault, and 1 if it went straight to the leader or
 /// coordinator. In phase 2, that point is for using RPC, which is the phase's lesson.
-int merit_of(const Scene& scene, std::string_view fault) {
+int candidate_score(const Scene& scene, std::string_view fault) {
   const bool is_direct =
       scene.phase == 2 ? scene.transport == "RPC" : scene.lead == 0 || scene.lead == scene.asked;
   return (fault.empty() ? 2 : 0) + (is_direct ? 1 : 0);
@@ -211,9 +211,9 @@ Result<UsualOperations> usual_operations_in(const std::vector<std::string>& file
   for (Candidate& each : candidates) {
     std::optional<Scene>& best = each.writes ? usual.write : usual.read;
     std::string& best_fault = each.writes ? usual.write_fault : usual.read_fault;
-    const int best_merit = best ? merit_of(*best, best_fault) : -1;
+    const int best_score = best ? candidate_score(*best, best_fault) : -1;
     const Interval when = each.operation.when;
-    if (best_merit == merit_max || lines_tried > lines_tried_max ||
+    if (best_score == candidate_score_max || lines_tried > lines_tried_max ||
         run.has_gap(0, {when.begin, when.end + usual_trail_least})) {
       continue;
     }
@@ -222,7 +222,7 @@ Result<UsualOperations> usual_operations_in(const std::vector<std::string>& file
     lines_tried += run.between(around(each.operation)).size();
     Scene scene = scene_of(each.operation, run);
     std::string fault = fault_text(scene, when, run);
-    if (scene.has_cost && merit_of(scene, fault) > best_merit) {
+    if (scene.has_cost && candidate_score(scene, fault) > best_score) {
       best_fault = std::move(fault);
       best = std::move(scene);
     }

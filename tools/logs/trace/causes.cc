@@ -16,7 +16,7 @@
 namespace kv::logs {
 namespace {
 
-constexpr std::size_t parts_told = 5;
+constexpr std::size_t parts_shown_max = 5;
 /// An election is blamed on a leader's trouble if it begins within this time after that trouble.
 constexpr Micros noticed_within = 1'000'000;
 
@@ -170,7 +170,7 @@ Causes::Meanwhile Causes::during(const Interval& when) const {
   return meanwhile;
 }
 
-std::string Causes::told(const Interval& when) const {
+std::string Causes::interval_text(const Interval& when) const {
   return when.end == INT64_MAX
              ? "from " + at_text(when.begin - run_.zero) + " on"
              : "from " + at_text(when.begin - run_.zero) + " to " + at_text(when.end - run_.zero);
@@ -179,13 +179,14 @@ std::string Causes::told(const Interval& when) const {
 /// Describes the trouble as the state of its node: "was down from 1.02 s to 1.21 s".
 std::string Causes::state_of(const Trouble& trouble) const {
   if (trouble.fault.kind == Fault::Kind::kill) {
-    return fmt::format("had a dead {} {}", name_of(trouble.fault.role), told(trouble.when));
+    return fmt::format("had a dead {} {}", name_of(trouble.fault.role),
+                       interval_text(trouble.when));
   }
   if (!trouble.fault.stops_node()) {
-    return "was cut off (" + trouble.what + ") " + told(trouble.when);
+    return "was cut off (" + trouble.what + ") " + interval_text(trouble.when);
   }
   return (trouble.fault.kind == Fault::Kind::crash ? "was down " : "was paused ") +
-         told(trouble.when);
+         interval_text(trouble.when);
 }
 
 /// Says why the node `waits` had to wait for `for_node`: ": node 4 was down from …". Returns an
@@ -201,7 +202,7 @@ std::string Causes::reason(const Moment& moment, std::uint32_t waits,
     }
     if (of_link) {
       return ": the link between them was " + std::string{fault.cuts() ? "cut " : "slow "} +
-             told(trouble->when);
+             interval_text(trouble->when);
     }
     if (of_role || (trouble->node == for_node && trouble->fault.stops_node())) {
       return ": " + node_text(for_node) + " " + state_of(*trouble);
@@ -303,7 +304,7 @@ bool Causes::by_vote(const Moment& moment, Part& part) const {
   part.node = (*missing)->node;
   const std::string node = node_text(part.node);
   part.what = part.node == 0 ? "for votes that did not get through: " + (*missing)->what + " " +
-                                   told((*missing)->when)
+                                   interval_text((*missing)->when)
                              : "for " + node + "'s vote: " + node + " " + state_of(**missing);
   part.rule = agreement_rule(run_.phase);
   return true;
@@ -438,9 +439,9 @@ Part Causes::cause_at(const Moment& moment, const Stretch& stretch) const {
   if (by_stall(moment, true, part)) {
     return part;
   }
-  const bool told = stretch.usual.logged || by_wait(moment, part) || by_disks(moment, part) ||
-                    by_leader(moment, part);
-  part = stretch.usual.logged || !told ? stretch.usual : part;
+  const bool is_explained = stretch.usual.logged || by_wait(moment, part) ||
+                            by_disks(moment, part) || by_leader(moment, part);
+  part = stretch.usual.logged || !is_explained ? stretch.usual : part;
   if (part.waits != 0 && part.waits != part.node) {
     add_reason(moment, part);
   }
@@ -498,7 +499,7 @@ std::string Causes::explain(const Notable& operation, const std::vector<Step>& s
   text += ": " + end_text(operation) + ".";
   Micros rest = 0;
   Micros not_logged = 0;
-  std::size_t told = 0;
+  std::size_t shown = 0;
   std::string_view rule;
   const std::vector<Part> parts = divide(operation, steps);
   const Micros whole = std::transform_reduce(parts.begin(), parts.end(), Micros{0}, std::plus{},
@@ -506,19 +507,19 @@ std::string Causes::explain(const Notable& operation, const std::vector<Step>& s
   for (const Part& part : parts) {
     if (!part.logged) {
       not_logged += part.length;
-    } else if (told == parts_told || part.length < whole / 100) {
+    } else if (shown == parts_shown_max || part.length < whole / 100) {
       rest += part.length;
     } else {
-      text += (told++ == 0 ? " It waited " : "; ") + length_text(part.length) + " " + part.what;
+      text += (shown++ == 0 ? " It waited " : "; ") + length_text(part.length) + " " + part.what;
       text += 2 * part.why_length >= part.length ? part.why : "";
       text += part.rule.empty() || part.rule == rule ? "" : " (" + std::string{part.rule} + ")";
       rule = part.rule.empty() ? rule : part.rule;
     }
   }
   if (rest > 0) {
-    text += (told++ == 0 ? " It waited " : "; ") + length_text(rest) + " for shorter steps";
+    text += (shown++ == 0 ? " It waited " : "; ") + length_text(rest) + " for shorter steps";
   }
-  text += told > 0 ? "." : "";
+  text += shown > 0 ? "." : "";
   text += not_logged >= 5 ? " Not logged: " + length_text(not_logged) + "." : "";
   return text;
 }

@@ -77,7 +77,7 @@ class Causes {
   bool keeps_from_majority(const Trouble& trouble, std::uint32_t node) const;
   std::uint32_t leader_at(Micros at) const;
   Meanwhile during(const Interval& when) const;
-  std::string told(const Interval& when) const;
+  std::string interval_text(const Interval& when) const;
   std::string state_of(const Trouble& trouble) const;
   std::string reason(const Moment& moment, std::uint32_t waits, std::uint32_t for_node) const;
 

@@ -38,8 +38,8 @@ void drop_replays(std::vector<Step>& steps) {
   std::set<std::pair<std::uint32_t, std::uint64_t>> applied;
   std::erase_if(steps, [&applied](const Step& step) {
     const EventType& type = type_of(step);
-    const auto place = place_in(type, step.rest);
-    return type.duty == Duty::applies && place && !applied.emplace(step.node, *place).second;
+    const auto index = place_in(type, step.rest);
+    return type.duty == Duty::applies && index && !applied.emplace(step.node, *index).second;
   });
 }
 
@@ -64,11 +64,11 @@ void fold_resends(std::vector<Step>& steps) {
 
 /// Moves the deciding node's apply step to the time of its decision. Within one turn, Raft of
 /// release 0.3.0 logs an apply before the commit that caused it.
-void apply_after(const Step& decision, std::uint64_t place, std::vector<Step>& steps) {
+void apply_after(const Step& decision, std::uint64_t index, std::vector<Step>& steps) {
   for (Step& step : steps) {
     const EventType& type = type_of(step);
     if (type.duty == Duty::applies && step.node == decision.node &&
-        place_in(type, step.rest) == place) {
+        place_in(type, step.rest) == index) {
       step.at = std::max(step.at, decision.at);
     }
   }
@@ -129,9 +129,9 @@ void Traces::find_ties(Way& way) {
     if (txn && transactions.size() < ties_max && transactions.insert(*txn).second) {
       transactions_.emplace(*txn, &way);
     }
-    const auto place = place_in(type_of(step), step.rest);
-    if (place && way.entries.size() < ties_max) {
-      way.entries[*place];
+    const auto index = place_in(type_of(step), step.rest);
+    if (index && way.entries.size() < ties_max) {
+      way.entries[*index];
     }
   }
   if (!way.entries.empty()) {
@@ -166,8 +166,8 @@ void Traces::other_line(Micros at, std::string_view text) {
 }
 
 void Traces::entry_line(Micros at, std::string_view fields, const EventType& type) {
-  const auto place = place_in(type, fields);
-  if (with_entries_.empty() || !place || type.duty == Duty::names) {
+  const auto index = place_in(type, fields);
+  if (with_entries_.empty() || !index || type.duty == Duty::names) {
     return;
   }
   Step step = step_of(at, fields);
@@ -181,8 +181,8 @@ void Traces::entry_line(Micros at, std::string_view fields, const EventType& typ
     if (at < way->when.begin || at > way->when.end || step.phase != way->phase) {
       continue;
     }
-    for (auto& [own_place, entry] : way->entries) {
-      if ((type.covers ? own_place <= *place : own_place == *place) &&
+    for (auto& [own_index, entry] : way->entries) {
+      if ((type.covers ? own_index <= *index : own_index == *index) &&
           entry.counts[sort]++ < candidates_max) {
         keep(step, entry.candidates);
       }
@@ -229,12 +229,12 @@ std::vector<Step> Traces::steps_of(std::string_view op) const {
                        [](const Step& step) { return type_of(step).duty != Duty::names; });
   steps.insert(steps.end(), way.of_transactions.begin(), way.of_transactions.end());
   std::set<std::tuple<Micros, std::uint32_t, std::string, std::string>> picked;
-  for (const auto& [place, entry] : way.entries) {
+  for (const auto& [index, entry] : way.entries) {
     std::vector<Step> candidates = entry.candidates;
     sort_steps(candidates);
-    for (Step& step : steps_of_entry(place, way.own, candidates)) {
+    for (Step& step : steps_of_entry(index, way.own, candidates)) {
       if (type_of(step).duty == Duty::decides) {
-        apply_after(step, place, steps);
+        apply_after(step, index, steps);
       }
       // One line can be about two entries of a retried operation, but is added only once.
       if (picked.emplace(step.at, step.node, step.event, step.rest).second) {

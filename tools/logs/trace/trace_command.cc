@@ -171,20 +171,23 @@ struct Search {
 };
 
 /// Parses the value of --between, such as "2s 3s". The times count from the start of the load.
-std::string read_interval(std::string_view text, std::optional<logs::Interval>& interval) {
+Result<logs::Interval> read_interval(std::string_view text) {
   const std::size_t blank = text.find(' ');
   if (blank == std::string_view::npos) {
-    return "give two times, say --between 2s 3s";
+    return Error{"give two times, say --between 2s 3s"};
   }
   Duration begin{};
   Duration end{};
-  std::string why = host::read_duration(text.substr(0, blank), begin);
-  why = why.empty() ? host::read_duration(text.substr(blank + 1), end) : why;
-  if (why.empty() && end < begin) {
-    why = "its second time is before its first";
+  if (std::string why = host::read_duration(text.substr(0, blank), begin); !why.empty()) {
+    return Error{std::move(why)};
   }
-  interval = {begin.count(), end.count()};
-  return why;
+  if (std::string why = host::read_duration(text.substr(blank + 1), end); !why.empty()) {
+    return Error{std::move(why)};
+  }
+  if (end < begin) {
+    return Error{"its second time is before its first"};
+  }
+  return logs::Interval{begin.count(), end.count()};
 }
 
 /// The flag parser takes one value for each flag, so `--between 2s 3s` becomes `--between "2s 3s"`.
@@ -286,7 +289,14 @@ int trace_command(int argc, const char* const* argv) {
             "instead of --op: list so many operations, the slowest first, and why they were slow");
   flags.add_value(
       "--between", "FROM TO", "",
-      [&search](std::string_view text) { return read_interval(text, search.within); },
+      [&search](std::string_view text) {
+        const Result<logs::Interval> interval = read_interval(text);
+        if (!interval) {
+          return interval.error().message;
+        }
+        search.within = *interval;
+        return std::string{};
+      },
       "only operations that were unfinished between these times after the first request: 2s 3s");
   bool steps = false;
   flags.add_switch(

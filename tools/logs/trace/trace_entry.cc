@@ -14,11 +14,11 @@ constexpr Micros disorder_max = 1000;
 
 class EntryLines {
  public:
-  EntryLines(std::uint64_t place, const std::vector<Step>& own, const std::vector<Step>& candidates)
+  EntryLines(std::uint64_t index, const std::vector<Step>& own, const std::vector<Step>& candidates)
       : candidates_(candidates) {
     for (const Step& step : own) {
       const EventType& type = type_of(step);
-      if (place_in(type, step.rest) != place) {
+      if (place_in(type, step.rest) != index) {
         continue;
       }
       if (type.duty == Duty::applies) {
@@ -119,9 +119,9 @@ class EntryLines {
 
 }  // namespace
 
-std::vector<Step> steps_of_entry(std::uint64_t place, const std::vector<Step>& own,
+std::vector<Step> steps_of_entry(std::uint64_t index, const std::vector<Step>& own,
                                  const std::vector<Step>& candidates) {
-  return EntryLines{place, own, candidates}.pick();
+  return EntryLines{index, own, candidates}.pick();
 }
 
 }  // namespace kv::logs

@@ -15,7 +15,7 @@ namespace kv::logs {
 /// Returns the candidates that are about the operation's entry at the given slot or index. `own`
 /// are the lines with the operation's ID. `candidates` have no ID, and name or cover that slot or
 /// index. Both lists must be sorted by time.
-std::vector<Step> steps_of_entry(std::uint64_t place, const std::vector<Step>& own,
+std::vector<Step> steps_of_entry(std::uint64_t index, const std::vector<Step>& own,
                                  const std::vector<Step>& candidates);
 
 }  // namespace kv::logs
