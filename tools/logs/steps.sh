@@ -34,7 +34,7 @@ trap 'kill -TERM "$cluster" 2>/dev/null || true; wait "$cluster" || true; rm -rf
 trap 'exit 130' INT
 trap 'exit 143' TERM
 addresses=
-until IFS= read -r -t "$timeout_s" line <&9 || fail "it did not start"; [ "$line" = ready ]; do
+until IFS= read -r -t "$timeout_s" line <&9 || fail "the cluster did not start"; [ "$line" = ready ]; do
   addresses+=$line$'\n'
 done
 
@@ -54,7 +54,7 @@ case $phase in
   3) asked=$coordinator ;;
   *) asked=$(last_leader) ;;
 esac
-[ -n "$asked" ] || fail "it has no leader"
+[ -n "$asked" ] || fail "the cluster has no leader"
 victim=$((phase <= 2 ? 1 : asked == 5 ? 4 : 5))
 
 # ask TRANSPORT LINE
@@ -100,7 +100,7 @@ if [ "$phase" -ge 3 ]; then
   ctl kill "$dead"
   [ "$phase" -ge 4 ] || asked=$victim
   for ((tries = 0; asked == dead; ++tries)); do
-    [ "$tries" -lt $((3 * timeout_s)) ] || fail "it has no new leader"
+    [ "$tries" -lt $((3 * timeout_s)) ] || fail "the cluster elected no new leader"
     sleep "$pause_s"
     asked=$(last_leader)
   done

@@ -236,7 +236,8 @@ BOOST_AUTO_TEST_CASE(the_line_after_a_truncated_line_is_still_read) {
                            log(3, "d event=answer op=d.1 result=ok us=900 value=a");
   const CheckReport told = check({files.add("log", put + cut + read)});
   BOOST_TEST(told.output == "linearizable: 2 operations on 1 key\n");
-  BOOST_TEST(told.error.ends_with(": line 2 begins with one that is cut\n"), told.error);
+  BOOST_TEST(told.error.ends_with(": line 2 begins with an earlier line that was cut off\n"),
+             told.error);
   // A quoted value may contain a whole log line, which does not count as a second line.
   std::string line = log(4, "e event=request op=e.1 verb=delete key=k");
   line.pop_back();

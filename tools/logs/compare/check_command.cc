@@ -23,7 +23,7 @@ constexpr int exit_cannot_tell = 2;
 Result<> read_one(const std::string& path, logs::Group& group) {
   std::error_code unknown;
   if (std::filesystem::is_directory(path, unknown)) {
-    return Error{path + ": is a folder: name the history in it"};
+    return Error{path + ": is a folder: name a history or a client's log in it"};
   }
   if (Result<> read = group.read(path); !read) {
     return read;
@@ -33,8 +33,8 @@ Result<> read_one(const std::string& path, logs::Group& group) {
   }
   if (group.from_logs() > 0 && group.from_histories() > 0) {
     return Error{path +
-                 ": is a client's log, or a history, and the others are not: they have different "
-                 "clocks"};
+                 ": histories and clients' logs cannot be checked together, because they have "
+                 "different clocks: name files of one kind"};
   }
   return {};
 }

@@ -156,7 +156,7 @@ Result<> write_page(const std::string& path, const std::vector<logs::Group>& gro
   std::ofstream file{path, std::ios::binary};
   file << report_html(runs, extras) << std::flush;
   if (!file) {
-    return Error{path + ": cannot be written"};
+    return Error{path + ": cannot be written: name a file in an existing, writable folder"};
   }
   return {};
 }
@@ -187,7 +187,7 @@ Result<JudgedRuns> read_groups(const std::vector<std::string>& folders) {
   for (const std::string& folder : folders) {
     std::error_code failure;
     if (!fs::is_directory(folder, failure)) {
-      return Error{folder + " is no folder"};
+      return Error{folder + " is not a folder: name a folder of logs"};
     }
   }
   logs::FoundRuns found = logs::find_runs(folders);

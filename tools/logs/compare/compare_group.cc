@@ -91,7 +91,8 @@ Result<> Group::read(const std::string& path) {
   Result<> read = read_lines(
       path, [this](std::string_view text) { line(text); }, tally_);
   if (tally_.overlong > overlong) {
-    missed_.push_back({.why = path + " has a line that is too long",
+    missed_.push_back({.why = path + " has a line that is too long: the limit is " +
+                              std::to_string(line_bytes_max >> 20) + " MiB",
                        .of_a_history = file_.is_history || !file_.is_log});
   }
   if (file_.jepsen) {
@@ -209,7 +210,7 @@ void Group::line(std::string_view text) {
           {.why = file_and_line() + " has colour codes: save it without them", .hides = true});
     }
     if (const std::size_t next = next_line_in(text); next > 0) {
-      logged_.doubt({.why = file_and_line() + " begins with one that is cut"});
+      logged_.doubt({.why = file_and_line() + " begins with an earlier line that was cut off"});
       return line(text.substr(next));
     }
     return log_line(*at, text);
@@ -223,9 +224,9 @@ void Group::odd_line(std::string_view text) {
   ++not_understood_;
   const bool has_end = text.find("event=answer") != text.npos;
   if (text.find("client=") != text.npos && (has_end || text.find("event=request") != text.npos)) {
-    logged_.doubt(
-        {.why = file_and_line() + " has no time, as 2026-11-20T12:00:00.123456Z, before its level",
-         .hides = true});
+    logged_.doubt({.why = file_and_line() +
+                          " needs a time such as 2026-11-20T12:00:00.123456Z before its level",
+                   .hides = true});
     file_.is_log = true;
   } else if (!file_.is_log && file_.first_odd.empty()) {
     sim::Operation none;
@@ -298,7 +299,8 @@ void Group::client_line(Micros at, std::string_view client, Event event, std::st
     case ClientLog::Heard::not_understood:
       ++not_understood_;
       return logged_.doubt(
-          {.why = file_and_line() + (tally_.unfinished ? " is cut" : " lacks something"),
+          {.why = file_and_line() +
+                  (tally_.unfinished ? " is cut" : " lacks a field of its request or result"),
            .hides = !tally_.unfinished});
     case ClientLog::Heard::too_many_alone:
       return logged_.doubt({.why = "more than " + std::to_string(ClientLog::alone_max) +

@@ -267,8 +267,8 @@ Judgement JudgedHistory::judge(const sim::CheckLimits& limits) {
       doubt({.why = why_doubtful_from_});
     }
   } else if (held_.empty() && one_key_in_ > 1) {
-    judgement.why = "a key alone has more than " + std::to_string(held_max_) +
-                    " operations, and other keys too few to be judged for all";
+    judgement.why = "a single key has more than " + std::to_string(held_max_) +
+                    " operations, which is the limit, and no other key is left to judge";
   } else if (held_.empty()) {
     judgement.verdict = Verdict::nothing_to_judge;
   } else if (!answered || result.operations == 0) {

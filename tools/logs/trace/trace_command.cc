@@ -119,8 +119,10 @@ Result<Found> look_everywhere(const std::vector<std::string>& folders, const std
                   [](const logs::Step& step) { return step.author != logs::Author::client; });
   }
   if (found.close_up.steps.empty()) {
-    return Error{files.empty() ? "no logs in " + folders.front()
-                               : "no line tells of " + escaped(op)};
+    return Error{files.empty()
+                     ? "no logs in " + folders.front() + ": name a folder with *.log files"
+                     : "no log line has the operation ID " + escaped(op) +
+                           ": --slowest 10 lists some IDs"};
   }
   return found;
 }
@@ -155,7 +157,7 @@ int trace_one(const std::vector<std::string>& folders, const std::string& op,
     file << logs::trace_html(op, first.close_up.words + " " + first.zero, first.close_up.steps, 1)
          << std::flush;
     if (!file) {
-      return fail_trace(html + ": cannot be written");
+      return fail_trace(html + ": cannot be written: name a file in an existing, writable folder");
     }
     std::printf("the diagram: %s\n", html.c_str());
   }
@@ -174,7 +176,7 @@ struct Search {
 Result<logs::Interval> read_interval(std::string_view text) {
   const std::size_t blank = text.find(' ');
   if (blank == std::string_view::npos) {
-    return Error{"give two times, say --between 2s 3s"};
+    return Error{"give two times, such as --between 2s 3s"};
   }
   Duration begin{};
   Duration end{};
@@ -185,7 +187,7 @@ Result<logs::Interval> read_interval(std::string_view text) {
     return Error{std::move(why)};
   }
   if (end < begin) {
-    return Error{"its second time is before its first"};
+    return Error{"the second time is before the first: give the earlier time first"};
   }
   return logs::Interval{begin.count(), end.count()};
 }
@@ -249,7 +251,8 @@ int list_slowest(const std::vector<std::string>& folders, const Search& search) 
       return fail_trace(printed.error().message);
     }
   }
-  return any ? 0 : fail_trace("no client's log or history has an operation there");
+  return any ? 0
+             : fail_trace("no client's log or history in these folders has a matching operation");
 }
 
 // --- all of a run --------------------------------------------------------------------------------
@@ -271,7 +274,7 @@ int print_steps(const std::vector<std::string>& folders) {
       return fail_trace(read.error().message);
     }
   }
-  return any ? 0 : fail_trace("no server's log has an operation there");
+  return any ? 0 : fail_trace("no server's log in these folders has an operation");
 }
 
 }  // namespace
@@ -309,12 +312,12 @@ int trace_command(int argc, const char* const* argv) {
     if (steps && (lists || !op.empty() || !html.empty())) {
       return std::string{"--steps prints the whole run: leave the other flags out"};
     }
-    return std::string{op.empty() && !lists && !steps
-                           ? "name an operation with --op ID, or use --slowest 10"
-                       : !op.empty() && lists   ? "--op names one operation: leave the others out"
-                       : lists && !html.empty() ? "--html draws one operation: name it by --op"
-                       : folders.empty()        ? "say in which folder the logs are"
-                                                : ""};
+    return std::string{
+        op.empty() && !lists && !steps ? "name an operation with --op ID, or use --slowest 10"
+        : !op.empty() && lists         ? "--op cannot be combined with --slowest or --between"
+        : lists && !html.empty()       ? "--html draws one operation: name it by --op"
+        : folders.empty()              ? "name the folder that has the logs, such as logs/"
+                                       : ""};
   });
   const std::vector<std::string> arguments = with_intervals_joined(argc, argv);
   std::vector<const char*> pointers;
