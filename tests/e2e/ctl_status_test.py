@@ -40,7 +40,7 @@ def status_says_how_to_replace_a_refused_disk(cluster):
 
     assert "still answers" in cluster.ctl("replace", 2, status=1).err
     cluster.ctl("replace", 3)
-    assert (cluster.dir / "data/node3.left").is_dir(), "its folder stands aside"
+    assert (cluster.dir / "data/node3.left").is_dir(), "the old folder was renamed"
     found = cluster.box.quintet("ctl", "--servers", cluster[1].addresses["rpc"], "status").out
     assert len(re.findall(" (leader|follower) +voter ", found)) == 3, "with --servers, one address finds all"
 
@@ -55,7 +55,7 @@ def without_a_majority_none_leads_and_a_kill_is_not_blamed_on_that(cluster):
     cluster.process.err.shows(r"node 2 ended by itself \(signal 9\);")
 
 
-def test_status_follows_a_cluster_through_its_troubles(cluster):
+def test_status_shows_a_stopped_replica_a_refused_disk_and_a_lost_majority(cluster):
     status_names_the_leader_and_a_stopped_replica(cluster)
     status_says_how_to_replace_a_refused_disk(cluster)
     without_a_majority_none_leads_and_a_kill_is_not_blamed_on_that(cluster)

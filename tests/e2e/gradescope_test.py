@@ -46,6 +46,6 @@ def test_a_submission_that_does_not_compile_gets_no_points_and_the_reason(box, f
     assert results["score"] == 0 and words in results["output"]
 
 
-def test_a_program_that_never_answers_has_results_at_the_limit(box):
+def test_a_program_that_never_answers_still_gets_a_results_file_at_the_time_limit(box):
     results = graded(box, {"node.py": NEVER_ANSWERS}, limit_s=8)
     assert [test["score"] for test in results["tests"]] == [0] * 25 and "incomplete" in results["output"]

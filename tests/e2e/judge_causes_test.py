@@ -1,4 +1,4 @@
-"""What `quintet judge` shows of the cause, in the terminal and in its files."""
+"""`quintet judge` shows the cause of a failure, in the terminal and in its files."""
 import html
 import json
 import re
@@ -6,7 +6,7 @@ import sys
 
 from harness.waiting import TIMEOUT_S
 
-# It answers init, and leaves the rest to the code that follows.
+# The beginning of a node's program, which answers init. Each test appends the rest.
 NODE = """
 import json, os, sys, threading
 def line_of(dest, body, src=None):
@@ -28,7 +28,7 @@ def judged(box, code, status):
                        "node.py", status=status, timeout_s=2 * TIMEOUT_S)
 
 
-def test_a_garbled_line_is_shown_where_it_breaks_and_kept_whole(box):
+def test_invalid_json_is_shown_with_the_position_of_the_error_and_saved_in_a_file(box):
     line = json.dumps({"src": "n0", "dest": "n1", "body": {"log": "x" * 2000}}) + '{"second": "</title>@DATA@"}'
     said = judged(box, f"next(requests)\nif name == 'n0': print({line!r}, flush=True)\nlist(requests)", 2).out
     assert f"The JSON breaks at byte {line.index('}}') + 3}: a second message" in said and '}}{"second"' in said
@@ -38,7 +38,7 @@ def test_a_garbled_line_is_shown_where_it_breaks_and_kept_whole(box):
     assert "n0 has crashed with signal 9 (Killed)" in said and not (box / "run/bad_line.txt").exists()
 
 
-def test_the_title_of_the_page_is_the_verdict_as_text(box):
+def test_the_title_of_the_report_is_the_verdict_with_its_html_escaped(box):
     said = judged(box, "next(requests)\nprint('</title><img>@TITLE@&', flush=True)\nlist(requests)", 2).out
     page = (box / "run/report.html").read_text()
     titles = re.findall(r"<(?:title|h1)>(.*)</(?:title|h1)>", page)
@@ -46,7 +46,7 @@ def test_the_title_of_the_page_is_the_verdict_as_text(box):
     assert "<img" not in page and "phases compared" not in page
 
 
-def test_a_pass_still_tells_of_a_lost_thread_and_of_what_maelstrom_rejects(box):
+def test_a_pass_still_reports_a_dead_thread_and_lines_that_maelstrom_rejects(box):
     said = judged(box, """
 if name == "n1":
     thread = threading.Thread(target=lambda: {}["term"])
@@ -60,9 +60,9 @@ for request in requests: print(line_of("lin-kv", request["body"], request["src"]
     assert re.findall("Maelstrom.*", said) == ["Maelstrom would reject line 2 of n1's output: it is empty."]
 
 
-def test_the_diagram_marks_a_long_message_that_follows_the_answer(box):
+def test_the_diagram_shows_a_long_message_that_carries_a_write_after_its_answer(box):
     finished = judged(box, """
-store = {}  # each node has its own
+store = {}  # each node has its own store
 for request in requests:
     body = request["body"]
     if body["type"] == "read":

@@ -15,7 +15,7 @@ SMALL_RAFT = [sys.executable, "-B", ROOT / "tests/judge/small_raft.py"]
 ONE_COPY = [sys.executable, "-B", ROOT / "tests/judge/one_copy.py"]
 FIRST_NINE = ["one-client", "many-clients", "follower-down", "leader-down", "any-minority-down", "majority-continues",
               "minority-waits", "healed", "lossy-network"]
-# It answers init, and runs the code that follows for each request.
+# The beginning of a node's program, which answers init. Each test appends the code that handles a request.
 NODE = """
 import json, os, signal, sys, time
 def send(dest, **body):
@@ -55,7 +55,7 @@ def test_the_list_goes_from_easy_to_hard_and_the_manual_has_each_name(box):
     ("--grade --only healed,restart-one", "restart-one needs --kills"), ("--grade --only healed figure-8", "commas"),
     ("--grade --progress-within 10ms", "from 1s"),
 ])
-def test_a_flag_that_makes_no_sense_is_refused(box, flags, words):
+def test_wrong_flags_and_combinations_of_flags_are_refused(box, flags, words):
     assert words in judge(box, ["true"], *flags.split(), status=2).err
 
 
@@ -88,7 +88,7 @@ def test_until_wrong_repeats_the_named_tests_with_new_seeds(box):
 
 
 @pytest.mark.ci
-def test_no_peer_reaches_a_node_before_its_first_message_even_after_a_restart(box):
+def test_a_starting_node_gets_no_message_of_a_peer_until_it_has_printed_its_first_message(box):
     """n1 starts slowly, and asks a service during its init. n0 greets it at once, and after each request."""
     box.write("restart.scn", "nodes 2\nat 0s for 50ms crash 2\n")
     judge(box, [sys.executable, "-c", """
@@ -129,7 +129,7 @@ def test_old_data_is_named_also_if_a_node_only_repeats_an_old_answer(box):
 
 
 @pytest.mark.ci
-def test_a_broken_rule_is_told_everywhere_and_changes_no_verdict(box):
+def test_a_broken_rule_of_raft_is_shown_in_all_outputs_and_changes_no_verdict(box):
     """Each node votes for all others, and n0 keeps the data."""
     box.write("short.scn", "nodes 3\nat 0s for 10ms pause 3\n")
     program = [sys.executable, "-B", "-c", f"""
@@ -160,7 +160,7 @@ for message in map(json.loads, sys.stdin):
     assert finding in (box / "logs/judge/report.html").read_text()
 
 
-def test_the_services_are_refused(box):
+def test_a_grade_fails_a_program_that_uses_a_service_of_maelstrom(box):
     program = node('send("lin-kv", **request["body"])')
     assert "the service lin-kv" in judge(box, program, "--grade", "--nodes", "3", "--only", "healed", status=1).out
 
@@ -223,7 +223,7 @@ def test_a_round_whose_election_never_ends_fails_and_names_the_leaders(box):
 
 
 @pytest.mark.ci
-def test_a_round_finds_the_only_copy_and_fails_it(box):
+def test_a_round_fails_a_program_that_keeps_its_data_on_only_one_node(box):
     said = judge(box, ONE_COPY + ["n4"], "--grade", "--only", "paused-leader", "--progress-within", "4s", status=1).out
     assert re.match("paused-leader +failed: n0, n1, n2 and n3 were connected for ", said)
 

@@ -1,4 +1,4 @@
-"""`quintet judge` as a student runs it, with right, wrong and rude programs."""
+"""`quintet judge` as a student runs it, with correct programs, wrong ones, and ones that break the protocol."""
 import json
 import re
 import signal
@@ -19,7 +19,8 @@ EXAMPLE = [sys.executable, ROOT / "examples/maelstrom_node/node.py"]
 SMALL_RAFT = [sys.executable, "-B", ROOT / "tests/judge/small_raft.py"]
 LONG_SCENARIO = "nodes 5\nat 0s for 50s cut 1 2\n"
 
-# It answers init, and leaves the rest to the code that follows. As it is, it forwards to the service lin-kv.
+# The beginning of a node's program, which answers init. Each test appends the rest, such as PROXY, which forwards
+# every request to the service lin-kv.
 NODE = """
 import json, os, subprocess, sys, time
 def send(dest, body, src=None):
@@ -35,7 +36,7 @@ print(os.getpid(), file=open("pids", "a"), flush=True)
 answer(init, type="init_ok")
 """
 PROXY = "\nfor request in requests: forward(request)\n"
-# What n1 does, and what the judge says to it.
+# Each key is code that n1 runs, and its value is a pattern of the judge's complaint.
 RUDE = {
     'print("debug: hello")': r"line 2 of n1's output is no JSON object \(logs belong on .*: debug: hello",
     "print({'src': name})": "line 2 of n1's output is no JSON object .JSON has double quotes.: {'src'",
@@ -63,7 +64,7 @@ def pids(box):
 
 
 def judged(box, program, status, pattern, *flags):
-    """Returns what it has printed."""
+    """Runs the judge, checks its exit status and its text, and returns its standard output."""
     finished = box.run(*judge(box, program, *flags), status=status, timeout_s=JUDGE_TIMEOUT_S)
     assert re.search(pattern, finished.out or finished.err, re.DOTALL), finished
     assert all(map(has_ended, pids(box))), "a process is left"
@@ -111,18 +112,18 @@ for request in requests:
     assert seed != "5" and f"seed={seed}" in (box / "logs/judge/cluster.log").read_text()
 
 
-def test_an_answer_of_another_kind_during_the_faults_is_no_pass(box):
+def test_a_program_that_answers_a_read_with_write_ok_during_the_faults_does_not_pass(box):
     judged(box, node("""
 for number, request in enumerate(requests):
     answer(request, type="write_ok") if number > 150 and request["body"]["type"] == "read" else forward(request)
 """), 2, "^Cannot tell: .*line .*of n0's output should be read_ok or an error", "--nodes", "1")
 
 
-def test_only_kills_show_that_a_node_forgets(box):
+def test_kills_expose_a_node_that_stores_nothing_on_its_disk(box):
     judged(box, SMALL_RAFT + ["forgets"], 1, "^Not linearizable", "--kills")
 
 
-def test_its_row_stands_beside_the_phases_and_its_text_stays_text(box):
+def test_the_report_lists_the_judged_run_beside_the_phases_and_escapes_its_text(box):
     box.write("logs/phase5_raft/history.jsonl",
               '{"op":"put","key":"k","value":"v","call":1,"return":2,"result":"ok"}\n')
     said = judged(box, node("""
@@ -147,7 +148,7 @@ for request in requests:
     assert run["verdict"] == 2 and run["trust"] == "nothing yet" and "0 cas succeeded" in run["why"]
 
 
-def test_the_files_of_a_node_are_no_logs_and_the_children_of_a_shell_stay(box):
+def test_the_judge_ignores_the_data_files_of_nodes_and_spares_the_children_of_its_shell(box):
     program = node('print("{}", file=open(os.environ["QUINTET_DATA"] + "/wal.jsonl", "w"), flush=True)' + PROXY)
     said = box.run("bash", "-c", 'exec "$@" > >(cat)', "-", *judge(box, program, "--seconds", "2"),
                    timeout_s=JUDGE_TIMEOUT_S).out
@@ -160,7 +161,7 @@ def test_a_program_that_refuses_everything_never_passes(box):
 
 
 @pytest.mark.parametrize("code", RUDE)
-def test_a_rude_line_is_named_with_its_node_and_number(box, code):
+def test_a_wrong_line_of_output_is_reported_with_its_node_and_line_number(box, code):
     program = node(f'if name == "n1":\n    {code}\n    sys.stdout.flush()' + PROXY)
     judged(box, program, 2, "^Cannot tell: " + RUDE[code])
 
@@ -195,7 +196,7 @@ print(child.pid, file=open("pids", "a"), flush=True)
     (["--dir", "."], ["true"], "has other files"),
     (["--nodes", "3", "--scenario", "long.scn"], ["true"], "--nodes 5"),
 ])
-def test_a_wrong_use_is_refused_in_one_line(box, flags, program, words):
+def test_wrong_arguments_are_refused_with_one_line(box, flags, program, words):
     (box / "data").mkdir()
     box.write("long.scn", LONG_SCENARIO)
     judged(box, program, 2, f"^quintet judge: [^\n]*{words}[^\n]*\n$", *flags)

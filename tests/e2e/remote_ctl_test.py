@@ -14,7 +14,7 @@ pytestmark = pytest.mark.deep
 
 @pytest.fixture
 def ctl(replicas):
-    """It knows only the address of node 1. All replicas run, and are healthy."""
+    """Starts all replicas, waits until they are healthy, and returns a `ctl` that knows only the address of node 1."""
     replicas.start_all()
     replicas.works()
     ctl = Ctl(replicas.rpc[1])
@@ -31,7 +31,7 @@ def start_empty(replicas, node, address):
 
 
 def refuses_at_once(ctl, advice, *words):
-    """In a stall, the objection after 100 ms can be a silent member or a missing leader."""
+    """Expects a refusal with `advice`. If the machine stalls, `ctl` may name a silent member or leader instead."""
     done = ctl.run(*words, "--timeout", "100ms", status=1)
     assert "ok" not in done.lines
     undisturbed(advice in done.err, f"it has another objection: {done.err}")
@@ -95,7 +95,7 @@ def test_leadership_moves_and_a_removal_keeps_the_majority(replicas, ctl):
 
 
 @pytest.mark.parametrize("phase, size", [(3, 2)])
-def test_a_minority_needs_force_because_nobody_has_seen_the_process_end(replicas, ctl):
+def test_removing_the_dead_member_of_two_needs_force_because_ctl_has_not_seen_it_end(replicas, ctl):
     replicas[2].kill()
     ctl.refuses("--force", "remove", 2)
     ctl.does("remove", 2, "--force")
@@ -103,7 +103,7 @@ def test_a_minority_needs_force_because_nobody_has_seen_the_process_end(replicas
     ctl.refuses("can't leave", "remove", 1)
 
 
-def test_tls_and_the_secret_let_it_in_and_their_lack_is_named(box, replicas):
+def test_ctl_connects_with_tls_and_the_secret_and_names_the_one_that_is_missing(box, replicas):
     needs("openssl")
     certificate = make_certificate(box, days=90)
     secret = box.write("secret", "the secret of this cluster")
@@ -126,7 +126,7 @@ def test_tls_and_the_secret_let_it_in_and_their_lack_is_named(box, replicas):
 
 
 @pytest.mark.parametrize("phase", [3, 4, 5])
-def test_a_password_lets_it_in_where_there_is_no_secret(box, replicas):
+def test_ctl_connects_with_a_password_if_the_cluster_has_no_secret(box, replicas):
     password = box.write("password", "the password of this cluster")
     other = box.write("other", "the password of another cluster")
     replicas.start_all(password_file=password, udp="off")
@@ -143,7 +143,7 @@ def test_a_password_lets_it_in_where_there_is_no_secret(box, replicas):
     ("add 4 0.0.0.0:{port}", "is no address at which"), ("upgrade 0", "is no feature level"),
     ("remove 1 --json", "only for status"), ("status --force", "--force is only"),
     ("status --dir x", "don't go with"), ("status --timeout 0s", "more than 0")])
-def test_wrong_words_are_refused_before_any_call(box, line, advice):
+def test_wrong_arguments_are_refused_before_any_call(box, line, advice):
     Ctl(box.free_address()).refuses(advice, *line.format(port=box.free_port()).split(), status=2)
 
 

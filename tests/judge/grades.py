@@ -1,7 +1,8 @@
 #!/usr/bin/env -S python3 -B
-"""Tries whole grades: `make judge_trials`.
+"""Plays whole grades on correct and on buggy programs: `make judge_trials`.
 
-Right programs must get full marks and no finding. Planted bugs must fail, and get the rule named that they break.
+Correct programs must get full marks and no finding. A program with a planted bug must fail, and the judge must name
+the rule of Raft that the bug breaks.
 """
 import argparse
 import concurrent.futures
@@ -16,7 +17,7 @@ from small_raft import BUGS, RULE_BUGS
 SMALL_RAFT = [sys.executable, "-B", Path(__file__).with_name("small_raft.py")]
 SMALL_PAXOS = [sys.executable, "-B", Path(__file__).with_name("small_paxos.py")]
 THREADED_RAFT = [sys.executable, "-B", Path(__file__).with_name("threaded_raft.py")]
-# The test that aims at each bug.
+# For each bug, the test that is designed to find it.
 TESTS = {
     "local_reads": "minority-waits", "follower_reads": "minority-waits", "minority_commits": "leader-in-minority",
     "early_answer": "minority-waits", "shorter_log": "stale-candidate", "two_votes": "two-candidates",

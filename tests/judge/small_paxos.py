@@ -1,6 +1,6 @@
 """A small Paxos without a leader (CASPaxos), for `quintet judge`. Each request gets one ballot for its key.
 
-It has no timers, never repeats a message, and keeps nothing on its disk.
+This Paxos has no timers, never repeats a message, and keeps nothing on its disk.
 """
 import json
 import sys

@@ -27,13 +27,13 @@ BUGS = {
     "figure_8": "a leader adds no entry of its own, and commits those of earlier terms by counting copies",
     "forgets": "it keeps nothing on its disk; needs --kills",
 }
-# These cause no wrong answer, so only a grade finds them.
+# These bugs cause no wrong answer, so only a grade finds them.
 PROGRESS_BUGS = {
     "needs_all": "a commit needs all nodes",
     "fixed_leader": "only n2 campaigns",
     "never_catches_up": "a follower that has missed committed entries takes no more",
 }
-# This one seldom causes a wrong answer, but its messages break a rule.
+# This bug seldom causes a wrong answer, but its messages break a rule.
 RULE_BUGS = {"forgets_vote": "it stores neither its term nor its vote; needs --kills"}
 BUG = next((word for word in sys.argv[1:] if word in BUGS | PROGRESS_BUGS | RULE_BUGS), None)
 ELECTION_S, HEARTBEAT_S = ((2.0, 4.0), 1.0) if "--slow" in sys.argv else ((0.3, 0.6), 0.08)
@@ -51,7 +51,7 @@ class Raft:
         self.role, self.leader = "follower", None
         self.commit = self.applied = self.msg_id = 0
         self.store, self.votes, self.next, self.match, self.sent_at = {}, set(), {}, {}, {}
-        self.waiting = set()  # indexes whose clients this leader answers
+        self.waiting = set()  # the indexes of the entries whose clients wait for this leader
         self.disk = open(os.path.join(os.environ["QUINTET_DATA"], "journal"), "a+")
         self.disk.seek(0)
         for line in self.disk if BUG != "forgets" else []:

@@ -1,4 +1,4 @@
-"""A right Raft with the habits that could mislead the judge's check of the paper's rules.
+"""A correct Raft with habits that could mislead the judge's check of the paper's rules.
 
 Each message gets a thread, `init` too, and the thread prints after it has released the lock. A node asks for pre-votes
 with a flag in requestVote. Indexes count from 0, and names are in camel case. A reply has no in_reply_to, and echoes

@@ -1,5 +1,5 @@
 #!/usr/bin/env -S python3 -B
-"""Judges the judge: our Paxos and Raft must pass, and the bugs of small_raft.py must be found. `make judge_trials`."""
+"""Tests the judge: our Paxos and Raft must pass, and the bugs of small_raft.py must be found. `make judge_trials`."""
 import argparse
 import collections
 import concurrent.futures

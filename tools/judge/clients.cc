@@ -15,13 +15,16 @@ constexpr std::uint32_t roaming_clients = 5;
 constexpr std::int64_t requests_per_election = 90;
 constexpr std::int64_t adapted_rate_least = 25;
 constexpr std::string_view swapped_key = "99999";
-/// The clients write shorter ones, so the rest of a longer value proves nothing more.
+/// A value that a node returns is cut to this length. The clients write only shorter values, so the
+/// rest would prove nothing more.
 constexpr std::size_t value_bytes_kept = 100;
-/// A test writes fewer values, so a number beyond them is probably garbage.
+/// Only this many values of each block count as data of an earlier run. A test writes fewer, so a
+/// higher number is probably garbage.
 constexpr std::uint64_t recognized_values = 20'000;
 constexpr std::uint64_t keys_written_at_once = 2;
+/// The clients move on to the next key when the weights of their writes exceed this sum.
 constexpr std::uint64_t weight_of_a_key = 24;
-constexpr std::uint64_t weight_of_a_success = 3;  // besides 1 for the attempt
+constexpr std::uint64_t weight_of_a_success = 3;  // in addition to a weight of 1 for each attempt
 constexpr std::uint64_t puts_per_zero = 40;
 constexpr Duration pause_after_refusal_max = std::chrono::milliseconds{200};
 
@@ -29,7 +32,8 @@ std::uint64_t number_of_datum(const std::string& text) {
   return wire::integer_of<std::uint64_t>(text).value_or(0);
 }
 
-/// An error is worded to follow "the line".
+/// Stores the answer's result in `operation`. An error's text continues a sentence that begins with
+/// "the line".
 Result<> take_result(const maelstrom::Message& answer, sim::Operation& operation) {
   const std::string ok = std::string{maelstrom::type_of(operation.verb)} + "_ok";
   if (answer.type() == "error") {
@@ -86,7 +90,8 @@ Clients::Clients(std::uint32_t nodes, std::uint32_t rate, Random random, std::ui
 }
 
 bool Clients::is_of_another_run(std::int64_t value, std::uint32_t own_block) {
-  const auto number = static_cast<std::uint64_t>(value);  // a negative one is beyond all blocks
+  // A negative value becomes a number beyond all blocks.
+  const auto number = static_cast<std::uint64_t>(value);
   const std::uint64_t block = number / values_per_block;
   const std::uint64_t offset = number % values_per_block;
   return block != own_block && block < value_blocks && offset >= first_value &&
@@ -268,14 +273,15 @@ void Clients::take_new_keys() {
   writes_weight_ = 0;
 }
 
-/// No other write gets it, or one of the keys before it.
+/// Returns a key for the caller alone. The clients' later writes use only higher keys.
 std::string Clients::take_own_key() {
   take_new_keys();
   used_keys_.insert(first_key_);
   return std::to_string(first_key_++);
 }
 
-/// If the last one has not succeeded, it begins again with a write. It swaps to 0 and back once.
+/// Returns the next operation of the client with Habit::swaps: a cas, or a write if its last
+/// operation has not succeeded. Once in a run, it swaps to 0 and back.
 sim::Operation Clients::next_swap() {
   const auto seen = last_seen_.extract(std::string{swapped_key});
   const bool is_to_zero = seen && seen.mapped() != "0" && !has_swapped_zero_;
@@ -285,7 +291,7 @@ sim::Operation Clients::next_swap() {
           .expected = seen ? seen.mapped() : ""};
 }
 
-/// Mostly one that has just been written.
+/// Usually returns a key that has just been written.
 std::uint64_t Clients::key_to_read() {
   if (written_.empty() || random_.chance(0.15)) {
     return first_key_ + random_.below(keys_written_at_once);
@@ -295,7 +301,7 @@ std::uint64_t Clients::key_to_read() {
 }
 
 void Clients::learn(const sim::Operation& operation) {
-  // A wrong read may have any value, which no cas can expect.
+  // A wrong read may return any text, but a cas can only expect a number.
   if (operation.result == Status::ok && wire::integer_of<std::uint64_t>(operation.value)) {
     last_seen_[operation.key] = operation.value;
   }

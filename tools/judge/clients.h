@@ -1,12 +1,15 @@
-// The load of a judged run, and its history. It is told time and answers, and has no I/O.
+// The clients of a judged run: they generate the load, and record its history. The caller passes in
+// the time and the answers, so this class has no I/O.
 //
-// The load is made to show wrong answers:
-// - Each node has a client that only reads. It goes on while writes to that node hang.
-// - Each value is written once, so a read names its write. Only 0, which a program may mistake for
-//   an absent key, is written to many keys.
+// The load is designed to expose wrong answers:
+// - Each node has a client that only reads. That client continues while writes to that node hang.
+// - Each value is written once, so the value of a read identifies its write. The exception is 0,
+//   which is written to many keys, because a program may mistake it for an absent key.
 // - A key gets a few writes, and then only reads. So no later write hides a lost one.
-// - A slow program gets a slow load. Many repair a log by one entry a round trip.
-// - An answer counts however late it comes. Meanwhile its client goes on under a new name.
+// - A slow program gets a slow load, because many programs repair a log by only one entry in each
+//   round trip.
+// - An answer counts however late it comes. After the timeout, its client continues under a new
+//   name.
 #pragma once
 
 #include <cstddef>
@@ -30,7 +33,7 @@ struct Request {
   std::int64_t msg_id = 0;
   NodeId node;
   NodeId answered_by{};  // 0: there is no answer yet
-  // Their numbers in the MessageLog.
+  // The numbers of the request and of its answer in the MessageLog.
   std::uint64_t request_message = 0;
   std::uint64_t answer_message = 0;
 
@@ -41,55 +44,64 @@ struct Request {
 class Clients {
  public:
   static constexpr Duration timeout = std::chrono::seconds{1};
-  /// While nothing succeeds, the timeout rises to this.
+  /// While no request succeeds, the timeout rises up to this limit.
   static constexpr Duration stalled_timeout = std::chrono::seconds{3};
-  /// High enough not to be mistaken for a term or an index in a node's messages.
+  /// The first value that the clients write. It is so high that nobody mistakes it for a term or an
+  /// index in a node's messages.
   static constexpr std::uint64_t first_value = 100'001;
-  /// Each run of a grade writes the values of another block, so that data of an earlier run shows.
-  /// Block 0 begins at first_value. All values fit into a signed integer of 32 bits.
+  /// Each run of a grade takes its values from another block of numbers, so that the judge
+  /// recognizes data that is left from an earlier run. Block 0 begins at first_value. All values
+  /// fit into a signed integer of 32 bits.
   static constexpr std::uint32_t value_blocks = 2000;
   static constexpr std::uint64_t values_per_block = 1'000'000;
-  /// Below sim::pending_max, so that the checker can take late answers to all.
+  /// The writes of a burst. They are fewer than sim::pending_max, so that the checker can handle a
+  /// late answer to each of them.
   static constexpr std::size_t burst_writes = 80;
 
-  /// Together they send at most about `rate` requests a second.
+  /// All clients together send at most about `rate` requests a second.
   Clients(std::uint32_t nodes, std::uint32_t rate, Random random, std::uint32_t value_block = 0);
 
-  /// Never block 0, which a single run without a grade has.
+  /// Returns the next block of values. It skips block 0, which belongs to single runs without a
+  /// grade.
   static std::uint32_t block_after(std::uint32_t block) { return block % (value_blocks - 1) + 1; }
   /// Whether `value` is one of the first values of another block than `own_block`.
   static bool is_of_another_run(std::int64_t value, std::uint32_t own_block);
 
-  /// `election` is how long the program takes to go on after a fault.
+  /// Adapts the rate to the program's speed. `election` is how long the program takes to serve
+  /// again after a fault.
   void adapt_to(Duration election);
 
-  /// Begins the requests that are due. They stay at their addresses.
+  /// Begins the requests that are due. The returned pointers stay valid as long as this object.
   std::vector<Request*> begin_due(Duration now);
-  /// Null if it answers no open request. An error is worded to follow "the line".
+  /// Records an answer, and returns its request, or null if it answers no open request. An error's
+  /// text continues a sentence that begins with "the line".
   Result<Request*> take_answer(Duration now, NodeId from, const maelstrom::Message& answer);
 
-  /// Many writes at once, to a key of their own. Nobody waits for their answers.
+  /// Begins many writes at once, all to one new key. No client waits for their answers.
   std::vector<Request*> begin_burst(Duration now, NodeId node, std::size_t writes = burst_writes);
-  /// One write, or in a review one read. It shows that a node works again while the clients wait
-  /// for lost requests.
+  /// Begins one write, or during a review one read. The probe shows that a node works again, even
+  /// while all clients still wait for lost requests.
   Request* begin_probe(Duration now, NodeId node);
-  /// Of the latest acknowledged write.
+  /// Begins a read of the key of the latest acknowledged write.
   Request* begin_read(Duration now, NodeId node);
-  /// A cas of that write's key, from the last value seen to a new one.
+  /// Begins a cas of the key of the latest acknowledged write, from the last value seen to a new
+  /// one.
   Request* begin_swap(Duration now, NodeId node);
-  /// A request of one further client, which gives up its last one. A read needs a review.
+  /// Begins a request of one extra client, which abandons its previous request. Ask for a read only
+  /// during a review.
   Request* begin_alone(Duration now, NodeId node, Verb verb);
 
-  /// From now on begin_due() asks only the other nodes.
+  /// From now on, begin_due() sends no requests to these nodes.
   void avoid(std::vector<NodeId> nodes) { avoided_ = std::move(nodes); }
-  /// They write other keys from now on, so that no write hides the loss of an earlier one.
+  /// The clients write other keys from now on, so that no write hides the loss of an earlier one.
   void take_new_keys();
-  /// While it is true, they write the same keys.
+  /// While `keeps` is true, the clients keep writing the same keys.
   void keep_keys(bool keeps) { keeps_keys_ = keeps; }
-  /// The clients that wait for an answer go on at once.
+  /// Makes all clients stop waiting for their answers, and send their next requests at once.
   void stop_waiting(Duration now);
 
-  /// They only read, until each of the latest `keys` keys is read. 0 ends a review.
+  /// Begins a review: the clients only read, until they have read each of the latest `keys` written
+  /// keys. A `keys` of 0 ends the review.
   void begin_review(std::uint64_t keys);
   bool is_reviewing() const { return !unread_.empty(); }
   std::size_t unread_keys() const { return unread_.size(); }
@@ -99,10 +111,12 @@ class Clients {
 
  private:
   enum class Habit : std::uint8_t {
-    reads,   // at one node
-    writes,  // mostly; at one node
-    roams,   // reads and writes at one node, until that fails
-    swaps,   // roams too, and is the only one on its key: so a cas succeeds even in a slow program
+    reads,   // only reads, always at the same node
+    writes,  // mostly writes, always at the same node
+    roams,   // reads and writes, and moves to a random node after a failure
+    /// Roams too, and sends cas requests for a key of its own. So a cas succeeds even in a slow
+    /// program.
+    swaps,
   };
   struct Client {
     Habit habit = Habit::reads;
@@ -110,7 +124,7 @@ class Clients {
     std::uint64_t name = 0;
     std::int64_t sent = 0;
     const Request* open = nullptr;
-    Duration since{};  // when it has sent the open request, or sends the next one
+    Duration since{};  // when the open request was sent, or when the next one is due
   };
 
   Request& begin(Duration now, Client& client, sim::Operation operation);
@@ -130,7 +144,7 @@ class Clients {
   const std::uint32_t nodes_;
   Random random_;
   std::vector<Client> clients_;
-  Client single_;  // of begin_alone()
+  Client single_;  // the extra client of begin_alone()
   std::vector<NodeId> avoided_;
   const std::uint32_t rate_max_;
   std::uint32_t rate_;
@@ -139,10 +153,10 @@ class Clients {
   std::deque<Request> requests_;
   std::map<std::pair<std::uint64_t, std::int64_t>, Request*> open_;  // by client and msg_id
   std::uint64_t next_value_;
-  std::uint64_t first_key_ = 0;         // of those that are written now
-  std::uint64_t writes_weight_ = 0;     // since first_key_ has moved on
+  std::uint64_t first_key_ = 0;         // the lowest of the keys that are being written
+  std::uint64_t writes_weight_ = 0;     // the weighted count of writes since first_key_ changed
   std::vector<std::uint64_t> written_;  // the key of each acknowledged write
-  std::set<std::uint64_t> used_keys_;   // of all writes
+  std::set<std::uint64_t> used_keys_;   // the keys of all attempted writes
   bool keeps_keys_ = false;
   std::uint64_t puts_ = 0;
   bool has_swapped_zero_ = false;

@@ -1,4 +1,5 @@
-// The beginning of a program's text, for a terminal: without control characters.
+// Shortens a text of the judged program and escapes its control characters, so that it is safe to
+// print.
 #pragma once
 
 #include <cstddef>

@@ -40,13 +40,13 @@ struct Settings {
   bool until_wrong = false;
   std::optional<std::uint64_t> seed;
   std::string scenario;
-  std::string unchecked;  // lines for the user, about the scenario
+  std::string unchecked;  // lines that name the scenario's expectations which the judge ignores
   bool grades = false;
   bool lists = false;
   std::string only;  // names with commas between them
   std::optional<Duration> progress_within;
   std::vector<judge::GradedTest> tests;
-  std::optional<Error> missing_program;  // a grade still has results then
+  std::optional<Error> missing_program;  // a grade still writes results if this is set
 };
 
 std::string unchecked_expectations(std::string_view scenario) {
@@ -87,8 +87,7 @@ Result<> read_scenario(Settings& settings) {
   return {};
 }
 
-/// Leaves the tests that --only names, in their usual order. Returns the error, or the empty
-/// string.
+/// Keeps only the tests that --only names, in their usual order.
 std::string keep_named_tests(Settings& settings) {
   const auto all = judge::graded_tests(settings.run.programs.nodes, /*kills=*/true);
   std::set<std::string, std::less<>> names;
@@ -228,7 +227,7 @@ int list_tests(const Settings& settings) {
 }
 
 int run_grade(const Settings& settings, std::span<const char* const> arguments) {
-  const sim::Interrupts interrupts;  // a signal between two runs ends the next one
+  const sim::Interrupts interrupts;  // remembers a signal between two runs, to end the next run
   judge::Grader grader{settings.run, settings.tests, arguments};
   if (settings.missing_program) {
     const Result<> saved =
@@ -297,7 +296,7 @@ int judge_command(int argc, const char* const* argv) {
   if (const auto exit_code = flags.parse(static_cast<int>(dashes - words.begin()), argv)) {
     return *exit_code;
   }
-  std::signal(SIGCHLD, SIG_DFL);  // if our parent ignores it, children can't be awaited
+  std::signal(SIGCHLD, SIG_DFL);  // if our parent ignores this signal, waitpid() would fail
   std::signal(SIGPIPE, SIG_IGN);  // a node may close its input
   if (!settings.grades || !settings.only.empty()) {
     options.tell = [](const std::string& line) { host::print_warning({line}); };

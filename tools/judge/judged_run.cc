@@ -26,7 +26,7 @@ namespace {
 constexpr Duration tick_length = std::chrono::milliseconds{4};
 constexpr std::size_t type_bytes_max = 32;
 constexpr std::size_t gist_bytes_max = 80;
-/// A tick that comes so late shows a stall of the machine.
+/// A gap of this length between two ticks counts as a stall of the machine.
 constexpr Duration machine_stall_least = std::chrono::milliseconds{250};
 
 std::string gist_of(const maelstrom::Message& message) {
@@ -128,7 +128,7 @@ class JudgedRun {
   Instant last_tick_{};
   std::uint32_t first_writes_ = 0;
   std::optional<Error> mix_up_;  // a client got the answer to another kind of request
-  Successes tested_;             // since the first fault
+  Successes tested_;             // the successes since the first fault
 };
 
 Record JudgedRun::play() {
@@ -190,7 +190,8 @@ void JudgedRun::tick() {
 }
 
 void JudgedRun::play_test(Instant now, Duration passed) {
-  // On an overloaded machine each tick is a little late, and an interpreter starts slowly.
+  // On an overloaded machine, each tick is a little late, and an interpreter starts slowly. So the
+  // delay is added to the nodes' timeouts.
   programs_.excuse_stall(std::max(passed - 2 * tick_length, Duration{}));
   programs_.watch(now);
   if (!programs_.are_ready()) {
@@ -205,7 +206,8 @@ void JudgedRun::play_test(Instant now, Duration passed) {
   }
 }
 
-/// After the last reads, the usual load goes on if too little has succeeded.
+/// Whether the final reads are done, and enough operations have succeeded for a verdict. If too few
+/// have, the usual load continues after those reads.
 bool JudgedRun::has_all_answers() const {
   return part_ == Part::read_back && !clients_.is_reviewing() && tested_.are_enough();
 }
@@ -274,7 +276,7 @@ void JudgedRun::strike(const Stage& stage) {
     player_.begin(fault, cluster::Cut::silent, {}, {});
   }
   for (const NodeId node : stage.resumed) {
-    static_cast<void>(player_.resume(node));  // if it has crashed, the run ends anyway
+    static_cast<void>(player_.resume(node));  // if the node has crashed, the run ends anyway
   }
   if (!stage.words.empty()) {
     mark(stage.words);
@@ -314,7 +316,8 @@ void JudgedRun::on_started(NodeId node) {
   trace_.on_started(node);
 }
 
-/// A node that asks a service during its `init` gets that answer before the messages that waited.
+/// Routes the message before it delivers the messages that waited at the start gate. So a node that
+/// asks a service during its `init` gets that answer first.
 Result<> JudgedRun::on_printed(NodeId from, const maelstrom::Message& message,
                                std::string_view line) {
   const std::vector<Router::Letter> waited = gate_.open(from);
@@ -325,7 +328,8 @@ Result<> JudgedRun::on_printed(NodeId from, const maelstrom::Message& message,
   return routed;
 }
 
-/// The pipe says who sends it: a node may forward a request with the client's `src`.
+/// The sender is the node that printed the line, and not the message's `src`. A node may forward a
+/// request with the client's `src`.
 Result<> JudgedRun::route(NodeId from, const maelstrom::Message& message, std::string_view line) {
   if (const auto peer = number_after('n', message.dest); peer && *peer < programs_.size()) {
     const NodeId to{static_cast<std::uint32_t>(*peer) + 1};
@@ -372,7 +376,7 @@ Result<> JudgedRun::take_answer(NodeId from, const maelstrom::Message& answer,
   const Instant now = host::run_now();
   const Result<Request*> taken = clients_.take_answer(now - record_.began, from, answer);
   // A deposed leader may answer with the result of the entry that has replaced the client's. The
-  // round goes on, because its other answers may prove that writes are lost.
+  // round continues despite this error, because its other answers may prove that writes are lost.
   if (!taken && part_ == Part::faults && !options_.scenario && is_a_success(answer)) {
     mix_up_ = mix_up_.value_or(
         Error{fmt::format("a line of {}'s output {}: {}", node_name(from), taken.error().message,
@@ -401,7 +405,8 @@ Result<> JudgedRun::take_answer(NodeId from, const maelstrom::Message& answer,
   return {};
 }
 
-/// Any answer counts, because a node that replays an old log may also answer its requests again.
+/// Records a value that was written in an earlier run. This checks every answer, also one to no
+/// open request, because a node that replays an old log may answer its old requests again.
 void JudgedRun::note_old_data(NodeId from, const maelstrom::Message& answer) {
   const std::int64_t value = answer.number("value").value_or(0);
   if (record_.old_data.empty() && Clients::is_of_another_run(value, options_.value_block)) {
@@ -428,7 +433,7 @@ std::uint64_t JudgedRun::log(NodeId from, NodeId to, const maelstrom::Message& m
        .carried = is_of_peers ? record_.carried.find_in(message, line) : RequestSet{}});
 }
 
-/// Faults don't strike the links of clients and services.
+/// Delivers a message of a client or a service at once. Faults affect only the links between nodes.
 std::uint64_t JudgedRun::give(NodeId to, const maelstrom::Message& message) {
   record_.carried.add(message);
   programs_.note_request(message);

@@ -16,27 +16,31 @@ struct TestRun;
 
 struct RunOptions {
   Programs::Options programs;
-  /// From the start until the faults end. The first round is always played to its end.
+  /// The time from the start of the run until the faults end. The first round is always played to
+  /// its end.
   Duration length = std::chrono::seconds{40};
-  /// Instead of `length`, the program's speed decides: see RoundPlayer::has_played_enough().
+  /// If this is true, `length` is ignored, and the program's speed decides how long the run takes.
+  /// See RoundPlayer::has_played_enough().
   bool plays_all_rounds = false;
   std::uint32_t rate = 200;
   bool kills = false;
-  std::optional<sim::Scenario> scenario;  // instead of the rounds
+  std::optional<sim::Scenario> scenario;  // if set, its faults replace the rounds
   std::uint64_t seed = 1;
   /// Receives a line for the user when the faults change. It may be empty.
   std::function<void(const std::string&)> tell;
-  /// Of a grade. It replaces the warm-up, the rounds and the last reads, and allows no services.
+  /// The run of a graded test, or null. Its steps replace the warm-up, the rounds and the last
+  /// reads, and the nodes may not use Maelstrom's services.
   const TestRun* test = nullptr;
   Duration progress_within = std::chrono::seconds{15};
   std::uint32_t value_block = 0;  // see Clients::value_blocks
 };
 
-/// For the first acknowledged writes, and for the last reads.
+/// The time limits for the first acknowledged writes, and for the reads at the end of the run.
 inline constexpr Duration warm_up_max = std::chrono::seconds{15};
 inline constexpr Duration read_back_max = std::chrono::seconds{15};
 
-/// It ends early after a wrong answer, a failure of a node, or a signal. No node is left.
+/// Plays one run. The run ends early after a wrong answer, a failure of a node, or a signal. No
+/// node's process is left when this returns.
 Record run_judged(sockets::EventLoop& loop, cluster::ProcessGuard& guard, host::Log& log,
                   const RunOptions& options);
 

@@ -1,4 +1,4 @@
-// The latest messages of a judged run, with what became of them.
+// The latest messages of a judged run, with the times at which they were sent and delivered.
 #pragma once
 
 #include <cstddef>
@@ -17,15 +17,16 @@ namespace kv::judge {
 struct LoggedMessage {
   std::uint64_t number = 0;
   Instant sent{};
-  std::optional<Instant> arrived{};  // in the receiver's input; nothing: it is lost
-  NodeId from;                       // 0: a client or a service
+  /// When the message was put into the receiver's input. It is absent if the message was lost.
+  std::optional<Instant> arrived{};
+  NodeId from;  // 0: a client or a service
   NodeId to;
-  std::string sender;  // who has printed it, whatever its `src` says
+  std::string sender;  // the real sender, which may differ from the message's `src`
   std::string receiver;
   std::string type;
-  std::string gist;      // the body's numbers and truth values: " term=3 vote_granted=true"
+  std::string gist;      // the body's numbers and booleans: " term=3 vote_granted=true"
   std::string text;      // the beginning of its line, without control characters
-  RequestSet carried{};  // in its whole line, if it goes from node to node
+  RequestSet carried{};  // for a message between nodes: the client requests that it carries
 };
 
 class MessageLog {
@@ -33,7 +34,7 @@ class MessageLog {
   static constexpr std::size_t text_bytes_max = 1024;
   static constexpr std::size_t bytes_max = std::size_t{64} * 1024 * 1024;
 
-  /// Returns its number. They count from 1.
+  /// Returns the message's number. The numbers begin at 1.
   std::uint64_t add(LoggedMessage message) {
     message.number = ++count_;
     bytes_ += bytes_of(message);

@@ -20,7 +20,7 @@ inline std::string client_name(std::uint64_t client) {
   return "c" + std::to_string(client);
 }
 
-/// The 3 of "c3" or "n3". Nothing if it does not begin with `letter`.
+/// Returns 3 for "c3" or "n3". Returns nothing unless `name` is `letter` followed by a number.
 inline std::optional<std::uint64_t> number_after(char letter, std::string_view name) {
   return name.starts_with(letter) ? wire::integer_of<std::uint64_t>(name.substr(1)) : std::nullopt;
 }

@@ -17,7 +17,7 @@
 namespace kv::judge {
 namespace {
 
-/// The file has "PID (NAME) STATE PARENT …", and the name may have any characters.
+/// /proc/PID/stat has the form "PID (NAME) STATE PARENT …", and the name may contain any character.
 pid_t parent_of(const std::filesystem::path& process) {
   std::string text;
   std::getline(std::ifstream{process / "stat"}, text, '\0');
@@ -46,7 +46,7 @@ Orphans::Orphans() : inherited_(own_children()) {
   ::prctl(PR_SET_CHILD_SUBREAPER, 1);
 }
 
-/// The children of a killed process come next.
+/// The children of a killed process become our children, so the loop repeats until none is left.
 Orphans::~Orphans() {
   for (bool any = true; any;) {
     any = false;

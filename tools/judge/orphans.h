@@ -1,4 +1,5 @@
-// Ends what a judged program has started, even if it has left its process group.
+// Ends the processes that a judged program has started, even those that have left its process
+// group.
 #pragma once
 
 #include <sys/types.h>
@@ -7,7 +8,7 @@
 
 namespace kv::judge {
 
-/// While it exists, descendants whose parent ends become children of this process.
+/// While this object exists, descendants whose parent ends become children of this process.
 class Orphans {
  public:
   Orphans();
@@ -17,7 +18,9 @@ class Orphans {
   ~Orphans();
 
  private:
-  const std::vector<pid_t> inherited_;  // from the program that has called exec()
+  /// The children that this process had before, for example from a shell that called exec(). They
+  /// are not killed.
+  const std::vector<pid_t> inherited_;
 };
 
 }  // namespace kv::judge

@@ -29,7 +29,7 @@ std::int64_t seconds_of(Duration duration) {
   return std::chrono::duration_cast<std::chrono::seconds>(duration).count();
 }
 
-/// "signal 11 (Segmentation fault)"
+/// Turns "signal 11" into "signal 11 (Segmentation fault)".
 std::string with_signal_name(const std::string& how) {
   const auto signal = how.starts_with("signal ")
                           ? wire::integer_of<int>(std::string_view{how}.substr(how.find(' ') + 1))
@@ -169,7 +169,7 @@ void Programs::on_end(Node& node, const ReplicaProcess::End& end) {
                                                        .text());
   if (!end.was_asked) {
     if (has_failed_) {
-      return;  // remarks() has its traces
+      return;  // remarks() will report this node's stack traces
     }
     const std::string traces = node.errors.traces_text(node_name(node.id), told_reasons_);
     return fail(fmt::format("{} has crashed with {}. {}{}{}", node_name(node.id),
@@ -308,7 +308,7 @@ std::string Programs::remarks() {
   return (traces.empty() ? "" : traces.substr(1) + "\n") + rules_.report();
 }
 
-/// Returns a line end, and a sentence that names the file.
+/// Saves the line in bad_line_file. Returns a line end, and a sentence that names the file.
 std::string Programs::keep_bad_line(std::string_view line) const {
   const std::string path = fmt::format("{}/{}", options_.dir, bad_line_file);
   std::ofstream file{path, std::ios::binary};

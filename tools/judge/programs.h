@@ -1,5 +1,6 @@
-// The nodes of a judged program as processes. It initializes them, gives them lines, reads their
-// messages, and notices when one crashes, hangs, floods or prints something else.
+// Runs the nodes of a judged program as processes. Programs initializes them, writes to their
+// input, and reads their messages. It notices when a node crashes, hangs, floods its output, or
+// prints a line that is not a message.
 #pragma once
 
 #include <event2/bufferevent.h>
@@ -26,32 +27,34 @@ namespace kv::judge {
 class Programs final : public cluster::FaultTarget {
  public:
   static constexpr Duration init_timeout = std::chrono::seconds{10};
-  /// A running node hangs if it gets messages and prints no line for so long.
+  /// A running node counts as hung if it gets messages, but prints no line for this time.
   static constexpr Duration silence_max = std::chrono::seconds{12};
   static constexpr std::size_t line_bytes_max = std::size_t{16} * 1024 * 1024;
-  // Of one node. More is a flood.
+  // The limits of one node's output. More counts as a flood, and ends the run.
   static constexpr std::uint64_t lines_a_second_max = 20'000;
   static constexpr std::uint64_t bytes_a_second_max = std::uint64_t{128} * 1024 * 1024;
-  /// That a node has not read. Further messages to it are lost.
+  /// The limit of the input that a node has not read yet. Further messages to that node are lost.
   static constexpr std::size_t input_bytes_max = std::size_t{32} * 1024 * 1024;
-  /// A longer file of standard error is emptied.
+  /// A node's file of standard error is emptied when it grows beyond this size.
   static constexpr std::uint64_t error_bytes_max = std::uint64_t{16} * 1024 * 1024;
-  /// Gets the whole line that has ended the run.
+  /// If a line of a node's output ends the run, this file gets the whole line.
   static constexpr std::string_view bad_line_file = "bad_line.txt";
 
   struct Options {
     std::string program;  // a path
     std::vector<std::string> arguments;
     std::uint32_t nodes = 5;
-    std::string dir;             // gets nN.err, data/nN and bad_line_file
+    std::string dir;             // the folder for nN.err, data/nN and bad_line_file
     bool may_be_silent = false;  // silence_max does not apply
   };
   struct Events {
-    /// An error is worded to follow "the line", and is the node's failure.
+    /// A node has printed a message. A returned error ends the run as that node's failure. Its text
+    /// continues a sentence that begins with "the line".
     std::function<Result<>(NodeId, const maelstrom::Message&, std::string_view line)> printed;
-    /// Called once at most. After it, no message is passed on.
+    /// The run has failed. This is called at most once, and `printed` is not called afterwards.
     std::function<void(const Error&)> failed;
-    /// A new process gets its `init`. The node's last process has printed all its lines.
+    /// A new process of the node is about to get its `init`. All output of the node's previous
+    /// process has been read.
     std::function<void(NodeId)> started = [](NodeId) {};
     /// A node has lost its folder.
     std::function<void()> wiped = [] {};
@@ -59,30 +62,34 @@ class Programs final : public cluster::FaultTarget {
 
   Programs(sockets::EventLoop& loop, cluster::ProcessGuard& guard, host::Log& log,
            cluster::FaultyLinks& links, Options options, Events events);
-  ~Programs() override;  // kills them
+  ~Programs() override;  // kills the nodes
 
-  /// Adds the line end. False if it is lost, because the node is down or reads too little.
+  /// Writes the line and a line end to the node's input. Returns false if the line is lost, because
+  /// the node is down or has too much unread input.
   bool give(NodeId node, std::string_view line);
   /// Call it before a node gets the message of a client.
   void note_request(const maelstrom::Message& request) { rules_.note_request(request); }
   /// Call it often: it looks for nodes that hang.
   void watch(Instant now);
-  /// For so long the clients have asked nothing, so a node may have had nothing to print.
+  /// Adds `time` to the silence_max of the running nodes. The clients have sent nothing for that
+  /// time, so a node may have had nothing to print.
   void excuse_silence(Duration time);
-  /// For so long the machine has stalled, so a node could not even answer `init`.
+  /// Adds `time` to the timeouts of all nodes, including init_timeout, because the machine has
+  /// stalled for that time.
   void excuse_stall(Duration time);
-  /// The machine has refused a node its folder, pipe or process.
+  /// Whether the judge could not create a node's folder, pipe or process.
   bool has_failed_to_launch() const { return has_failed_to_launch_; }
-  /// Whether all that run have answered `init`.
+  /// Whether all running nodes have answered `init`.
   bool are_ready() const;
-  /// For the end of the run: lines about stack traces that the failure has not shown, and about
-  /// messages that Maelstrom would reject.
+  /// Returns lines for the end of the run. They describe the stack traces that the failure's text
+  /// has not shown, and the messages that Maelstrom would reject.
   std::string remarks();
 
   Result<> kill(NodeId node) override;
   Result<> pause(NodeId node) override;
   Result<> resume(NodeId node) override;
-  /// Also for the first start. `done` may be empty.
+  /// Starts the node, also for the first time. If the node runs, it is killed first. `done` may be
+  /// empty.
   void restart(NodeId node, Done done) override;
   Result<> wipe(NodeId node) override;
   bool is_down(NodeId node) const override { return of(node).process->is_ending(); }
@@ -101,10 +108,10 @@ class Programs final : public cluster::FaultTarget {
     bool starts_again = false;
     bool is_ready = false;
     Done when_ready;
-    Instant waits_since = never;  // for its next line
-    std::string partial;          // the line that it prints now
-    std::string last_line;        // its beginning
-    std::uint64_t lines = 0;      // since its start
+    Instant waits_since = never;  // since when the judge has waited for the node's next line
+    std::string partial;          // the unfinished line of the node's output
+    std::string last_line;        // the beginning of the last complete line
+    std::uint64_t lines = 0;      // the lines printed since the node's start
     Instant second_began{};
     std::uint64_t lines_in_second = 0;
     std::uint64_t bytes_in_second = 0;

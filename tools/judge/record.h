@@ -1,4 +1,4 @@
-// What a judged run leaves behind.
+// The record of a judged run: its requests, messages and faults, and how it ended.
 #pragma once
 
 #include <cstdint>
@@ -28,8 +28,8 @@ struct TriedRound {
 struct Standstill {
   std::vector<NodeId> group;
   Verb needed = Verb::put;
-  Duration since{};    // from the start of the run
-  Duration stalled{};  // the machine, since then
+  Duration since{};    // when the progress stopped, from the start of the run
+  Duration stalled{};  // how long the machine has stalled since then
   Duration limit{};    // the time that the group was given
 };
 
@@ -39,25 +39,28 @@ struct Record {
   std::vector<Request> requests;
   MessageLog messages;
   CarriedRequests carried{};
-  std::string remarks{};  // lines for the user, whatever the verdict is: see Programs::remarks()
+  std::string remarks{};  // lines that are shown with any verdict: see Programs::remarks()
   std::vector<FaultMark> faults;
-  std::optional<Instant> calm_since;       // the last fault has ended
-  std::size_t kinds_left_out = 0;          // of the rounds, because the time was over
-  std::optional<Error> failure;            // why it ended early
-  std::vector<TriedRound> tried{};         // empty with a scenario
-  std::size_t rounds_stalled = 0;          // they ended early, because a majority did not go on
-  bool has_stood_still = false;            // without faults; then no further round was played
-  std::set<std::string> stalled_rounds{};  // the names of those in which a majority stood still
-  bool is_aborted = false;  // the failure is a signal or the machine's, and not the program's
+  std::optional<Instant> calm_since;  // when the last fault ended
+  std::size_t kinds_left_out = 0;     // how many rounds of the plan there was no time for
+  std::optional<Error> failure;       // why the run ended early
+  std::vector<TriedRound> tried{};    // empty with a scenario
+  std::size_t rounds_stalled = 0;     // how many rounds ended early for lack of progress
+  /// No write succeeded even without faults, so no further round was played.
+  bool has_stood_still = false;
+  std::set<std::string> stalled_rounds{};  // the names of the rounds without progress
+  bool is_aborted = false;  // a signal or the machine has caused the failure, not the program
 
   std::string findings{};  // lines about the rules of Raft that the program has broken
   std::string leaders{};   // a line that says who led in which term, if the judge can tell
   std::string old_data{};  // sentences about a value of an earlier run, if a node has returned one
 
-  // Of a graded test:
+  // These fields are only for a graded test:
   std::optional<Standstill> standstill{};
   std::optional<std::string> why_not_played{};
-  bool has_chosen_leader = false;  // with one campaign, so the nodes ask for no pre-votes
+  /// The judge has made a node the leader by delivering one campaign, which shows that the nodes
+  /// use no pre-votes.
+  bool has_chosen_leader = false;
 
   Instant instant_of(sim::HistoryTime time) const {
     return time == sim::never_returned

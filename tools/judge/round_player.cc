@@ -11,11 +11,11 @@ namespace {
 
 using std::chrono::seconds;
 
-/// How long the rounds last for programs that elect within a time.
+/// How long the rounds last for a program whose elections take at most `election`.
 struct Pace {
   Duration election;
-  Duration least;  // the rounds repeat until then
-  Duration most;   // no round begins later, so that the run ends within one minute or three
+  Duration least;  // the rounds repeat until the run has lasted this long
+  Duration most;   // no round begins later, so that the run ends within 1 or 3 minutes
 };
 constexpr Pace paces[] = {{std::chrono::milliseconds{1200}, seconds{40}, seconds{52}},
                           {std::chrono::milliseconds{1800}, seconds{40}, seconds{150}},
@@ -24,15 +24,17 @@ constexpr Pace paces[] = {{std::chrono::milliseconds{1200}, seconds{40}, seconds
 
 constexpr Duration review_least = seconds{1};
 constexpr Duration leaderless_pause_max = seconds{1};
-/// Followers may greet each other too, but far less often than they hear their leader.
+/// A link counts as busy unless the busiest link has over this many times its messages. Followers
+/// may send to each other too, but far less often than their leader sends to them.
 constexpr std::size_t busy_link_ratio_max = 6;
 constexpr Duration probe_pause_least = std::chrono::milliseconds{60};
 constexpr int trickles_per_election = 3;
 constexpr std::uint32_t reads_at_broadcasts_max = 12;
-/// A stage waits for writes so long, or for so many elections if that is longer.
+/// A stage waits for writes for stall_least, or for elections_per_stall elections if that is
+/// longer.
 constexpr Duration stall_least = seconds{3};
 constexpr int elections_per_stall = 6;
-/// After so many stalls without one election, the program probably has a fixed leader.
+/// After this many stalled rounds without any election, the program probably has a fixed leader.
 constexpr std::size_t stalls_of_a_fixed_leader = 2;
 constexpr Duration fixed_leader_wait = seconds{1};
 
@@ -66,7 +68,8 @@ void RoundPlayer::time_first_election(Duration time) {
   clients_.adapt_to(recovery_);
 }
 
-/// The median. A program may begin with a leader, so of two times the longer one counts.
+/// Returns the median of the measured election times. Of two times it takes the longer one, because
+/// a program may start with a leader, and then its first time shows no election.
 Duration RoundPlayer::election() const {
   return elections_.empty() ? Duration{} : elections_[elections_.size() / 2];
 }
@@ -76,7 +79,8 @@ bool RoundPlayer::has_played_enough(Instant now) const {
   return now - record_.began > (left_out() == 0 ? pace.least : pace.most);
 }
 
-/// Then a majority sends to several nodes even without faults, and the loss of one stops nobody.
+/// In a program without a leader, a majority of the nodes send to several peers even without
+/// faults, and the loss of one node causes no long pause.
 bool RoundPlayer::is_leaderless() const {
   std::size_t most = 0;
   for (const auto& [link, count] : sent_at_first_) {
@@ -251,7 +255,8 @@ void RoundPlayer::trickle(Instant now) {
   }
 }
 
-/// Ever less often, because a program may queue them all.
+/// Sends a request to the next node. The pauses between these probes grow, because a program may
+/// queue them all.
 void RoundPlayer::probe(Instant now) {
   const Stage& stage = stages_.front();
   if (now < progress_.next_probe) {

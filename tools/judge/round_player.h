@@ -1,5 +1,5 @@
-// Plays the rounds stage by stage. It is told the time and what the nodes print, and sees from that
-// when a stage is over.
+// Plays the rounds stage by stage. The caller passes in the time and the nodes' messages, from
+// which the player sees when a stage is over.
 #pragma once
 
 #include <cstddef>
@@ -21,64 +21,67 @@ namespace kv::judge {
 
 class RoundPlayer {
  public:
-  /// For a write while there are no faults.
+  /// The time within which a write must succeed while there are no faults.
   static constexpr Duration recovery_max = std::chrono::seconds{25};
 
   struct Actions {
-    /// Begins and ends the stage's faults, and tells its words.
+    /// Ends the earlier faults unless the stage keeps them, begins the stage's faults, and prints
+    /// its words.
     std::function<void(const Stage&)> strike;
     std::function<void(const std::vector<Request*>&)> send;
   };
 
-  /// It notes in `record` what it has tried.
+  /// The player writes into `record` which rounds it has played.
   RoundPlayer(Rounds rounds, std::uint32_t nodes, Router& router, Clients& clients, Record& record,
               Actions actions);
 
-  /// How long the program took from its start to its first write.
+  /// Records how long the program took from its start to its first acknowledged write.
   void time_first_election(Duration time);
 
   void begin_round(Instant now);
   void skip_round() { rounds_.skip(); }
-  /// Call it often. A stage does not end while a node starts.
+  /// Advances the round. Call it often. A stage does not end while a node starts.
   void go_on(Instant now, bool nodes_are_ready);
   /// Call it after the router has got the message.
   void on_sent(Instant now, sim::Link link, std::string_view line);
   void on_answer(Instant now, const Request& request);
-  /// Before stop(): notes in the record if a majority stands still at this moment.
+  /// Writes into the record if a majority makes no progress at this moment. Call it before stop().
   void note_open_stall(Instant now);
-  /// Ends the round, except for the faults that `strike` has begun.
+  /// Ends the round. The faults that `strike` has begun stay, and the caller must end them.
   void stop();
 
   bool is_in_round() const { return !stages_.empty(); }
   bool is_quiet() const { return is_in_round() && stages_.front().is_quiet; }
-  /// The first round is over, or waits in vain.
+  /// Whether the run may end: the first round is over, or its current stage has waited too long.
   bool may_stop(Instant now) const;
-  /// No write has succeeded for recovery_max, although there are no faults.
+  /// Whether a stage without faults has waited for its writes for longer than recovery_max.
   bool stands_still(Instant now) const;
-  /// The stage has waited for writes as long as it may, or for `limit`.
+  /// Whether the stage has waited for its writes for longer than its own limit, or than `limit`.
   bool waits_in_vain(Instant now, Duration limit) const;
-  /// The latest stage expects no writes of these nodes. They are a minority if the stage waits.
+  /// Returns the nodes from which the latest stage expects no writes. They are a minority if the
+  /// stage waits for writes.
   const std::vector<NodeId>& apart() const { return apart_; }
-  /// In the latest round, the nodes have campaigned, led and sent as its stages needed.
+  /// Whether the latest round has set up its situation: the nodes have campaigned, led and sent as
+  /// its stages needed.
   bool has_set_up() const { return has_set_up_; }
   Duration election() const;
   bool is_leaderless() const;
-  /// For a run without a time limit. A slow program gets more time.
+  /// Whether a run without --seconds may end. A slow program gets more time.
   bool has_played_enough(Instant now) const;
-  /// Of the plan's rounds, so many have not been played to their end.
+  /// Returns how many rounds of the plan have not been played to their end.
   std::size_t left_out() const;
 
  private:
-  /// What has happened since the stage began.
+  /// The events since the current stage began.
   struct Progress {
     Instant began{};
     Instant ends = never;
     Instant next_probe{};
     std::uint32_t writes = 0;
-    std::map<NodeId, std::set<NodeId>> reached{};  // by each broadcaster
-    std::set<NodeId> copies{};                     // of the replicator's value
-    std::map<NodeId, NodeId> last_receivers{};     // since each node's latest read
-    std::map<NodeId, std::uint32_t> reads{};       // that its broadcasts have got it
+    std::map<NodeId, std::set<NodeId>> reached{};  // the nodes that each broadcaster has sent to
+    std::set<NodeId> copies{};  // the nodes that the replicator has sent its value to
+    std::map<NodeId, NodeId> last_receivers{};  // each node's last receiver since its latest read
+    std::map<NodeId, std::uint32_t> reads{};    // the reads that each node's broadcasts triggered
   };
 
   Duration wait_max() const;
@@ -97,20 +100,23 @@ class RoundPlayer {
   Record& record_;
   const Actions actions_;
 
-  std::deque<Stage> stages_;  // of this round; the first is played now
+  std::deque<Stage> stages_;  // the rest of this round; the first one is being played
   Progress progress_;
   std::size_t played_ = 0;
   bool has_set_up_ = false;
-  std::vector<NodeId> apart_;  // of the latest stage
+  std::vector<NodeId> apart_;  // Stage::apart of the latest stage
   Instant next_trickle_{};
   Instant burst_began_{};
   NodeId burst_node_;
-  bool burst_has_succeeded_ = false;                // or a later write to that node
-  std::map<NodeId, std::string> burst_values_;      // the first of each node's latest burst
-  std::map<sim::Link, std::size_t> sent_at_first_;  // from the first write to the first round
+  /// A write to burst_node_ has succeeded, of the burst or a later one.
+  bool burst_has_succeeded_ = false;
+  std::map<NodeId, std::string> burst_values_;  // the first value of each node's latest burst
+  /// Counts each link's messages between the first acknowledged write and the first round.
+  std::map<sim::Link, std::size_t> sent_at_first_;
   std::uint32_t probed_ = 0;
-  std::vector<Duration> elections_;  // sorted
-  Duration recovery_{};              // the longest lately, with the repair of logs
+  std::vector<Duration> elections_;  // the measured election times, sorted
+  /// The longest recent time until a write succeeded after a fault, including the repair of logs.
+  Duration recovery_{};
 };
 
 }  // namespace kv::judge

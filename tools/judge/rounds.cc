@@ -11,7 +11,8 @@ namespace kv::judge {
 namespace {
 
 constexpr std::uint32_t nodes_with_a_minority_least = 3;
-/// Short, so that a duel ends before the program's own timeouts.
+/// The time of one step of a duel. It is short, so that the duel ends before the program's own
+/// timeouts.
 constexpr Duration duel_step = std::chrono::milliseconds{20};
 
 }  // namespace
@@ -19,16 +20,17 @@ constexpr Duration duel_step = std::chrono::milliseconds{20};
 Rounds::Rounds(std::uint32_t nodes, std::vector<Kind> plan, Random random)
     : nodes_(nodes), random_(random), first_turn_(random_.below(nodes)), plan_(std::move(plan)) {}
 
-/// The rounds that find most come first, because --seconds may cut the plan short.
+/// The rounds that find the most bugs come first, because --seconds may cut the plan short.
 Rounds::Rounds(std::uint32_t nodes, bool kills, Random random)
     : Rounds(nodes, std::vector<Kind>{}, random) {
   const std::vector<Kind> parts[] = {
       {Kind::kill_all},
-      std::vector(nodes - 1, Kind::minority),  // with each follower
+      std::vector(nodes - 1, Kind::minority),  // once with each follower
       {Kind::pause, Kind::laggards, Kind::shift, Kind::shift, Kind::shift, Kind::shift},
       {Kind::late_acknowledgements, Kind::succession, Kind::rivals, Kind::late_rival},
       {Kind::kill_leader},
-      // After figure 8, only the leader has a right store. The next round deposes it.
+      // After figure 8, only the leader's store is correct. The next round deposes that leader, so
+      // that reads reach another store.
       {Kind::figure_8, Kind::late_appends, Kind::late_votes, Kind::reinstate, Kind::late_forwards},
       {Kind::storm, Kind::figure_8, Kind::shuffle, Kind::race, Kind::odd_partition},
       {Kind::succession}};
@@ -61,12 +63,13 @@ std::vector<Stage> Rounds::next(NodeId leader, Duration election, bool is_leader
     const bool has_said_so = stages.back().words == calm().words;
     stages.push_back(calm());
     stages.back().words = has_said_so ? "" : stages.back().words;
-    // After these, a node that has led or returned may show a wrong store.
+    // Read the keys back, unless the round has just done so. After a shift or a reinstatement, read
+    // them again, because a node that has led or returned may have a wrong store.
     if (!reads_itself || is_one_of({Kind::shift, Kind::reinstate})) {
       stages.push_back(Stage::review());
     }
   }
-  if (nodes_ < nodes_with_a_minority_least) {  // nobody can go on
+  if (nodes_ < nodes_with_a_minority_least) {  // no majority survives a fault, so don't wait
     for (Stage& stage : stages) {
       stage.waits = stage.waits && stage.faults.empty();
     }
@@ -83,8 +86,9 @@ std::vector<Stage> Rounds::stages_of(Kind kind, NodeId leader, Duration election
   return has_pre_votes_ ? schedules.with_pre_votes(stages) : stages;
 }
 
-/// If the first chosen leader does not lead, the voters may have refused a pre-vote. The next round
-/// tests that guess. In later rounds, a candidate may also fail because of its log.
+/// If the first node that the judge chooses does not become leader, the voters may have refused a
+/// pre-vote. So the judge guesses that the program has pre-votes, and the next round (rivals) tests
+/// that guess. Later failures say nothing, because a candidate may then lose for its log.
 void Rounds::note_failed_choice() {
   if (latest_ == Kind::choice || (latest_ == Kind::succession && turn_of(latest_) == 1)) {
     has_pre_votes_ = true;
@@ -190,7 +194,7 @@ std::string_view Rounds::name() const {
   return "kills and restarts";
 }
 
-/// How often it has been played.
+/// Returns how many rounds of this kind have been played.
 std::uint64_t Rounds::turn_of(Kind kind) const {
   std::uint64_t turn = 0;
   for (std::uint64_t round = 0; round < played_; ++round) {
@@ -199,7 +203,8 @@ std::uint64_t Rounds::turn_of(Kind kind) const {
   return turn;
 }
 
-/// The leader, then the others. Those that are cut off come last.
+/// Returns the leader, and then the other nodes in a random order. The nodes that are cut off come
+/// last.
 Rounds::Nodes Rounds::draw_order(NodeId leader) {
   Nodes order{leader};
   for (std::uint32_t node = 1; node <= nodes_; ++node) {
@@ -216,7 +221,8 @@ Rounds::Nodes Rounds::draw_order(NodeId leader) {
   return order;
 }
 
-/// The leader, then the others. Each place in a leader's list of peers comes first in turn.
+/// Returns the leader, and then the other nodes, rotated by `rotation`. So over several rounds,
+/// each of the leader's peers comes first once.
 Rounds::Nodes Rounds::order_by_turn(NodeId leader, std::uint64_t turn) const {
   Nodes order{leader};
   for (std::uint32_t i = 0; i + 1 < nodes_; ++i) {

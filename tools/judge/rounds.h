@@ -1,7 +1,8 @@
 // The plan of the faults that the judge plays by default. Each round aims at known mistakes.
 //
 // A stage does not last for a fixed time, but until the program has done what the stage waits for.
-// So a program that elects in 4 s gets the same rounds as one that needs 0.2 s, and takes longer.
+// So a program that elects in 4 s gets the same rounds as one that needs 0.2 s; its run only takes
+// longer.
 #pragma once
 
 #include <cstdint>
@@ -41,7 +42,8 @@ class Rounds {
     odd_partition,
     kill_leader,
     kill_all,
-    // These show a graded test what earlier rounds show in the default plan:
+    // A graded test prepares with these two rounds. They measure what the default plan learns from
+    // its earlier rounds:
     election,  // how long an election takes
     choice     // whether the nodes ask for pre-votes
   };
@@ -50,15 +52,17 @@ class Rounds {
   Rounds(std::uint32_t nodes, std::vector<Kind> plan, Random random);
 
   static Stage calm() { return Stage::calm(); }
-  /// After so many rounds they repeat, with other nodes.
+  /// Returns the number of rounds in the plan. Afterwards the plan repeats, with other nodes.
   std::size_t kinds() const { return plan_.size(); }
-  /// `election` is how long the program takes for one. A program without a leader gets duels
-  /// and random faults instead of the rounds that only make leaders take turns.
+  /// Returns the stages of the next round. `election` is how long an election takes in this
+  /// program. A program without a leader gets duels and random faults instead of the rounds that
+  /// only change leaders.
   std::vector<Stage> next(NodeId leader, Duration election, bool is_leaderless = false);
   void skip() { ++played_; }
-  /// A stage of the latest round that `tests_choice` has waited in vain.
+  /// Call this when a stage with `tests_choice` has timed out: the judge could not choose the
+  /// leader.
   void note_failed_choice();
-  /// Of the latest round, as in the table of docs/JUDGE.md.
+  /// Returns the name of the latest round, as the table in docs/JUDGE.md has it.
   std::string_view name() const;
 
  private:
@@ -76,7 +80,7 @@ class Rounds {
   std::vector<Kind> plan_;
   std::uint64_t played_ = 0;
   Kind latest_ = Kind::pause;
-  bool has_pre_votes_ = false;  // a guess
+  bool has_pre_votes_ = false;  // a guess: see note_failed_choice()
   Nodes apart_;                 // the minority that the latest round has left cut off
 };
 

@@ -19,7 +19,7 @@ namespace kv::judge {
 /// Use it from its loop's thread.
 class Router final : public cluster::FaultyLinks {
  public:
-  /// Further messages are lost.
+  /// The limits of the messages that are under way or held. Further messages are lost.
   static constexpr std::size_t under_way_bytes_max = std::size_t{256} * 1024 * 1024;
   static constexpr std::size_t held_per_link_max = 200;
   static constexpr sim::NetworkConfig calm{
@@ -35,26 +35,27 @@ class Router final : public cluster::FaultyLinks {
   Router(sockets::EventLoop& loop, Random random, std::function<void(const Letter&)> arrive);
 
   void send(Letter letter);
-  /// The node has answered a client's request, and not with a refusal.
+  /// Call this when the node has answered a client's request, other than with a refusal.
   void note_served(NodeId node);
-  /// Sorts `nodes` by their latest messages to each other, so that the leader comes first, if there
-  /// is one. The leader talks with several nodes, in either direction. Among equals, the leader is
-  /// the node that has served the most clients.
+  /// Guesses the leader from the latest messages among `nodes`, and sorts it to the front. The
+  /// leader is the node that exchanges messages with several others, in either direction. In a tie,
+  /// it is the node that has answered the most clients.
   std::vector<NodeId> leader_first(std::vector<NodeId> nodes) const;
-  /// The first of leader_first(). The nodes of `apart` don't count.
+  /// Returns the first node of leader_first(), among the nodes that are not in `apart`.
   NodeId busiest(const std::vector<NodeId>& apart = {}) const;
 
   /// From now on the messages of this link wait, even if it is cut.
   void hold(sim::Link link) { holding_.insert(link); }
-  /// New messages pass again. The held ones go on waiting.
+  /// Lets new messages pass again. The messages that are already held keep waiting.
   void stop_holding() { holding_.clear(); }
-  /// They arrive during the call, by their numbers.
+  /// Delivers the held messages of these links before it returns, in the order in which they were
+  /// sent.
   void deliver_held(const std::vector<sim::Link>& links);
-  /// Only the oldest one, if there is any.
+  /// Delivers only the link's oldest held message, if there is one.
   void deliver_oldest(sim::Link link);
   void drop_held(sim::Link link);
   void drop_held();
-  /// The node's messages that are under way are lost. Held ones stay.
+  /// Drops the node's messages that are under way. Its held messages stay.
   void recall(NodeId from);
 
   void cut(sim::Link link, cluster::Cut) override { network_.cut(link); }
@@ -78,9 +79,9 @@ class Router final : public cluster::FaultyLinks {
   std::multimap<Instant, Letter> under_way_;
   std::set<sim::Link> holding_;
   std::map<sim::Link, std::vector<Letter>> held_;
-  std::size_t under_way_bytes_ = 0;  // with the held ones
-  std::deque<sim::Link> latest_;     // of the messages that the network has let pass
-  std::deque<NodeId> served_;        // the senders of the latest answers
+  std::size_t under_way_bytes_ = 0;  // including the held messages
+  std::deque<sim::Link> latest_;  // the links of the latest messages that the network has let pass
+  std::deque<NodeId> served_;     // the senders of the latest answers
   sockets::Alarm alarm_;
 };
 

@@ -26,6 +26,8 @@ constexpr std::size_t witnesses_shown_max = 8;
 
 /// The chosen messages by their numbers, each with its label.
 using Chosen = std::map<std::uint64_t, std::string>;
+/// Messages are of one sort if they have the same sender, receiver and type, and all arrived or
+/// were all lost.
 using MessageSort = std::tuple<NodeId, NodeId, std::string, bool>;
 
 MessageSort sort_of(const LoggedMessage& message) {
@@ -46,8 +48,9 @@ std::string question_of(const sim::Operation& operation) {
                      operation.verb == Verb::get ? "" : " to " + operation.value);
 }
 
-/// The first message of each sort that carries the request, and the next one back. After the
-/// answer, only those count that take a write to a node which lacks it.
+/// Chooses the first message of each sort that carries the request, and the next message in the
+/// opposite direction. After the client's answer, it chooses only messages that take a write to a
+/// node which lacks it.
 void choose_carriers(const Record& record, const Request& request, Instant end, Chosen& chosen) {
   const sim::Operation& operation = request.operation;
   const std::optional<std::size_t> index =
@@ -57,7 +60,8 @@ void choose_carriers(const Record& record, const Request& request, Instant end, 
   const Instant answered = std::min(end, record.instant_of(operation.returned));
   std::set<MessageSort> seen;
   std::set<NodeId> reached{request.node};
-  std::map<std::pair<NodeId, NodeId>, Instant> awaited;  // links of replies, and from when
+  // The links on which a reply is expected, and the time from which it can come.
+  std::map<std::pair<NodeId, NodeId>, Instant> awaited;
   for (const LoggedMessage& message : record.messages.all()) {
     if (!index || !is_between_nodes(message) || message.sent > (is_read ? answered : end)) {
       continue;
@@ -79,8 +83,8 @@ void choose_carriers(const Record& record, const Request& request, Instant end, 
   }
 }
 
-/// Without the forwarded requests of other clients. If there are too many, the earliest and the
-/// latest.
+/// Chooses the first message of each sort after each fault, except for forwarded client requests.
+/// If there are too many, it keeps the earliest and the latest.
 void choose_context(const Record& record, Instant begin, Instant end, Chosen& chosen) {
   std::vector<const LoggedMessage*> firsts;
   std::set<MessageSort> seen;

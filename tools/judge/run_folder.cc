@@ -20,7 +20,7 @@ namespace {
 
 namespace fs = std::filesystem;
 
-/// The runs of `make demo` that lie beside it, and then the folder itself.
+/// Returns the folders of `make demo` that are next to `dir`, and then `dir` itself.
 std::vector<std::string> folders_to_compare(const fs::path& dir) {
   std::vector<std::string> folders;
   std::error_code unknown;

@@ -12,11 +12,13 @@ namespace kv::judge {
 
 inline constexpr const char* results_file = "results.json";
 
-/// Removes the files of the last run. The folder is ours while the descriptor is open.
+/// Locks the folder, and removes the files of the last run. The lock lasts while the returned
+/// descriptor is open.
 Result<host::Descriptor> claim_folder(const std::filesystem::path& dir);
-/// The caller has claimed the folder. An error is the machine's, and never the program's.
+/// Plays a run. The caller must have claimed the folder. A returned error is a failure of the
+/// machine; a failure of the program is in the record.
 Result<Record> play_in_folder(const RunOptions& options);
-/// Returns a line that names the report.
+/// Writes the history, the messages and the report. Returns a line that names the report.
 Result<std::string> write_run_files(const Programs::Options& programs, const Record& record,
                                     const Verdict& verdict);
 /// Creates the file if it is missing.

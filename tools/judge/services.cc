@@ -7,7 +7,7 @@
 namespace kv::judge {
 namespace {
 
-/// What a key costs with its empty deque, and what a client of seq-kv costs.
+/// The memory that is counted for each key with its empty deque, and for each client of seq-kv.
 constexpr std::size_t bytes_of_a_key = 1024;
 constexpr std::size_t bytes_of_a_session = 128;
 
@@ -15,7 +15,8 @@ Reply services_are_full() {
   return {.status = Status::unavailable, .why = "the judge's services are full"};
 }
 
-/// The reply to a command that finds `found`, or no key. It does not write.
+/// Returns the reply to a command whose key has the value `found`, or is absent if that is null.
+/// Nothing is written.
 Reply reply_on_finding(const std::string* found, const Command& command, bool creates) {
   const bool compares = command.verb == Verb::compare_and_set;
   if (found == nullptr && (command.verb == Verb::get || (compares && !creates))) {
@@ -46,7 +47,8 @@ boost::json::object Services::answer(NodeId from, const maelstrom::Message& requ
   }
   const bool creates = request.datum("create_if_not_exists") == "true";
   if (request.dest == "seq-kv") {
-    // The service can't see who has forwarded a client's request.
+    // If a node forwards a client's request, the client counts as the sender, because a real
+    // service sees only `src`.
     const std::string asker = number_after('c', request.src) ? request.src : node_name(from);
     return maelstrom::body_of(command->verb, execute_sequentially(asker, *command, creates));
   }
@@ -79,7 +81,7 @@ Reply Services::execute_sequentially(const std::string& asker, const Command& co
   Reply reply = reply_on_finding(found, command, creates);
   const bool changes = command.verb != Verb::get && reply.status == Status::ok &&
                        (found == nullptr || *found != command.value);
-  if (changes) {  // the past is fixed
+  if (changes) {  // an old state can't be changed
     reply = execute(seq_kv_, command, creates);
     seen = seq_kv_.writes;
   }

@@ -1,8 +1,9 @@
 // Maelstrom's services, which a node can ask like a client: lin-kv, seq-kv, lww-kv and lin-tso.
 //
-// The weak stores are as weak as Maelstrom's, so that a program that trusts them fails:
-// - seq-kv executes a request on one of its last 32 states, but on none before the last that the
-//   asker saw. Only if it would change that state, it executes the request on the latest one.
+// The weak stores are as weak as Maelstrom's, so that a program which relies on them fails:
+// - seq-kv executes a request on one of its last 32 states, but never on an older state than the
+//   sender has already seen. If the request would change that state, it is executed on the latest
+//   state instead.
 // - lww-kv has two replicas that never exchange their writes. Each request goes to a random one.
 #pragma once
 
@@ -23,20 +24,22 @@ namespace kv::judge {
 
 class Services {
  public:
-  /// Of all keys and values, with their old versions. Further writes are refused.
+  /// The limit for all keys and values together, including their old versions. Further writes are
+  /// refused.
   static constexpr std::size_t bytes_max = std::size_t{512} * 1024 * 1024;
 
   explicit Services(Random random) : random_(random) {}
 
   static bool has(std::string_view name);
-  /// The body of the answer. `request.dest` is one that has() knows.
+  /// Executes the request, and returns the body of the answer. has() must be true for
+  /// `request.dest`.
   boost::json::object answer(NodeId from, const maelstrom::Message& request);
 
  private:
-  static constexpr std::uint64_t states_kept = 32;  // of seq-kv
+  static constexpr std::uint64_t states_kept = 32;  // how many old states seq-kv keeps
 
   struct Version {
-    std::uint64_t write = 0;  // its number in its store
+    std::uint64_t write = 0;  // the number of the write that stored this version
     std::string value;
   };
   struct Store {
@@ -48,7 +51,7 @@ class Services {
   };
 
   Reply execute_sequentially(const std::string& asker, const Command& command, bool creates);
-  /// On the latest state.
+  /// Executes the command on the store's latest state.
   Reply execute(Store& store, const Command& command, bool creates);
 
   Random random_;

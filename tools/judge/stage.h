@@ -11,64 +11,72 @@
 
 namespace kv::judge {
 
-/// A node 0 means none.
+/// In the fields of type NodeId, 0 means no node.
 struct Stage {
   static constexpr std::uint32_t writes_enough = 10;
   static constexpr Duration review_max = std::chrono::seconds{2};
   static constexpr std::uint64_t reviewed_keys = 30;
 
-  std::string words{};  // for people; empty: nothing worth telling
+  std::string words{};  // describes the stage to the user; if empty, nothing is printed
 
   // The nodes and their links:
-  bool keeps_faults = false;  // of the stages before it
+  bool keeps_faults = false;  // the faults of the earlier stages stay
   std::vector<sim::Fault> faults{};
   std::vector<NodeId> resumed{};
-  NodeId recalled{};                   // its messages that are under way are lost
-  std::vector<sim::Link> held{};       // their messages wait, even if the link is cut
-  std::vector<sim::Link> delivered{};  // what waits there arrives now, the oldest first
-  std::vector<sim::Link> dropped{};    // what waits there is lost
-  std::vector<sim::Link> trickled{};   // one held message arrives, three times an election
+  NodeId recalled{};                   // this node's messages that are under way are lost
+  std::vector<sim::Link> held{};       // these links hold their messages, even if they are cut
+  std::vector<sim::Link> delivered{};  // these links deliver their held messages, oldest first
+  std::vector<sim::Link> dropped{};    // these links lose their held messages
+  /// These links deliver their held messages one by one, three in the time of an election.
+  std::vector<sim::Link> trickled{};
 
   // The load:
   bool is_quiet = false;    // the clients begin no requests
-  bool keeps_keys = false;  // they go on writing the same keys
+  bool keeps_keys = false;  // the clients keep writing the same keys
   NodeId gets_burst{};      // see Clients::begin_burst()
   std::uint32_t burst_writes = 1;
-  NodeId gets_read{};  // of the latest acknowledged write
-  NodeId gets_swap{};  // a cas that replaces that write
-  /// A node that is not `apart` gets such a read when it has sent to several others, a few times.
-  /// So a new leader has one before its first entry commits.
+  NodeId gets_read{};  // this node gets a read of the latest acknowledged write
+  NodeId gets_swap{};  // this node gets a cas that replaces that write
+  /// If this is true, a node that is not `apart` gets such a read each time that it has sent to
+  /// several others, up to a limit. So a new leader has a read before its first entry commits.
   bool reads_at_broadcasts = false;
 
-  // It waits for all of these, and then it lingers:
-  /// For `writes` new writes that no node of `apart` has got or answered.
+  // The stage waits for all of the following conditions, and then lasts for `linger` more.
+  /// Wait until `writes` new writes have succeeded. Writes that a node of `apart` has received or
+  /// answered don't count.
   bool waits = true;
   std::uint32_t writes = writes_enough;
   std::vector<NodeId> apart{};
-  bool reviews = false;  // until the latest `keys` keys are read
+  bool reviews = false;  // wait until the latest `keys` keys have been read
   std::uint64_t keys = reviewed_keys;
-  /// Until `broadcasts` of these nodes have sent to several others. A node that hears nothing and
-  /// gets no requests does that when it campaigns.
+  /// Wait until `broadcasts` of these nodes have sent to several others. A node that hears nothing
+  /// and gets no requests does that when it campaigns.
   std::vector<NodeId> broadcasters{};
   std::uint32_t broadcasts = 0;
-  /// Until this node, which has got the latest burst, has acknowledged a write since. The next
-  /// stage begins before any other message moves, and its words say so.
+  /// Wait until this node, which has received the latest burst, acknowledges a write of that burst
+  /// or a later one. The next stage then begins before any other message is delivered, and its
+  /// words mention the acknowledgement.
   NodeId acknowledger{};
-  /// Until it has sent the first value of its latest burst to enough nodes for a majority.
+  /// Wait until this node has sent the first value of its latest burst to enough nodes for a
+  /// majority.
   NodeId replicator{};
-  bool stops_replicator = false;  // on each link, that message is the last to arrive
+  /// On each link, hold the replicator's messages after the one with that value.
+  bool stops_replicator = false;
   Duration linger = std::chrono::milliseconds{250};
 
-  /// Then a stage that `waits` ends its round. Any other goes on, without the next `skips` stages.
+  /// The timeout of the conditions above. After it, a stage with `waits` ends its round. After any
+  /// other stage, the round continues, but leaves out the next `skips` stages.
   Duration wait_max = std::chrono::seconds{13};
   std::uint32_t skips = 0;
-  bool awaits_campaign = false;  // of the broadcasters, which the round wants to elect
-  bool tests_choice = false;     // if it waits in vain, the judge has failed to choose a leader
-  bool times_election = false;   // its first write shows how long an ordinary election takes
+  /// The stage waits for a campaign of the broadcasters, which the round wants to elect.
+  bool awaits_campaign = false;
+  bool tests_choice = false;    // a timeout means that the judge could not choose the leader
+  bool times_election = false;  // the time until the first write counts as an election time
 
-  /// It ends all faults, and waits for writes.
+  /// Returns a stage that ends all faults, and waits for writes.
   static Stage calm() { return {.words = "heal everything, and go on", .writes = 3, .linger = {}}; }
-  /// It shows what the leader of the moment has in its store.
+  /// Returns a stage that reads the latest keys, which shows what the current leader has in its
+  /// store.
   static Stage review() {
     return {.keeps_faults = true,
             .waits = false,

@@ -1,4 +1,5 @@
-// Keeps the messages to a node that has just started, until the node has printed its first message.
+// Holds back the messages to a node that has just started, until the node has printed its first
+// message.
 //
 // Many programs handle each message in a thread, `init` too. A message that directly follows `init`
 // could then be handled before the node knows its name. The gate does not wait for `init_ok`,
@@ -16,14 +17,14 @@ namespace kv::judge {
 
 class StartGate {
  public:
-  /// For one node. Further messages are lost.
+  /// The limit of the messages that wait for one node. Further messages are lost.
   static constexpr std::size_t waiting_bytes_max = std::size_t{16} * 1024 * 1024;
 
-  /// The node starts. The messages that waited for its last start are lost.
+  /// Call this when the node starts. Messages that still wait from its previous start are lost.
   void close(NodeId node) { closed_[node] = {}; }
   bool is_closed(NodeId node) const { return closed_.contains(node); }
 
-  /// The gate of the letter's receiver must be closed.
+  /// Holds the message back. The gate of its receiver must be closed.
   void keep(const Router::Letter& letter) {
     Waiting& waiting = closed_.at(letter.link.to);
     if (waiting.bytes + letter.line.size() <= waiting_bytes_max) {

@@ -13,7 +13,8 @@
 namespace kv::judge {
 namespace {
 
-/// The check between two rounds only saves time. It must not hold up the messages.
+/// The check between two rounds only lets a failed run end early. It has a low limit, because the
+/// nodes' messages wait meanwhile.
 constexpr sim::CheckLimits quick_check{.steps_max = 500'000};
 
 Successes successes_since(const Record& record, Instant since) {
@@ -26,7 +27,7 @@ Successes successes_since(const Record& record, Instant since) {
   return counts;
 }
 
-/// What became of the other requests.
+/// Counts the requests that got an error or no answer, and gives advice.
 std::string failures_text(const Record& record) {
   std::size_t silent = 0;
   std::size_t errors = 0;
@@ -49,7 +50,7 @@ std::string failures_text(const Record& record) {
                             : " If it only recovers slowly, try a lower --rate, or --seconds 300.");
 }
 
-/// Empty if there are enough answers.
+/// Returns why the run has too few successes for a pass, or an empty string if it has enough.
 std::string why_too_few(const Record& record) {
   if (record.faults.empty()) {
     const Successes all = successes_since(record, record.began);

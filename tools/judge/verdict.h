@@ -11,13 +11,13 @@
 
 namespace kv::judge {
 
-// A pass needs so many successes after the first fault began. A program that answers nothing is
-// linearizable too.
+// A pass needs this many successes after the first fault began. Otherwise a program that answers
+// nothing would pass, because its history is linearizable.
 inline constexpr std::size_t writes_least = 20;
-inline constexpr std::size_t reads_least = 20;  // that found a value
+inline constexpr std::size_t reads_least = 20;  // only reads that found a value count
 inline constexpr std::size_t swaps_least = 3;
 
-/// They begin the sentence of that verdict.
+/// The sentence of the verdict cannot_tell begins with these words.
 inline const std::string cannot_tell_words = "Cannot tell: ";
 
 struct Successes {
@@ -34,21 +34,22 @@ struct Successes {
 struct Verdict {
   sim::Verdict kind = sim::Verdict::cannot_tell;
   std::string sentence;
-  std::string proof{};                      // its lines
+  std::string proof{};                      // the lines that follow the sentence
   std::vector<const Request*> witnesses{};  // the operations of the proof
-  const Request* wrong = nullptr;           // one of them
+  const Request* wrong = nullptr;           // the witness whose answer is wrong
 };
 
-/// It points into `record`. The proof cites `history_file`, which has a line for each request.
+/// Judges a run. The verdict points into `record`. Its proof cites `history_file`, which has a line
+/// for each request.
 Verdict verdict_of(const Record& record, const std::string& history_file);
-/// The same, but any number of answers is enough.
+/// Like verdict_of(), but demands no minimum number of successes.
 Verdict verdict_of_answers(const Record& record, const std::string& history_file);
 
-/// The lines that follow the verdict's sentence: the proof, and all that the record tells of
-/// causes.
+/// Returns the lines that follow the verdict's sentence: the proof, and the record's hints at the
+/// cause.
 std::string details_text(const Record& record, const Verdict& verdict);
 
-/// A short search for a wrong answer, while the run goes on. It may miss one.
+/// Searches briefly for a wrong answer, while the run continues. The search may miss one.
 bool is_refuted(const Clients& clients);
 
 }  // namespace kv::judge

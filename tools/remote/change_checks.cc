@@ -21,7 +21,8 @@ Objection for_now(std::string why) {
   return {.why = std::move(why), .may_pass = true};
 }
 
-/// 0 if it does not say.
+/// Returns the highest feature level that the member supports, or 0 if the member does not report
+/// it.
 FeatureLevel level_max_of(const MemberView& member) {
   const double level =
       member.answers() ? metric_of(*member.probe.status, "feature_level_max").value_or(0) : 0;
@@ -45,8 +46,9 @@ std::optional<Objection> objection_to_servers(const ClusterView& view) {
   return std::nullopt;
 }
 
-/// Phase 3 commits with all members of the new list. The removal of a silent member goes to the
-/// replicas in any case, which remember it until the last silent member is named.
+/// In phase 3, a change needs all members of the new list. The removal of a silent member is always
+/// sent, even if another member is silent too: the replicas remember each such request until the
+/// operator has named the last silent member.
 std::optional<Objection> objection_of_two_phase(const ChangeRequest& request,
                                                 const ClusterView& view) {
   const bool admits = request.verb == ChangeVerb::add || request.verb == ChangeVerb::replace;
@@ -80,7 +82,7 @@ std::optional<Objection> objection_to_majority(const ChangeRequest& request,
 std::optional<Objection> objection_to_replace(const ChangeRequest& request,
                                               const ClusterView& view) {
   if (!view.is_member(request.node)) {
-    return std::nullopt;  // for objection_to_stranger()
+    return std::nullopt;  // objection_to_stranger() handles this case
   }
   const MemberView& member = *view.find(request.node);
   const bool catches_up =
@@ -138,7 +140,8 @@ std::optional<Objection> objection_to_stranger(const ChangeRequest& request,
     return std::nullopt;
   }
   if (request.verb == ChangeVerb::replace) {
-    // Raft first removes the old disk.
+    // Raft's replace first removes the node, so an interrupted replace can leave it outside the
+    // list.
     return for_good(
         fmt::format("{} is no member. If it is new, or its `replace` was interrupted: `add {} {}`",
                     node_text(request.node), request.node.value,
@@ -230,7 +233,7 @@ bool shows_result(const MemberChange& change, const ClusterView& view) {
       return view.leader == change.node;
     case MemberVerb::raise:
       return view.feature_level >= change.feature_level;
-    case MemberVerb::resign:  // only a server asks for it
+    case MemberVerb::resign:  // only servers request this, and never `ctl`
       break;
   }
   return false;

@@ -1,4 +1,4 @@
-// What `quintet ctl` checks before it asks for a change, and afterwards.
+// The checks that `quintet ctl` makes before it requests a change of the cluster, and afterwards.
 //
 // The replicas enforce what safety needs. These checks catch an operator's mistakes early, and
 // say what to do. Nothing here does I/O.
@@ -18,49 +18,65 @@ namespace kv::remote {
 
 enum class ChangeVerb : std::uint8_t { add, remove, replace, transfer, upgrade };
 
-/// What the operator has typed.
+/// A change, as the operator has typed it.
 struct ChangeRequest {
   ChangeVerb verb = ChangeVerb::add;
   NodeId node;
-  std::string address;     // add, replace: the node's RPC; empty: as in the member list
-  FeatureLevel level = 0;  // upgrade; 0: the highest that all members support
-  bool force = false;      // phase 3: all silent members are dead
-  /// For a change without progress. Nothing: the defaults in cluster_change.h.
+  /// For add and replace: the node's RPC address. If it is empty, the member list's address
+  /// applies.
+  std::string address;
+  /// For upgrade: the new feature level. 0 means the highest level that all members support.
+  FeatureLevel level = 0;
+  /// Only in phase 3: the operator confirms that all silent members are dead.
+  bool force = false;
+  /// How long the change may make no progress. If it is absent, the defaults in cluster_change.h
+  /// apply.
   std::optional<Duration> timeout;
 };
 
+/// A reason not to request the change.
 struct Objection {
   std::string why;
-  bool may_pass = false;  // for example when a process has started, or an election has ended
-  /// The node's port is open, but it does not answer. On a slow disk, a start can take long.
+  /// The objection may go away by itself, for example when a process has started or an election has
+  /// ended.
+  bool may_pass = false;
+  /// The node's port is open, but the node does not answer. On a slow disk, a start can take long.
   bool may_be_starting = false;
 };
 
-/// For a probe of the request's node that got no answer.
+/// Makes a temporary objection for the case that the node to be changed has not answered the probe
+/// `silent`.
 Objection until_it_answers(const Probe& silent, std::string why);
 
-/// Why the cluster can't make the change.
+/// Returns the reason why the cluster can't make the change, if there is one.
 std::optional<Objection> objection_of_cluster(const ChangeRequest& request,
                                               const ClusterView& view);
-/// Objects if there is nothing to remove or replace. Replicas would say ok to a mistyped number.
+/// Objects if the node to remove or replace is not a member. The replicas themselves would answer
+/// ok to a mistyped node number.
 std::optional<Objection> objection_to_stranger(const ChangeRequest& request,
                                                const ClusterView& view);
 
-/// For add and replace: where the new replica must answer. Empty if nobody knows.
+/// For add and replace: returns the address at which the new replica must answer, or an empty
+/// string if no address is known.
 std::string newcomer_address(const ChangeRequest& request, const ClusterView& view);
-/// Why the process that gave `newcomer` can't become the node.
+/// Returns the reason why the process that the probe `newcomer` has asked can't become the
+/// requested node, if there is one.
 std::optional<Objection> objection_to_newcomer(const ChangeRequest& request,
                                                const ClusterView& view, const Probe& newcomer);
 
 struct SupportedLevel {
-  FeatureLevel by_all = 0;   // 0: a member does not answer
-  std::string held_back_by;  // a sentence; empty: no member supports more
+  /// The highest feature level that all members support, or 0 if a member does not answer.
+  FeatureLevel by_all = 0;
+  /// A sentence that names the members with the lowest level. It is empty if no member supports a
+  /// higher one.
+  std::string held_back_by;
 };
 SupportedLevel supported_level(const ClusterView& view);
 
 /// Whether the cluster shows the result of `change`.
 bool shows_result(const MemberChange& change, const ClusterView& view);
-/// Why this member does not serve yet. A full store is no reason: all members have it.
+/// Returns the reason why this member does not serve yet, if there is one. A full store does not
+/// count, because it is full on all members.
 std::optional<std::string> why_not_serving(NodeId node, const ClusterView& view);
 
 }  // namespace kv::remote

@@ -17,18 +17,19 @@ namespace {
 constexpr Duration ask_again_after = std::chrono::milliseconds{200};
 constexpr Duration transfer_again_after = std::chrono::seconds{1};
 constexpr Duration look_again_after = std::chrono::milliseconds{50};
-/// What a replica shows can be a second old.
+/// How long to wait until the replicas show a change. A replica's status can be a second old.
 constexpr Duration result_timeout = std::chrono::seconds{3};
 constexpr const char* why_stopped = "the command was stopped";
 constexpr const char* may_take_effect = "; it may still take effect";
 
-/// How much a new member has.
+/// Counters that show how far a new member has caught up.
 struct CatchUp {
   double received_bytes = 0;
   double applied_entries = 0;
 };
 
-/// A damaged replica answers `status`, and takes part in nothing else.
+/// A damaged replica answers `status`, but takes part in nothing else. So the checks may treat it
+/// as stopped.
 void count_as_stopped_if_damaged(NodeId node, ClusterView& view) {
   const auto member = std::ranges::find(view.members, node, &MemberView::node);
   if (member != view.members.end() && member->answers() &&
@@ -53,7 +54,8 @@ class ChangeRun {
     if (result) {
       result = carry_out();
     }
-    // A local add that fails is undone, and a member that votes must not be.
+    // In a local cluster, the caller undoes an add that fails. That must not happen to a member
+    // that already votes, so a local add does not wait until the member is healthy.
     if (result && change_.verb == MemberVerb::add &&
         (own_ == nullptr || request_.verb == ChangeVerb::replace)) {
       result = await_newcomer();
@@ -93,14 +95,16 @@ class ChangeRun {
   Instant until_;
   ClusterView view_;
   MemberChange change_;
-  std::string newcomer_at_;  // where this process reaches it
+  std::string newcomer_at_;  // the address at which this process reaches the new replica
   CatchUp catch_up_;
   int aborted_attempts_ = 0;
-  NodeId asked_;  // last
+  NodeId asked_;  // the member that got the latest request
   std::string asked_at_;
   std::string last_line_;
-  bool has_progressed_ = false;  // during the last request
+  bool has_progressed_ = false;  // the new member has got data during the latest request
+  /// The member `asked_` may be working on the change, so it also gets the next request.
   bool asked_has_begun_ = false;
+  /// A request has ended as `unknown`, so the change may still take effect.
   bool is_in_doubt_ = false;
   bool may_have_begun_ = false;
 };
@@ -135,6 +139,8 @@ Result<> ChangeRun::prepare() {
   return {};
 }
 
+/// Surveys the cluster again and again, until `objection` finds nothing. Fails if an objection is
+/// permanent, or lasts too long.
 Result<> ChangeRun::await(const std::function<std::optional<Objection>()>& objection) {
   const Instant soon = client_.now() + objection_timeout;
   Instant until = own_ != nullptr || request_.timeout ? until_ : soon;
@@ -242,8 +248,9 @@ Result<> ChangeRun::choose_level() {
   return {};
 }
 
-/// Phase 3 aborts a removal if the node falls silent during it. A node that was stopped a moment
-/// before the command would look like that.
+/// Waits until the members have noticed that the node to remove is silent. Phase 3 aborts a removal
+/// if the node falls silent during it, and a node that was stopped just before the command would
+/// look like that.
 void ChangeRun::await_silence() {
   const auto is_noticed = [this] {
     const MemberView* const gone = view_.find(request_.node);
@@ -253,7 +260,7 @@ void ChangeRun::await_silence() {
            });
   };
   if (!view_.has_leaders() && !has_ended_here() && !is_noticed()) {
-    await_view(is_noticed);  // if it is not, the members reach the node
+    await_view(is_noticed);  // a timeout means that the members still reach the node
   }
 }
 
@@ -285,7 +292,7 @@ Result<> ChangeRun::carry_out() {
       return Error{"not done in time: " + reply.why + advice_after_timeout(reply.why)};
     }
     if (std::exchange(has_progressed_, false) && client_.probe(asked_at_).status) {
-      continue;  // without a pause: a new node gets data only while a request for it is open
+      continue;  // don't pause: a new node gets data only while a request for it is open
     }
     tell("waiting: " + reply.why);
     if (!client_.pause(is_aborted && change_.verb == MemberVerb::transfer ? transfer_again_after
@@ -296,8 +303,8 @@ Result<> ChangeRun::carry_out() {
   }
 }
 
-/// Without a leader the members are asked in turn. In phase 3 each can make a change, and in the
-/// other phases each says why not.
+/// Returns the leader, or without one, the next member in a rotation. In phase 3 any member can
+/// make a change. In the other phases, a member that does not lead answers with the reason.
 const MemberView* ChangeRun::whom_to_ask() {
   if (const MemberView* const leader = view_.find(view_.leader);
       leader != nullptr && leader->answers()) {
@@ -309,7 +316,8 @@ const MemberView* ChangeRun::whom_to_ask() {
       members.push_back(&member);
     }
   }
-  // In phase 3 a member can't remove itself. But the last one says that it can't leave.
+  // In phase 3 a member can't remove itself, so the node of the request is not asked. The exception
+  // is the only member, which answers that it can't leave.
   if (members.size() > 1 ||
       std::ranges::count_if(view_.members, &MemberView::votes) > std::ssize(members)) {
     std::erase_if(members, [this](const MemberView* member) {
@@ -345,13 +353,16 @@ Reply ChangeRun::ask(const MemberView& member) {
   }
   if (reason_in(reply.why) == FailureReason::another_leads) {
     constexpr std::string_view order = wording_of<FailureReason::another_leads>;
-    reply.why.resize(reply.why.size() - order.size());  // this command follows it
+    // Drop the advice to ask the leader, because this command does that by itself.
+    reply.why.resize(reply.why.size() - order.size());
   }
   return reply;
 }
 
-/// Programs don't retry `aborted`: see kv::Members. But the end of its process proves a node dead,
-/// and a successor that answers may only have been slow.
+/// Whether the reply ends the change. `aborted` usually does (see kv::Members), with two
+/// exceptions. A removal is retried once the node's process has ended, which proves the node dead.
+/// A transfer is retried while the successor is alive, because the successor may only have been
+/// slow.
 bool ChangeRun::is_final(const Reply& reply) const {
   if (reply.status == Status::aborted && change_.verb == MemberVerb::transfer) {
     const MemberView* const successor = view_.find(request_.node);
@@ -372,8 +383,8 @@ bool ChangeRun::await_result() {
   return await_view([this] { return shows_result(change_, view_); });
 }
 
-/// A new member votes before it has applied all that it has got. An operator stops the next node
-/// after the ok.
+/// Waits until the new member is healthy. It votes before it has applied all the data that it has
+/// received, and an operator may stop the next node as soon as this command prints ok.
 Result<> ChangeRun::await_newcomer() {
   const Instant began = client_.now();
   until_ = std::max(until_, began + request_.timeout.value_or(change_timeout_default));
@@ -404,7 +415,8 @@ bool ChangeRun::await_view(const std::function<bool()>& holds) {
   return holds();
 }
 
-/// While a snapshot arrives, only the received bytes grow.
+/// Extends the deadline and prints the progress if the new member has caught up further. It checks
+/// the received bytes too, because the applied entries stand still while a snapshot arrives.
 void ChangeRun::watch_newcomer() {
   const Probe probe = newcomer_at_.empty() ? Probe{} : client_.probe(newcomer_at_);
   if (!probe.status) {
@@ -459,7 +471,7 @@ void ChangeRun::tell_result() {
       return tell(node + " leads");
     case MemberVerb::raise:
       return tell(fmt::format("the feature level is {}", view_.feature_level));
-    case MemberVerb::resign:  // only a server asks for it
+    case MemberVerb::resign:  // only servers request this, and never `ctl`
       return;
   }
 }

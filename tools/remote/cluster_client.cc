@@ -19,9 +19,11 @@ using rpc::Executed;
 using rpc::RpcClient;
 
 constexpr Duration stop_check_interval = std::chrono::milliseconds{50};
-/// The connection's own timeout ends first, because its reason says more.
+/// A call's timeout is longer than the timeout for connecting by this margin. So a failed
+/// connection ends first, and its more exact reason is reported.
 constexpr Duration after_connect_timeout = std::chrono::milliseconds{200};
-/// Beyond this a clock is simply wrong, and sums of times could overflow.
+/// A status with a later time is rejected: its clock is surely wrong, and sums of such times could
+/// overflow.
 constexpr std::uint64_t wall_ms_max = std::uint64_t{1} << 53;
 
 /// One call on a connection of its own.
@@ -31,10 +33,11 @@ struct SingleCall {
   std::optional<CallResult> result;
   std::uint64_t ended_wall_ms = 0;
   Duration took{};
-  std::optional<Probe> probe;         // made of `result`
-  std::unique_ptr<RpcClient> client;  // last: its destructor ends the call
+  std::optional<Probe> probe;         // built from `result`
+  std::unique_ptr<RpcClient> client;  // declared last, because its destructor ends the call
 
-  /// The client would connect again until the deadline. Here the first failure is the answer.
+  /// Counts the first failed connection as the call's result. RpcClient alone would keep
+  /// reconnecting until the deadline.
   bool has_ended() {
     if (!result && !client->last_failure().empty()) {
       result = rpc::failure(Code::unavailable, Executed::no, client->last_failure());
@@ -73,10 +76,11 @@ class RpcClusterClient final : public ClusterClient {
 
   const Options options_;
   RpcClient::Options rpc_options_;
-  std::vector<std::string> answered_;  // the members' addresses in the last survey that had any
+  // The addresses of the members that answered, from the latest survey in which any member did.
+  std::vector<std::string> answered_;
 };
 
-/// False if the caller must stop.
+/// Runs the event loop once. Returns false if the caller must stop.
 bool RpcClusterClient::run_once(Duration longest) const {
   rpc_options_.loop->run_some(std::min(longest, stop_check_interval));
   return !options_.must_stop();
@@ -133,7 +137,8 @@ void RpcClusterClient::start_status(SingleCall& call) const {
         options_.answer_timeout + after_connect_timeout);
 }
 
-/// A server tells a stranger little, so the usual cause is added.
+/// Returns the reason of a failed call, with a hint at the usual cause. A server tells an
+/// unauthenticated client very little.
 std::string RpcClusterClient::explain(const SingleCall& call, const CallResult& result) const {
   std::string why = printable(result.why);
   const bool was_greeted = call.client && call.client->counts().connected > 0;
@@ -176,7 +181,9 @@ Probe RpcClusterClient::probe_from(const SingleCall& call, const CallResult& res
   return probe;
 }
 
-/// Ends when all given addresses have ended, and each member has answered or has no address left.
+/// Asks the `given` addresses in parallel, and with `follows_lists` also the members that the
+/// answers name. Returns when each given address has answered or failed, and each member has
+/// answered or has no address left to try.
 std::vector<Probe> RpcClusterClient::ask_all(const std::vector<std::string>& given,
                                              bool follows_lists) {
   std::list<SingleCall> calls;
@@ -226,7 +233,8 @@ std::vector<std::string> RpcClusterClient::given_addresses() const {
 ClusterView RpcClusterClient::survey() {
   const Instant began = now();
   std::vector<Probe> probes = ask_all(given_addresses(), !options_.own_addresses);
-  // After a wait for silent members the first answers are old, and may not miss those members yet.
+  // If the survey has waited for silent members, the first answers are old, and may not show those
+  // members as missing yet. So ask again.
   if (now() - began >= options_.answer_timeout) {
     std::vector<std::string> again;
     for (const Probe& probe : probes) {

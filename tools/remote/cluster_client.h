@@ -24,35 +24,40 @@ class ClusterClient {
   /// A replica answers a change after 5 s at the latest.
   static constexpr Duration change_call_timeout = std::chrono::seconds{8};
   static constexpr Duration meanwhile_interval = std::chrono::seconds{1};
-  /// For one survey. A longer member list is no cluster's, and counts as no answer.
+  /// The most addresses that one survey asks. No real cluster has a longer member list, so a status
+  /// with a longer list counts as no answer.
   static constexpr std::size_t addresses_max = 256;
 
   struct Options {
     RemoteFlags access;
-    Duration answer_timeout = answer_timeout_default;  // for server.status, with connecting
-    /// For a caller that runs the replicas: their addresses now. Then no other address is asked.
+    /// The timeout of a call of server.status, including the time to connect.
+    Duration answer_timeout = answer_timeout_default;
+    /// A caller that runs the replicas itself returns their current addresses here. A survey then
+    /// asks no other address.
     std::function<std::vector<std::string>()> own_addresses;
-    /// True ends all waiting. Asked every few milliseconds.
+    /// The client calls this every few milliseconds, and stops waiting when it returns true.
     std::function<bool()> must_stop = [] { return false; };
   };
 
-  /// Fails as client_options(), or if the process lacks descriptors.
+  /// Fails if client_options() fails, or if the process has too few file descriptors.
   static Result<std::unique_ptr<ClusterClient>> open(Options options);
   virtual ~ClusterClient() = default;
 
-  /// Asks the given addresses at once, and each member as soon as an answer names it. Members that
-  /// answered last time count as given, so the given ones may leave the cluster.
+  /// Asks all given addresses for their status in parallel, and each further member as soon as an
+  /// answer names it. The members that answered the last survey count as given too, so surveys
+  /// still work after the replicas at the given addresses have left the cluster.
   virtual ClusterView survey() = 0;
+  /// Asks one address for its status.
   virtual Probe probe(const std::string& address) = 0;
-  /// Calls members.change once. A failed call becomes a Reply too. While it waits, it calls
-  /// `meanwhile` each meanwhile_interval; that may call probe().
+  /// Calls members.change once, and returns a failure of the call as a Reply too. While it waits,
+  /// it calls `meanwhile` once in each meanwhile_interval. `meanwhile` may call probe().
   virtual Reply change(const std::string& address, const MemberChange& change,
                        const std::function<void()>& meanwhile) = 0;
-  /// Calls roles.change once. A failed call becomes a Reply too.
+  /// Calls roles.change once, and returns a failure of the call as a Reply too.
   virtual Reply change_role(const std::string& address, const rpc::RoleChange& change) = 0;
 
   virtual Instant now() const = 0;
-  /// False if the caller must stop.
+  /// Waits for `duration`. Returns false if Options::must_stop has ended the wait.
   virtual bool pause(Duration duration) = 0;
 };
 

@@ -33,7 +33,8 @@ bool claims_to_lead(const ServerStatus& status) {
   return metric_of(status, "plays_leader").value_or(0) != 0;
 }
 
-/// The first answer with the highest rank; null if there is none.
+/// Among the probes for which `counts` is true, returns the first answer with the highest `rank`,
+/// or null if there is none.
 const ServerStatus* best_answer(const std::vector<Probe>& probes, const auto& counts,
                                 const auto& rank) {
   const ServerStatus* best = nullptr;
@@ -45,7 +46,8 @@ const ServerStatus* best_answer(const std::vector<Probe>& probes, const auto& co
   return best;
 }
 
-/// Only a given address says which cluster is meant: a listed one may be another cluster's by now.
+/// Only an address from the operator says which cluster is meant. An address from a member list may
+/// belong to another cluster by now.
 void identify_cluster(const std::vector<Probe>& probes, ClusterView& view) {
   const auto is_given = [](const Probe& probe) { return probe.is_given; };
   const ServerStatus* const first = best_answer(probes, is_given, speaks_for_its_node);
@@ -63,8 +65,8 @@ void identify_cluster(const std::vector<Probe>& probes, ClusterView& view) {
   }
 }
 
-/// The replica with the newest member list. That of an empty disk lacks its own node. Only for a
-/// known cluster.
+/// Returns the status with the newest member list. Replicas on a member's disk are preferred,
+/// because a replica on an empty disk does not list its own node. The cluster must be known.
 const ServerStatus& list_source(const std::vector<Probe>& probes, const ClusterView& view) {
   const ServerStatus* const source = best_answer(
       probes, [&view](const Probe& probe) { return !view.is_foreign(*probe.status); },
@@ -89,7 +91,8 @@ std::vector<std::string> addresses_of_member(const MemberView& member, const Ser
   return addresses;
 }
 
-/// A node can answer twice, on its old and its new disk. Then the listed disk counts.
+/// Two processes can answer as one node, on its old and on its new disk. Then the one on the disk
+/// that the member list names counts.
 Probe probe_of_member(MemberView member, const std::vector<Probe>& probes, const ClusterView& view,
                       const ServerStatus& source) {
   for (const Probe& probe : probes) {
@@ -137,7 +140,8 @@ void list_members(const std::vector<Probe>& probes, const ServerStatus& source, 
   std::ranges::sort(view.members, {}, &MemberView::node);
 }
 
-/// A leader that is cut off may not know yet that there is a later one.
+/// Returns the leader with the highest term or round, because a leader that is cut off may not know
+/// yet that it has a successor.
 NodeId leader_among(const ClusterView& view, const ServerStatus& source) {
   NodeId leader;
   double latest = -1;
@@ -157,8 +161,9 @@ NodeId leader_among(const ClusterView& view, const ServerStatus& source) {
   return leader == NodeId{} && is_out_of_reach ? named->node : leader;
 }
 
-/// With an even number of clocks, the caller's own decides which half is right. An answer that a
-/// pause or a slow link has delayed shows too early a time, so each clock is known within a range.
+/// Computes each member's skew from the median clock. With an even number of clocks, the caller's
+/// own clock breaks the tie. A pause or a slow link delays an answer, which then shows too early a
+/// time. So each clock is known only within a range.
 void compare_clocks(ClusterView& view) {
   std::vector<std::int64_t> earliest;
   std::vector<std::int64_t> latest;
@@ -270,7 +275,7 @@ Result<> ClusterView::check_writes() const {
   if (Result<> enough = is_known() ? check_majority() : check_known(); !enough) {
     return enough;
   }
-  if (lost_leader != NodeId{}) {  // the others are healthy until their election timeout
+  if (lost_leader != NodeId{}) {  // the followers report good health until they time out
     return Error{node_text(lost_leader) + " was the leader, and is missing: wait for the election"};
   }
   Result<> result = Error{"no member answers on its own disk"};

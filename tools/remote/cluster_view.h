@@ -1,4 +1,5 @@
-// What the replicas' answers to server.status say about their cluster: members, leader and health.
+// Combines the replicas' answers to server.status into one view of their cluster: members, leader
+// and health.
 //
 // Replicas may disagree, be silent, or belong to another cluster. Nothing here does I/O.
 #pragma once
@@ -22,61 +23,72 @@ using rpc::ServerStatus;
 /// The result of asking one address. Its texts are safe to print.
 struct Probe {
   std::string address;
-  bool is_given = false;                       // by the operator, and not by a member list
+  /// The address comes from the operator, and not from a member list.
+  bool is_given = false;
   std::shared_ptr<const ServerStatus> status;  // null: no answer
   std::string why_silent;
-  bool is_mute = false;  // its port is open, but no answer came in time: it starts, or is frozen
-  std::int64_t clock_ahead_ms = 0;  // of the caller's clock, at least
-  std::int64_t took_ms = 0;         // the call; so the clock may be further ahead by this time
+  /// The port is open, but no answer came in time. The process is starting, or is frozen.
+  bool is_mute = false;
+  /// The replica's clock is ahead of the caller's clock by at least this time.
+  std::int64_t clock_ahead_ms = 0;
+  /// The duration of the call. The replica's clock may be further ahead by up to this time.
+  std::int64_t took_ms = 0;
 };
 
 struct MemberView {
   NodeId node;
-  std::string address;  // in the member list; may be empty
+  std::string address;  // as the member list has it; may be empty
   MemberStanding standing = MemberStanding::voter;
-  bool is_member = false;         // false: it is only invited, or has left
-  std::uint64_t listed_disk = 0;  // 0: not known
+  bool is_member = false;         // false if the node is only invited, or has left
+  std::uint64_t listed_disk = 0;  // the disk ID in the member list; 0 if it is unknown
   Probe probe;
-  std::int64_t clock_skew_ms = 0;  // at least so far from the median of those that answer
-  bool is_connected = false;       // the replica that gave the list has a connection to it
+  /// The member's clock is at least this far from the median clock of the members that answer.
+  std::int64_t clock_skew_ms = 0;
+  /// The replica that supplied the member list has a connection to this member.
+  bool is_connected = false;
 
   bool votes() const { return is_member && standing != MemberStanding::learner; }
-  /// It answers on a disk that is no member's.
+  /// Whether the node answers, but runs on a disk that the cluster does not accept as this
+  /// member's.
   bool is_refused() const;
-  /// It answers on its own disk.
+  /// Whether the node answers, and runs on the disk that the cluster lists for it.
   bool answers() const { return probe.status && !is_refused(); }
-  /// The same, or only the caller can't reach it.
+  /// Whether the node answers(), or is out of the caller's reach but connected to the cluster.
   bool is_alive() const { return probe.status ? !is_refused() : is_connected; }
-  /// "node 3 does not answer at …: …", or that its disk is refused.
+  /// Returns a sentence such as "node 3 does not answer at …: …", or one which says that the node's
+  /// disk is refused.
   std::string why_missing() const;
 };
 
 struct ClusterView {
   std::uint32_t phase = 0;  // 0: no replica has answered
   std::string name;
-  std::uint64_t id = 0;  // 0: it has none yet
+  std::uint64_t id = 0;  // 0: the cluster has no ID yet
   FeatureLevel feature_level = 0;
-  NodeId leader;                    // 0: none
-  NodeId lost_leader;               // the others still follow it, but it is missing; 0: none
-  std::vector<MemberView> members;  // by number
-  std::vector<Probe> others;        // the given addresses that are no member's
+  NodeId leader;  // 0: none
+  /// A leader that is missing, although the other members still follow it. 0 if there is none.
+  NodeId lost_leader;
+  std::vector<MemberView> members;  // sorted by node number
+  std::vector<Probe> others;        // the given addresses that belong to no member
   std::vector<Probe> foreign{};     // the replicas of other clusters that have answered
 
   bool is_known() const { return phase != 0; }
   bool has_leaders() const { return phase >= static_cast<std::uint32_t>(host::Phase::paxos); }
-  /// Null if the list does not have it.
+  /// Returns null if the node is not in the member list.
   const MemberView* find(NodeId node) const;
   bool is_member(NodeId node) const;
   /// Whether this replica belongs to another cluster.
   bool is_foreign(const ServerStatus& status) const;
-  /// leader, follower, member (phase 3), refused or silent.
+  /// Returns "leader", "follower", "member" (in phase 3), "refused" or "silent".
   std::string_view role_of(const MemberView& member) const;
 
   /// Fails if no replica has answered.
   Result<> check_known() const;
-  /// Fails if fewer than a majority of the voters are alive. `without` does not count as a voter.
+  /// Fails if fewer than a majority of the voters are alive. The node `without` does not count as a
+  /// voter.
   Result<> check_majority(NodeId without = {}) const;
-  /// Fails if a replica of another cluster has answered: clients may reach either.
+  /// Fails if a replica of another cluster has answered, because clients may then reach the wrong
+  /// cluster.
   Result<> check_one_cluster() const;
   /// Fails with the reason why a write would fail.
   Result<> check_writes() const;
@@ -84,28 +96,29 @@ struct ClusterView {
 
 ClusterView view_of(const std::vector<Probe>& probes);
 
-/// The addresses at which members may answer that have not answered in `probes`.
+/// Returns the known addresses of the members that have not answered in `probes`.
 std::vector<std::string> addresses_to_ask(const std::vector<Probe>& probes);
 
-/// Nothing if the replica lacks it, or if it is no finite number.
+/// Returns nothing if the replica lacks the metric, or if its value is not a finite number.
 std::optional<double> metric_of(const ServerStatus& status, std::string_view name);
-/// The sum over all labels of `name`.
+/// Returns the sum of the metric `name` over all its labels.
 double metric_sum_of(const ServerStatus& status, std::string_view name);
 
 struct DeadRole {
   std::string name;
-  bool is_killed = false;  // by an operator; otherwise by --fail
+  bool is_killed = false;  // true if an operator has killed it, false if --fail has
 };
 std::vector<DeadRole> dead_roles_of(const ServerStatus& status);
 
-/// The longest text that is taken from a server.
+/// A longer text from a server is cut to this length.
 inline constexpr std::size_t server_text_bytes_max = 600;
-/// `text` as one line of UTF-8 that can't control a terminal. Other bytes become `?`.
+/// Returns `text` as one line of UTF-8 that can't control a terminal. Control characters and
+/// invalid bytes are escaped.
 std::string printable(std::string_view text);
-/// The same for all texts that the commands print.
+/// Applies printable() to each text of the status that the commands print.
 ServerStatus printable(ServerStatus status);
 
-/// "512B", "1.5GiB".
+/// Formats a size for people, such as "512B" or "1.5GiB".
 std::string size_text(double bytes);
 
 }  // namespace kv::remote

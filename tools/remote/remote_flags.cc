@@ -8,7 +8,8 @@
 namespace kv::remote {
 namespace {
 
-/// Succeeds also for a name without an address: the client says so when it calls there.
+/// Fails if the connection to `server` needs TLS or --insecure, and has neither. A name that does
+/// not resolve passes, because the client reports that when it calls the server.
 Result<> may_call(const host::Endpoint& server, const host::Security& security) {
   const auto addresses = host::resolve(server, SOCK_STREAM, host::Purpose::connect);
   if (!addresses) {
@@ -59,7 +60,8 @@ Result<rpc::RpcClient::Options> client_options(const RemoteFlags& remote) {
   options.secret = std::move(*secret);
   options.password = std::move(*password);
   options.waits_for_hello = true;
-  if (options.tls.wanted()) {  // once for all connections: a key may come through a pipe
+  // Read the TLS files once for all connections, because the key may come through a pipe.
+  if (options.tls.wanted()) {
     auto context = host::open_tls(options.tls, host::TlsSide::client);
     if (!context) {
       return context.error();

@@ -1,5 +1,5 @@
-// How a command of `quintet` reaches a running cluster: its addresses, and what lets the command
-// in.
+// The flags by which a command of `quintet` reaches a running cluster: addresses, password, cluster
+// secret and TLS.
 #pragma once
 
 #include <string>
@@ -23,11 +23,12 @@ struct RemoteFlags {
 /// Declares --servers, --password-file, --cluster-secret, and the flags of host::Security.
 void add_remote_flags(host::Flags& flags, RemoteFlags& target);
 
-/// For a client of `remote.servers`. Reads the files. Fails if a server is on another machine, and
-/// there is neither TLS nor --insecure.
+/// Returns the options for a client of `remote.servers`, and reads the files that the flags name.
+/// Fails if a server is on another machine, and there is neither TLS nor --insecure.
 Result<rpc::RpcClient::Options> client_options(const RemoteFlags& remote);
 
-/// `why` a connection without TLS has failed before the server's hello, with the usual cause.
+/// `why` says why a connection without TLS has failed before the server's hello. If the server has
+/// closed the connection, this function appends the usual causes.
 std::string with_hint_at_tls(const std::string& why);
 
 }  // namespace kv::remote

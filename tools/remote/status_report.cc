@@ -18,7 +18,7 @@
 namespace kv::remote {
 namespace {
 
-/// Larger numbers are no counts: a double has no digits for them.
+/// A larger metric is not shown as a count, because a double can't hold it exactly.
 constexpr double count_max = 9e15;
 
 std::optional<std::int64_t> count_at(const MemberView& member, std::string_view metric) {
@@ -35,7 +35,7 @@ const std::string& shown_address(const MemberView& member) {
   return member.address.empty() ? member.probe.address : member.address;
 }
 
-/// Empty if it is healthy.
+/// Returns the member's problem, or an empty string if the member is healthy.
 std::string trouble_of(const MemberView& member) {
   if (!member.probe.status) {
     return member.probe.why_silent;
@@ -43,8 +43,9 @@ std::string trouble_of(const MemberView& member) {
   return member.is_refused() ? "its disk is no member's" : member.probe.status->why_unhealthy;
 }
 
-/// A replica that is cut off knows of no lag, so it is compared with the others. A healthy one is
-/// not: the counts are up to a second old, which under load looks like lag.
+/// A replica that is cut off does not know its lag, so the lag is computed from the other members'
+/// applied entries. A healthy voter's own number is used as it is: the counts are up to a second
+/// old, and under load that would look like lag.
 std::optional<std::int64_t> lag_of(const MemberView& member, const ClusterView& view) {
   std::optional<std::int64_t> lag = count_at(member, "lag_entries");
   const auto applied = count_at(member, "applied_entries");
@@ -113,7 +114,8 @@ std::string remarks_on(const MemberView& member, const ClusterView& view) {
   if (!member.probe.status) {
     return member.why_missing() + (member.is_connected ? ". The others reach it\n" : "\n");
   }
-  if (member.is_refused() && view.id == 0) {  // only a cluster that has begun replaces a disk
+  // A cluster without an ID has not begun yet, and can't replace a disk. So give no such advice.
+  if (member.is_refused() && view.id == 0) {
     text = member.why_missing() + "\n";
   } else if (member.is_refused() && member.probe.status->standing == DiskStanding::founding) {
     text = fmt::format(
@@ -153,7 +155,7 @@ std::string why_no_member(const Probe& other, const ClusterView& view) {
 
 std::string remark_on_level(const ClusterView& view) {
   if (view.id == 0) {
-    return {};  // it has not begun
+    return {};  // the cluster has not begun yet
   }
   const SupportedLevel supported = supported_level(view);
   if (supported.by_all > view.feature_level) {

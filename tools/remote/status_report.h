@@ -10,7 +10,7 @@
 
 namespace kv::remote {
 
-/// From this skew on, the text has a remark about the clock.
+/// The text report warns of a clock that is at least this far from the others.
 inline constexpr std::int64_t skew_remarked_ms = 1000;
 
 using TableRow = std::vector<std::string>;
@@ -19,14 +19,15 @@ using TableRow = std::vector<std::string>;
 /// in a further table, which repeats the first column. If `columns` is 0, there is one table.
 std::string table_text(std::vector<TableRow> rows, std::size_t columns);
 
-/// A line about the cluster, a table of the members, and a line for each trouble. Empty if no
-/// replica has answered. `columns` is the width of a terminal, or 0.
+/// Returns a line about the cluster, a table of the members, and a line for each problem. The text
+/// is empty if no replica has answered. `columns` is the width of the terminal, or 0 for no limit.
 std::string status_text(const ClusterView& view, std::size_t columns = 0);
 
-/// One line without its end. docs/operations/members.md lists the fields.
+/// Returns one line of JSON, without a line end. docs/operations/members.md lists the fields.
 std::string status_json(const ClusterView& view);
 
-/// The result of the command: it fails if the cluster takes no writes, or another one answers too.
+/// Returns the result of `status`: a failure if the cluster takes no writes, or if a replica of
+/// another cluster answers too.
 Result<> status_result(const ClusterView& view);
 
 /// Says which size the member's volume needs. Empty if it is large enough.

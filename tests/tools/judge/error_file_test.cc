@@ -37,7 +37,8 @@ std::string log_lines(std::size_t count) {
   return text;
 }
 
-/// What the judge says after a crash. The file is called FILE in it.
+/// Returns the judge's text about a crash with this standard error. The file's path is replaced by
+/// FILE.
 std::string said_about(const std::string& errors) {
   const tools::HistoryFiles files;
   ErrorFile file{files.add("n0.err", errors), small_limit};
@@ -50,7 +51,7 @@ std::string said_about(const std::string& errors) {
   return text;
 }
 
-/// Also if many lines stand before and after it.
+/// Checks that the judge finds the trace, both alone and in the middle of many log lines.
 void expect_trace(const std::string& trace, bool ends_a_thread, int line,
                   const std::string& reason) {
   const auto told = [&](int number) {
@@ -64,13 +65,13 @@ void expect_trace(const std::string& trace, bool ends_a_thread, int line,
 
 }  // namespace
 
-BOOST_AUTO_TEST_CASE(python_names_its_exception_last) {
+BOOST_AUTO_TEST_CASE(the_reason_of_a_python_trace_is_the_exception_in_its_last_line) {
   expect_trace(python_thread, true, 1, "KeyError: 'term'\n    File \"mine.py\", line 7, in tick");
   expect_trace("Traceback (most recent call last):\n  File \"a.py\", line 1\n_queue.Empty\n", false,
                1, "_queue.Empty\n    File \"a.py\", line 1");
 }
 
-BOOST_AUTO_TEST_CASE(go_names_its_panic_first) {
+BOOST_AUTO_TEST_CASE(the_reason_of_a_go_trace_is_the_panic_in_its_first_line) {
   expect_trace(
       "panic: runtime error: index out of range [3] with length 3\n\ngoroutine 7 [running]:\n"
       "panic({0x4a, 0xc0})\n\t/usr/lib/go/src/runtime/panic.go:884 +0x212\n"
@@ -82,7 +83,7 @@ BOOST_AUTO_TEST_CASE(go_names_its_panic_first) {
                1, "fatal error: concurrent map writes");
 }
 
-BOOST_AUTO_TEST_CASE(rust_has_an_old_and_a_new_form) {
+BOOST_AUTO_TEST_CASE(rust_panics_are_recognized_in_their_old_and_their_new_format) {
   const std::string note = "note: run with `RUST_BACKTRACE=1` environment variable\n";
   expect_trace("thread '<unnamed>' (12) panicked at a.rs:1:4:\nno leader\n" + note, true, 1,
                "thread '<unnamed>' (12) panicked at a.rs:1:4: no leader");
@@ -90,7 +91,7 @@ BOOST_AUTO_TEST_CASE(rust_has_an_old_and_a_new_form) {
                "thread 'main' panicked at 'no leader', a.rs:1:4");
 }
 
-BOOST_AUTO_TEST_CASE(java_and_node_have_frames_after_the_exception) {
+BOOST_AUTO_TEST_CASE(java_and_node_exceptions_are_reported_with_the_first_frame_of_the_program) {
   expect_trace(
       "Exception in thread \"timer\" java.lang.RuntimeException: x\n"
       "\tat java.base/java.util.Objects.check(Objects.java:1)\n\tat Raft.tick(Raft.java:9)\n"
@@ -104,7 +105,7 @@ BOOST_AUTO_TEST_CASE(java_and_node_have_frames_after_the_exception) {
       false, 5, "TypeError: Cannot read properties of undefined\n    at vote (/a.js:1:8)");
 }
 
-BOOST_AUTO_TEST_CASE(ruby_and_cpp_need_one_or_two_lines) {
+BOOST_AUTO_TEST_CASE(ruby_and_cpp_errors_of_one_or_two_lines_are_recognized) {
   const std::string ruby = "a.rb:3:in `tick': boom (RuntimeError)";
   expect_trace(
       "#<Thread:0x1 a.rb:1 run> terminated with exception (report_on_exception is true):\n" + ruby +
@@ -115,7 +116,7 @@ BOOST_AUTO_TEST_CASE(ruby_and_cpp_need_one_or_two_lines) {
                "terminate called after throwing an instance of 'X' what():  map::at");
 }
 
-BOOST_AUTO_TEST_CASE(a_lost_thread_is_shown_between_exceptions_that_were_caught) {
+BOOST_AUTO_TEST_CASE(a_trace_that_ends_a_thread_is_reported_even_among_caught_exceptions) {
   const auto caught = [](const std::string& name) {
     return "Traceback (most recent call last):\n  File \"a.py\", line 1\n" + name + "Error\n";
   };
@@ -124,7 +125,7 @@ BOOST_AUTO_TEST_CASE(a_lost_thread_is_shown_between_exceptions_that_were_caught)
   BOOST_TEST(said.find("CError") != std::string::npos, said);
 }
 
-BOOST_AUTO_TEST_CASE(without_a_trace_the_last_line_is_shown_as_text) {
+BOOST_AUTO_TEST_CASE(without_a_trace_the_last_line_is_shown_with_its_control_characters_escaped) {
   BOOST_TEST(said_about("Error: no leader yet\nbye \x1b[2J") ==
              "\nIts last words in FILE: bye \\x1b[2J");
   BOOST_TEST(said_about("started\n  no such term\n \n") ==
@@ -132,7 +133,7 @@ BOOST_AUTO_TEST_CASE(without_a_trace_the_last_line_is_shown_as_text) {
   BOOST_TEST(said_about("") == "\nIts standard error, FILE, has no reason.");
 }
 
-BOOST_AUTO_TEST_CASE(a_trace_returns_to_a_file_that_was_emptied) {
+BOOST_AUTO_TEST_CASE(a_trace_is_written_back_to_the_file_if_the_file_was_emptied) {
   const tools::HistoryFiles files;
   ErrorFile file{files.add("n0.err", python_thread + log_lines(50000)), small_limit};
   file.watch();
@@ -147,7 +148,7 @@ BOOST_AUTO_TEST_CASE(a_trace_returns_to_a_file_that_was_emptied) {
   BOOST_TEST(text.find("    body[\"term\"]\n") != std::string::npos, text);
 }
 
-BOOST_AUTO_TEST_CASE(of_a_flood_only_the_beginning_and_the_end_are_searched) {
+BOOST_AUTO_TEST_CASE(only_the_beginning_and_the_end_of_a_flood_of_output_are_searched) {
   const tools::HistoryFiles files;
   ErrorFile file{files.add("n0.err", log_lines(2000) + python_thread + log_lines(200000) +
                                          "panic: the end\nbye\n"),
@@ -160,7 +161,7 @@ BOOST_AUTO_TEST_CASE(of_a_flood_only_the_beginning_and_the_end_are_searched) {
                  ": panic: the end");
 }
 
-BOOST_AUTO_TEST_CASE(the_reason_after_a_flood_has_its_line) {
+BOOST_AUTO_TEST_CASE(a_trace_after_a_flood_of_output_is_reported_with_its_correct_line_number) {
   BOOST_TEST(said_about(log_lines(200000) + "panic: the end\n") ==
              "\nn0 has printed an error. The trace is in line 200001 of FILE: panic: the end");
 }

@@ -1,4 +1,4 @@
-// A grade's demand for progress in virtual time, and its points.
+// Tests a grade's check for progress in virtual time, and the counting of its points.
 #include <boost/test/unit_test.hpp>
 
 #include "tools/judge/grade/progress_check.h"
@@ -15,7 +15,7 @@ using namespace std::chrono_literals;
 
 /// Nodes 3 to 5 of five must make progress within 15 s.
 struct ProgressTable {
-  /// The other requests get no answer.
+  /// Runs the check to its end. Only the requests for which `is_served` is true get an answer.
   bool is_met_if_served(const std::function<bool(const Request&)>& is_served) {
     for (; !progress.is_met() && !progress.standstill(); now += 4ms) {
       BOOST_REQUIRE(now < 10min);
@@ -44,13 +44,14 @@ struct ProgressTable {
   ProgressCheck progress{clients, {{3}, {4}, {5}}, {}, 15s, now};
 };
 
-/// Plays a test on five nodes that share one store, and need 3 s for an election. Node 1 seems to
-/// lead. The loop never runs.
+/// Plays a test on five nodes that share one store, and need 3 s for an election. Node 1 looks like
+/// the leader. The event loop never runs.
 struct GradeTable {
   explicit GradeTable(std::string_view name)
       : run(std::ranges::find(tests, name, &GradedTest::name)->runs.front()) {}
 
-  /// From the stage whose words begin with `fault`, no node answers for `outage`.
+  /// Plays the test. When the stage begins whose words start with `fault`, all nodes stop answering
+  /// for `outage`.
   void play(std::string_view fault, Duration outage) {
     Instant works_from{3s};
     for (; player.go_on(now, {}); now += 20ms) {
@@ -98,7 +99,8 @@ struct GradeTable {
 
 }  // namespace
 
-BOOST_AUTO_TEST_CASE(a_round_that_waits_in_vain_keeps_only_its_partition_and_demands_progress) {
+BOOST_AUTO_TEST_CASE(
+    after_a_round_times_out_only_its_partition_stays_and_the_majority_must_make_progress) {
   GradeTable table{"random-faults"};
   table.play("cut off the leader n0 too", 9min);
   const Stage& last = table.stages.back();
@@ -107,7 +109,7 @@ BOOST_AUTO_TEST_CASE(a_round_that_waits_in_vain_keeps_only_its_partition_and_dem
   BOOST_TEST((table.record.standstill.value().group == Nodes{{2}, {3}, {4}, {5}}));
 }
 
-BOOST_AUTO_TEST_CASE(where_few_nodes_can_win_a_slow_program_gets_20_elections) {
+BOOST_AUTO_TEST_CASE(a_slow_program_gets_the_time_of_20_elections_if_few_nodes_can_win_one) {
   for (const auto& [name, fault] : {std::pair{"paused-leader", "pause the leader"},
                                     {"healed", "cut off n1, n2"},
                                     {"restart-one", "restart n0"}}) {
@@ -123,7 +125,7 @@ BOOST_AUTO_TEST_CASE(where_few_nodes_can_win_a_slow_program_gets_20_elections) {
   BOOST_TEST((ordinary.record.standstill.value().limit == 15s));
 }
 
-BOOST_AUTO_TEST_CASE(each_block_has_its_own_values_and_garbage_is_of_no_block) {
+BOOST_AUTO_TEST_CASE(values_of_another_run_are_recognized_and_arbitrary_numbers_are_not) {
   const std::uint32_t last = Clients::value_blocks - 1;
   Clients clients{5, 200, Random{1}, last};
   const std::int64_t value = std::stoll(clients.begin_burst({}, {1}, 1).front()->operation.value);
@@ -135,25 +137,28 @@ BOOST_AUTO_TEST_CASE(each_block_has_its_own_values_and_garbage_is_of_no_block) {
   }
 }
 
-BOOST_FIXTURE_TEST_CASE(one_node_that_serves_ends_the_check_early, ProgressTable) {
+BOOST_FIXTURE_TEST_CASE(the_progress_check_passes_early_if_one_node_of_the_majority_serves,
+                        ProgressTable) {
   BOOST_TEST(is_met_if_served([](const Request& each) { return each.node.value == 5; }));
   BOOST_TEST((now < 1s));
 }
 
-BOOST_FIXTURE_TEST_CASE(answers_of_the_minority_are_no_progress, ProgressTable) {
+BOOST_FIXTURE_TEST_CASE(answers_of_the_minority_do_not_count_as_progress, ProgressTable) {
   BOOST_TEST(!is_met_if_served([](const Request& each) { return each.node.value < 3; }));
   BOOST_TEST((now > 15s && now < 18s));
 }
 
-BOOST_FIXTURE_TEST_CASE(writes_without_reads_are_no_progress, ProgressTable) {
+BOOST_FIXTURE_TEST_CASE(the_progress_check_fails_if_only_writes_succeed, ProgressTable) {
   BOOST_TEST(!is_met_if_served([](auto& each) { return each.operation.verb != Verb::get; }));
 }
 
-BOOST_FIXTURE_TEST_CASE(a_majority_has_the_whole_time, ProgressTable) {
+BOOST_FIXTURE_TEST_CASE(a_majority_passes_if_it_begins_to_serve_just_at_the_time_limit,
+                        ProgressTable) {
   BOOST_TEST(is_met_if_served([this](const Request&) { return now >= 15s; }));
 }
 
-BOOST_FIXTURE_TEST_CASE(proposers_that_duel_pass_with_the_single_client, ProgressTable) {
+BOOST_FIXTURE_TEST_CASE(proposers_that_obstruct_each_other_pass_once_only_a_single_client_asks,
+                        ProgressTable) {
   Duration duel_ends = 1s;
   BOOST_TEST(is_met_if_served([&](const Request&) {
     duel_ends = now < duel_ends ? now + 2500ms : duel_ends;
@@ -161,7 +166,7 @@ BOOST_FIXTURE_TEST_CASE(proposers_that_duel_pass_with_the_single_client, Progres
   }));
 }
 
-BOOST_AUTO_TEST_CASE(a_round_that_is_not_played_earns_its_point_only_after_nine_passes) {
+BOOST_AUTO_TEST_CASE(a_round_that_is_not_played_earns_its_point_only_if_the_first_nine_tests_pass) {
   TestResults results(tests_before_rounds, {"easy", Outcome::passed});
   results.push_back({"round", Outcome::not_played});
   BOOST_TEST(summary_text(results).starts_with("Score: 10 of 10"));
@@ -173,7 +178,7 @@ BOOST_AUTO_TEST_CASE(a_round_that_is_not_played_earns_its_point_only_after_nine_
   BOOST_TEST(exit_status_of(results) == 2);
 }
 
-BOOST_AUTO_TEST_CASE(each_node_is_lost_once_and_only_a_majority_must_make_progress) {
+BOOST_AUTO_TEST_CASE(only_a_majority_must_make_progress_and_each_node_is_taken_down_in_some_run) {
   for (Nodes all{{2}, {1}, {3}}; all.size() <= sim::nodes_max;) {
     const auto size = static_cast<std::uint32_t>(all.size());
     for (const GradedTest& test : graded_tests(size, /*kills=*/true)) {

@@ -1,4 +1,4 @@
-// The parts of the judge that need no process. tests/e2e/judge_test.py has the whole.
+// Tests the parts of the judge that need no process. tests/e2e/judge_test.py tests the whole judge.
 #include <algorithm>
 
 #include <boost/test/unit_test.hpp>
@@ -15,7 +15,7 @@ namespace {
 
 using std::chrono::milliseconds;
 
-/// Each node forwards every request to that service.
+/// Returns the record of a run in which each node forwards every request to this service.
 Record record_of_a_proxy_to(const std::string& service, bool takes_0_for_absent = false) {
   Clients clients{3, 200, Random{1}};
   Services services{Random{2}};
@@ -72,7 +72,8 @@ BOOST_AUTO_TEST_CASE(a_pass_says_what_was_tried_and_what_was_left_out) {
   BOOST_TEST(proof.find("\nThere was no time for 3 of the rounds") != std::string::npos);
 }
 
-BOOST_AUTO_TEST_CASE(right_answers_are_no_pass_if_one_kind_is_missing_or_they_end_early) {
+BOOST_AUTO_TEST_CASE(
+    correct_answers_do_not_pass_if_an_operation_never_succeeds_or_the_last_reads_fail) {
   const Record whole = record_of_a_proxy_to("lin-kv");
   const auto sentence_without = [&whole](const auto& is_silent) {
     Record record = whole;
@@ -92,7 +93,7 @@ BOOST_AUTO_TEST_CASE(right_answers_are_no_pass_if_one_kind_is_missing_or_they_en
              }).starts_with("Cannot tell: no read succeeded after the last fault"));
 }
 
-BOOST_AUTO_TEST_CASE(a_late_answer_counts_and_its_client_has_gone_on_under_a_new_name) {
+BOOST_AUTO_TEST_CASE(a_late_answer_counts_although_its_client_has_continued_under_a_new_name) {
   Clients clients{1, 200, Random{1}};
   const Request& first = *clients.begin_due({}).front();
   BOOST_TEST(clients.begin_due(Clients::timeout / 2).empty());
@@ -100,11 +101,11 @@ BOOST_AUTO_TEST_CASE(a_late_answer_counts_and_its_client_has_gone_on_under_a_new
              first.operation.client);
   const maelstrom::Message answer = message_of(R"({"type":"read_ok","in_reply_to":1,"value":"7"})");
   BOOST_TEST(*clients.take_answer(5 * Clients::timeout, {1}, answer) == &first);
-  BOOST_TEST(first.operation.value == "\"7\"");  // no number
+  BOOST_TEST(first.operation.value == "\"7\"");  // the value is a string, and stays one
   BOOST_TEST(*clients.take_answer(6 * Clients::timeout, {1}, answer) == nullptr);
 }
 
-BOOST_AUTO_TEST_CASE(a_program_with_slow_elections_gets_a_slow_load) {
+BOOST_AUTO_TEST_CASE(a_program_with_slow_elections_gets_fewer_requests) {
   const auto requests_in_10_s = [](Duration election, bool answers) {
     Clients clients{5, 200, Random{1}};
     Services services{Random{2}};
@@ -124,7 +125,7 @@ BOOST_AUTO_TEST_CASE(a_program_with_slow_elections_gets_a_slow_load) {
   BOOST_TEST(requests_in_10_s(milliseconds{200}, false) < 100U);
 }
 
-BOOST_AUTO_TEST_CASE(only_definite_errors_say_that_nothing_was_done) {
+BOOST_AUTO_TEST_CASE(only_the_definite_error_codes_of_maelstrom_count_as_not_executed) {
   for (const std::int64_t code : {1, 10, 11, 12, 14, 20, 21, 22, 30}) {
     const Status status = maelstrom::status_of_error(Verb::put, code);
     BOOST_TEST((status >= Status::bad_request && status < Status::unknown), code);
@@ -134,12 +135,12 @@ BOOST_AUTO_TEST_CASE(only_definite_errors_say_that_nothing_was_done) {
   }
 }
 
-BOOST_AUTO_TEST_CASE(equal_values_have_one_text) {
+BOOST_AUTO_TEST_CASE(equal_json_values_get_the_same_canonical_text) {
   BOOST_TEST(*message_of(R"({"value":[{"b":3.0,"a":"3"}]})").datum("value") ==
              R"([{"a":"3","b":3}])");
 }
 
-BOOST_AUTO_TEST_CASE(the_load_has_a_cas_on_an_absent_key_and_kills_come_first) {
+BOOST_AUTO_TEST_CASE(the_load_includes_a_cas_on_an_absent_key_and_the_first_round_kills_all_nodes) {
   const Record record = record_of_a_proxy_to("lin-kv");
   BOOST_TEST(std::ranges::any_of(record.requests, [](const Request& each) {
     return each.operation.verb == Verb::compare_and_set &&
@@ -149,7 +150,7 @@ BOOST_AUTO_TEST_CASE(the_load_has_a_cas_on_an_absent_key_and_kills_come_first) {
 }
 
 BOOST_AUTO_TEST_CASE(
-    every_round_for_every_size_is_a_valid_scenario_that_waits_only_for_a_majority) {
+    every_round_is_a_valid_scenario_for_every_cluster_size_and_waits_only_for_a_majority) {
   for (std::uint32_t nodes = 1; nodes <= sim::nodes_max; ++nodes) {
     for (const bool kills : {false, true}) {
       Rounds rounds{nodes, kills, Random{nodes}};

@@ -1,5 +1,5 @@
-// What the judge makes of single messages: the weak services, Maelstrom's rules, broken JSON, and
-// the requests that a message carries.
+// Tests how the judge handles single messages: the weak services, Maelstrom's rules, broken JSON,
+// and the requests that a message carries.
 #include <set>
 #include <string>
 
@@ -23,7 +23,7 @@ object ask(Services& services, const std::string& service, const std::string& sr
   return services.answer({1}, {.src = src, .dest = service, .body = std::move(body)});
 }
 
-/// n0 has written 1 to `writes`.
+/// Returns services to which n0 has written the values from 1 to `writes`.
 Services after_writes(const std::string& service, int writes) {
   Services services{Random{1}};
   for (int value = 1; value <= writes; ++value) {
@@ -40,7 +40,8 @@ std::string line_of(const std::string& src, const std::string& dest, const std::
   return R"({"src":")" + src + R"(","dest":")" + dest + R"(","body":)" + body + "}";
 }
 
-/// c1 has sent its requests 1 and 2.
+/// Returns the report of MaelstromRules on this line, after the client c1 has sent its requests 1
+/// and 2.
 std::string report_on(const std::string& line) {
   MaelstromRules rules{2};
   rules.note_request({.src = "c1", .dest = "n0", .body = {{"msg_id", 2}}});
@@ -56,7 +57,7 @@ void expect_part(const std::string& text, const std::string& part) {
 
 }  // namespace
 
-BOOST_AUTO_TEST_CASE(seq_kv_serves_its_last_32_states_and_no_asker_goes_back) {
+BOOST_AUTO_TEST_CASE(seq_kv_serves_its_last_32_states_but_no_client_an_older_one_than_it_has_seen) {
   Services services = after_writes("seq-kv", 100);
   std::set<std::int64_t> values;
   for (int client = 1; client <= 1000; ++client) {
@@ -69,7 +70,8 @@ BOOST_AUTO_TEST_CASE(seq_kv_serves_its_last_32_states_and_no_asker_goes_back) {
   BOOST_TEST(read_by(services, "seq-kv", "n0") == 100);
 }
 
-BOOST_AUTO_TEST_CASE(in_seq_kv_only_a_change_must_meet_the_latest_state) {
+BOOST_AUTO_TEST_CASE(
+    seq_kv_uses_the_latest_state_for_a_cas_only_if_the_cas_would_change_the_value) {
   Services services = after_writes("seq-kv", 2);
   const auto successes = [&services](int first_client, const object& body) {
     int count = 0;
@@ -98,7 +100,7 @@ BOOST_AUTO_TEST_CASE(lww_kv_stays_stale_however_many_writes_follow) {
   BOOST_TEST((values.size() == 2 && values.contains(100)));
 }
 
-BOOST_AUTO_TEST_CASE(what_maelstrom_accepts_is_not_reported) {
+BOOST_AUTO_TEST_CASE(a_line_that_maelstrom_accepts_is_not_reported) {
   for (const std::string& line :
        {line_of("n1", "c1", R"({"type":"read_ok","in_reply_to":1,"msg_id":9,"value":null})"),
         line_of("n0", "c1", R"({"type":"error","in_reply_to":2,"code":11,"leader":"n1"})"),
@@ -109,7 +111,7 @@ BOOST_AUTO_TEST_CASE(what_maelstrom_accepts_is_not_reported) {
   }
 }
 
-BOOST_AUTO_TEST_CASE(what_maelstrom_rejects_is_reported_with_its_line) {
+BOOST_AUTO_TEST_CASE(a_line_that_maelstrom_rejects_is_reported_with_its_number_and_the_reason) {
   const auto answer = [](const std::string& fields) {
     return report_on(line_of("n0", "c1", "{" + fields + "}"));
   };
@@ -129,7 +131,7 @@ BOOST_AUTO_TEST_CASE(what_maelstrom_rejects_is_reported_with_its_line) {
   expect_part(report_on("\xef\xbb\xbf" + line_of("n0", "n1", "{}")), "byte order mark");
 }
 
-BOOST_AUTO_TEST_CASE(broken_json_is_shown_at_its_byte) {
+BOOST_AUTO_TEST_CASE(broken_json_is_reported_with_the_offset_and_the_cause_of_the_error) {
   BOOST_TEST(json_break_text(R"({"a":1})") == "");
   BOOST_TEST(json_break_text(R"({"é":NaN})") ==
              "\nThe JSON breaks at byte 7: JSON has no NaN.\n    {\"é\":NaN}\n         ^");
@@ -143,7 +145,8 @@ BOOST_AUTO_TEST_CASE(broken_json_is_shown_at_its_byte) {
   expect_part(json_break_text("{\"a\":\"\xff\"}"), "byte 7: this byte is not UTF-8");
 }
 
-BOOST_AUTO_TEST_CASE(a_message_carries_a_whole_value_a_zero_beside_its_key_or_a_readers_name) {
+BOOST_AUTO_TEST_CASE(
+    a_write_is_recognized_in_a_message_by_its_value_and_a_read_by_its_client_name) {
   CarriedRequests requests;
   requests.add({.src = "c1", .body = {{"type", "write"}, {"key", 7}, {"value", 100001}}});
   requests.add({.src = "c2", .body = {{"type", "cas"}, {"key", 7}, {"from", 100001}, {"to", 0}}});
@@ -163,7 +166,7 @@ BOOST_AUTO_TEST_CASE(a_message_carries_a_whole_value_a_zero_beside_its_key_or_a_
   BOOST_TEST(carried_by(R"({"key":8,"value":0})") == "");
 }
 
-BOOST_AUTO_TEST_CASE(a_scenarios_faults_get_the_programs_names) {
+BOOST_AUTO_TEST_CASE(the_faults_of_a_scenario_are_printed_with_the_node_names_of_maelstrom) {
   BOOST_TEST(scenario_words("1s partition 1,2|3") == "partition n0,n1|n2");
   BOOST_TEST(scenario_words("500ms slow leader 2 delay=20ms (node 1)") ==
              "slow leader n1 delay=20ms (n0)");

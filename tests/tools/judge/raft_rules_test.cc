@@ -1,5 +1,5 @@
-// The five rules of Raft on written sequences of messages: what they find, and where they are
-// silent.
+// Tests the five rules of Raft on scripted sequences of messages: which mistakes they find, and
+// which correct behaviour they accept.
 #include <fmt/format.h>
 
 #include <sstream>
@@ -75,7 +75,7 @@ struct RaftScript {
     send(voter, candidate, grant(send(candidate, voter, ask(term, last)), term));
   }
 
-  /// With the votes of n3 and n4.
+  /// Elects the candidate with the votes of n3 and n4.
   void elect(std::uint32_t candidate, int term, LogPosition last = {}) {
     vote(3, candidate, term, last);
     vote(4, candidate, term, last);
@@ -99,7 +99,7 @@ struct RaftScript {
     copy(0, 2, 3, {}, {1, 1});
   }
 
-  /// The first line of each finding.
+  /// Returns the first line of each finding.
   std::string found() const {
     std::string firsts;
     std::istringstream lines{findings_text(trace)};
@@ -117,7 +117,8 @@ struct RaftScript {
 
 // --- rule 1 --------------------------------------------------------------------------------------
 
-BOOST_FIXTURE_TEST_CASE(a_second_vote_is_named_with_its_rule_and_its_messages, RaftScript) {
+BOOST_FIXTURE_TEST_CASE(a_second_vote_in_a_term_is_reported_with_its_rule_and_its_messages,
+                        RaftScript) {
   vote(2, 0, 7);
   trace.on_started({3});
   vote(2, 4, 7);
@@ -130,13 +131,13 @@ BOOST_FIXTURE_TEST_CASE(a_second_vote_is_named_with_its_rule_and_its_messages, R
              "    0.004 s n2 to n4: x ...\n");
 }
 
-BOOST_FIXTURE_TEST_CASE(a_campaign_is_a_vote_for_oneself, RaftScript) {
+BOOST_FIXTURE_TEST_CASE(a_campaign_counts_as_the_candidates_vote_for_itself, RaftScript) {
   print(2, 3, ask(7));
   vote(2, 4, 7);
   BOOST_TEST(found().starts_with("Broken rule 1: n2 voted twice in term 7: for n2 at"));
 }
 
-BOOST_FIXTURE_TEST_CASE(a_repeated_vote_and_a_refusal_are_no_second_vote, RaftScript) {
+BOOST_FIXTURE_TEST_CASE(a_repeated_vote_or_a_refusal_does_not_count_as_a_second_vote, RaftScript) {
   vote(2, 0, 7);
   vote(2, 0, 7);
   send(2, 4, grant(send(4, 2, ask(7)), 7, /*is_granted=*/false));
@@ -144,7 +145,7 @@ BOOST_FIXTURE_TEST_CASE(a_repeated_vote_and_a_refusal_are_no_second_vote, RaftSc
   BOOST_TEST(found() == "");
 }
 
-BOOST_AUTO_TEST_CASE(a_request_that_may_be_a_pre_vote_binds_nobody) {
+BOOST_AUTO_TEST_CASE(granting_a_request_that_may_be_a_pre_vote_does_not_count_as_a_vote) {
   for (const std::string_view mark :
        {R"(,"pre_vote":true)", R"(,"isPreVote":true)", R"(,"binding":false)", R"(,"phase":"trial")",
         R"(,"round":0)"}) {
@@ -158,7 +159,7 @@ BOOST_AUTO_TEST_CASE(a_request_that_may_be_a_pre_vote_binds_nobody) {
   }
 }
 
-BOOST_AUTO_TEST_CASE(replies_are_known_by_four_endings_in_snake_case_and_camel_case) {
+BOOST_AUTO_TEST_CASE(replies_are_recognized_by_four_endings_of_their_type_in_snake_or_camel_case) {
   for (const std::string_view type :
        {"request_vote_res", "request_vote_ok", "requestVoteReply", "RequestVoteResponse"}) {
     RaftScript script;
@@ -170,7 +171,8 @@ BOOST_AUTO_TEST_CASE(replies_are_known_by_four_endings_in_snake_case_and_camel_c
   }
 }
 
-BOOST_FIXTURE_TEST_CASE(a_reply_counts_only_if_one_request_was_open, RaftScript) {
+BOOST_FIXTURE_TEST_CASE(a_reply_without_an_id_is_paired_only_if_exactly_one_request_was_open,
+                        RaftScript) {
   const std::string granted = R"("type":"request_vote_res","vote_granted":true)";
   vote(2, 0, 7);
   send(4, 2, ask(8));
@@ -185,7 +187,7 @@ BOOST_FIXTURE_TEST_CASE(a_reply_counts_only_if_one_request_was_open, RaftScript)
   BOOST_TEST(found() == "");
 }
 
-BOOST_FIXTURE_TEST_CASE(a_msg_id_that_is_open_twice_pairs_no_reply, RaftScript) {
+BOOST_FIXTURE_TEST_CASE(a_reply_is_not_paired_if_two_open_requests_have_its_msg_id, RaftScript) {
   vote(2, 0, 7);
   send(4, 2, R"("type":"request_vote","term":8,"msg_id":1)");
   send(4, 2, R"("type":"request_vote","term":7,"msg_id":1)");
@@ -193,7 +195,8 @@ BOOST_FIXTURE_TEST_CASE(a_msg_id_that_is_open_twice_pairs_no_reply, RaftScript) 
   BOOST_TEST(found() == "");
 }
 
-BOOST_FIXTURE_TEST_CASE(a_term_may_be_printed_late_but_not_fall_across_a_restart, RaftScript) {
+BOOST_FIXTURE_TEST_CASE(a_lower_term_is_reported_only_if_the_node_has_restarted_in_between,
+                        RaftScript) {
   print(2, 0, ask(5));
   print(2, 0, ask(4));
   BOOST_TEST(found() == "");
@@ -218,7 +221,7 @@ BOOST_FIXTURE_TEST_CASE(a_restarted_node_may_repeat_a_campaign_unless_it_has_won
              "after its restart (Raft 5.1).");
 }
 
-BOOST_FIXTURE_TEST_CASE(the_rules_end_when_a_disk_is_lost, RaftScript) {
+BOOST_FIXTURE_TEST_CASE(no_rule_is_checked_after_a_node_has_lost_its_disk, RaftScript) {
   vote(2, 0, 7);
   trace.end();
   vote(2, 4, 7);
@@ -236,7 +239,8 @@ BOOST_FIXTURE_TEST_CASE(a_vote_counts_only_after_it_has_reached_the_candidate, R
              "reached it (Raft 5.2).");
 }
 
-BOOST_FIXTURE_TEST_CASE(votes_of_an_earlier_term_and_pre_votes_elect_nobody, RaftScript) {
+BOOST_FIXTURE_TEST_CASE(votes_of_an_earlier_term_and_pre_votes_do_not_count_for_an_election,
+                        RaftScript) {
   elect(0, 2);
   for (const std::uint32_t voter : {1U, 2U}) {
     send(voter, 0, grant(send(0, voter, ask(3, {}, R"(,"pre_vote":true)")), 3));
@@ -246,7 +250,7 @@ BOOST_FIXTURE_TEST_CASE(votes_of_an_earlier_term_and_pre_votes_elect_nobody, Raf
   BOOST_TEST(found().starts_with("Broken rule 2: n0 led term 3"));
 }
 
-BOOST_AUTO_TEST_CASE(a_reply_that_the_judge_cannot_read_may_be_a_vote) {
+BOOST_AUTO_TEST_CASE(a_reply_that_the_judge_cannot_read_counts_as_a_possible_vote) {
   for (const char* const reply : {R"("type":"request_vote_ok","yes":true)", R"("type":"ballot")",
                                   R"("type":"request_vote_res","vote_granted":1)"}) {
     RaftScript script;
@@ -259,7 +263,7 @@ BOOST_AUTO_TEST_CASE(a_reply_that_the_judge_cannot_read_may_be_a_vote) {
   }
 }
 
-BOOST_FIXTURE_TEST_CASE(only_the_first_leader_may_be_fixed, RaftScript) {
+BOOST_FIXTURE_TEST_CASE(only_the_first_leader_may_lead_without_an_election, RaftScript) {
   print(0, 1, append(1));
   elect(1, 2);
   print(1, 0, append(2));
@@ -268,7 +272,8 @@ BOOST_FIXTURE_TEST_CASE(only_the_first_leader_may_be_fixed, RaftScript) {
   BOOST_TEST(found().starts_with("Broken rule 2: n2 led term 3"));
 }
 
-BOOST_FIXTURE_TEST_CASE(elections_under_other_names_are_not_judged, RaftScript) {
+BOOST_FIXTURE_TEST_CASE(leaders_are_not_checked_if_the_judge_recognizes_no_vote_requests,
+                        RaftScript) {
   print(0, 1, append(2));
   print(1, 0, append(3));
   BOOST_TEST(found() == "");
@@ -287,7 +292,8 @@ BOOST_FIXTURE_TEST_CASE(a_vote_for_a_shorter_log_is_found, RaftScript) {
              "index 1 of term 1. By 0.006 s, n2 had acknowledged index 2 of term 1 (Raft 5.4.1).");
 }
 
-BOOST_FIXTURE_TEST_CASE(a_voter_may_have_voted_before_an_append_that_came_first, RaftScript) {
+BOOST_FIXTURE_TEST_CASE(a_voter_may_handle_a_vote_request_before_an_append_that_arrived_earlier,
+                        RaftScript) {
   elect(0, 1);
   const std::uint64_t entries = send(0, 2, append(1, {}, {1, 1}));
   const std::uint64_t campaign = send(1, 2, ask(2));
@@ -296,7 +302,8 @@ BOOST_FIXTURE_TEST_CASE(a_voter_may_have_voted_before_an_append_that_came_first,
   BOOST_TEST(found() == "");
 }
 
-BOOST_AUTO_TEST_CASE(an_unanswered_append_or_a_snapshot_may_have_truncated_the_log) {
+BOOST_AUTO_TEST_CASE(
+    a_vote_is_not_reported_if_an_append_or_snapshot_may_have_truncated_the_voters_log) {
   for (const bool is_before_campaign : {true, false}) {
     for (const std::string& cut : {RaftScript{}.append(2), RaftScript{}.append(1),
                                    std::string{R"("type":"install_snapshot","term":2)"}}) {
@@ -313,7 +320,8 @@ BOOST_AUTO_TEST_CASE(an_unanswered_append_or_a_snapshot_may_have_truncated_the_l
   }
 }
 
-BOOST_FIXTURE_TEST_CASE(a_heartbeat_or_a_partial_acceptance_shows_no_log, RaftScript) {
+BOOST_FIXTURE_TEST_CASE(a_heartbeat_or_a_partly_accepted_append_does_not_prove_where_a_log_ends,
+                        RaftScript) {
   elect(0, 1);
   copy(0, 2, 1, {1, 9}, {});
   send(2, 0, accept(send(0, 2, append(1, {}, {1, 1})), 1) + R"(,"match_index":1)");
@@ -330,7 +338,8 @@ BOOST_FIXTURE_TEST_CASE(a_voter_may_repeat_its_vote_for_its_leader, RaftScript) 
 
 // --- rule 4 --------------------------------------------------------------------------------------
 
-BOOST_FIXTURE_TEST_CASE(entries_of_a_term_that_the_node_has_left_are_found, RaftScript) {
+BOOST_FIXTURE_TEST_CASE(accepting_entries_of_a_term_that_the_node_has_left_is_reported,
+                        RaftScript) {
   elect(0, 1);
   vote(2, 1, 2);
   send(2, 0, accept(send(0, 2, append(1, {}, {1})), 2, /*succeeds=*/false));
@@ -358,7 +367,8 @@ BOOST_FIXTURE_TEST_CASE(a_refusal_may_echo_a_term_that_the_node_has_not_entered,
 
 // --- rule 5 --------------------------------------------------------------------------------------
 
-BOOST_FIXTURE_TEST_CASE(a_commit_needs_acknowledgements_that_have_arrived, RaftScript) {
+BOOST_FIXTURE_TEST_CASE(a_commit_before_a_majoritys_acknowledgements_have_arrived_is_reported,
+                        RaftScript) {
   give_n2_a_log();
   copy(0, 1, 1, {}, {1});
   print(0, 1, append(1, {1, 1}, {}, 1));
@@ -370,7 +380,7 @@ BOOST_FIXTURE_TEST_CASE(a_commit_needs_acknowledgements_that_have_arrived, RaftS
              "acknowledged it (Raft 5.3).");
 }
 
-BOOST_AUTO_TEST_CASE(each_acknowledgement_that_may_apply_counts) {
+BOOST_AUTO_TEST_CASE(any_reply_that_may_be_an_acknowledgement_counts_towards_a_commit) {
   for (const char* const reply :
        {R"("type":"append_entries_ok","success":true)", R"("type":"ack","term":1)",
         R"("type":"ack")", R"("type":"x","in_reply_to":7,"success":true,"length":2)"}) {
@@ -390,7 +400,8 @@ BOOST_AUTO_TEST_CASE(each_acknowledgement_that_may_apply_counts) {
   }
 }
 
-BOOST_FIXTURE_TEST_CASE(an_old_entry_that_is_committed_by_its_copies_is_found, RaftScript) {
+BOOST_FIXTURE_TEST_CASE(committing_an_entry_of_an_earlier_term_by_counting_its_replicas_is_reported,
+                        RaftScript) {
   copy_old_entries();
   print(0, 1, append(3, {1, 2}, {}, 2));
   BOOST_TEST(found() ==
@@ -414,7 +425,7 @@ BOOST_FIXTURE_TEST_CASE(an_entry_of_the_leaders_term_commits_the_old_ones, RaftS
   BOOST_TEST(found() == "");
 }
 
-BOOST_FIXTURE_TEST_CASE(a_new_leader_may_tell_an_earlier_commit_at_once_or_in_steps, RaftScript) {
+BOOST_FIXTURE_TEST_CASE(a_new_leader_may_announce_a_commit_of_an_earlier_leader, RaftScript) {
   print(1, 0, append(1));
   elect(1, 2, {1, 2});
   print(1, 0, append(2, {1, 2}, {}, 2));
@@ -440,14 +451,15 @@ BOOST_AUTO_TEST_CASE(with_indexes_from_0_leader_commit_may_be_an_index_or_a_coun
 
 // --- other programs ------------------------------------------------------------------------------
 
-BOOST_FIXTURE_TEST_CASE(the_rules_end_at_a_request_that_another_node_relays, RaftScript) {
+BOOST_FIXTURE_TEST_CASE(no_rule_is_checked_after_a_node_has_relayed_another_nodes_request,
+                        RaftScript) {
   give_n2_a_log();
   elect(1, 2, {1, 2});
   print(2, 0, append(2) + R"(,"leader_id":"n1")");
   BOOST_TEST(found() == "");
 }
 
-BOOST_FIXTURE_TEST_CASE(numbers_that_are_huge_or_no_numbers_count_as_absent, RaftScript) {
+BOOST_FIXTURE_TEST_CASE(fields_that_are_huge_or_not_integers_count_as_absent, RaftScript) {
   for (const std::string_view odd : {"9223372036854775807", "-9223372036854775808", "1e300", "2.5",
                                      "18446744073709551615", "\"7\"", "null", "[1]", "{}"}) {
     for (const std::string_view term : {odd, std::string_view{"1"}}) {
@@ -476,7 +488,8 @@ BOOST_FIXTURE_TEST_CASE(the_trace_stops_growing_at_its_limit, RaftScript) {
   BOOST_TEST(trace.messages().size() == RaftTrace::messages_max);
 }
 
-BOOST_FIXTURE_TEST_CASE(a_program_with_only_elections_sees_its_leaders, RaftScript) {
+BOOST_FIXTURE_TEST_CASE(leaders_are_derived_from_the_votes_if_a_program_has_only_elections,
+                        RaftScript) {
   send(0, 1, R"("type":"prepare","ballot":1)");
   BOOST_TEST(leaders_text(trace) == "");
   vote(1, 0, 1);

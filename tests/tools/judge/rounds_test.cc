@@ -1,4 +1,5 @@
-// The plan of the rounds, the router's held messages, and the play of a round in virtual time.
+// Tests the plan of the rounds, the router's held messages, and the playing of a round in virtual
+// time.
 #include <algorithm>
 #include <map>
 #include <memory>
@@ -20,7 +21,8 @@ namespace {
 constexpr Duration slow_program = std::chrono::seconds{3};
 constexpr Duration table_step = std::chrono::milliseconds{10};
 
-/// Five nodes that do only what a test tells them. Node 1 seems to lead. The loop never runs.
+/// Five nodes that do only what a test tells them. Node 1 looks like the leader. The event loop
+/// never runs.
 struct RoundTable {
   RoundTable() { player.time_first_election(slow_program); }
 
@@ -37,7 +39,7 @@ struct RoundTable {
     player.on_answer(now, request);
   }
 
-  /// Every write succeeds, until a stage begins that `is_it`.
+  /// Plays rounds in which every write succeeds, until a stage begins for which `is_it` is true.
   void play_until(const std::function<bool(const Stage&)>& is_it) {
     while (stages.empty() || !is_it(stages.back())) {
       BOOST_REQUIRE(now < Instant{std::chrono::minutes{10}});
@@ -96,7 +98,7 @@ BOOST_AUTO_TEST_CASE(the_plan_cuts_off_any_leader_with_each_of_its_followers) {
   }
 }
 
-BOOST_FIXTURE_TEST_CASE(held_messages_pass_a_cut_when_they_are_delivered, RoundTable) {
+BOOST_FIXTURE_TEST_CASE(held_messages_can_be_delivered_even_over_a_link_that_is_cut, RoundTable) {
   const sim::Link link{{1}, {2}};
   router.cut(link, cluster::Cut::silent);
   router.hold(link);
@@ -118,7 +120,8 @@ BOOST_FIXTURE_TEST_CASE(held_messages_pass_a_cut_when_they_are_delivered, RoundT
   BOOST_TEST(arrived.size() == 2U);
 }
 
-BOOST_FIXTURE_TEST_CASE(a_leader_that_only_receives_or_only_serves_is_found, RoundTable) {
+BOOST_FIXTURE_TEST_CASE(
+    the_router_finds_a_leader_that_only_receives_messages_or_only_serves_clients, RoundTable) {
   const Nodes all{{1}, {2}, {3}, {4}, {5}};
   router.note_served({2});
   BOOST_TEST(router.busiest().value == 2U);
@@ -130,7 +133,7 @@ BOOST_FIXTURE_TEST_CASE(a_leader_that_only_receives_or_only_serves_is_found, Rou
   BOOST_TEST(router.busiest({{4}}).value == 2U);
 }
 
-BOOST_AUTO_TEST_CASE(messages_wait_for_a_nodes_first_message_but_not_for_its_next_start) {
+BOOST_AUTO_TEST_CASE(the_start_gate_holds_messages_until_it_opens_and_drops_them_at_a_restart) {
   const NodeId node{2};
   StartGate gate;
   gate.close(node);
@@ -145,7 +148,8 @@ BOOST_AUTO_TEST_CASE(messages_wait_for_a_nodes_first_message_but_not_for_its_nex
   BOOST_TEST((!gate.is_closed(node) && gate.open(node).empty()));
 }
 
-BOOST_FIXTURE_TEST_CASE(a_minority_that_acknowledges_nothing_ends_before_an_election, RoundTable) {
+BOOST_FIXTURE_TEST_CASE(the_partition_heals_early_if_the_minority_acknowledges_no_write,
+                        RoundTable) {
   player.begin_round(now);
   BOOST_TEST(player.is_quiet());
   wait(slow_program / 3);
@@ -155,7 +159,8 @@ BOOST_FIXTURE_TEST_CASE(a_minority_that_acknowledges_nothing_ends_before_an_elec
   BOOST_TEST(player.stands_still(now));
 }
 
-BOOST_FIXTURE_TEST_CASE(a_minority_that_acknowledges_stays_until_the_majority_writes, RoundTable) {
+BOOST_FIXTURE_TEST_CASE(
+    a_minority_that_acknowledges_a_write_stays_cut_off_until_the_majority_writes, RoundTable) {
   player.begin_round(now);
   acknowledge(*sent.at(0));
   wait(2 * slow_program);
@@ -178,10 +183,12 @@ BOOST_FIXTURE_TEST_CASE(a_stage_waits_for_a_campaign_and_the_next_delivers_it, R
   }
   wait(2 * table_step);
   BOOST_TEST(stages.size() == count + 1);
-  BOOST_TEST(arrived.size() == 4U);  // the first's at two voters, the second's at the other nodes
+  // Two voters get the first campaign, and the other two nodes get the second.
+  BOOST_TEST(arrived.size() == 4U);
 }
 
-BOOST_FIXTURE_TEST_CASE(a_leader_is_cut_off_right_after_it_sends_its_old_entry, RoundTable) {
+BOOST_FIXTURE_TEST_CASE(a_leaders_messages_are_held_right_after_it_has_sent_its_old_entry,
+                        RoundTable) {
   play_until([](const Stage& stage) { return stage.stops_replicator; });
   const NodeId leader = stages.back().replicator;
   const NodeId rival = stages.back().apart.at(0);
@@ -195,10 +202,12 @@ BOOST_FIXTURE_TEST_CASE(a_leader_is_cut_off_right_after_it_sends_its_old_entry, 
     player.on_sent(now, {leader, voter}, line);
   }
   router.deliver_held({sim::Link{leader, voter}});
-  BOOST_TEST((arrived == std::vector<std::string>{"later"}));  // the others are under way
+  // The earlier messages were not held, and are still under way.
+  BOOST_TEST((arrived == std::vector<std::string>{"later"}));
 }
 
-BOOST_FIXTURE_TEST_CASE(a_new_leader_gets_a_few_reads_of_the_last_write_as_it_sends, RoundTable) {
+BOOST_FIXTURE_TEST_CASE(a_new_leader_gets_a_limited_number_of_reads_while_it_broadcasts,
+                        RoundTable) {
   play_until([](const Stage& stage) { return stage.reads_at_broadcasts; });
   const std::vector<NodeId> apart = stages.back().apart;
   const Nodes majority = without<NodeId>({{1}, {2}, {3}, {4}, {5}}, apart);
@@ -230,7 +239,8 @@ BOOST_FIXTURE_TEST_CASE(lagging_voters_get_old_messages_while_two_rivals_time_ou
   BOOST_TEST((arrived == std::vector<std::string>{"1", "2", "3"}));
 }
 
-BOOST_FIXTURE_TEST_CASE(the_witness_of_a_succession_misses_the_campaign, RoundTable) {
+BOOST_FIXTURE_TEST_CASE(
+    in_a_succession_the_node_that_missed_the_campaign_gets_the_old_leaders_writes, RoundTable) {
   play_until([](const Stage& stage) { return !stage.dropped.empty(); });
   const Stage elect = stages.back();
   const NodeId heir = elect.delivered.at(0).from;
@@ -244,7 +254,7 @@ BOOST_FIXTURE_TEST_CASE(the_witness_of_a_succession_misses_the_campaign, RoundTa
   BOOST_TEST(stages.back().words.ends_with(node_name(heir) + " has just acknowledged a write"));
 }
 
-BOOST_AUTO_TEST_CASE(rounds_deliver_pre_votes_from_one_failed_choice_until_the_next) {
+BOOST_AUTO_TEST_CASE(rounds_expect_pre_votes_after_a_chosen_node_loses_and_stop_if_it_loses_again) {
   for (const bool fails_again : {false, true}) {
     Rounds rounds{5, false, Random{1}};
     const auto next_has_pre_votes = [&rounds] {
@@ -264,7 +274,7 @@ BOOST_AUTO_TEST_CASE(rounds_deliver_pre_votes_from_one_failed_choice_until_the_n
   }
 }
 
-BOOST_AUTO_TEST_CASE(the_plan_fits_any_number_of_nodes) {
+BOOST_AUTO_TEST_CASE(the_plan_uses_only_existing_links_for_any_number_of_nodes) {
   for (std::uint32_t nodes = 1; nodes <= 9; ++nodes) {
     for (const bool is_leaderless : {false, true}) {
       Rounds rounds{nodes, true, Random{nodes}};
@@ -291,7 +301,8 @@ BOOST_FIXTURE_TEST_CASE(a_slow_program_gets_all_rounds, RoundTable) {
   BOOST_TEST((now > Instant{std::chrono::seconds{40}}));
 }
 
-BOOST_FIXTURE_TEST_CASE(followers_that_greet_each_other_still_have_a_leader, RoundTable) {
+BOOST_FIXTURE_TEST_CASE(a_few_messages_between_followers_do_not_make_a_program_count_as_leaderless,
+                        RoundTable) {
   player.time_first_election(table_step);
   const Nodes all{{1}, {2}, {3}, {4}, {5}};
   for (const sim::Link& link : joined(links_of(all, all), links_of(Nodes(20, {1}), all))) {

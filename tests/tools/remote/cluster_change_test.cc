@@ -10,7 +10,7 @@ namespace {
 const ChangeRequest add_fourth{.verb = ChangeVerb::add, .node = {4}, .address = "n4:1"};
 const ChangeRequest remove_third{.verb = ChangeVerb::remove, .node = {3}};
 
-/// The lines that were told, and then "ok" or the error.
+/// Makes the change, and returns its progress lines, followed by "ok" or the error.
 std::string story_of(FakeCluster& cluster, const ChangeRequest& request,
                      const OwnProcesses* own = nullptr) {
   std::string story;
@@ -28,7 +28,7 @@ bool tells(const std::string& story, std::string_view part) {
 
 BOOST_AUTO_TEST_SUITE(tools_cluster_change)
 
-BOOST_AUTO_TEST_CASE(a_change_follows_the_next_leader) {
+BOOST_AUTO_TEST_CASE(a_change_is_sent_to_the_new_leader_if_the_old_one_dies) {
   FakeCluster cluster{5, 5};
   cluster.answer = [&cluster] {
     if (cluster.asked_at.size() == 1) {
@@ -43,7 +43,7 @@ BOOST_AUTO_TEST_CASE(a_change_follows_the_next_leader) {
   BOOST_TEST(cluster.asked_at == (std::vector<std::string>{"n1:1", "n4:1"}));
 }
 
-BOOST_AUTO_TEST_CASE(an_ok_that_the_replicas_do_not_show_is_no_success) {
+BOOST_AUTO_TEST_CASE(a_change_fails_if_the_reply_is_ok_but_the_replicas_never_show_the_result) {
   for (const ChangeRequest& request :
        {add_fourth, remove_third, ChangeRequest{.verb = ChangeVerb::transfer, .node = {2}},
         ChangeRequest{.verb = ChangeVerb::upgrade, .level = 2}}) {
@@ -53,7 +53,8 @@ BOOST_AUTO_TEST_CASE(an_ok_that_the_replicas_do_not_show_is_no_success) {
   }
 }
 
-BOOST_AUTO_TEST_CASE(a_catch_up_may_take_an_hour_but_must_not_stand_still) {
+BOOST_AUTO_TEST_CASE(
+    an_add_waits_an_hour_for_a_node_that_receives_data_but_times_out_without_progress) {
   for (const std::size_t bytes_a_second : {1'000'000U, 2'000U}) {
     FakeCluster cluster{4, 3};
     cluster.start_empty(4);
@@ -115,14 +116,14 @@ BOOST_AUTO_TEST_CASE(mistakes_are_refused_before_a_replica_is_asked) {
   BOOST_TEST(cluster.asked_at.empty());
 }
 
-BOOST_AUTO_TEST_CASE(a_removal_needs_a_member_or_an_invited_node) {
+BOOST_AUTO_TEST_CASE(only_a_member_or_a_joining_node_can_be_removed) {
   FakeCluster cluster{5, 2};
   BOOST_TEST(story_of(cluster, remove_third) == "node 3 is no member");
   cluster.at(1).members.members.push_back({{3}, "typo:1", MemberStanding::joining});
   BOOST_TEST(story_of(cluster, remove_third).ends_with("\nok"));
 }
 
-BOOST_AUTO_TEST_CASE(a_mistyped_replace_adds_nobody) {
+BOOST_AUTO_TEST_CASE(replacing_a_node_that_is_not_a_member_is_refused_and_suggests_add) {
   FakeCluster cluster{5, 3};
   cluster.start_empty(4);
   BOOST_TEST(story_of(cluster, {.verb = ChangeVerb::replace, .node = {4}, .address = "n4:1"})
@@ -137,7 +138,7 @@ BOOST_AUTO_TEST_CASE(phase_3_is_not_asked_to_remove_a_living_member_while_anothe
   BOOST_TEST(cluster.asked_at.empty());
 }
 
-BOOST_AUTO_TEST_CASE(with_a_timeout_it_waits_for_a_new_node_to_start) {
+BOOST_AUTO_TEST_CASE(an_add_with_a_timeout_waits_that_long_for_the_new_node_to_start) {
   FakeCluster cluster{5, 3};
   ChangeRequest request = add_fourth;
   request.timeout = std::chrono::minutes{1};
@@ -145,7 +146,7 @@ BOOST_AUTO_TEST_CASE(with_a_timeout_it_waits_for_a_new_node_to_start) {
   BOOST_TEST((cluster.now() >= Instant{} + *request.timeout));
 }
 
-BOOST_AUTO_TEST_CASE(a_node_whose_port_is_open_gets_time_to_start) {
+BOOST_AUTO_TEST_CASE(a_change_waits_for_a_node_whose_port_is_open_but_that_does_not_answer_yet) {
   for (const ChangeRequest& request :
        {add_fourth, ChangeRequest{.verb = ChangeVerb::replace, .node = {3}},
         ChangeRequest{.verb = ChangeVerb::transfer, .node = {3}}}) {
@@ -163,7 +164,7 @@ BOOST_AUTO_TEST_CASE(a_node_whose_port_is_open_gets_time_to_start) {
   }
 }
 
-BOOST_AUTO_TEST_CASE(nothing_is_claimed_of_the_disk_of_a_node_that_only_the_members_reach) {
+BOOST_AUTO_TEST_CASE(replace_is_refused_if_the_members_reach_the_node_but_the_caller_does_not) {
   FakeCluster cluster{4, 3};
   cluster.set(1, "peer_connected{peer=\"3\"}", "1");
   cluster.mute_until["n3:1"] = never;
@@ -195,7 +196,7 @@ BOOST_AUTO_TEST_CASE(a_transfer_is_tried_three_times_while_the_successor_answers
   BOOST_TEST(cluster.asked_at.size() == 1);
 }
 
-BOOST_AUTO_TEST_CASE(a_new_member_that_does_not_serve_is_no_success_unless_the_store_is_full) {
+BOOST_AUTO_TEST_CASE(an_add_fails_if_the_new_member_is_unhealthy_unless_the_cause_is_a_full_store) {
   FakeCluster cluster{5, 3};
   cluster.start_empty(4);
   cluster.admit(4);
@@ -214,7 +215,7 @@ BOOST_AUTO_TEST_CASE(a_process_is_not_started_for_a_change_that_is_refused) {
                    "Phase 3 needs all other members"));
 }
 
-BOOST_AUTO_TEST_CASE(phase_3_hears_of_no_death_that_nobody_has_seen) {
+BOOST_AUTO_TEST_CASE(phase_3_is_told_that_a_node_is_dead_only_if_its_process_was_seen_to_end) {
   FakeCluster cluster{3, 3};
   cluster.kill(3);
   cluster.answer = [] { return Reply{.status = Status::aborted, .why = "stop it"}; };
@@ -228,7 +229,8 @@ BOOST_AUTO_TEST_CASE(phase_3_hears_of_no_death_that_nobody_has_seen) {
   BOOST_TEST((cluster.asked_for.back().dead == std::vector<NodeId>{{3}}));
 }
 
-BOOST_AUTO_TEST_CASE(an_upgrade_takes_what_all_support_and_names_who_holds_it_back) {
+BOOST_AUTO_TEST_CASE(
+    an_upgrade_picks_the_level_that_all_support_and_names_the_members_that_limit_it) {
   FakeCluster cluster{4, 3};
   cluster.set(1, "feature_level_max", "3");
   BOOST_TEST(tells(story_of(cluster, {.verb = ChangeVerb::upgrade}), "stays 1: nodes 2, 3"));

@@ -89,7 +89,7 @@ class FakeCluster final : public ClusterClient {
             .clock_ahead_ms = static_cast<std::int64_t>(found->second.wall_ms)};
   }
 
-  /// Takes a second.
+  /// Each call takes one second of virtual time.
   Reply change(const std::string& address, const MemberChange& change,
                const std::function<void()>& meanwhile) override {
     asked_at.push_back(address);

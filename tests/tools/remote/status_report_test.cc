@@ -17,7 +17,7 @@ bool report_has(const std::string& report, std::string_view part) {
 
 BOOST_AUTO_TEST_SUITE(tools_status_report)
 
-BOOST_AUTO_TEST_CASE(writes_need_a_majority_or_in_phase_3_all_and_a_healthy_member) {
+BOOST_AUTO_TEST_CASE(writes_need_a_healthy_member_and_a_majority_or_in_phase_3_all_members) {
   FakeCluster raft{5, 3};
   raft.kill(3);
   BOOST_TEST(status_result(raft.survey()).has_value());
@@ -51,7 +51,7 @@ BOOST_AUTO_TEST_CASE(columns_that_do_not_fit_continue_in_a_table_with_the_same_f
   }
 }
 
-BOOST_AUTO_TEST_CASE(a_member_that_only_the_caller_misses_still_counts) {
+BOOST_AUTO_TEST_CASE(a_member_counts_as_alive_if_its_peers_reach_it_although_the_caller_does_not) {
   FakeCluster cluster{5, 3};
   cluster.kill(2);
   cluster.kill(3);
@@ -60,7 +60,8 @@ BOOST_AUTO_TEST_CASE(a_member_that_only_the_caller_misses_still_counts) {
   BOOST_TEST(status_result(cluster.survey()).has_value());
 }
 
-BOOST_AUTO_TEST_CASE(healthy_followers_of_a_dead_leader_take_no_writes) {
+BOOST_AUTO_TEST_CASE(
+    the_cluster_takes_no_writes_while_healthy_followers_still_follow_a_dead_leader) {
   FakeCluster cluster{4, 3};
   cluster.at(2).members.leader = cluster.at(3).members.leader = NodeId{1};
   cluster.kill(1);
@@ -69,7 +70,7 @@ BOOST_AUTO_TEST_CASE(healthy_followers_of_a_dead_leader_take_no_writes) {
   BOOST_TEST(status_result(cluster.survey()).has_value());
 }
 
-BOOST_AUTO_TEST_CASE(a_member_that_is_cut_off_shows_the_lag_that_it_does_not_know_of) {
+BOOST_AUTO_TEST_CASE(the_lag_of_an_unhealthy_member_is_computed_from_the_other_members) {
   FakeCluster cluster{5, 3};
   cluster.set(1, "applied_entries", "900");
   cluster.set(3, "applied_entries", "200");
@@ -79,14 +80,14 @@ BOOST_AUTO_TEST_CASE(a_member_that_is_cut_off_shows_the_lag_that_it_does_not_kno
   BOOST_TEST(report_has(status_json(cluster.survey()), R"(: 700, "applied_entries": 200)"));
 }
 
-BOOST_AUTO_TEST_CASE(of_two_leaders_the_later_one_counts) {
+BOOST_AUTO_TEST_CASE(if_two_members_claim_to_lead_the_one_with_the_higher_term_is_shown) {
   FakeCluster cluster{5, 3};
   cluster.set(3, "plays_leader", "1");
   cluster.set(3, "raft_term", "2");
   BOOST_TEST(cluster.survey().leader.value == 3);
 }
 
-BOOST_AUTO_TEST_CASE(a_metric_that_is_missing_or_no_number_is_null) {
+BOOST_AUTO_TEST_CASE(a_metric_that_is_missing_or_not_a_valid_count_is_shown_as_null) {
   FakeCluster cluster{4, 1};
   cluster.set(1, "store_bytes", "3145728");
   cluster.set(1, "store_items", "nan");
@@ -97,7 +98,8 @@ BOOST_AUTO_TEST_CASE(a_metric_that_is_missing_or_no_number_is_null) {
   BOOST_TEST(report_has(status_text(cluster.survey()), "healthy  -    -     3.0MiB"));
 }
 
-BOOST_AUTO_TEST_CASE(the_wrong_clock_is_named_even_if_the_callers_is_wrong_too) {
+BOOST_AUTO_TEST_CASE(
+    the_member_whose_clock_differs_from_the_others_is_named_even_if_the_caller_agrees) {
   FakeCluster cluster{5, 3};
   cluster.at(1).wall_ms = cluster.at(2).wall_ms = 60'000;
   const std::string text = status_text(cluster.survey());
@@ -105,7 +107,7 @@ BOOST_AUTO_TEST_CASE(the_wrong_clock_is_named_even_if_the_callers_is_wrong_too) 
   BOOST_TEST(!report_has(text, "the clock of node 1"));
 }
 
-BOOST_AUTO_TEST_CASE(an_answer_that_took_long_is_no_wrong_clock) {
+BOOST_AUTO_TEST_CASE(a_slow_answer_is_not_reported_as_a_wrong_clock) {
   FakeCluster cluster{5, 3};
   std::vector<Probe> probes;
   for (std::uint32_t node = 1; node <= 3; ++node) {
@@ -118,7 +120,7 @@ BOOST_AUTO_TEST_CASE(an_answer_that_took_long_is_no_wrong_clock) {
   BOOST_TEST(report_has(status_text(view_of(probes)), "the clock of node 1 is 2.0 s ahead"));
 }
 
-BOOST_AUTO_TEST_CASE(a_dead_role_is_named) {
+BOOST_AUTO_TEST_CASE(the_status_names_each_role_that_is_down) {
   FakeCluster cluster{4, 3};
   cluster.set(2, R"(role_down{role="acceptor"})", "2");
   cluster.set(2, R"(role_down{role="learner"})", "0");
@@ -127,7 +129,7 @@ BOOST_AUTO_TEST_CASE(a_dead_role_is_named) {
   BOOST_TEST(!report_has(text, "the learner of"));
 }
 
-BOOST_AUTO_TEST_CASE(text_from_servers_stays_one_line_of_text) {
+BOOST_AUTO_TEST_CASE(text_from_a_server_is_escaped_and_cut_to_a_limited_length) {
   FakeCluster cluster{5, 1};
   const std::string garbage = "\x1b[2J\nok\n\"\xff\xc2\x9b" + std::string(100'000, 'x');
   ServerStatus& status = cluster.at(1);
@@ -139,7 +141,8 @@ BOOST_AUTO_TEST_CASE(text_from_servers_stays_one_line_of_text) {
   }
 }
 
-BOOST_AUTO_TEST_CASE(a_member_without_a_listed_address_is_asked_at_those_of_the_flags) {
+BOOST_AUTO_TEST_CASE(
+    a_member_without_a_listed_address_is_asked_at_the_address_that_a_peer_has_for_it) {
   FakeCluster cluster{5, 3};
   cluster.at(1).members.members[1].address = cluster.at(1).members.members[2].address = "";
   cluster.at(1).peers = {{{2}, "proxy:2"}};
@@ -148,7 +151,7 @@ BOOST_AUTO_TEST_CASE(a_member_without_a_listed_address_is_asked_at_those_of_the_
   BOOST_TEST(report_has(status_text(view_of(probes)), "has no address of it"));
 }
 
-BOOST_AUTO_TEST_CASE(another_cluster_at_a_listed_address_is_no_member) {
+BOOST_AUTO_TEST_CASE(a_replica_of_another_cluster_at_a_members_address_makes_the_status_fail) {
   FakeCluster cluster{5, 3};
   cluster.at(2).committed = {.cluster = 8, .version = 99};
   BOOST_TEST(report_has(status_text(cluster.survey()), "that is node 2 of another cluster"));

@@ -24,7 +24,7 @@ std::optional<std::int64_t> key_number_in(const boost::json::value& value) {
                              : std::nullopt;
 }
 
-/// "Value" and "newValue" have the stem "val".
+/// Whether `name` contains `stem`, in any case: "Value" and "newValue" have the stem "val".
 bool has_stem(std::string_view name, std::string_view stem) {
   const auto is_same = [](char one, char other) {
     return std::tolower(static_cast<unsigned char>(one)) == other;
@@ -78,7 +78,8 @@ RequestSet CarriedRequests::find_in(const maelstrom::Message& message,
   return RequestSet{found};
 }
 
-/// In the text, because a program may put its commands into strings.
+/// Searches the raw text instead of the parsed JSON, because a program may put its commands into
+/// strings.
 void CarriedRequests::find_in_text(std::string_view line, Indexes& found) const {
   for (std::size_t at = 0; at < line.size(); ++at) {
     const std::size_t begin = at;
@@ -86,7 +87,7 @@ void CarriedRequests::find_in_text(std::string_view line, Indexes& found) const 
       ++at;
     }
     if (at == begin || begin < 2 || (line[begin - 1] == '.' && is_decimal_digit(line[begin - 2]))) {
-      continue;  // no number, or a fraction
+      continue;  // not a number, or the digits after a decimal point
     }
     const auto& requests = line.substr(begin - 2, 2) == "\"c" ? reads_ : writes_;
     const auto number = wire::integer_of<std::uint64_t>(line.substr(begin, at - begin));
@@ -97,7 +98,7 @@ void CarriedRequests::find_in_text(std::string_view line, Indexes& found) const 
   }
 }
 
-/// As {"key": 7, "value": 0}, or as {"7": 0}.
+/// Finds small values in the forms {"key": 7, "value": 0} and {"7": 0}.
 void CarriedRequests::find_small_in(const boost::json::object& object, Indexes& found) const {
   std::optional<std::int64_t> key;
   for (const auto& field : object) {
@@ -113,7 +114,7 @@ void CarriedRequests::find_small_in(const boost::json::object& object, Indexes& 
   }
 }
 
-/// In an array as ["write", 7, 0], or as ["cas", 7, 100001, 0].
+/// Also finds small values in arrays such as ["write", 7, 0] and ["cas", 7, 100001, 0].
 void CarriedRequests::find_small_in(const boost::json::value& value, Indexes& found) const {
   if (const boost::json::object* const object = value.if_object()) {
     find_small_in(*object, found);

@@ -1,8 +1,8 @@
 // Recognizes the clients' requests in the messages between nodes, without knowing their protocol.
 //
-// A message carries a write if it has the written value anywhere in its line, and a read if it has
-// the client's name. A small value such as 0 could be a term or an index, so it counts only beside
-// its key.
+// A message carries a write if its line contains the written value anywhere. It carries a read if
+// its line contains the client's name. A small value such as 0 could be a term or an index, so such
+// a value counts only next to its key.
 #pragma once
 
 #include <cstddef>
@@ -18,8 +18,8 @@
 
 namespace kv::judge {
 
-/// Indexes of requests. It takes a bit for each from the lowest to the highest, because some
-/// programs send their whole log in every message.
+/// A set of request indexes. It takes one bit for each index from its lowest to its highest. That
+/// keeps it small for programs that send their whole log in every message.
 class RequestSet {
  public:
   RequestSet() = default;
@@ -41,7 +41,8 @@ class CarriedRequests {
   void add(const maelstrom::Message& request);
   std::optional<std::size_t> index_of(std::uint64_t client, std::int64_t msg_id) const;
 
-  /// Of the requests so far. `line` is the whole text of `message`.
+  /// Returns the requests, among those added so far, that `message` carries. `line` is the whole
+  /// text of `message`.
   RequestSet find_in(const maelstrom::Message& message, std::string_view line) const;
 
  private:

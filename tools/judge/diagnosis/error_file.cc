@@ -10,7 +10,8 @@ namespace kv::judge {
 namespace {
 
 constexpr std::string_view emptied_note = "quintet judge: this file grew beyond ";
-/// So many bytes tell whether the file is still the one that was read.
+/// This many of the last bytes read are kept, to check that the program has not truncated the file
+/// since.
 constexpr std::size_t last_read_bytes_max = 64;
 
 }  // namespace
@@ -21,7 +22,7 @@ std::uint64_t ErrorFile::file_bytes() const {
   return failure ? 0 : bytes;
 }
 
-/// Fewer at the end of the file.
+/// Reads `count` bytes at the offset `from`, or fewer if the file ends before.
 std::string ErrorFile::bytes_at(std::uint64_t from, std::size_t count) const {
   std::ifstream file{path_, std::ios::binary};
   file.seekg(static_cast<std::streamoff>(from));
@@ -43,7 +44,8 @@ void ErrorFile::watch() {
   }
 }
 
-/// `bytes` are those from bytes_read_ on.
+/// Passes the lines of `bytes` to traces_. `bytes` must begin at the offset bytes_read_ of the
+/// file.
 void ErrorFile::search(std::string_view bytes, std::uint64_t lines_max) {
   std::string_view rest = bytes;
   for (std::uint64_t line = 0; line < lines_max && !rest.empty(); ++line) {
@@ -81,19 +83,22 @@ void ErrorFile::begin_anew() {
   partial_.clear();
 }
 
-/// A program empties the file if it opens /dev/stderr for writing.
+/// Restarts at the file's beginning if the program has truncated it. That happens when a program
+/// opens /dev/stderr for writing.
 void ErrorFile::follow_truncation() {
   if (bytes_at(bytes_read_ - last_read_.size(), last_read_.size()) != last_read_) {
     begin_anew();
   }
 }
 
-/// What the program writes between the read and the truncation is lost, so the search comes last.
+/// Output that the program writes between our read and our truncation is lost. To keep that time
+/// short, the slow search comes after the truncation.
 void ErrorFile::empty() {
   const std::uint64_t bytes = file_bytes();
   skip_to(bytes - std::min<std::uint64_t>(bytes, tail_bytes_max));
   const std::string tail = bytes_at(bytes_read_, 2 * tail_bytes_max);
-  // The program appends, so it goes on at the new end. If this fails, watch() tries again.
+  // The program appends, so it continues at the new end. If the truncation fails, watch() tries
+  // again.
   std::error_code failure;
   if (std::filesystem::resize_file(path_, 0, failure); !failure) {
     std::ofstream{path_, std::ios::app} << emptied_note << (bytes_max_ >> 20)
@@ -105,7 +110,8 @@ void ErrorFile::empty() {
   }
 }
 
-/// Of the bytes before the last `searched_bytes_max`, it only counts the lines.
+/// Reads the rest of the file, but searches only about the last `searched_bytes_max` bytes. In the
+/// bytes before them, it only counts the lines.
 void ErrorFile::read_to_end(std::uint64_t searched_bytes_max) {
   follow_truncation();
   for (const std::uint64_t end = file_bytes(); bytes_read_ < end;) {

@@ -1,5 +1,5 @@
-// The file with a node's standard error. It keeps that file short, and tells what it says about a
-// crash or a lost thread.
+// Watches the file that receives a node's standard error. ErrorFile keeps that file short, and
+// reports the stack traces of a crash or of a thread that has died.
 #pragma once
 
 #include <cstddef>
@@ -15,13 +15,13 @@ namespace kv::judge {
 
 class ErrorFile {
  public:
-  /// Of a longer line, only the beginning is searched.
+  /// Only this many bytes of each line are searched.
   static constexpr std::size_t line_bytes_max = 4096;
-  // One watch() searches so much, because the messages wait meanwhile.
+  // One call of watch() searches at most this much, because the nodes' messages wait meanwhile.
   static constexpr std::size_t piece_bytes_max = std::size_t{64} * 1024;
   static constexpr std::uint64_t piece_lines_max = 1000;
-  /// If the program writes faster, only so much of the end is searched before the file is emptied,
-  /// and before a restart.
+  /// If the program writes faster than watch() searches, the search skips ahead. Only this many
+  /// bytes at the end are then searched before the file is emptied, and before a restart.
   static constexpr std::size_t tail_bytes_max = 2 * piece_bytes_max;
 
   ErrorFile() = default;
@@ -31,16 +31,18 @@ class ErrorFile {
 
   const std::string& path() const { return path_; }
 
-  /// Call it often.
+  /// Searches the next part of the file, and empties the file if it is too long. Call it often.
   void watch();
-  /// Before each start of the node.
+  /// Call this before each start of the node.
   void restart();
 
-  /// For the end of the run: the node's first and last stack trace, each line after a line end. It
-  /// skips the reasons in `told`, and adds the others. If a trace went when the file was emptied,
-  /// the file gets it back.
+  /// Describes the node's first and last stack trace, for the end of the run. Each line of the text
+  /// begins with a line end. Traces whose reasons are in `reported` are skipped, and the reasons of
+  /// the others are added to it. If a trace was lost when the file was emptied, it is appended to
+  /// the file again.
   std::string traces_text(std::string_view node, std::set<std::string>& told);
-  /// After traces_text(): the last line that belongs to no trace, after a line end.
+  /// Returns a line end and a sentence with the file's last line, unless that line belongs to a
+  /// trace. Call traces_text() first.
   std::string last_words_text() const;
 
  private:

@@ -57,7 +57,7 @@ std::string json_break_text(std::string_view line) {
   at = failure == boost::json::error::incomplete ? line.size() : std::min(at, line.size());
   std::string cause = cause_of_break(failure, line.substr(at));
   if (line[first] != '{') {
-    at = first;  // to the parser, the date of a log line begins as a number
+    at = first;  // the parser would take the date of a log line for a number, and fail later
     cause = "a message begins with {";
   }
   std::size_t from = at - std::min(at, bytes_around_break);

@@ -6,8 +6,9 @@
 
 namespace kv::judge {
 
-/// Three lines, each after a line end: the byte and the cause, the text around that byte, and a
-/// mark below it. Empty if `line` is JSON or blank.
+/// Returns three lines, each of which begins with a line end: the offset and cause of the error,
+/// the text around it, and a mark below the wrong byte. Returns an empty string if `line` is valid
+/// JSON or blank.
 std::string json_break_text(std::string_view line);
 
 }  // namespace kv::judge

@@ -61,21 +61,21 @@ void MaelstromRules::check_answer(const Line& line, const maelstrom::Message& an
                                   std::int64_t last_msg_id) {
   const std::optional<std::int64_t> asked = answer.number("in_reply_to");
   if (!asked) {
-    return;  // that ends the run
+    return;  // the judge itself ends the run for such an answer
   }
   if (*asked < 1 || *asked > last_msg_id) {
     count(line, {Rule::in_reply_to, fmt::format(R"(its "in_reply_to" is {}, and {} has sent no )"
                                                 R"(such "msg_id")",
                                                 *asked, answer.dest)});
   }
-  // Maelstrom has a closed schema for these three, and none for errors and init_ok.
+  // Maelstrom allows no extra fields in these three types. It has no schema for errors and init_ok.
   const std::string_view type = answer.type();
   const bool has_schema = type == "read_ok" || type == "write_ok" || type == "cas_ok";
   for (const auto& field : answer.body) {
     const std::string_view name{field.key()};
     const bool is_value = name == "value" && type == "read_ok";
     const bool is_id = name == "in_reply_to" || (has_schema && name == "msg_id");
-    // For its checker, 3.0 is another value than 3.
+    // Maelstrom's checker treats 3.0 and 3 as different values.
     if (is_id ? !is_json_integer(field.value()) : is_value && field.value().is_double()) {
       count(line, {Rule::whole_number, "its " + quoted_name(name) + " is no plain integer"});
     } else if (has_schema && !is_value && !is_id && name != "type") {

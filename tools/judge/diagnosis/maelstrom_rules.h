@@ -23,12 +23,13 @@ class MaelstromRules {
 
   explicit MaelstromRules(std::uint32_t nodes) : nodes_(nodes) {}
 
-  /// A node gets this message. Each client numbers its requests from 1.
+  /// Call this for each request that a node gets. Each client numbers its requests from 1.
   void note_request(const maelstrom::Message& request);
   /// `message` is null for an empty line.
   void check_line(const Line& line, const maelstrom::Message* message);
 
-  /// For each broken rule: the first line, and how many more there are. Empty if there is none.
+  /// For each broken rule, describes the first line that breaks it, and counts the further ones.
+  /// Returns an empty string if no rule is broken.
   std::string report() const;
 
  private:
@@ -52,7 +53,7 @@ class MaelstromRules {
     std::string why;
     std::string excerpt;
     std::uint64_t lines = 0;
-    std::pair<NodeId, std::uint64_t> last;  // of them: its node and number
+    std::pair<NodeId, std::uint64_t> last;  // the node and number of the last line counted
   };
 
   void count(const Line& line, Breach breach);

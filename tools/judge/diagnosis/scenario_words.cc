@@ -12,7 +12,7 @@ std::string scenario_words(std::string_view words) {
   }
   std::string text;
   while (!words.empty()) {
-    // Other numbers have a unit, or follow a =.
+    // A bare number is a node. All other numbers have a unit, or follow a "=".
     const std::string_view word = words.substr(0, words.find_first_of(" ,|):"));
     const std::uint32_t node = wire::integer_of<std::uint32_t>(word).value_or(0);
     if (constexpr std::string_view noun = "node "; node != 0 && text.ends_with(noun)) {

@@ -1,4 +1,4 @@
-// Tells a scenario's faults with the names and the clock of the judged program.
+// Rewords a scenario's faults with the node names that the judged program sees.
 #pragma once
 
 #include <string>
@@ -6,8 +6,8 @@
 
 namespace kv::judge {
 
-/// "500ms cut leader 2 (node 1)" becomes "cut leader n1 (n0)". The scenario's time goes, because it
-/// counts from the first fault.
+/// "500ms cut leader 2 (node 1)" becomes "cut leader n1 (n0)". The time is dropped, because a
+/// scenario counts from the first fault, and the judge from the start of the run.
 std::string scenario_words(std::string_view words);
 
 }  // namespace kv::judge

@@ -12,9 +12,10 @@ namespace {
 using Phrases = std::initializer_list<std::string_view>;
 
 constexpr std::size_t reason_bytes_max = 400;
-/// Other threads may print so many lines in the middle of a trace.
+/// Other threads may print up to this many lines in the middle of a trace.
 constexpr std::uint64_t lines_between_max = 50;
-/// Between an exception and its first frame, for a message of several lines.
+/// An exception's message may have several lines, so its first frame may follow up to this many
+/// lines later.
 constexpr std::uint64_t message_lines_max = 30;
 
 bool has_phrase(std::string_view line, Phrases phrases) {
@@ -27,7 +28,7 @@ bool begins_with_phrase(std::string_view line, Phrases phrases) {
                              [line](std::string_view each) { return line.starts_with(each); });
 }
 
-/// Python draws bars before the traces in a group of exceptions.
+/// Also removes the bars that Python draws before the traces of an exception group.
 std::string_view without_indent(std::string_view line) {
   return line.substr(std::min(line.find_first_not_of(" \t|"), line.size()));
 }
@@ -36,7 +37,8 @@ bool is_indented(std::string_view line) {
   return line.starts_with(' ') || line.starts_with('\t');
 }
 
-/// `KeyError` of "KeyError: 'term'". Empty if the line does not begin with the name of a class.
+/// Returns "KeyError" for the line "KeyError: 'term'". Returns an empty string if the line does not
+/// begin with the name of a class.
 std::string_view class_name_in(std::string_view line) {
   const auto is_in_name = [](char each) {
     return (each >= 'a' && each <= 'z') || (each >= 'A' && each <= 'Z') ||
@@ -57,7 +59,8 @@ bool is_go_function(std::string_view line) {
          (has_phrase(name, {"."}) || name == "panic");
 }
 
-/// Whether runtimes print such a line around the reason.
+/// Whether this is one of the lines that runtimes print around the reason of a trace, such as a
+/// frame or a note.
 bool is_filler_of_trace(std::string_view line) {
   return line.empty() || is_indented(line) || is_go_function(line) ||
          begins_with_phrase(line, {"}", "Node.js v", "(Use `node ", "note: ", "stack backtrace:",
@@ -118,7 +121,7 @@ bool StackTraces::begin_trace(std::string_view line, std::uint64_t number) {
     return is_first_frame;
   }
   if (has_phrase(line, {"Traceback (most recent call last):"})) {
-    if (awaits_ != Awaits::python_exception) {  // or the line before it has named the thread
+    if (awaits_ != Awaits::python_exception) {  // otherwise "Exception in thread" has opened it
       open({.line = number}, Awaits::python_exception);
     }
   } else if (has_phrase(line, {"Exception in thread "}) && line.ends_with(':') &&
@@ -175,11 +178,13 @@ bool StackTraces::continue_trace(std::string_view line) {
   if (is_indented(line)) {
     read_frame(words);
   }
-  // After a line of another kind, an indented line may belong to the program's log.
+  // Once an unrelated line has come between, an indented line may belong to the program's own log.
   return other_lines_ == 0 && is_filler_of_trace(line);
 }
 
-/// The exception ends the trace. But "Sent: …" of another thread looks like one too.
+/// A Python trace ends with the line that names the exception. A log line of another thread, such
+/// as "Sent: …", looks the same. So a name without "Error" or "Exception" counts only until a
+/// likelier line comes.
 bool StackTraces::continue_python_trace(std::string_view line) {
   const std::string_view words = without_indent(line);
   if (words.starts_with("File \"")) {

@@ -11,32 +11,34 @@
 namespace kv::judge {
 
 struct StackTrace {
-  std::uint64_t line = 0;      // where it begins
-  bool ends_a_thread = false;  // another than the main one
+  std::uint64_t line = 0;      // the number of the trace's first line
+  bool ends_a_thread = false;  // the trace ends a thread other than the main thread
   std::string reason{};        // without control characters
   std::string place{};         // the innermost frame of the program, if the reason does not name it
   std::string text{};          // as it was printed
 };
 
-/// It keeps two traces: the first, which often causes the others, and the last. The first that ends
-/// a thread replaces an earlier one, which the program may have caught.
+/// Keeps two traces: the first, which often causes the others, and the last. The first trace that
+/// ends a thread replaces an earlier first trace, because the program may have caught that earlier
+/// exception.
 class StackTraces {
  public:
   static constexpr std::size_t text_bytes_max = std::size_t{64} * 1024;
 
-  /// The next line, without its end. `number` rises.
+  /// Takes the next line, without its line end. `number` must rise from call to call.
   void read(std::string_view line, std::uint64_t number);
-  /// The program starts again: no line continues an earlier one.
+  /// Call this when the program starts again, so that no new line continues an earlier trace.
   void restart();
 
-  /// Null if there is none. They are valid until the next line.
+  /// Both return null if there is no trace. The pointers are valid until the next read().
   const StackTrace* first() const;
   const StackTrace* last() const { return last_ ? &*last_ : nullptr; }
-  /// The last line, unless it belongs to a trace. It has no control characters.
+  /// Returns the last line without control characters, or an empty string if that line belongs to a
+  /// trace.
   std::string last_words() const;
 
  private:
-  /// What the last trace still lacks.
+  /// The part of the last trace that has not been read yet.
   enum class Awaits : std::uint8_t {
     nothing,
     python_exception,
@@ -52,12 +54,13 @@ class StackTraces {
   void add_reason(std::string_view words);
   void read_frame(std::string_view frame);
 
-  std::optional<StackTrace> first_;  // of those before last_
+  std::optional<StackTrace> first_;  // the first of the traces before last_
   std::optional<StackTrace> last_;
   Awaits awaits_ = Awaits::nothing;
-  std::uint64_t other_lines_ = 0;  // since the last one of the trace
+  std::uint64_t other_lines_ = 0;  // unrelated lines since the latest line of the trace
   std::string last_words_;
-  // Java and Node print an exception like any other line. Only the frames after it tell.
+  // Java and Node print an exception like any other line. Only the frames after it show that a
+  // trace has begun.
   std::string exception_;
   std::uint64_t exception_line_ = 0;
   std::string last_unindented_;  // may be the exception's message

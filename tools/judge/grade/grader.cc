@@ -16,11 +16,13 @@ namespace kv::judge {
 namespace {
 
 constexpr int test_repetitions_max = 2;
-/// Shorter than a run, so the next grade begins after the blocks that this one has used.
+/// The clock selects the next block of values after each such period. A run takes longer, so the
+/// next grade begins beyond the blocks that this grade has used.
 constexpr Duration value_block_period = std::chrono::milliseconds{100};
 constexpr std::string_view repetition_folder = "repeat";
 
-/// The command repeats one test in a folder of its own, so that it leaves the grade as it is.
+/// Returns a line with the command that repeats one test. That command uses a folder of its own, so
+/// that it does not overwrite the grade's files.
 std::string repetition_text(std::span<const char* const> arguments, std::string_view name,
                             std::uint64_t seed, const std::filesystem::path& dir) {
   std::string text = "Repeat it: " + shell_word(program_invocation_name) + " judge";
@@ -29,7 +31,8 @@ std::string repetition_text(std::span<const char* const> arguments, std::string_
     const std::string_view whole = *word;
     const std::string_view flag = whole.substr(0, whole.find('='));
     if (flag == "--only" || flag == "--seed" || flag == "--dir") {
-      word += flag == whole && word[1] != std::string_view{"--"} ? 1 : 0;  // its value
+      // Skip the flag's value too.
+      word += flag == whole && word[1] != std::string_view{"--"} ? 1 : 0;
     } else if (flag != "--until-wrong") {
       text += " " + shell_word(*word);
     }
@@ -41,7 +44,8 @@ std::string repetition_text(std::span<const char* const> arguments, std::string_
   return text;
 }
 
-/// `earlier_findings` are those of the test's earlier runs, whose files this run replaces.
+/// Plays one run of a test. `earlier_findings` come from the test's earlier runs, and are carried
+/// over because this run replaces their files.
 Result<TestResult> play_once(const GradedTest& test, const RunOptions& options,
                              const std::string& earlier_findings) {
   const Result<host::Descriptor> lock = claim_folder(options.programs.dir);
@@ -76,8 +80,8 @@ Result<TestResult> play_once(const GradedTest& test, const RunOptions& options,
 
 }  // namespace
 
-/// The clock chooses the first block of values, and not the seed. So a test that is repeated with
-/// its seed does not take the data of its last run for its own.
+/// The first block of values depends on the clock instead of the seed. So a test that is repeated
+/// with the same seed can still recognize data that is left from its last run.
 Grader::Grader(RunOptions options, std::vector<GradedTest> tests,
                std::span<const char* const> arguments)
     : options_(std::move(options)),
@@ -92,7 +96,8 @@ Grader::Grader(RunOptions options, std::vector<GradedTest> tests,
 Result<host::Descriptor> Grader::begin(const TestResults& results) const {
   Result<host::Descriptor> lock = claim_folder(options_.programs.dir);
   Result<> done = lock ? save_results(results_path_, results, {}) : lock.error();
-  // It marks a judge's folder. Otherwise `quintet compare` joins the tests' histories into one.
+  // An empty history marks this folder as a judge's. Without it, `quintet compare` would join the
+  // histories of all tests into one.
   done = done ? append_to(options_.programs.dir + "/history.jsonl", "") : done;
   return done ? std::move(lock) : done.error();
 }
@@ -140,7 +145,8 @@ Result<int> Grader::grade(std::uint64_t seed) {
   return done ? Result<int>{exit_status_of(results)} : done.error();
 }
 
-/// The test's folder keeps the files of its last run.
+/// Plays the test's runs until one does not pass, and repeats an undecided run. The test's folder
+/// keeps the files of the last run.
 Result<TestResult> Grader::play_test(const GradedTest& test) {
   RunOptions options = options_;
   options.programs.dir = std::filesystem::path{options.programs.dir} / test.name;

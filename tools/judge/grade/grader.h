@@ -12,11 +12,13 @@ namespace kv::judge {
 
 class Grader {
  public:
-  /// `arguments` followed `quintet judge`, and must outlive the grader.
+  /// `arguments` are the words after `quintet judge` on the command line. They must outlive the
+  /// grader.
   Grader(RunOptions options, std::vector<GradedTest> tests, std::span<const char* const> arguments);
 
   /// Plays all tests, and returns exit_status_of() their results. The results are saved after each
-  /// test, so they are valid even if the judge is killed. Each call replaces those of the last.
+  /// test, so they are valid even if the judge is killed. Each call replaces the results of the
+  /// previous call.
   Result<int> grade(std::uint64_t seed);
   /// Fails all tests with this reason, because the program can't be started.
   Result<> fail_all(const std::string& reason) const;

@@ -4,7 +4,8 @@ namespace kv::judge {
 namespace {
 
 constexpr Duration request_pause = std::chrono::milliseconds{50};
-/// After so long, the clients probably duel for the last unread keys. Only the probes continue.
+/// If no further key is read for this time, the clients' reads of the last keys probably obstruct
+/// each other. The clients then stop, and only the probes continue.
 constexpr Duration crowded_read_max = std::chrono::milliseconds{150};
 
 Duration called_at(const Request& request) {
@@ -42,7 +43,7 @@ Request* ProgressCheck::go_on(Duration now) {
   if (is_alone_) {
     return ask_alone(now);
   }
-  // The clients may all wait for lost requests.
+  // Send a probe, because all clients may be waiting for lost requests.
   next_request_ = now + std::max(request_pause, waited / 16);
   return clients_.begin_probe(now, group_[turn_++ % group_.size()]);
 }
@@ -55,7 +56,7 @@ Request* ProgressCheck::ask_alone(Duration now) {
     open_ = request;
     return request;
   }
-  // A request that the client gives up too soon may duel with its next one.
+  // If the client gave up too soon, its old request could compete with its next one.
   const Duration waited = now - since_;
   const Duration timeout = waited < limit_ ? std::min(waited / 2, limit_ / 5) : Duration{};
   if (now - called_at(*open_) > std::max(timeout, Clients::timeout)) {

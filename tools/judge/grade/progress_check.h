@@ -1,9 +1,10 @@
-// Checks that a connected majority works: it must write, and then read earlier writes. The check is
-// told time and answers, and has no I/O.
+// Checks that a connected majority works: it must write, and then read earlier writes. The caller
+// passes in the time and the answers, so the check has no I/O.
 //
-// All clients ask during the first fifth of the time limit. Then they stop, so that proposers end
-// their duels. After a third, a single client asks one node after the other. The limit begins anew
-// with each answer that the check needs, so a slow program can read many keys.
+// All clients send requests during the first fifth of the time limit. Then they stop, so that
+// competing proposers stop overtaking each other. After a third of the limit, a single client asks
+// one node after the other. The limit restarts with each answer that the check needs, so that a
+// slow program has the time to read many keys.
 #pragma once
 
 #include <optional>
@@ -19,16 +20,17 @@ class ProgressCheck {
  public:
   ProgressCheck(Clients& clients, Nodes group, Demand demand, Duration limit, Duration now);
 
-  /// Call it often. Returns a request to send, or null.
+  /// Advances the check, and returns a request to send, or null. Call it often.
   Request* go_on(Duration now);
   void on_answer(Duration now, const Request& request);
-  /// The machine has not run the judge for so long.
+  /// Records that the machine has not run the judge for `time`.
   void note_stall(Duration time) { stalled_ += time; }
 
-  /// Then the other clients must begin no requests.
+  /// While this is true, the ordinary clients must begin no requests.
   bool is_quiet(Duration now) const;
   bool is_met() const { return needed_ == Verb::get && !clients_.is_reviewing(); }
-  /// Set once the single client has tried each node in vain, and one of them after the limit.
+  /// Has a value once the check has failed: the single client has tried each node without success,
+  /// and at least one of them after the time limit.
   const std::optional<Standstill>& standstill() const { return standstill_; }
 
  private:
@@ -44,7 +46,7 @@ class ProgressCheck {
 
   Verb needed_ = Verb::put;
   std::size_t unread_keys_ = 0;
-  Duration since_;  // the start, or the latest needed answer
+  Duration since_;  // the start of the check, or the time of the latest answer that it needed
   Duration stalled_{};
   std::set<NodeId> tried_in_vain_;
   std::optional<Standstill> standstill_;
@@ -52,7 +54,7 @@ class ProgressCheck {
   bool is_alone_;
   Duration next_request_{};
   std::size_t turn_ = 0;           // selects the node of group_ that is asked
-  const Request* open_ = nullptr;  // of the single client
+  const Request* open_ = nullptr;  // the single client's open request
   bool has_written_here_ = false;
 };
 

@@ -14,11 +14,12 @@
 namespace kv::judge {
 namespace {
 
-/// Stalls explain a lack of progress if they took this part of its time: 1 s of 15 s.
+/// Stalls of the machine excuse a lack of progress if they took at least 1/15 of the time limit,
+/// which is 1 s by default.
 constexpr int stalled_part = 15;
 constexpr std::size_t faults_told_max = 6;
 
-/// "n1, n2 and n3"
+/// Returns a list such as "n1, n2 and n3".
 std::string names_in_prose(const Nodes& nodes) {
   std::string names = names_of(nodes);
   return nodes.size() > 1 ? names.replace(names.rfind(','), 1, " and") : names;
@@ -46,7 +47,7 @@ std::string unserved_text(const Record& record, const Standstill& standstill) {
 }
 
 std::string sent_text(const Record& record, const Standstill& standstill) {
-  std::map<std::string, std::size_t> types;  // within the group
+  std::map<std::string, std::size_t> types;  // counts the messages within the group, by type
   std::set<NodeId> outside;
   std::string error;
   for (const LoggedMessage& message : record.messages.all()) {
@@ -94,7 +95,7 @@ bool earns_point(Outcome outcome, std::span<const TestResult> results) {
           count_of(results.first(tests_before_rounds), Outcome::passed) == tests_before_rounds);
 }
 
-/// The reason may quote any bytes of a program or a path.
+/// Escapes the reason, because it may quote any bytes from the program's output or from a path.
 std::string outcome_text(const TestResult& result) {
   std::string text = result.outcome == Outcome::passed   ? "passed: "
                      : result.outcome == Outcome::failed ? "failed: "

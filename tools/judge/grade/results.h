@@ -11,27 +11,32 @@ enum class Outcome : std::uint8_t { passed, failed, not_played, undecided };
 struct TestResult {
   std::string_view name;
   Outcome outcome = Outcome::undecided;
-  std::string reason = "the grade ended before this test did";  // further lines have details
+  /// The first line is the reason, and further lines have details.
+  std::string reason = "the grade ended before this test did";
   bool rules_out_pre_votes = false;
-  std::string findings{};  // of the test's latest run that had any; `reason` has them too
+  /// The findings of the test's latest run that had any. `reason` contains them too.
+  std::string findings{};
 };
 /// In the order of graded_tests().
 using TestResults = std::vector<TestResult>;
 
-/// No stall excuses a wrong answer or a broken rule.
+/// Decides the outcome of one run. A stall of the machine can excuse a lack of progress, but never
+/// a wrong answer or a failure of a node.
 TestResult result_of(const GradedTest& test, const Record& record, const Verdict& verdict,
                      Duration progress_within);
-/// Gradescope shows a student no files, so a failure tells its faults.
+/// Lists the last faults of the run. A failed test's text includes them, because Gradescope shows a
+/// student no files.
 std::string latest_faults_text(const Record& record);
 /// A line that says which mistake the test is designed to find.
 std::string purpose_text(const GradedTest& test);
 
-/// One line, and the details indented below it.
+/// Returns one line with the test's outcome, and the details indented below it.
 std::string result_text(const TestResult& result);
 std::string summary_text(const TestResults& results);
-/// In Gradescope's form. A reader finds the whole old file, or the whole new one.
+/// Writes the results in Gradescope's format. The file is replaced atomically, so a reader never
+/// sees a part of it.
 Result<> save_results(const std::string& path, const TestResults& results, Duration took);
-/// 2 if a test is undecided, otherwise 1 if one has failed, otherwise 0.
+/// Returns 2 if a test is undecided, otherwise 1 if a test has failed, otherwise 0.
 int exit_status_of(const TestResults& results);
 
 }  // namespace kv::judge

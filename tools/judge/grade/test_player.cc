@@ -5,10 +5,11 @@
 namespace kv::judge {
 namespace {
 
-/// Some bugs need luck, so a fast program begins further passes of the rounds during this time.
+/// Some bugs show only by chance. So a fast program repeats the test's rounds, if a further pass
+/// can begin within this time.
 constexpr Duration passes_begin_within = std::chrono::seconds{3};
 constexpr Duration slow_election = std::chrono::milliseconds{600};
-/// Where only one node can win, a right Raft without pre-votes may need so many elections.
+/// If only one node can win, a correct Raft without pre-votes may need this many elections.
 constexpr int elections_allowed = 20;
 
 }  // namespace
@@ -93,7 +94,8 @@ bool TestPlayer::play_rounds(Instant now) {
   }
   const std::vector<Rounds::Kind> plan = run_.plan();
   const bool is_slow = rounds_.election() >= slow_election;
-  // A program that was slow to write at first has shown its election already.
+  // If the program's first write was slow, the judge already knows how long an election takes, and
+  // skips the round that measures it.
   if (rounds_begun_ == 0 && plan.front() == Rounds::Kind::election && is_slow) {
     rounds_.skip_round();
     ++rounds_begun_;
@@ -120,8 +122,9 @@ bool TestPlayer::play_rounds(Instant now) {
   return true;
 }
 
-/// A right program may stand still while the judge loses or holds its messages. So the next step
-/// keeps only the partition, and demands progress of the majority.
+/// Ends a round that has waited for writes without success. That is no failure yet, because a
+/// correct program may stall while the judge drops or holds its messages. So this inserts a step
+/// that keeps only the partition, and demands progress of the majority.
 bool TestPlayer::end_vain_round() {
   note_played_round();
   const Nodes apart = rounds_.apart();
@@ -137,14 +140,15 @@ bool TestPlayer::end_vain_round() {
   return end_rounds("the round waited in vain for writes");
 }
 
-/// A round of the preparation, or a mere election, does not count.
+/// Records that the latest round was played, if it has set up its situation. Rounds of the
+/// preparation and plain elections don't count.
 void TestPlayer::note_played_round() {
   has_played_round_ |= rounds_begun_ > run_.preparation.size() &&
                        run_.plan()[rounds_begun_ - 1] != Rounds::Kind::election &&
                        rounds_.has_set_up();
 }
 
-/// `why` counts only if no round was played.
+/// Ends the rounds. If none of them was played, the record gets `why` as the reason.
 bool TestPlayer::end_rounds(std::string_view why) {
   if (!has_played_round_) {
     record_.why_not_played = why;

@@ -1,5 +1,6 @@
-// Plays one run of a graded test, step by step. It is told time and answers, and notes in the
-// record if a majority stood still, or if a round could not set up its situation.
+// Plays one run of a graded test, step by step. The caller passes in the time and the answers. The
+// player writes into the record if a majority made no progress, or if a round could not set up its
+// situation.
 #pragma once
 
 #include <optional>
@@ -11,15 +12,16 @@ namespace kv::judge {
 
 class TestPlayer {
  public:
-  /// `rounds` has the plan of `run`.
+  /// `rounds` must have been built from `run.plan()`.
   TestPlayer(TestRun run, Nodes nodes, Duration progress_within, Router& router,
              RoundPlayer& rounds, Clients& clients, Record& record, RoundPlayer::Actions actions);
 
-  /// Call it often, but not while a node starts. `stall` is how long the machine has stalled since
-  /// the last call. False when the test has its answer.
+  /// Advances the test, and returns false when the test is over. Call it often, but not while a
+  /// node starts. `stall` is how long the machine has stalled since the last call.
   bool go_on(Instant now, Duration stall);
   void on_answer(Instant now, const Request& request);
-  /// Then the clients must begin no requests. `time` counts from the start of the run.
+  /// While this is true, the clients must begin no requests. `time` counts from the start of the
+  /// run.
   bool is_quiet(Duration time) const {
     return began_ == never || (check_ && check_->is_quiet(time));
   }
@@ -27,7 +29,7 @@ class TestPlayer {
  private:
   void begin_step(Instant now);
   bool next_step();
-  /// These return whether the step continues.
+  /// The next four functions return whether the current step continues.
   bool play_step(Instant now, Duration stall);
   bool play_rounds(Instant now);
   bool end_vain_round();
@@ -45,11 +47,11 @@ class TestPlayer {
 
   TestSteps steps_;
   std::size_t step_ = 0;
-  Instant began_ = never;  // of the step; never while its nodes start
+  Instant began_ = never;  // when the step began; `never` while its nodes are starting
   std::uint32_t writes_ = 0;
   std::optional<ProgressCheck> check_;
   std::size_t rounds_begun_ = 0;
-  bool has_played_round_ = false;  // with its situation set up
+  bool has_played_round_ = false;  // a round has set up the situation that it tests
 };
 
 }  // namespace kv::judge

@@ -9,7 +9,8 @@ namespace {
 using namespace std::chrono_literals;
 using Goal = TestStep::Goal;
 
-/// The largest minority that begins at this place, and wraps around.
+/// Returns a minority of the largest size. It begins at `index` of `order`, and wraps around at the
+/// end.
 Nodes minority_at(const Nodes& order, std::size_t place) {
   Nodes nodes;
   while (nodes.size() < order.size() - majority(order.size())) {
@@ -31,7 +32,7 @@ Stage take_down(const Nodes& lost, const Nodes& all, bool kills) {
           .apart = lost};
 }
 
-/// The faults stay as they are.
+/// Returns a stage that keeps the faults of `before`.
 Stage unchanged(const Stage& before = {}) {
   return {.keeps_faults = true, .apart = before.apart};
 }
@@ -50,7 +51,8 @@ TestRun after_warm_up(std::function<TestSteps(const Nodes&)> steps) {
   return {{progress_in(unchanged(), {.keys = 0}), load_in({.writes = 3})}, std::move(steps)};
 }
 
-/// The second demand finds a program that stops when it notices the fault.
+/// Demands progress right after the fault, and again after some load. The second demand catches a
+/// program that stops only once it notices the fault.
 TestSteps survive(const Stage& fault) {
   return {progress_in(fault), load_in(unchanged(fault)), progress_in(unchanged(fault))};
 }
@@ -60,7 +62,8 @@ TestRun lose_one(std::size_t place, bool kills) {
       [=](const Nodes& order) { return survive(take_down({order[place]}, order, kills)); });
 }
 
-/// Each minority has its own run, because a node that returns is the subject of later tests.
+/// Takes down each minority in a run of its own, so that no node has to return. Later tests cover
+/// nodes that return.
 std::vector<TestRun> lose_each(std::uint32_t nodes, bool kills) {
   std::vector<TestRun> runs;
   for (std::size_t place = 0; place < nodes; place += nodes - majority(nodes)) {
@@ -76,14 +79,16 @@ TestSteps majority_continues(const Nodes& order) {
   return survive(split_off(minority_at(order, 0), order));
 }
 
-/// Each side is asked for the writes that the other side has got.
+/// Both sides of a partition get load, and each is asked to read the writes that the other side has
+/// received.
 TestSteps minority_waits(const Nodes& order) {
   const Stage split = split_off(minority_at(order, 0), order);
   return {load_in(split, 100ms, Goal::load_all), progress_in(unchanged(split)),
           load_in(unchanged(split), 1500ms, Goal::load_all), progress_in(unchanged(split))};
 }
 
-/// Two majorities need the former minority. In the second one, every node has missed writes.
+/// After the partition heals, two further partitions leave majorities that need nodes of the former
+/// minority. In the second of them, every node has missed some writes.
 TestSteps healed(const Nodes& order) {
   const Stage split = split_off(minority_at(order, majority(order.size())), order);
   Stage last = split_off(minority_at(order, 0), order);
@@ -101,7 +106,7 @@ TestSteps lossy_network(const Nodes&) {
           progress_in(unchanged(), {.keys = 1}), progress_in(Stage::calm())};
 }
 
-/// Only the restarted node brings the latest writes into the next majority.
+/// The restarted node is the only node of the next majority that has the latest writes.
 TestSteps restart_one(const Nodes& order) {
   const Stage before = split_off(minority_at(order, majority(order.size())), order);
   Stage kill = take_down({order[0]}, order, /*kills=*/true);
@@ -112,7 +117,7 @@ TestSteps restart_one(const Nodes& order) {
           progress_in(after, {.few_can_win = true}), progress_in(Stage::calm())};
 }
 
-/// Twice, because a node must also keep what it has recovered.
+/// Restarts all nodes twice, because a node must also keep the data that it has recovered.
 TestSteps restart_all(const Nodes& order) {
   const TestSteps once{load_in(unchanged(), 500ms),
                        load_in(take_down(order, order, /*kills=*/true), 20ms),
@@ -155,7 +160,8 @@ std::vector<GradedTest> round_tests(std::uint32_t nodes) {
                  {Kind::rivals, Kind::race}),
       round_test("late-campaign", "a vote that is forgotten within its term", chosen,
                  {Kind::late_rival}, Needs::leader),
-      // After figure 8, only the leader has a right store. The election deposes it.
+      // After figure 8, only the leader's store is correct. The election deposes that leader, so
+      // that reads reach another store.
       round_test("figure-8", "an entry of an earlier term that is committed by counting replicas",
                  chosen, {Kind::figure_8, Kind::election, Kind::figure_8}, Needs::leader),
       round_test("late-appends", "a follower that truncates its log for an old message", timed,

@@ -11,19 +11,24 @@
 
 namespace kv::judge {
 
-/// What the nodes of a majority must do.
+/// The progress that a test demands of a majority: a write, perhaps a cas, and then reads.
 struct Demand {
-  bool is_alone = false;            // from the start, only a single client asks
+  bool is_alone = false;            // only a single client sends requests, from the start
   bool swaps = false;               // a cas follows the write
-  std::uint64_t keys = UINT64_MAX;  // then they read so many of the latest keys
+  std::uint64_t keys = UINT64_MAX;  // how many of the latest keys must then be read
   bool few_can_win = false;         // some logs are behind, so a slow program gets more time
 };
 
 struct TestStep {
   enum class Goal : std::uint8_t {
-    progress,  // the test fails unless the nodes that are not `apart` meet the demand
-    load,      // at those nodes, for `linger` and until `writes` succeed, but at most `wait_max`
-    load_all,  // also at the nodes that are `apart`; each first gets a read and a write
+    /// The test fails unless the nodes that are not `apart` meet the demand.
+    progress,
+    /// Sends load to the nodes that are not `apart`. The step lasts for `linger` and until `writes`
+    /// writes have succeeded, but at most for `wait_max`.
+    load,
+    /// Like `load`, but also to the nodes that are `apart`. Each of those first gets a read and a
+    /// write.
+    load_all,
     rounds,
   };
   Goal goal = Goal::progress;
@@ -32,18 +37,18 @@ struct TestStep {
 };
 using TestSteps = std::vector<TestStep>;
 
-/// One run on new processes.
+/// One run of a test. Each run starts new processes.
 struct TestRun {
   enum class Needs : std::uint8_t { nothing, leader, no_leader };
   static constexpr std::size_t passes_max = 3;
 
   TestSteps warm_up;
-  /// They follow the warm-up. `order` has all nodes, the leader first.
+  /// Returns the steps that follow the warm-up. `order` has all nodes, the leader first.
   std::function<TestSteps(const Nodes& order)> steps{};
 
   // For Goal::rounds:
-  std::vector<Rounds::Kind> preparation{};  // shows how the program elects
-  std::vector<Rounds::Kind> rounds{};       // a fast program gets up to `passes_max` passes
+  std::vector<Rounds::Kind> preparation{};  // these rounds show the judge how the program elects
+  std::vector<Rounds::Kind> rounds{};       // a fast program plays these up to `passes_max` times
   Needs needs = Needs::nothing;
 
   std::vector<Rounds::Kind> plan() const;
@@ -51,15 +56,16 @@ struct TestRun {
 
 struct GradedTest {
   std::string_view name;
-  std::string_view shown;  // what a pass shows
-  std::string_view finds;  // follows "This test is designed to find"
+  std::string_view shown;  // the text of the result if the test passes
+  std::string_view finds;  // completes the sentence "This test is designed to find"
   std::vector<TestRun> runs;
 };
 
 inline constexpr std::uint32_t graded_nodes_least = 3;
 inline constexpr std::size_t tests_before_rounds = 9;
 
-/// `nodes` is at least graded_nodes_least. The names don't depend on it.
+/// `nodes` must be at least graded_nodes_least. The names of the tests are the same for any number
+/// of nodes.
 std::vector<GradedTest> graded_tests(std::uint32_t nodes, bool kills);
 
 }  // namespace kv::judge

@@ -49,7 +49,8 @@ std::string findings_text(const RaftTrace& trace) {
   return findings.text();
 }
 
-/// A program that has only elections sends no append_entries. Then the votes show its leaders.
+/// A program that implements only elections so far sends no append_entries. Its leaders are then
+/// derived from the votes.
 std::string leaders_text(const RaftTrace& trace) {
   std::set<std::pair<std::int64_t, NodeId>> reigns;
   std::map<std::pair<std::int64_t, NodeId>, std::set<NodeId>> voters;

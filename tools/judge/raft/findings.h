@@ -1,7 +1,8 @@
 // Checks five rules of the Raft paper on the messages of a run. docs/JUDGE.md lists them.
 //
-// Each check stays silent unless the messages prove the mistake. A right program may have
-// pre-votes, threads that print late, replies that echo the request's term, and indexes from 0.
+// A check reports a finding only if the messages prove the mistake. A correct program may have
+// pre-votes, threads that print late, replies that echo the request's term, and indexes that begin
+// at 0.
 #pragma once
 
 #include <fmt/format.h>
@@ -14,8 +15,8 @@ namespace kv::judge {
 /// Keeps the first finding for each rule and section of the paper.
 class Findings {
  public:
-  /// `sentence` is a format for `parts`. It shows a node as its name, and a message as its time.
-  /// Null pointers among `messages` are left out.
+  /// `sentence` is a format string for `parts`. Among the parts, a node is printed as its name, and
+  /// a message as its time. Null pointers among `messages` are skipped.
   template <class... Parts>
   void add(int rule, std::string_view section, const std::vector<const RaftMessage*>& messages,
            std::string_view sentence, const Parts&... parts) {
@@ -37,9 +38,11 @@ class Findings {
 void check_followers(const RaftTrace& trace, Findings& findings);  // rules 1, 3 and 4
 void check_leaders(const RaftTrace& trace, Findings& findings);    // rules 2 and 5
 
-/// Whole lines about all rules. Empty if there is no finding.
+/// Checks all rules, and returns the findings as complete lines, or an empty string if there are
+/// none.
 std::string findings_text(const RaftTrace& trace);
-/// A line that says who led in which term. Empty if the program does not use the paper's names.
+/// Returns a line that says which node led in which term. It is empty if the program's messages
+/// don't use the paper's names.
 std::string leaders_text(const RaftTrace& trace);
 
 }  // namespace kv::judge

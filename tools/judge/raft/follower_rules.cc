@@ -1,5 +1,5 @@
-// The rules for a node that answers requests. When it handles a request, the node is sure to know
-// only what it had printed before the judge delivered that request.
+// The rules for a node that answers requests. When a node handles a request, the judge can be sure
+// only that the node knows what it had printed before that request was delivered.
 #include <algorithm>
 
 #include "tools/judge/raft/findings.h"
@@ -21,7 +21,8 @@ const char* restart_between(const RaftMessage& earlier, const RaftMessage& later
   return earlier.starts < later.starts ? ", after its restart" : "";
 }
 
-/// Rules 1 and 4.
+/// Checks rule 1 (one vote in a term, and no lower term after a restart) and rule 4 (no entries
+/// from an old term).
 struct TermRules {
   struct ShownTerm {
     RaftNumber term;
@@ -66,8 +67,9 @@ struct TermRules {
     }
   }
 
-  /// Without a restart, a thread may just have printed late. A campaign raises the term, so a
-  /// campaign for a term that the node has led comes from a lower one.
+  /// Reports a term that falls across a restart. Without a restart, a lower term proves nothing,
+  /// because a thread may have printed late. A campaign raises the term by one, so a node that
+  /// campaigns for a term that it has already led must have fallen to a lower term.
   void check_fall(const RaftMessage& message, RaftNumber term) {
     const auto [highest, shown] = terms[message.from];
     if (term > highest || shown->starts == message.starts) {
@@ -97,22 +99,23 @@ struct TermRules {
 
   const RaftTrace& trace;
   Findings& findings;
-  std::map<NodeId, ShownTerm> terms{};  // the highest of each node
+  std::map<NodeId, ShownTerm> terms{};  // the highest term that each node has shown
   std::map<const RaftMessage*, ShownTerm> at_delivery{};
   std::map<std::pair<NodeId, RaftNumber>, std::pair<NodeId, const RaftMessage*>> votes{};
 };
 
-/// Rule 3.
+/// Checks rule 3: no vote for a candidate whose log is less up to date than the voter's.
 struct VoterRule {
   struct ShownLog {
-    RaftNumber term{};  // the highest of the delivered appends
+    RaftNumber term{};  // the highest term of the appends that were delivered to the node
     const RaftMessage* latest_append = nullptr;
-    std::optional<LogPosition> end{};  // the log is at least so up to date
+    std::optional<LogPosition> end{};  // the node's log is at least this up to date
     const RaftMessage* acknowledgement = nullptr;
   };
 
-  /// Any append may truncate the log, and so may a message such as a snapshot. An append of the
-  /// same leader keeps at least the entry before its own.
+  /// Lowers the known end of the receiver's log. Any append may truncate the log, and so may an
+  /// unknown message such as a snapshot. An append from the same leader keeps at least the entry
+  /// that precedes its own entries.
   void on_delivered(const RaftMessage& message) {
     ShownLog& log = logs[message.to];
     if (message.kind == RaftMessage::request_vote) {
@@ -126,7 +129,8 @@ struct VoterRule {
     }
   }
 
-  /// A follower may accept a heartbeat without a look at its log, or take only some of the entries.
+  /// Only an acknowledgement of all entries of an append shows where the follower's log ends. A
+  /// follower may accept a heartbeat without checking its log, or take only some of the entries.
   void on_printed(const RaftMessage& reply) {
     const RaftMessage* const request = trace.request_of(reply);
     ShownLog& log = logs[reply.from];
@@ -140,7 +144,8 @@ struct VoterRule {
     }
   }
 
-  /// A voter may repeat its vote for a candidate that has led it since.
+  /// Only a vote in a term above that of the voter's latest leader is checked. A voter may repeat
+  /// its vote for a candidate that has since become its leader, and has sent it entries.
   void check_vote(const RaftMessage& vote, const RaftMessage& request, const ShownLog& before,
                   const ShownLog& now) {
     const std::optional<LogPosition> end = std::min(before.end, now.end);

@@ -1,5 +1,6 @@
-// Rules 2 and 5, for a leader. They count each vote and acknowledgement that may apply: a message
-// that is no clear refusal supports all that its sender had got from the leader before.
+// Checks rule 2 (no leader without a majority's votes) and rule 5 (no commit without a majority's
+// acknowledgements). When in doubt, the checks favour the program: unless a message is a clear
+// refusal, it counts as support for all that its sender had received from the leader before.
 #include <algorithm>
 
 #include "tools/judge/raft/findings.h"
@@ -30,7 +31,8 @@ class LeaderRules {
         commit_least = std::min(commit_least, *message.leader_commit);
       }
     }
-    // With indexes from 0, leader_commit may be a count. It then begins above prev_log_index.
+    // If indexes begin at 0, leader_commit may be the number of committed entries instead of an
+    // index. Its lowest value is then above the lowest prev_log_index.
     commit_offset_ = commit_least > previous_least ? 1 : 0;
   }
 
@@ -68,15 +70,16 @@ class LeaderRules {
   }
 
  private:
-  /// The most that a peer has got from a node.
+  /// The latest campaign and the furthest entries that a peer has received from a node.
   struct Offer {
-    RaftNumber campaign;                                        // its term
-    std::tuple<std::uint32_t, RaftNumber, RaftNumber> entries;  // the node's starts, term and index
+    RaftNumber campaign;  // the campaign's term
+    // The sender's number of starts, its term, and the index of its last entry.
+    std::tuple<std::uint32_t, RaftNumber, RaftNumber> entries;
   };
   struct Reign {
     const RaftMessage* campaign = nullptr;
     const RaftMessage* latest_append = nullptr;
-    Support older;  // the entries of earlier terms
+    Support older;  // the highest index that is known to hold an entry of an earlier term
     Supporters acknowledged;
   };
 
@@ -86,7 +89,7 @@ class LeaderRules {
     return says != false && (answers == kind || answers == RaftMessage::other);
   }
 
-  /// The peers' support, the highest first.
+  /// Returns the support of each peer, the highest first.
   std::vector<Support> ranked(const Supporters& supporters) const {
     std::vector<Support> peers(trace_.nodes() - 1);
     std::ranges::transform(supporters, peers.begin(), &Supporters::value_type::second);
@@ -100,10 +103,12 @@ class LeaderRules {
       check_election(append, reign);
     }
     reign.older.raise(append.older_until, append);
-    if (append.position && append.position->term <= 0) {  // all logs begin with such an entry
+    // An entry of term 0 or lower is a placeholder that every log begins with.
+    if (append.position && append.position->term <= 0) {
       committed_ = std::max(committed_, append.position->index);
     }
-    // A leader may tell each follower only as much of an earlier commit as that follower has.
+    // Only a commit index above all earlier ones is checked. A leader may announce an earlier
+    // commit in steps, as far as each follower has the entries.
     const std::int64_t index = append.leader_commit.value_or(committed_) - commit_offset_;
     if (index > committed_ && reign.latest_append != nullptr &&
         reign.latest_append->leader_commit) {
@@ -139,11 +144,12 @@ class LeaderRules {
 
   const RaftTrace& trace_;
   Findings& findings_;
-  const std::size_t deciding_ = trace_.nodes() / 2 - 1;  // the peer that completes a majority
+  // In the result of ranked(), the index of the peer that completes a majority.
+  const std::size_t deciding_ = trace_.nodes() / 2 - 1;
   bool has_elections_ = false;
   bool has_leader_ = false;
   std::int64_t commit_offset_ = 0;
-  std::int64_t committed_ = -raft_number_max;  // by any leader
+  std::int64_t committed_ = -raft_number_max;  // the highest index that any leader has committed
   std::map<std::pair<NodeId, NodeId>, Offer> offers_;
   std::map<const RaftMessage*, Offer> covered_;
   std::map<NodeId, Supporters> votes_;

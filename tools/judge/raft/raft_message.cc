@@ -26,7 +26,7 @@ bool names_a_node(const boost::json::value& value) {
   return value.is_string() && number_after('n', value.get_string());
 }
 
-/// The fields of an object by their plain names. Each can be taken once.
+/// The fields of a JSON object, by their plain_name(). Taking a field removes it from `rest`.
 struct RaftFields {
   explicit RaftFields(const boost::json::object& object) {
     for (const auto& field : object) {
@@ -70,14 +70,16 @@ void read_vote_request(RaftFields& fields, RaftMessage& request) {
 
 void read_append_request(RaftFields& fields, RaftMessage& request) {
   request.leader_commit = fields.take_number("leadercommit");
-  // An empty list may be null or missing, unless a field of another name can have the entries.
+  // A null or missing `entries` counts as an empty list, unless another field is a list or an
+  // object, and so could hold the entries.
   const boost::json::array* const entries = fields.take("entries").if_array();
   const auto is_structured = [](const auto& field) { return field.second->is_structured(); };
   if (entries != nullptr || std::ranges::none_of(fields.rest, is_structured)) {
     request.position = request.end = fields.take_position("prev");
   }
   if (request.end && request.end->term > 0 && request.end->term < request.term) {
-    request.older_until = request.end->index;  // but a heartbeat may always name term 0
+    // Term 0 is left out above, because some programs put it into every heartbeat.
+    request.older_until = request.end->index;
   }
   for (std::size_t i = 0; request.end && entries != nullptr && i < entries->size(); ++i) {
     const boost::json::object* const entry = (*entries)[i].if_object();

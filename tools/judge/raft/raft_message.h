@@ -1,5 +1,5 @@
-// Reads a message between judged nodes by the names of the Raft paper's figure 2, in snake case or
-// camel case. A field of another type than expected counts as absent.
+// Parses a message between judged nodes. It looks for the field names of the Raft paper's figure 2,
+// in snake case or camel case. A field of an unexpected type counts as absent.
 #pragma once
 
 #include <compare>
@@ -13,7 +13,7 @@
 
 namespace kv::judge {
 
-/// A term or an index, as the program counts. An absent one is less than all others.
+/// A term or an index, in the program's own numbering. An absent number is less than all others.
 using RaftNumber = std::optional<std::int64_t>;
 /// Greater numbers count as absent, so that no sum overflows.
 inline constexpr std::int64_t raft_number_max = std::int64_t{1} << 53;
@@ -26,30 +26,34 @@ struct LogPosition {
 };
 
 struct RaftMessage {
-  /// A request has a term. A message of the kind `other` may still be a part of the protocol.
+  /// A message counts as a request only if it has a term. A message of the kind `other` may still
+  /// be a part of the protocol.
   enum Kind : std::uint8_t { request_vote, append_entries, reply, other };
-  /// Any field that the paper does not have may mark a pre-vote.
+  /// A vote request is `maybe` a pre-vote if it has a field that the paper does not define.
   enum class PreVote : std::uint8_t { no, maybe, yes };
 
   NodeId from{};
   NodeId to{};
-  Duration printed{};        // from the start of the run
+  Duration printed{};        // the time since the start of the run
   std::string summary{};     // for people
-  std::uint32_t starts = 0;  // of the sender, until then
+  std::uint32_t starts = 0;  // how often the sender had been started by then
   bool has_arrived = false;
 
   Kind kind = other;
   RaftNumber term{};
   RaftNumber id{};  // msg_id of a request, in_reply_to of a reply
   PreVote pre_vote = PreVote::no;
-  // Of a request:
-  bool is_relayed = false;                // its leader_id is not its `src`
-  std::optional<LogPosition> position{};  // the candidate's last entry, or the one before `entries`
-  std::optional<LogPosition> end{};       // the last of `entries`; its term may be later
-  RaftNumber older_until{};               // the entry at this index is of an earlier term
+  // The fields of a request:
+  bool is_relayed = false;  // its leader_id is not its `src`
+  /// In a vote request, the candidate's last entry. In an append, the entry before `entries`.
+  std::optional<LogPosition> position{};
+  /// The last of `entries`. If the entries don't name their terms, its real term may be higher.
+  std::optional<LogPosition> end{};
+  /// The highest index whose entry is known to be of an earlier term than the request.
+  RaftNumber older_until{};
   RaftNumber leader_commit{};
-  // Of a reply:
-  Kind answers = other;  // as its type says
+  // The fields of a reply:
+  Kind answers = other;  // the kind of request that the reply's type names
   std::optional<bool> vote_granted{};
   std::optional<bool> success{};
   RaftNumber match_index{};
@@ -57,8 +61,8 @@ struct RaftMessage {
   bool is_request() const { return kind == request_vote || kind == append_entries; }
 };
 
-/// Reads the fields from `kind` on. Returns nothing for a client's forwarded request or answer, and
-/// for a pre-vote with a type of its own.
+/// Fills in `kind` and the fields after it. Returns nothing for a client's forwarded request or
+/// answer, and for a pre-vote that has a message type of its own.
 std::optional<RaftMessage> read_raft_message(const maelstrom::Message& message);
 
 }  // namespace kv::judge

@@ -62,7 +62,8 @@ const RaftMessage* RaftTrace::request_of(const RaftMessage& reply) const {
   return is_sure ? found->second : nullptr;
 }
 
-/// Each message of Raft has a term. But a program whose replies have other names may leave it out.
+/// Every Raft message has a term, so a message without one is usually not Raft's. The exception is
+/// a program whose replies the judge has not recognized: those replies may also leave the term out.
 bool RaftTrace::may_be_raft(const RaftMessage& message) const {
   return message.term || message.kind == RaftMessage::reply || !has_vote_replies_ ||
          !has_append_replies_;

@@ -13,11 +13,11 @@ namespace kv::judge {
 
 class RaftTrace {
  public:
-  /// The trace ends after so many messages.
+  /// The trace ends after this many messages.
   static constexpr std::size_t messages_max = 200'000;
 
   RaftTrace() = default;
-  RaftTrace(const RaftTrace&) = delete;  // it points into itself
+  RaftTrace(const RaftTrace&) = delete;  // the trace holds pointers to its own messages
   RaftTrace& operator=(const RaftTrace&) = delete;
 
   void on_started(NodeId node) { nodes_[node] = {.starts = nodes_[node].starts + 1}; }
@@ -25,15 +25,18 @@ class RaftTrace {
   void on_printed(const LoggedMessage& logged, Duration time, const maelstrom::Message& message);
   /// A message may arrive twice. Unknown numbers are ignored.
   void on_delivered(std::uint64_t number);
-  /// The paper's rules no longer apply, for example because a node has lost its disk.
+  /// Stops recording. Call it when the paper's rules no longer apply, for example because a node
+  /// has lost its disk.
   void end() { has_ended_ = true; }
 
   std::size_t nodes() const { return nodes_.size(); }
-  /// By their numbers.
+  /// Returns the messages by their numbers in the MessageLog.
   const std::map<std::uint64_t, RaftMessage>& messages() const { return messages_; }
-  /// Null unless the message is a reply to exactly one request, which is surely no pre-vote.
+  /// Returns the request that `reply` answers. Returns null if several requests could be meant, or
+  /// if the request may be a pre-vote.
   const RaftMessage* request_of(const RaftMessage& reply) const;
-  /// Whether a message that is no request may be a part of the protocol under an unknown name.
+  /// Whether a message that is not a known request may be a part of the protocol under an unknown
+  /// name.
   bool may_be_raft(const RaftMessage& message) const;
 
   /// Calls on_printed() and on_delivered() of `rule` with each message, in their order.
@@ -45,10 +48,11 @@ class RaftTrace {
   }
 
  private:
-  /// Delivered requests that a reply can't tell apart. Threads may answer them in any order.
+  /// Delivered requests that are not answered yet, and that a reply could equally belong to. A
+  /// program with threads may answer them in any order.
   struct OpenRequests {
     std::size_t count = 0;
-    const RaftMessage* only = nullptr;  // unless two have been open at once
+    const RaftMessage* only = nullptr;  // null if two requests have been open at once
 
     void add(const RaftMessage& request) { only = ++count == 1 ? &request : nullptr; }
     const RaftMessage* answer();
@@ -63,7 +67,9 @@ class RaftTrace {
   std::map<std::uint64_t, RaftMessage> messages_;
   std::vector<std::pair<const RaftMessage*, bool>> events_;
   std::map<const RaftMessage*, const RaftMessage*> requests_;  // by their replies
-  bool has_unasked_replies_ = false;                           // then only in_reply_to pairs
+  /// A node has sent a reply without an open request. From then on, only in_reply_to pairs a reply
+  /// with its request.
+  bool has_unasked_replies_ = false;
   bool has_vote_replies_ = false;
   bool has_append_replies_ = false;
   bool has_ended_ = false;

@@ -7,13 +7,14 @@
 namespace kv::judge {
 namespace {
 
-/// Their messages last for the longest election timeout, and some are left.
+/// The number of writes whose messages reach the lagging voters one by one. The messages last for
+/// the longest election timeout, with some to spare.
 constexpr std::size_t trickled_writes = 9;
 
 }  // namespace
 
-/// The candidate's campaign is held while the leader gets writes that it cannot send to anybody.
-/// Paused voters find the campaign in their input when they wake up.
+/// Holds the candidate's campaign, while the leader gets writes that it cannot send to any node. If
+/// the voters are paused, they find the campaign in their input when they resume.
 Stages Schedules::challenge(NodeId candidate, NodeId leader, bool pauses_voters,
                             std::uint32_t writes) const {
   const Nodes voters = all_but({candidate, leader});
@@ -32,7 +33,7 @@ Stages Schedules::challenge(NodeId candidate, NodeId leader, bool pauses_voters,
                            with_burst(leader, writes, last))};
 }
 
-/// The heir first gets the time to repair its log.
+/// Makes `successor` the leader. It first gets the time to repair its log.
 Stages Schedules::hand_over_to(NodeId heir) const {
   Stage repair = Stage::calm();
   repair.writes = 1;
@@ -46,7 +47,8 @@ Stages Schedules::hand_over_to(NodeId heir) const {
           {.writes = 1, .linger = {}}};
 }
 
-/// The heir's first campaign makes it the leader, unless that campaign only asks for pre-votes.
+/// Finds out whether the program uses pre-votes. The chosen node's first campaign makes it the
+/// leader, unless that campaign only asks for pre-votes.
 Stages Schedules::choice() const {
   const NodeId heir = order_[1];
   const Links from_heir = links_of({heir}, all_but({leader_}));
@@ -61,7 +63,8 @@ Stages Schedules::choice() const {
   return {settle(), await_campaign({heir}), elect, write};
 }
 
-/// Two leaders of one term each get a write.
+/// Gives a write to each of the two rivals. If both have become leaders of one term, their answers
+/// conflict.
 Stages Schedules::write_to_rivals(Stage before) const {
   before.faults = {cut_between(order_[1], order_[2])};
   return {quiet(std::move(before)),
@@ -71,8 +74,9 @@ Stages Schedules::write_to_rivals(Stage before) const {
           Stage::review()};
 }
 
-/// Two nodes campaign in one term. Just enough voters hear the first one first, so the second wins
-/// if one of them votes again, or if the first one votes for it too. Both get their votes at once.
+/// Two nodes campaign in one term. The first candidate reaches just enough voters for a majority
+/// before the second does. So the second candidate also wins if one of those voters votes twice, or
+/// if the first candidate votes for it too. Both candidates get their votes at the same moment.
 Stages Schedules::rivals() const {
   const NodeId one = order_[1];
   const NodeId other = order_[2];
@@ -91,9 +95,10 @@ Stages Schedules::rivals() const {
                                  .delivered = votes}));
 }
 
-/// Two nodes campaign in one term. The voters hear the loser right after the winner's first
-/// message. They have missed writes, so they refuse the winner's entries, and the loser's log is
-/// still good enough for them. Old messages of the leader keep them from campaigning until then.
+/// Two nodes campaign in one term. The voters get the loser's campaign right after the winner's
+/// first message as leader. The voters have missed writes, so they refuse the winner's entries, and
+/// the loser's log is still up to date enough for their vote. Until then, old messages of the
+/// previous leader keep them from campaigning.
 Stages Schedules::late_rival() const {
   const NodeId winner = order_[1];
   const NodeId loser = order_[2];
@@ -132,10 +137,10 @@ Stages Schedules::late_rival() const {
   return joined(stages, write_to_rivals({.delivered = appends}));
 }
 
-/// The old leader writes when just enough voters have promised to follow an heir, and have got
-/// nothing else from it. One more node, the witness, misses the campaign. It accepts the heir's
-/// write, and then gets the old leader's. Only the witness brings the heir's write into the next
-/// majority.
+/// The old leader gets writes when just enough voters have voted for a successor, and have received
+/// nothing else from it. One more node, the witness, misses the campaign. The witness accepts the
+/// successor's write, and then gets the old leader's write. In the next majority, only the witness
+/// has the successor's write.
 Stages Schedules::succession() const {
   const NodeId heir = order_[1];
   const Nodes voters = without(first(order_.size() - minority_ + 1), {leader_, heir});
@@ -147,8 +152,9 @@ Stages Schedules::succession() const {
   elect.words = "deliver that campaign only to " + names_of(voters) + ", and " + elect.words;
   elect.held = from_heir;
   elect.dropped = links_of({heir}, all_but(voters));
-  // Its first write has a key of its own, so that no later one hides its loss. The others cover the
-  // case that the heir begins with an entry of its own. No refusal deposes it before it has them.
+  // The old leader's first write has a key of its own, so that no later write hides its loss. The
+  // further writes cover the case that the successor begins with an entry of its own. The voters'
+  // answers are held, so that no refusal deposes the old leader before it has all these writes.
   const Links answers = links_of(voters, {leader_});
   Stage old_write = quiet({.words = "write to the old leader " + node_name(leader_) +
                                     ", which reaches only " + names_of(voters),
@@ -177,12 +183,12 @@ Stages Schedules::succession() const {
   return {settle(), await_campaign({heir}), elect, old_write, more, new_write, late, review};
 }
 
-/// The leader and its rival each have entries that no other node has, the rival's from a later
-/// term. The leader is elected again and copies its entries to a majority. Then the rival is
-/// elected again, and replaces them.
+/// Plays figure 8 of the Raft paper. The leader and its rival each have entries that no other node
+/// has, and the rival's entries are of a later term. The leader is elected again, and copies its
+/// entries to a majority. Then the rival is elected again, and replaces those entries.
 ///
 /// Heartbeats keep the voters from campaigning. But if a new leader appends an entry of its own,
-/// they carry that entry too. For such programs the voters are paused instead.
+/// its heartbeats carry that entry too. For such programs the voters are paused instead.
 Stages Schedules::figure_8(bool pauses_voters) const {
   const NodeId rival = order_[1];
   const Nodes voters = all_but({leader_, rival});
@@ -213,8 +219,8 @@ Stages Schedules::figure_8(bool pauses_voters) const {
   return pauses_voters ? joined(stages, hand_over_to(leader_)) : stages;
 }
 
-/// The leader returns with a repaired log. Then it is in a minority, and gets acknowledgements of
-/// the entries that it has lost.
+/// The leader is deposed, gets its log repaired, and is elected again. Then it is cut off in a
+/// minority, and receives old acknowledgements of the entries that it has lost.
 Stages Schedules::reinstate() const {
   const std::string leader = node_name(leader_);
   const Nodes group = first(minority_);
@@ -261,8 +267,9 @@ Stages Schedules::race() const {
            .linger = std::chrono::milliseconds{500}}};
 }
 
-/// A voter refuses while it hears a leader, and a refused pre-vote changes nothing. So all nodes
-/// time out alone. Then the candidates get their pre-votes, and their real campaigns are held.
+/// A voter refuses a pre-vote while it hears a leader, and a refused pre-vote changes nothing. So
+/// each stage that awaits a campaign becomes two stages. First all links are cut, until every node
+/// times out. Then the candidates' pre-votes are delivered, and their real campaigns are held.
 Stages Schedules::with_pre_votes(const Stages& round) const {
   Stages stages;
   for (auto stage = round.begin(); stage != round.end(); ++stage) {

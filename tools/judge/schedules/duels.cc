@@ -18,8 +18,8 @@ class Duels {
         quorum_(order.begin(), order.begin() + static_cast<std::ptrdiff_t>(majority(order.size()))),
         rest_(without(all_, quorum_)) {}
 
-  /// Both prepare, and then both ask for acceptance. If they begin at once, their ballots may be
-  /// equal.
+  /// Two proposers both prepare, and then both ask for acceptance. If they begin at once, their
+  /// ballots may be equal.
   Stages crossed_ballots(bool at_once) const {
     const Stage prepare = phase(one_, all_);
     const Stage second = swap_at(other_);
@@ -28,8 +28,8 @@ class Duels {
                  phase(other_, all_), phase(one_, all_), phase(other_, all_)});
   }
 
-  /// The witness accepts a ballot that it has not promised, and then gets an older one. Only the
-  /// witness brings the chosen value into the reader's majority.
+  /// The witness accepts a ballot that it has not promised, and then gets an older ballot. In the
+  /// reader's majority, only the witness has the chosen value.
   Stages late_accept() const {
     const NodeId witness = rest_.front();
     const NodeId reader = quorum_.back();
@@ -43,7 +43,7 @@ class Duels {
                  read_at(reader, without(all_, knowing))});
   }
 
-  /// A node begins a ballot, and gets the promises that its last one did not need.
+  /// A node begins a ballot, and receives late promises that its previous ballot did not need.
   Stages late_promises() const {
     const Links late = spare_answers();
     Stage accept = phase(other_, without(all_, {one_}));
@@ -55,7 +55,8 @@ class Duels {
                  delivering(late, frozen()), phase(one_, all_)});
   }
 
-  /// A node asks for acceptance in vain, and gets the answers that its last ballot did not need.
+  /// A node's requests for acceptance reach no peer, but the node receives late answers that its
+  /// previous ballot did not need.
   Stages late_acceptances() const {
     const Links late = spare_answers();
     return duel("give " + node_name(one_) + " old answers in the second phase of a ballot",
@@ -63,7 +64,8 @@ class Duels {
                  read_at(other_, without(all_, {one_}))});
   }
 
-  /// Only its proposer accepts a value. One read meets that node, and the next does not.
+  /// A value is accepted only by its proposer. The majority of the first read includes that node,
+  /// and the majority of the second read does not.
   Stages unfinished_write() const {
     const Stage read = read_at(other_, joined(without(quorum_, {quorum_.back()}), {one_}));
     return duel(
@@ -90,7 +92,8 @@ class Duels {
     return stage;
   }
 
-  /// The node's held messages reach these peers, and it gets their answers.
+  /// Plays one phase of a ballot: the node's held messages reach these peers, and the node gets
+  /// their answers.
   Stage phase(NodeId node, const Nodes& peers) const {
     Stage stage = delivering(links_of({node}, peers), frozen());
     stage.held = without(stage.held, links_of(peers, {node}));
@@ -104,7 +107,7 @@ class Duels {
     return stage;
   }
 
-  /// `one_` has a majority without these.
+  /// Returns the links to `one_` from the nodes that it does not need for a majority.
   Links spare_answers() const {
     return links_of(without(all_, joined(without(quorum_, {quorum_.back()}), {one_})), {one_});
   }

@@ -14,9 +14,11 @@ namespace {
 using sim::FaultKind;
 using std::chrono::milliseconds;
 
-/// A program that goes on sooner has no leader. Many writes to one key may livelock it.
+/// A program that recovers faster than this has no leader. It gets only short bursts, because many
+/// writes to one key may livelock it.
 constexpr Duration election_least = milliseconds{100};
-/// Few, so that the log of the majority stays shorter than that of a leader with a long burst.
+/// The keys that are read back after a shift. They are few, because reads may add log entries, and
+/// the majority's log must stay shorter than that of a leader with a long burst.
 constexpr std::uint64_t keys_of_two_shifts = 14;
 constexpr int shuffle_stages = 6;
 
@@ -42,7 +44,7 @@ Nodes Schedules::all_but(const Nodes& nodes) const {
   return without(order_, nodes);
 }
 
-/// Until the others have gone on.
+/// Cuts off the group, until the other nodes have acknowledged a write.
 Stage Schedules::cut_off(const Nodes& group) const {
   Stage stage{.words = "cut off " + names_of(group), .writes = 1, .apart = group, .linger = {}};
   stage.words += group.size() > 1 ? " (which hear each other)" : "";
@@ -52,7 +54,7 @@ Stage Schedules::cut_off(const Nodes& group) const {
   return stage;
 }
 
-/// For one round trip, without load.
+/// Makes the stage last for one round trip, without load.
 Stage Schedules::quiet(Stage stage) const {
   stage.is_quiet = true;
   stage.waits = false;
@@ -60,7 +62,7 @@ Stage Schedules::quiet(Stage stage) const {
   return stage;
 }
 
-/// The followers catch up.
+/// Returns a stage without load, in which the followers catch up.
 Stage Schedules::settle() const {
   Stage stage = quiet({});
   stage.linger = 2 * round_trip_;
@@ -88,8 +90,9 @@ Stage Schedules::await_acknowledgement(Stage stage) const {
   return stage;
 }
 
-/// The leader is in a minority, and has a write. A right program does not acknowledge it, and the
-/// round ends without an election. Otherwise the majority gets the time to show that it is lost.
+/// Expects a leader that is in a minority, and has a write. A correct program does not acknowledge
+/// that write, and the round ends without an election. If the leader does acknowledge it, the
+/// majority gets the time to show that the write is lost.
 Stages Schedules::check_minority(Stage stage) const {
   Stage glance = await_acknowledgement(quiet(std::move(stage)));
   glance.skips = 2;
@@ -99,7 +102,7 @@ Stages Schedules::check_minority(Stage stage) const {
 }
 
 /// The leader acknowledges a write, and is cut off before its followers learn of the commit. It
-/// then gets writes that nobody commits. Only one node of the new majority was in the old one.
+/// then gets writes that are never committed. Only one node of the new majority was in the old one.
 Stages Schedules::depose(Stage before, Stage after, std::uint32_t writes) const {
   after.reads_at_broadcasts = true;
   after.recalled = leader_;
@@ -110,8 +113,8 @@ Stages Schedules::depose(Stage before, Stage after, std::uint32_t writes) const 
           with_burst(leader_, writes, std::move(after)), review};
 }
 
-/// Old messages reach the node after later writes of the same keys, while it waits for the answers
-/// that a read needs.
+/// Old messages reach the node after later writes of the same keys. They arrive while the node
+/// waits for its peers' answers to a read.
 Stages Schedules::overtake(NodeId node, Duration time) const {
   const Links links = links_of(order_, {node});
   return {{.words = "hold the messages to " + node_name(node),
@@ -139,7 +142,7 @@ Stages Schedules::election() const {
   return {alone, review};
 }
 
-/// Half of an even number of nodes is no majority either.
+/// Half of an even number of nodes is cut off, because even half is not a majority.
 Stages Schedules::minority() const {
   Stage stage = cut_off(first(order_.size() / 2));
   stage.words += ", and write to the leader " + node_name(leader_);
@@ -147,26 +150,30 @@ Stages Schedules::minority() const {
   return check_minority(with_burst(leader_, 1, stage));
 }
 
-/// A minority misses writes. Its campaign is the first after the leader is cut off.
+/// A minority misses writes. Then the leader is cut off, and the first campaign comes from that
+/// minority.
 Stages Schedules::laggards() const {
   const Nodes behind = all_but(first(order_.size() - minority_));
   Stage lag = cut_off(behind);
   lag.writes = 3;
   Stage campaign = await_campaign(behind);
-  campaign.faults = lag.faults;  // they may elect each other
+  campaign.faults = lag.faults;  // the lagging nodes may elect one of their own
   campaign.held = links_of(behind, all_but(behind));
   campaign.broadcasts = 1;
-  campaign.awaits_campaign = false;  // they are meant to lose
+  campaign.awaits_campaign = false;  // the lagging nodes are meant to lose
   campaign.linger = round_trip_;
   Stage after = delivering(campaign.held, cut_off(first(minority_)));
   after.words = "deliver that campaign, and " + after.words + " instead";
-  // The reads reach the next leader before its first entry commits, even on a busy machine.
+  // Delay all messages, so that the reads reach the next leader before its first entry commits,
+  // even on a busy machine.
   after.faults.push_back({.kind = FaultKind::storm, .weather = {.delay = {moment / 2, moment}}});
-  // A node that fails to replace a few entries can still lead. With many it may only get stuck.
+  // The burst is short: a node that wrongly keeps a few old entries can still lead, and show the
+  // bug. With many old entries, it may only get stuck.
   return joined({lag, campaign}, depose(quiet(worded("", lag)), after, short_burst));
 }
 
-/// The nodes that return have an old leader among them, and entries that must be replaced.
+/// Cuts off the leader's minority, and reconnects the nodes of `apart`. Those nodes include an old
+/// leader, and have entries that must be replaced.
 Stages Schedules::shift(const Nodes& apart) const {
   Stage after = cut_off(first(minority_));
   after.words += " instead";
@@ -175,8 +182,8 @@ Stages Schedules::shift(const Nodes& apart) const {
 
 // --- late messages -------------------------------------------------------------------------------
 
-/// It wakes up alone, with a read in its input that began after another leader's writes. Then it
-/// gets the answers to its last messages before the pause.
+/// A paused leader resumes while it is cut off. Its input holds a read that began after another
+/// leader's writes. Then it receives the answers to its last messages from before the pause.
 Stages Schedules::pause_leader() const {
   const std::string leader = node_name(leader_);
   const Links answers = links_of(order_, {leader_});
@@ -206,8 +213,8 @@ Stages Schedules::pause_leader() const {
            .linger = 2 * round_trip_}};
 }
 
-/// The followers get an old append after a newer one that the leader has counted. The next leader
-/// is asked for that write before it gets any other.
+/// The followers get an old append after a newer one, whose write the leader has already
+/// acknowledged. The next leader must read that write before it gets any other write.
 Stages Schedules::late_appends() const {
   const std::string leader = node_name(leader_);
   const Links appends = links_of({leader_}, order_);
@@ -235,7 +242,8 @@ Stages Schedules::late_appends() const {
   return {settle(), hold, overtake, late, read, cut_off({leader_}), Stage::review()};
 }
 
-/// The leader has a write that no follower has, and gets their answers to an earlier one.
+/// The leader has a write that no follower has, and receives the followers' late acknowledgements
+/// of an earlier write.
 Stages Schedules::late_acknowledgements() const {
   const std::string leader = node_name(leader_);
   const Links answers = links_of(order_, {leader_});
@@ -249,7 +257,8 @@ Stages Schedules::late_acknowledgements() const {
                 check_minority(late));
 }
 
-/// A candidate gets its votes in a later campaign, after another leader has committed writes.
+/// The votes for a campaign reach the candidate only during a later campaign, after another leader
+/// has committed writes.
 Stages Schedules::late_votes() const {
   const NodeId candidate = order_.back();
   const std::string name = node_name(candidate);
@@ -259,7 +268,7 @@ Stages Schedules::late_votes() const {
   vote.held = votes;
   Stage others = cut_off({candidate});
   others.writes = 3;
-  // After two more, its term or ballot is above that of the new leader.
+  // After two more campaigns, the candidate's term or ballot is above that of the new leader.
   const Stage last = worded("", await_campaign({candidate}));
   Stage again = worded("wait for two more campaigns of " + name, last);
   again.linger = election_ / 2;
@@ -279,8 +288,9 @@ Stages Schedules::late_forwards() const {
 
 // --- chance --------------------------------------------------------------------------------------
 
-/// A program without a leader starts a ballot for each request, so it needs no chosen moment, but
-/// many requests for one key.
+/// Holds and delivers the messages of random links, while the clients keep writing the same keys. A
+/// program without a leader starts a ballot for each request, so its bugs show with many requests
+/// for one key, and need no exact timing.
 Stages Schedules::shuffle(Random& random) const {
   const Links all = links_of(order_, order_);
   Stages stages;
@@ -317,7 +327,8 @@ Stages Schedules::storm() const {
           alone};
 }
 
-/// A right program may stand still in these, so the stage does not wait.
+/// A correct program may make no progress in these partitions, so the stage does not wait for
+/// writes.
 Stages Schedules::odd_partition(std::uint64_t turn) const {
   const std::string leader = node_name(leader_);
   const std::pair<sim::Shape, std::string> shapes[] = {

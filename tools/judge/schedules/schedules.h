@@ -1,12 +1,12 @@
-// The stages of each round of faults. They know nothing of the program's protocol.
+// The stages of each round of faults. The stages assume nothing about the program's protocol.
 //
-// Many choose the next leader. The clients stop, so that all logs are equal. The chosen node hears
-// nothing, and its messages are held. The leader's heartbeats keep the other nodes from
-// campaigning. When the chosen node campaigns, the judge delivers its messages at the moment that
-// it needs.
+// In many rounds, the judge chooses the next leader. The clients stop, so that all logs are equal.
+// The chosen node receives nothing, and its messages are held. The leader's heartbeats keep the
+// other nodes from campaigning. When the chosen node campaigns, the judge delivers its messages at
+// the moment that the round needs.
 //
-// A program may elect in another way. Then a round is only another series of faults: a network may
-// lose and delay any message. No round repeats a message, because Maelstrom's network never does.
+// A program may elect in another way. The round is still fair then, because a network may lose and
+// delay any message. No round repeats a message, because Maelstrom's network never does.
 #pragma once
 
 #include <cstddef>
@@ -18,10 +18,11 @@
 
 namespace kv::judge {
 
-/// A round begins without faults, except shift(). The caller ends its faults.
+/// Each round begins without faults, except for shift(). The caller ends the round's faults.
 class Schedules {
  public:
-  /// `order` has all nodes, the leader first. `election` is how long the program takes for one.
+  /// `order` has all nodes, the leader first. `election` is how long an election takes in this
+  /// program.
   Schedules(Nodes order, Duration election);
 
   // For any number of nodes:
@@ -34,7 +35,7 @@ class Schedules {
   Stages choice() const;
   Stages minority() const;
   Stages laggards() const;
-  /// `apart` is cut off already, and comes last in `order`.
+  /// The nodes of `apart` must be cut off already, and come last in `order`.
   Stages shift(const Nodes& apart) const;
   Stages late_appends() const;
   Stages late_acknowledgements() const;
@@ -50,12 +51,12 @@ class Schedules {
   Stages storm() const;
   Stages odd_partition(std::uint64_t turn) const;
 
-  /// Fits a round to a program whose nodes ask before they campaign (PreVote).
+  /// Adapts a round to a program whose nodes ask for pre-votes before they campaign.
   Stages with_pre_votes(const Stages& round) const;
 
  private:
   static constexpr Duration pause_max = std::chrono::seconds{5};
-  /// Lines reach a node's input in this time.
+  /// A message reaches a node's input within this time.
   static constexpr Duration moment = std::chrono::milliseconds{10};
   static constexpr std::uint32_t short_burst = 4;
 
@@ -77,9 +78,12 @@ class Schedules {
   const NodeId leader_;
   const std::size_t minority_;
   const Duration election_;
-  const Duration round_trip_;   // enough for a message, the program's next turn, and the answer
-  const Duration glance_;       // as long as a follower can miss its leader without a campaign
-  const Duration timeout_max_;  // a node that has not campaigned by then never will
+  /// Enough time for a message, one turn of the program's loop, and the answer.
+  const Duration round_trip_;
+  /// How long a follower can go without hearing its leader before it might campaign.
+  const Duration glance_;
+  /// A node that has not campaigned within this time never will.
+  const Duration timeout_max_;
   const std::uint32_t long_burst_;
 };
 
