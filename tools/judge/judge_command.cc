@@ -77,10 +77,11 @@ Result<> read_scenario(Settings& settings) {
   }
   const auto& scenario = std::get<sim::Scenario>(parsed);
   if (scenario.nodes != settings.run.programs.nodes) {
-    return Error{path + " is for --nodes " + std::to_string(scenario.nodes)};
+    return Error{path + " is written for another number of nodes: give --nodes " +
+                 std::to_string(scenario.nodes)};
   }
   if (scenario.faults.empty()) {
-    return Error{path + " has no faults"};
+    return Error{path + " has no faults: the judge needs a scenario with at least one"};
   }
   settings.run.scenario = scenario;
   settings.unchecked = unchecked_expectations(wire::plain_text(*text));
@@ -88,16 +89,16 @@ Result<> read_scenario(Settings& settings) {
 }
 
 /// Keeps only the tests that --only names, in their usual order.
-std::string keep_named_tests(Settings& settings) {
+Result<> keep_named_tests(Settings& settings) {
   const auto all = judge::graded_tests(settings.run.programs.nodes, /*kills=*/true);
   std::set<std::string, std::less<>> names;
   std::istringstream list{settings.only + ","};
   for (std::string name; std::getline(list, name, ',');) {
     if (std::ranges::count(all, name, &judge::GradedTest::name) == 0) {
-      return "--only: there is no test '" + name + "'; --grade --list prints the names";
+      return Error{"--only: there is no test '" + name + "'; --grade --list prints the names"};
     }
     if (std::ranges::count(settings.tests, name, &judge::GradedTest::name) == 0) {
-      return "--only " + name + " needs --kills";
+      return Error{"--only " + name + " needs --kills"};
     }
     names.insert(name);
   }
@@ -105,38 +106,44 @@ std::string keep_named_tests(Settings& settings) {
   return {};
 }
 
-/// Returns the error, or the empty string.
-std::string choose_tests(Settings& settings) {
+/// Checks the flags of a grade, and fills in `settings.tests`.
+Result<> choose_tests(Settings& settings) {
   if (!settings.grades) {
     const bool needs_grade = settings.lists || !settings.only.empty() || settings.progress_within;
-    return needs_grade ? "--only, --list and --progress-within are for a grade: add --grade" : "";
+    if (needs_grade) {
+      return Error{"--only, --list and --progress-within are for a grade: add --grade"};
+    }
+    return {};
   }
   judge::RunOptions& run = settings.run;
   if (settings.seconds != 0 || !settings.scenario.empty()) {
-    return "--seconds and --scenario don't go with --grade: each test has its own faults, and ends "
-           "when it has its answer";
+    return Error{
+        "--seconds and --scenario don't go with --grade: each test has its own faults, and ends "
+        "when it has its answer"};
   }
   if (settings.until_wrong && settings.only.empty()) {
-    return "--grade and --until-wrong don't go with each other unless --only names the tests to "
-           "repeat";
+    return Error{
+        "--grade and --until-wrong don't go with each other unless --only names the tests to "
+        "repeat"};
   }
   if (run.programs.nodes < judge::graded_nodes_least) {
-    return "--grade needs --nodes 3 or more, so that a majority can lose a node";
+    return Error{"--grade needs --nodes 3 or more, so that a majority can lose a node"};
   }
   run.progress_within = settings.progress_within.value_or(run.progress_within);
   if (run.progress_within < progress_within_least || run.progress_within > progress_within_max) {
-    return "--progress-within must be from 1s to 10m";
+    return Error{"--progress-within must be from 1s to 10m"};
   }
   settings.tests = judge::graded_tests(run.programs.nodes, run.kills);
-  return settings.only.empty() ? "" : keep_named_tests(settings);
+  return settings.only.empty() ? Result<>{} : keep_named_tests(settings);
 }
 
-/// Returns the error, or the empty string.
-std::string complete(Settings& settings) {
+/// Checks the other flags, finds the program, reads the scenario, and fills in `settings.run`.
+Result<> complete_settings(Settings& settings) {
   judge::RunOptions& run = settings.run;
   if ((settings.command.empty() && !settings.lists) || !settings.before_dashes.empty()) {
-    return std::string{"name the program after `--`: quintet judge -- python3 mine.py"} +
-           (settings.only.empty() ? "" : "; put commas between the names of --only");
+    return Error{
+        std::string{"the program must stand after `--`, as in quintet judge -- python3 mine.py"} +
+        (settings.only.empty() ? "" : "; put commas between the names of --only")};
   }
   if (settings.lists) {
     return {};
@@ -147,7 +154,7 @@ std::string complete(Settings& settings) {
     const bool is_a_file = std::filesystem::is_regular_file(settings.command.front(), unknown);
     settings.missing_program = Error{
         path.error().message + (is_a_file ? "; for a script, name its interpreter first" : "")};
-    return settings.grades ? "" : settings.missing_program->message;
+    return settings.grades ? Result<>{} : *settings.missing_program;
   }
   run.programs.program = std::move(*path);
   run.programs.arguments.assign(settings.command.begin() + 1, settings.command.end());
@@ -158,11 +165,16 @@ std::string complete(Settings& settings) {
     return {};
   }
   if (run.kills || run.length != std::chrono::seconds{seconds_default}) {
-    return "--kills and --seconds are for the judge's own faults: with --scenario, the file "
-           "decides";
+    return Error{
+        "--kills and --seconds don't go with --scenario, because the file sets the faults and "
+        "their times"};
   }
-  const Result<> read = read_scenario(settings);
-  return read ? "" : read.error().message;
+  return read_scenario(settings);
+}
+
+/// Flags::finally() takes the reason of a refusal, or an empty string.
+std::string refusal_text(const Result<>& checked) {
+  return checked ? "" : checked.error().message;
 }
 
 int fail(const Error& error) {
@@ -257,7 +269,7 @@ void add_grade_flags(host::Flags& flags, Settings& settings) {
         return host::read_duration(text, settings.progress_within.emplace());
       },
       "a connected majority must write and read within this time");
-  flags.finally([&settings] { return choose_tests(settings); });
+  flags.finally([&settings] { return refusal_text(choose_tests(settings)); });
 }
 
 }  // namespace
@@ -291,7 +303,7 @@ int judge_command(int argc, const char* const* argv) {
   flags.add("--seed", settings.seed, "for load and faults; the program's timing still differs");
   flags.add("--dir", options.programs.dir, "gets the history, the messages and the report", "DIR");
   add_grade_flags(flags, settings);
-  flags.finally([&settings] { return complete(settings); });
+  flags.finally([&settings] { return refusal_text(complete_settings(settings)); });
   flags.show_first({"--grade", "--nodes", "--seconds", "--until-wrong", "--dir"});
   if (const auto exit_code = flags.parse(static_cast<int>(dashes - words.begin()), argv)) {
     return *exit_code;

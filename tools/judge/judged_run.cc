@@ -86,7 +86,7 @@ class JudgedRun {
   void play_test(Instant now, Duration passed);
   bool has_all_answers() const;
   void send(const std::vector<Request*>& requests);
-  void go_on(Instant now);
+  void advance_part(Instant now);
   void begin_faults(Instant now);
   void play_rounds(Instant now);
   void strike(const Stage& stage);
@@ -183,7 +183,7 @@ void JudgedRun::tick() {
     programs_.excuse_silence(passed);
   }
   programs_.watch(now);
-  go_on(now);
+  advance_part(now);
   if (part_ != Part::start && !has_all_answers() && !rounds_.is_quiet()) {
     send(clients_.begin_due(host::run_now() - record_.began));
   }
@@ -197,7 +197,7 @@ void JudgedRun::play_test(Instant now, Duration passed) {
   if (!programs_.are_ready()) {
     return;
   }
-  if (!test_->go_on(now, passed >= machine_stall_least ? passed : Duration{})) {
+  if (!test_->tick(now, passed >= machine_stall_least ? passed : Duration{})) {
     tick_.disarm();
     return loop_.stop();
   }
@@ -218,7 +218,7 @@ void JudgedRun::send(const std::vector<Request*>& requests) {
   }
 }
 
-void JudgedRun::go_on(Instant now) {
+void JudgedRun::advance_part(Instant now) {
   switch (part_) {
     case Part::start:
       part_ = programs_.are_ready() ? Part::warm_up : Part::start;
@@ -255,7 +255,7 @@ void JudgedRun::play_rounds(Instant now) {
     record_.has_stood_still = options_.plays_all_rounds;
     return begin_read_back(now);
   }
-  rounds_.go_on(now, programs_.are_ready());
+  rounds_.tick(now, programs_.are_ready());
   if (rounds_.is_in_round()) {
     return;
   }

@@ -171,7 +171,7 @@ void Programs::on_end(Node& node, const ReplicaProcess::End& end) {
     if (has_failed_) {
       return;  // remarks() will report this node's stack traces
     }
-    const std::string traces = node.errors.traces_text(node_name(node.id), told_reasons_);
+    const std::string traces = node.errors.traces_text(node_name(node.id), reported_reasons_);
     return fail(fmt::format("{} has crashed with {}. {}{}{}", node_name(node.id),
                             with_signal_name(end.how), output_so_far(node), traces,
                             node.errors.last_words_text()));
@@ -303,7 +303,7 @@ void Programs::watch(Instant now) {
 std::string Programs::remarks() {
   std::string traces;
   for (Node& node : nodes_) {
-    traces += node.errors.traces_text(node_name(node.id), told_reasons_);
+    traces += node.errors.traces_text(node_name(node.id), reported_reasons_);
   }
   return (traces.empty() ? "" : traces.substr(1) + "\n") + rules_.report();
 }

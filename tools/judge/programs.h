@@ -137,7 +137,7 @@ class Programs final : public cluster::FaultTarget {
   const Events events_;
   std::vector<Node> nodes_;
   MaelstromRules rules_;
-  std::set<std::string> told_reasons_;
+  std::set<std::string> reported_reasons_;
   bool has_failed_ = false;
   bool has_failed_to_launch_ = false;
 };

@@ -136,7 +136,7 @@ void RoundPlayer::stop() {
   clients_.keep_keys(false);
 }
 
-void RoundPlayer::go_on(Instant now, bool nodes_are_ready) {
+void RoundPlayer::tick(Instant now, bool nodes_are_ready) {
   if (!is_in_round()) {
     return;
   }

@@ -41,7 +41,7 @@ class RoundPlayer {
   void begin_round(Instant now);
   void skip_round() { rounds_.skip(); }
   /// Advances the round. Call it often. A stage does not end while a node starts.
-  void go_on(Instant now, bool nodes_are_ready);
+  void tick(Instant now, bool nodes_are_ready);
   /// Call it after the router has got the message.
   void on_sent(Instant now, sim::Link link, std::string_view line);
   void on_answer(Instant now, const Request& request);

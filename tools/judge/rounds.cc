@@ -18,7 +18,10 @@ constexpr Duration duel_step = std::chrono::milliseconds{20};
 }  // namespace
 
 Rounds::Rounds(std::uint32_t nodes, std::vector<Kind> plan, Random random)
-    : nodes_(nodes), random_(random), first_turn_(random_.below(nodes)), plan_(std::move(plan)) {}
+    : nodes_(nodes),
+      random_(random),
+      first_rotation_(random_.below(nodes)),
+      plan_(std::move(plan)) {}
 
 /// The rounds that find the most bugs come first, because --seconds may cut the plan short.
 Rounds::Rounds(std::uint32_t nodes, bool kills, Random random)
@@ -79,7 +82,7 @@ std::vector<Stage> Rounds::next(NodeId leader, Duration election, bool is_leader
 
 std::vector<Stage> Rounds::stages_of(Kind kind, NodeId leader, Duration election) {
   const Schedules schedules{kind == Kind::minority
-                                ? order_by_turn(leader, first_turn_ + turn_of(kind))
+                                ? rotated_order(leader, first_rotation_ + times_played(kind))
                                 : draw_order(leader),
                             election};
   const Stages stages = stages_of(kind, leader, schedules);
@@ -90,7 +93,7 @@ std::vector<Stage> Rounds::stages_of(Kind kind, NodeId leader, Duration election
 /// pre-vote. So the judge guesses that the program has pre-votes, and the next round (rivals) tests
 /// that guess. Later failures say nothing, because a candidate may then lose for its log.
 void Rounds::note_failed_choice() {
-  if (latest_ == Kind::choice || (latest_ == Kind::succession && turn_of(latest_) == 1)) {
+  if (latest_ == Kind::choice || (latest_ == Kind::succession && times_played(latest_) == 1)) {
     has_pre_votes_ = true;
   } else if (latest_ == Kind::rivals) {
     has_pre_votes_ = false;
@@ -98,7 +101,7 @@ void Rounds::note_failed_choice() {
 }
 
 std::vector<Stage> Rounds::stages_of(Kind kind, NodeId leader, const Schedules& schedules) {
-  const std::uint64_t turn = turn_of(kind);
+  const std::uint64_t times = times_played(kind);
   switch (kind) {
     case Kind::minority:
       return schedules.minority();
@@ -121,7 +124,7 @@ std::vector<Stage> Rounds::stages_of(Kind kind, NodeId leader, const Schedules& 
     case Kind::late_acknowledgements:
       return schedules.late_acknowledgements();
     case Kind::figure_8:
-      return schedules.figure_8(/*pauses_voters=*/turn % 2 == 1);
+      return schedules.figure_8(/*pauses_voters=*/times % 2 == 1);
     case Kind::late_votes:
       return schedules.late_votes();
     case Kind::reinstate:
@@ -135,7 +138,7 @@ std::vector<Stage> Rounds::stages_of(Kind kind, NodeId leader, const Schedules& 
     case Kind::storm:
       return schedules.storm();
     case Kind::odd_partition:
-      return schedules.odd_partition(first_turn_ + turn);
+      return schedules.odd_partition(first_rotation_ + times);
     case Kind::election:
       return schedules.election();
     case Kind::choice:
@@ -195,12 +198,12 @@ std::string_view Rounds::name() const {
 }
 
 /// Returns how many rounds of this kind have been played.
-std::uint64_t Rounds::turn_of(Kind kind) const {
-  std::uint64_t turn = 0;
+std::uint64_t Rounds::times_played(Kind kind) const {
+  std::uint64_t times = 0;
   for (std::uint64_t round = 0; round < played_; ++round) {
-    turn += plan_[round % kinds()] == kind ? 1U : 0U;
+    times += plan_[round % kinds()] == kind ? 1U : 0U;
   }
-  return turn;
+  return times;
 }
 
 /// Returns the leader, and then the other nodes in a random order. The nodes that are cut off come
@@ -223,11 +226,11 @@ Rounds::Nodes Rounds::draw_order(NodeId leader) {
 
 /// Returns the leader, and then the other nodes, rotated by `rotation`. So over several rounds,
 /// each of the leader's peers comes first once.
-Rounds::Nodes Rounds::order_by_turn(NodeId leader, std::uint64_t turn) const {
+Rounds::Nodes Rounds::rotated_order(NodeId leader, std::uint64_t rotation) const {
   Nodes order{leader};
   for (std::uint32_t i = 0; i + 1 < nodes_; ++i) {
-    const auto place = static_cast<std::uint32_t>((turn + i) % (nodes_ - 1)) + 1;
-    order.push_back({place < leader.value ? place : place + 1});
+    const auto peer = static_cast<std::uint32_t>((rotation + i) % (nodes_ - 1)) + 1;
+    order.push_back({peer < leader.value ? peer : peer + 1});
   }
   return order;
 }

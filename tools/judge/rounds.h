@@ -71,12 +71,12 @@ class Rounds {
   std::vector<Stage> stages_of(Kind kind, NodeId leader, Duration election);
   std::vector<Stage> stages_of(Kind kind, NodeId leader, const Schedules& schedules);
   Nodes draw_order(NodeId leader);
-  Nodes order_by_turn(NodeId leader, std::uint64_t turn) const;
-  std::uint64_t turn_of(Kind kind) const;
+  Nodes rotated_order(NodeId leader, std::uint64_t rotation) const;
+  std::uint64_t times_played(Kind kind) const;
 
   const std::uint32_t nodes_;
   Random random_;
-  const std::uint64_t first_turn_;
+  const std::uint64_t first_rotation_;
   std::vector<Kind> plan_;
   std::uint64_t played_ = 0;
   Kind latest_ = Kind::pause;

@@ -51,7 +51,7 @@ void Router::post(Instant due, Letter letter) {
     return;
   }
   under_way_bytes_ += letter.line.size();
-  if (const auto place = under_way_.emplace(due, std::move(letter)); place == under_way_.begin()) {
+  if (const auto entry = under_way_.emplace(due, std::move(letter)); entry == under_way_.begin()) {
     alarm_.disarm();
     alarm_.arm(std::max(due - host::run_now(), Duration{1}));
   }

@@ -12,7 +12,9 @@ constexpr std::size_t bytes_of_a_key = 1024;
 constexpr std::size_t bytes_of_a_session = 128;
 
 Reply services_are_full() {
-  return {.status = Status::unavailable, .why = "the judge's services are full"};
+  return {.status = Status::unavailable,
+          .why = "the judge's services are full: they hold at most " +
+                 std::to_string(Services::bytes_max >> 20) + " MiB"};
 }
 
 /// Returns the reply to a command whose key has the value `found`, or is absent if that is null.
@@ -39,8 +41,9 @@ boost::json::object Services::answer(NodeId from, const maelstrom::Message& requ
   if (request.dest == "lin-tso" && request.type() == "ts") {
     return {{"type", "ts_ok"}, {"ts", timestamps_++}};
   }
-  const Result<Command> command =
-      request.dest == "lin-tso" ? Error{"the type must be ts"} : maelstrom::command_of(request);
+  const Result<Command> command = request.dest == "lin-tso"
+                                      ? Error{"lin-tso answers only requests of the type ts"}
+                                      : maelstrom::command_of(request);
   if (!command) {
     return maelstrom::body_of(
         Verb::get, {.status = Status::bad_request, .value = {}, .why = command.error().message});

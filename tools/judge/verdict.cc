@@ -77,7 +77,7 @@ std::string tried_text(const Record& record) {
     text = "Tried: only the faults above, and no whole round of the judge's own.\n";
   }
   if (record.rounds_stalled > 0) {
-    text += fmt::format("{} of these rounds ended early, because a majority did not go on.\n",
+    text += fmt::format("{} of these rounds ended early, because a majority made no progress.\n",
                         record.rounds_stalled);
   }
   for (const std::string& name : record.stalled_rounds) {
@@ -90,7 +90,7 @@ std::string tried_text(const Record& record) {
     text += fmt::format("There was no time for {} of the rounds of faults: {}.\n",
                         record.kinds_left_out,
                         record.has_stood_still ? "even without faults, no write succeeded any more"
-                                               : "raise --seconds for all");
+                                               : "raise --seconds to play them all");
   }
   return text;
 }

@@ -13,11 +13,11 @@
 namespace kv::remote {
 namespace {
 
-Objection for_good(std::string why) {
+Objection permanent_objection(std::string why) {
   return {.why = std::move(why), .may_pass = false};
 }
 
-Objection for_now(std::string why) {
+Objection temporary_objection(std::string why) {
   return {.why = std::move(why), .may_pass = true};
 }
 
@@ -32,16 +32,18 @@ FeatureLevel level_max_of(const MemberView& member) {
 
 std::optional<Objection> objection_to_servers(const ClusterView& view) {
   if (const Result<> known = view.check_known(); !known) {
-    return for_now(known.error().message);
+    return temporary_objection(known.error().message);
   }
   for (const Probe& other : view.others) {
     if (other.status && other.status->standing == DiskStanding::member &&
         view.is_foreign(*other.status)) {
-      return for_good(other.address + " belongs to another cluster than the other addresses");
+      return permanent_objection(other.address +
+                                 " belongs to another cluster than the other addresses");
     }
   }
   if (std::ranges::none_of(view.members, &MemberView::answers)) {
-    return for_now("no member answers on its own disk: `status` says why");
+    return temporary_objection(
+        "no member answers with the disk that the cluster lists for it: `status` says why");
   }
   return std::nullopt;
 }
@@ -57,8 +59,8 @@ std::optional<Objection> objection_of_two_phase(const ChangeRequest& request,
   for (const MemberView& member : view.members) {
     if ((admits || removes_living) && member.is_member && member.node != request.node &&
         !member.is_alive()) {
-      return for_now(member.why_missing() +
-                     ". Phase 3 needs all other members: start it, or remove it first");
+      return temporary_objection(member.why_missing() +
+                                 ". Phase 3 needs all other members: start it, or remove it first");
     }
   }
   return std::nullopt;
@@ -67,12 +69,13 @@ std::optional<Objection> objection_of_two_phase(const ChangeRequest& request,
 std::optional<Objection> objection_to_majority(const ChangeRequest& request,
                                                const ClusterView& view) {
   if (const Result<> now = view.check_majority(); !now) {
-    return for_now("no majority: " + now.error().message +
-                   ". Start the missing replicas; if their disks are lost, restore a backup");
+    return temporary_objection(
+        "no majority: " + now.error().message +
+        ". Start the missing replicas; if their disks are lost, restore a backup");
   }
   if (const Result<> later = view.check_majority(request.node);
       request.verb == ChangeVerb::remove && !later) {
-    return for_now(fmt::format(
+    return temporary_objection(fmt::format(
         "without {} there is no majority: {}. First start, replace or remove what is missing",
         node_text(request.node), later.error().message));
   }
@@ -96,9 +99,9 @@ std::optional<Objection> objection_to_replace(const ChangeRequest& request,
                                 ". The others reach it, so it may still run on its old disk: stop "
                                 "it, or give --servers an address at which you reach it");
   }
-  return for_now(node_text(request.node) +
-                 " still answers on the disk that the cluster lists. Stop it first. After a "
-                 "`replace` that has ended, nothing is left to do");
+  return temporary_objection(node_text(request.node) +
+                             " still answers on the disk that the cluster lists. Stop it first. If "
+                             "you have already replaced it, nothing is left to do");
 }
 
 }  // namespace
@@ -113,7 +116,7 @@ std::optional<Objection> objection_of_cluster(const ChangeRequest& request,
     return objection;
   }
   if (request.verb == ChangeVerb::transfer && !view.is_member(request.node)) {
-    return for_good(node_text(request.node) + " is no member");
+    return permanent_objection(node_text(request.node) + " is no member");
   }
   if (auto objection = view.has_leaders() ? objection_to_majority(request, view)
                                           : objection_of_two_phase(request, view)) {
@@ -125,8 +128,9 @@ std::optional<Objection> objection_of_cluster(const ChangeRequest& request,
   if (request.verb == ChangeVerb::upgrade && request.level == 0) {
     for (const MemberView& member : view.members) {
       if (member.is_member && level_max_of(member) == 0) {
-        return for_now(member.why_missing() + ". Every member must say which level it supports: " +
-                       "start it, or remove it");
+        return temporary_objection(
+            member.why_missing() +
+            ". Every member must say which level it supports: " + "start it, or remove it");
       }
     }
   }
@@ -142,13 +146,13 @@ std::optional<Objection> objection_to_stranger(const ChangeRequest& request,
   if (request.verb == ChangeVerb::replace) {
     // Raft's replace first removes the node, so an interrupted replace can leave it outside the
     // list.
-    return for_good(
+    return permanent_objection(
         fmt::format("{} is no member. If it is new, or its `replace` was interrupted: `add {} {}`",
                     node_text(request.node), request.node.value,
                     request.address.empty() ? "HOST:PORT" : request.address));
   }
   return request.verb == ChangeVerb::remove
-             ? std::optional{for_good(node_text(request.node) + " is no member")}
+             ? std::optional{permanent_objection(node_text(request.node) + " is no member")}
              : std::nullopt;
 }
 
@@ -172,26 +176,27 @@ std::optional<Objection> objection_to_newcomer(const ChangeRequest& request,
   }
   const ServerStatus& status = *newcomer.status;
   if (status.node != request.node) {
-    return for_good(fmt::format("{} is {}, not {}: check the address and its --node",
-                                newcomer.address, node_text(status.node), node));
+    return permanent_objection(fmt::format("{} is {}, not {}: check the address and its --node",
+                                           newcomer.address, node_text(status.node), node));
   }
   if (status.phase != view.phase || status.cluster != view.name) {
-    return for_good(fmt::format("{} runs phase {} with --cluster {}, not phase {} with {}",
-                                newcomer.address, status.phase, status.cluster, view.phase,
-                                view.name));
+    return permanent_objection(
+        fmt::format("{} runs phase {} with --cluster {}, not phase {} with {}", newcomer.address,
+                    status.phase, status.cluster, view.phase, view.name));
   }
   const MemberView* const member = view.is_member(request.node) ? view.find(request.node) : nullptr;
-  const bool speaks = status.standing == DiskStanding::member;
+  const bool has_member_disk = status.standing == DiskStanding::member;
   const bool is_listed = member != nullptr && (member->listed_disk == status.disk ||
-                                               (member->listed_disk == 0 && speaks));
-  if (view.is_foreign(status) || (speaks && !is_listed)) {
-    return for_now(fmt::format("{} has the data of another cluster, or of a former member: {}",
-                               newcomer.address, how));
+                                               (member->listed_disk == 0 && has_member_disk));
+  if (view.is_foreign(status) || (has_member_disk && !is_listed)) {
+    return temporary_objection(fmt::format(
+        "{} has the data of another cluster, or of a former member: {}", newcomer.address, how));
   }
   if (request.verb == ChangeVerb::add && member != nullptr && member->listed_disk != 0 &&
       !is_listed) {
-    return for_good(fmt::format("{} is a member already, on another disk: `replace {} {}`", node,
-                                request.node.value, newcomer.address));
+    return permanent_objection(
+        fmt::format("{} is a member already, on another disk: `replace {} {}`", node,
+                    request.node.value, newcomer.address));
   }
   return std::nullopt;
 }

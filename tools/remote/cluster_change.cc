@@ -16,7 +16,7 @@ namespace {
 
 constexpr Duration ask_again_after = std::chrono::milliseconds{200};
 constexpr Duration transfer_again_after = std::chrono::seconds{1};
-constexpr Duration look_again_after = std::chrono::milliseconds{50};
+constexpr Duration poll_interval = std::chrono::milliseconds{50};
 /// How long to wait until the replicas show a change. A replica's status can be a second old.
 constexpr Duration result_timeout = std::chrono::seconds{3};
 constexpr const char* why_stopped = "the command was stopped";
@@ -42,12 +42,13 @@ void count_as_stopped_if_damaged(NodeId node, ClusterView& view) {
 
 class ChangeRun {
  public:
-  ChangeRun(ClusterClient& client, ChangeRequest request, const Tell& tell, const OwnProcesses* own)
+  ChangeRun(ClusterClient& client, ChangeRequest request, const Tell& print_line,
+            const OwnProcesses* own)
       : client_(client),
         request_(std::move(request)),
-        tell_(tell),
+        print_line_(print_line),
         own_(own),
-        until_(client.now() + request_.timeout.value_or(change_timeout_default)) {}
+        deadline_(client.now() + request_.timeout.value_or(change_timeout_default)) {}
 
   ChangeOutcome run() {
     Result<> result = prepare();
@@ -61,7 +62,7 @@ class ChangeRun {
       result = await_newcomer();
     }
     if (result) {
-      tell_result();
+      print_result();
     }
     return {.result = std::move(result), .may_have_begun = may_have_begun_};
   }
@@ -76,30 +77,30 @@ class ChangeRun {
   void await_silence();
 
   Result<> carry_out();
-  const MemberView* whom_to_ask();
+  const MemberView* member_to_ask();
   Reply ask(const MemberView& member);
   bool is_final(const Reply& reply) const;
   bool await_result();
   Result<> await_newcomer();
   bool await_view(const std::function<bool()>& holds);
   void watch_newcomer();
-  bool has_ended_here() const;
+  bool has_own_process_ended() const;
   std::string advice_after_timeout(const std::string& why) const;
-  void tell_result();
-  void tell(const std::string& line);
+  void print_result();
+  void print_progress(const std::string& line);
 
   ClusterClient& client_;
   ChangeRequest request_;
-  const Tell& tell_;
+  const Tell& print_line_;
   const OwnProcesses* const own_;
-  Instant until_;
+  Instant deadline_;
   ClusterView view_;
   MemberChange change_;
-  std::string newcomer_at_;  // the address at which this process reaches the new replica
+  std::string newcomer_address_;  // the address at which this process reaches the new replica
   CatchUp catch_up_;
   int aborted_attempts_ = 0;
   NodeId asked_;  // the member that got the latest request
-  std::string asked_at_;
+  std::string asked_address_;
   std::string last_line_;
   bool has_progressed_ = false;  // the new member has got data during the latest request
   /// The member `asked_` may be working on the change, so it also gets the next request.
@@ -109,9 +110,9 @@ class ChangeRun {
   bool may_have_begun_ = false;
 };
 
-void ChangeRun::tell(const std::string& line) {
+void ChangeRun::print_progress(const std::string& line) {
   if (line != std::exchange(last_line_, line)) {
-    tell_(line);
+    print_line_(line);
   }
 }
 
@@ -143,7 +144,7 @@ Result<> ChangeRun::prepare() {
 /// permanent, or lasts too long.
 Result<> ChangeRun::await(const std::function<std::optional<Objection>()>& objection) {
   const Instant soon = client_.now() + objection_timeout;
-  Instant until = own_ != nullptr || request_.timeout ? until_ : soon;
+  Instant until = own_ != nullptr || request_.timeout ? deadline_ : soon;
   while (true) {
     view_ = client_.survey();
     const std::optional<Objection> found = objection();
@@ -151,13 +152,13 @@ Result<> ChangeRun::await(const std::function<std::optional<Objection>()>& objec
       return {};
     }
     if (found->may_be_starting) {
-      until = until_;
+      until = deadline_;
     }
     if (!found->may_pass || client_.now() >= until) {
       return Error{found->why};
     }
     if (client_.now() >= soon) {
-      tell("waiting: " + found->why);
+      print_progress("waiting: " + found->why);
     }
     if (!client_.pause(ask_again_after)) {
       return Error{why_stopped};
@@ -194,7 +195,7 @@ Result<> ChangeRun::prepare_newcomer() {
   change_.verb = MemberVerb::add;
   change_.address = request_.address;
   if (own_ != nullptr) {
-    newcomer_at_ = request_.address;
+    newcomer_address_ = request_.address;
     return own_->start_node();
   }
   if (const MemberView* const member = view_.find(request_.node);
@@ -211,7 +212,7 @@ std::optional<Objection> ChangeRun::check_newcomer() {
   const std::string address = newcomer_address(request_, view_);
   if (address.empty()) {
     return Objection{.why = "the member list has no address of " + node_text(request_.node) +
-                            ": give it after the number"};
+                            ": give HOST:PORT after the node's number"};
   }
   Probe newcomer = client_.probe(address);
   // Behind NAT, the operator reaches the node at another address than the members do.
@@ -222,7 +223,7 @@ std::optional<Objection> ChangeRun::check_newcomer() {
   };
   std::ranges::for_each(view_.others, take_if_same);
   std::ranges::for_each(view_.members, take_if_same, &MemberView::probe);
-  newcomer_at_ = newcomer.address;
+  newcomer_address_ = newcomer.address;
   if (newcomer.status) {
     catch_up_ = {metric_sum_of(*newcomer.status, "message_bytes_received_total"),
                  metric_of(*newcomer.status, "applied_entries").value_or(0)};
@@ -244,7 +245,7 @@ Result<> ChangeRun::choose_level() {
     return Error{fmt::format("the feature level stays {}: {}. Install the newer version there",
                              view_.feature_level, supported.held_back_by)};
   }
-  tell(supported.held_back_by);
+  print_progress(supported.held_back_by);
   return {};
 }
 
@@ -259,7 +260,7 @@ void ChangeRun::await_silence() {
              return member.answers() && metric_of(*member.probe.status, "silent_replicas") == 0.0;
            });
   };
-  if (!view_.has_leaders() && !has_ended_here() && !is_noticed()) {
+  if (!view_.has_leaders() && !has_own_process_ended() && !is_noticed()) {
     await_view(is_noticed);  // a timeout means that the members still reach the node
   }
 }
@@ -268,7 +269,7 @@ void ChangeRun::await_silence() {
 
 Result<> ChangeRun::carry_out() {
   while (true) {
-    const MemberView* const member = whom_to_ask();
+    const MemberView* const member = member_to_ask();
     Reply reply = member != nullptr
                       ? ask(*member)
                       : Reply{.status = Status::unavailable, .why = "no other member answers"};
@@ -285,16 +286,16 @@ Result<> ChangeRun::carry_out() {
       return Error{reply.why};
     }
     is_in_doubt_ = is_in_doubt_ || reply.status == Status::unknown;
-    if (change_.verb == MemberVerb::add && has_ended_here()) {
-      return Error{node_text(request_.node) + " ended before it was a member"};
+    if (change_.verb == MemberVerb::add && has_own_process_ended()) {
+      return Error{node_text(request_.node) + " has stopped running before it became a member"};
     }
-    if (client_.now() >= until_) {
+    if (client_.now() >= deadline_) {
       return Error{"not done in time: " + reply.why + advice_after_timeout(reply.why)};
     }
-    if (std::exchange(has_progressed_, false) && client_.probe(asked_at_).status) {
+    if (std::exchange(has_progressed_, false) && client_.probe(asked_address_).status) {
       continue;  // don't pause: a new node gets data only while a request for it is open
     }
-    tell("waiting: " + reply.why);
+    print_progress("waiting: " + reply.why);
     if (!client_.pause(is_aborted && change_.verb == MemberVerb::transfer ? transfer_again_after
                                                                           : ask_again_after)) {
       return Error{std::string{why_stopped} + may_take_effect};
@@ -305,7 +306,7 @@ Result<> ChangeRun::carry_out() {
 
 /// Returns the leader, or without one, the next member in a rotation. In phase 3 any member can
 /// make a change. In the other phases, a member that does not lead answers with the reason.
-const MemberView* ChangeRun::whom_to_ask() {
+const MemberView* ChangeRun::member_to_ask() {
   if (const MemberView* const leader = view_.find(view_.leader);
       leader != nullptr && leader->answers()) {
     return leader;
@@ -335,7 +336,8 @@ const MemberView* ChangeRun::whom_to_ask() {
 
 Reply ChangeRun::ask(const MemberView& member) {
   if (member.node != std::exchange(asked_, member.node)) {
-    tell("asking " + node_text(member.node) + (member.node == view_.leader ? ", the leader" : ""));
+    print_progress("asking " + node_text(member.node) +
+                   (member.node == view_.leader ? ", the leader" : ""));
   }
   if (!view_.has_leaders() && !request_.force) {
     change_.dead = own_ != nullptr ? own_->ended() : std::vector<NodeId>{};
@@ -344,8 +346,8 @@ Reply ChangeRun::ask(const MemberView& member) {
     }
   }
   may_have_begun_ = true;
-  asked_at_ = member.probe.address;
-  Reply reply = client_.change(asked_at_, change_, [this] { watch_newcomer(); });
+  asked_address_ = member.probe.address;
+  Reply reply = client_.change(asked_address_, change_, [this] { watch_newcomer(); });
   asked_has_begun_ = reply.status == Status::unknown || has_progressed_;
   if (const MemberView* const leader = view_.find(view_.leader);
       leader != nullptr && !leader->answers() && reply.status == Status::unavailable) {
@@ -370,12 +372,12 @@ bool ChangeRun::is_final(const Reply& reply) const {
            aborted_attempts_ >= transfer_attempts_max;
   }
   if (reply.status == Status::aborted) {
-    return change_.verb != MemberVerb::remove || !has_ended_here();
+    return change_.verb != MemberVerb::remove || !has_own_process_ended();
   }
   return reply.status != Status::unavailable && reply.status != Status::unknown;
 }
 
-bool ChangeRun::has_ended_here() const {
+bool ChangeRun::has_own_process_ended() const {
   return own_ != nullptr && std::ranges::count(own_->ended(), request_.node) > 0;
 }
 
@@ -387,20 +389,20 @@ bool ChangeRun::await_result() {
 /// received, and an operator may stop the next node as soon as this command prints ok.
 Result<> ChangeRun::await_newcomer() {
   const Instant began = client_.now();
-  until_ = std::max(until_, began + request_.timeout.value_or(change_timeout_default));
+  deadline_ = std::max(deadline_, began + request_.timeout.value_or(change_timeout_default));
   while (true) {
     const std::optional<std::string> why = why_not_serving(request_.node, view_);
     if (!why) {
       return {};
     }
-    if (client_.now() >= until_) {
+    if (client_.now() >= deadline_) {
       return Error{node_text(request_.node) + " is a member now, but is not healthy: " + *why};
     }
     const bool is_slow = client_.now() >= began + objection_timeout;
     if (is_slow) {
-      tell("waiting until " + node_text(request_.node) + " is healthy");
+      print_progress("waiting until " + node_text(request_.node) + " is healthy");
     }
-    if (!client_.pause(is_slow ? ask_again_after : look_again_after)) {
+    if (!client_.pause(is_slow ? ask_again_after : poll_interval)) {
       return Error{why_stopped};
     }
     view_ = client_.survey();
@@ -411,14 +413,14 @@ bool ChangeRun::await_view(const std::function<bool()>& holds) {
   const Instant until = client_.now() + result_timeout;
   do {
     view_ = client_.survey();
-  } while (!holds() && client_.now() < until && client_.pause(look_again_after));
+  } while (!holds() && client_.now() < until && client_.pause(poll_interval));
   return holds();
 }
 
 /// Extends the deadline and prints the progress if the new member has caught up further. It checks
 /// the received bytes too, because the applied entries stand still while a snapshot arrives.
 void ChangeRun::watch_newcomer() {
-  const Probe probe = newcomer_at_.empty() ? Probe{} : client_.probe(newcomer_at_);
+  const Probe probe = newcomer_address_.empty() ? Probe{} : client_.probe(newcomer_address_);
   if (!probe.status) {
     return;
   }
@@ -430,7 +432,7 @@ void ChangeRun::watch_newcomer() {
     return;
   }
   has_progressed_ = true;
-  until_ = client_.now() + request_.timeout.value_or(catch_up_timeout_default);
+  deadline_ = client_.now() + request_.timeout.value_or(catch_up_timeout_default);
   std::string line = fmt::format("{} catches up: {} received", node_text(request_.node),
                                  size_text(now.received_bytes));
   const MemberView* const asked = view_.find(asked_);
@@ -441,7 +443,7 @@ void ChangeRun::watch_newcomer() {
       keys && all) {
     line += fmt::format(", {:.0f} of about {:.0f} keys loaded", *keys, std::max(*keys, *all));
   }
-  tell(line);
+  print_progress(line);
 }
 
 std::string ChangeRun::advice_after_timeout(const std::string& why) const {
@@ -454,23 +456,23 @@ std::string ChangeRun::advice_after_timeout(const std::string& why) const {
   }
   if (change_.verb == MemberVerb::add && own_ == nullptr &&
       why.starts_with(node_text(request_.node) + wording_of<FailureReason::node_is_silent>)) {
-    return ". It answers this command, so check that the members can reach " + newcomer_at_ +
+    return ". It answers this command, so check that the members can reach " + newcomer_address_ +
            ", and read its standard error";
   }
   return "";
 }
 
-void ChangeRun::tell_result() {
+void ChangeRun::print_result() {
   const std::string node = node_text(request_.node);
   switch (change_.verb) {
     case MemberVerb::add:
-      return tell(node + " is a member, and votes");
+      return print_progress(node + " is a member, and votes");
     case MemberVerb::remove:
-      return tell(node + " is removed. Stop it, and never start it on its old data");
+      return print_progress(node + " is removed. Stop it, and never start it on its old data");
     case MemberVerb::transfer:
-      return tell(node + " leads");
+      return print_progress(node + " leads");
     case MemberVerb::raise:
-      return tell(fmt::format("the feature level is {}", view_.feature_level));
+      return print_progress(fmt::format("the feature level is {}", view_.feature_level));
     case MemberVerb::resign:  // only servers request this, and never `ctl`
       return;
   }

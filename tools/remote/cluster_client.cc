@@ -96,7 +96,7 @@ bool RpcClusterClient::pause(Duration duration) {
 Result<std::unique_ptr<RpcClient>> RpcClusterClient::client_for(const std::string& address) const {
   host::Endpoint server;
   if (!host::read_endpoint(address, server).empty() || server.off) {
-    return Error{"that is no address"};
+    return Error{"that is not an address of the form HOST:PORT"};
   }
   // An address from a member list gets the same check as one of --servers.
   if (const host::Security& security = options_.access.security;
@@ -144,7 +144,7 @@ std::string RpcClusterClient::explain(const SingleCall& call, const CallResult& 
   const bool was_greeted = call.client && call.client->counts().connected > 0;
   const FailureReason reason = reason_in(why);
   if (result.code == Code::unimplemented) {
-    return "it is no replica of phases 3 to 5, or of version 0.2.0 or older";
+    return "it is not a replica of phases 3 to 5, or its version is 0.2.0 or older";
   }
   if (result.code == Code::unauthenticated &&
       (reason == FailureReason::secret_is_needed || reason == FailureReason::secret_is_unknown)) {
@@ -171,7 +171,7 @@ Probe RpcClusterClient::probe_from(const SingleCall& call, const CallResult& res
   ServerStatus& status = *answered.answer;
   if (status.phase == 0 || status.node.value == 0 || status.wall_ms > wall_ms_max ||
       std::max(status.members.members.size(), status.peers.size()) > addresses_max) {
-    probe.why_silent = "its answer is not that of a replica";
+    probe.why_silent = "its answer is not a valid status of a replica";
     return probe;
   }
   probe.clock_ahead_ms =
@@ -291,7 +291,10 @@ Reply RpcClusterClient::change_role(const std::string& address, const rpc::RoleC
     }
   }
   if (call.result->code == Code::unimplemented) {
-    return {.status = Status::bad_request, .why = "its version ends roles only by --fail"};
+    return {.status = Status::bad_request,
+            .why =
+                "the replica's version is too old to kill or restart a role on request: start it "
+                "with --fail instead"};
   }
   return reply_from(call, *call.result);
 }

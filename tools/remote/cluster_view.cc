@@ -25,7 +25,7 @@ std::optional<double> finite_number_in(const std::string& text) {
                                                                       : std::nullopt;
 }
 
-bool speaks_for_its_node(const ServerStatus& status) {
+bool runs_on_member_disk(const ServerStatus& status) {
   return status.standing == DiskStanding::member;
 }
 
@@ -50,7 +50,7 @@ const ServerStatus* best_answer(const std::vector<Probe>& probes, const auto& co
 /// belong to another cluster by now.
 void identify_cluster(const std::vector<Probe>& probes, ClusterView& view) {
   const auto is_given = [](const Probe& probe) { return probe.is_given; };
-  const ServerStatus* const first = best_answer(probes, is_given, speaks_for_its_node);
+  const ServerStatus* const first = best_answer(probes, is_given, runs_on_member_disk);
   if (first == nullptr) {
     return;
   }
@@ -58,7 +58,7 @@ void identify_cluster(const std::vector<Probe>& probes, ClusterView& view) {
   view.name = first->cluster;
   view.id = first->committed.cluster;
   for (const Probe& probe : probes) {
-    if (view.id == 0 && probe.status && speaks_for_its_node(*probe.status) &&
+    if (view.id == 0 && probe.status && runs_on_member_disk(*probe.status) &&
         !view.is_foreign(*probe.status)) {
       view.id = probe.status->committed.cluster;
     }
@@ -71,7 +71,7 @@ const ServerStatus& list_source(const std::vector<Probe>& probes, const ClusterV
   const ServerStatus* const source = best_answer(
       probes, [&view](const Probe& probe) { return !view.is_foreign(*probe.status); },
       [](const ServerStatus& status) {
-        return std::tuple{speaks_for_its_node(status), status.committed.version,
+        return std::tuple{runs_on_member_disk(status), status.committed.version,
                           status.standing != DiskStanding::waiting, claims_to_lead(status)};
       });
   check(source != nullptr);
@@ -197,7 +197,7 @@ bool MemberView::is_refused() const {
 
 std::string MemberView::why_missing() const {
   if (is_refused()) {
-    return node_text(node) + " runs on a disk that is no member's";
+    return node_text(node) + " runs on a disk that is not in the member list";
   }
   return fmt::format("{} does not answer{}{}: {}", node_text(node),
                      probe.address.empty() ? "" : " at ", probe.address, probe.why_silent);
@@ -259,16 +259,16 @@ Result<> ClusterView::check_majority(NodeId without) const {
 }
 
 Result<> ClusterView::check_one_cluster() const {
-  const std::vector<std::string> places = transformed(foreign, [](const Probe& probe) {
+  const std::vector<std::string> replicas = transformed(foreign, [](const Probe& probe) {
     return node_text(probe.status->node) + " at " + probe.address;
   });
-  if (places.empty()) {
+  if (replicas.empty()) {
     return {};
   }
   return Error{
       fmt::format("more than one cluster answers: {} {} another store. Stop the replicas of the "
                   "wrong cluster, or correct --servers",
-                  joined(places, " and "), places.size() == 1 ? "has" : "have")};
+                  joined(replicas, " and "), replicas.size() == 1 ? "has" : "have")};
 }
 
 Result<> ClusterView::check_writes() const {
@@ -278,7 +278,7 @@ Result<> ClusterView::check_writes() const {
   if (lost_leader != NodeId{}) {  // the followers report good health until they time out
     return Error{node_text(lost_leader) + " was the leader, and is missing: wait for the election"};
   }
-  Result<> result = Error{"no member answers on its own disk"};
+  Result<> result = Error{"no member answers with the disk that the cluster lists for it"};
   for (const MemberView& member : members) {
     if (!has_leaders() && member.votes() && !member.is_alive()) {
       return Error{node_text(member.node) + " is missing, and phase 3 needs all members"};
@@ -307,13 +307,13 @@ ClusterView view_of(const std::vector<Probe>& probes) {
     compare_clocks(view);
   }
   for (const Probe& probe : probes) {
-    const auto is_its = [&](const MemberView& member) {
+    const auto is_probe_of = [&](const MemberView& member) {
       const ServerStatus* const own = member.probe.status.get();
       return probe.status ? own != nullptr && own->node == probe.status->node &&
                                 own->disk == probe.status->disk
                           : member.probe.address == probe.address;
     };
-    if (probe.is_given && std::ranges::none_of(view.members, is_its)) {
+    if (probe.is_given && std::ranges::none_of(view.members, is_probe_of)) {
       view.others.push_back(probe);
     }
     if (probe.status && view.is_known() && view.is_foreign(*probe.status)) {

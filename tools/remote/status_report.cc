@@ -36,11 +36,12 @@ const std::string& shown_address(const MemberView& member) {
 }
 
 /// Returns the member's problem, or an empty string if the member is healthy.
-std::string trouble_of(const MemberView& member) {
+std::string problem_of(const MemberView& member) {
   if (!member.probe.status) {
     return member.probe.why_silent;
   }
-  return member.is_refused() ? "its disk is no member's" : member.probe.status->why_unhealthy;
+  return member.is_refused() ? "its disk is not in the member list"
+                             : member.probe.status->why_unhealthy;
 }
 
 /// A replica that is cut off does not know its lag, so the lag is computed from the other members'
@@ -49,7 +50,7 @@ std::string trouble_of(const MemberView& member) {
 std::optional<std::int64_t> lag_of(const MemberView& member, const ClusterView& view) {
   std::optional<std::int64_t> lag = count_at(member, "lag_entries");
   const auto applied = count_at(member, "applied_entries");
-  if (!applied || (member.votes() && trouble_of(member).empty())) {
+  if (!applied || (member.votes() && problem_of(member).empty())) {
     return lag;
   }
   for (const MemberView& other : view.members) {
@@ -69,7 +70,7 @@ TableRow cells_of(const MemberView& member, const ClusterView& view) {
     return value ? size_text(static_cast<double>(*value)) : "";
   };
   const ServerStatus* const status = member.probe.status.get();
-  const char* const health = trouble_of(member).empty() ? "healthy" : "unhealthy";
+  const char* const health = problem_of(member).empty() ? "healthy" : "unhealthy";
   return {std::to_string(member.node.value),
           shown_address(member),
           std::string{view.role_of(member)},
@@ -127,8 +128,8 @@ std::string remarks_on(const MemberView& member, const ClusterView& view) {
   } else if (!member.is_member) {
     text =
         node + (member.standing == MemberStanding::joining ? " is being added\n" : " has left\n");
-  } else if (const std::string trouble = trouble_of(member); !trouble.empty()) {
-    text = fmt::format("{} is unhealthy: {}\n", node, trouble);
+  } else if (const std::string problem = problem_of(member); !problem.empty()) {
+    text = fmt::format("{} is unhealthy: {}\n", node, problem);
   }
   text += remark_on_disk(member, view);
   if (const std::string volume = remark_on_volume(member); !volume.empty()) {
@@ -182,15 +183,15 @@ std::optional<std::int64_t> unless_zero(std::uint32_t number) {
 
 host::JsonObject json_of(const MemberView& member, const ClusterView& view) {
   const ServerStatus* const status = member.probe.status.get();
-  const std::string trouble = trouble_of(member);
+  const std::string problem = problem_of(member);
   host::JsonObject json;
   json.add("node", member.node.value);
   add_text_or_null(json, "address", shown_address(member));
   json.add("role", view.role_of(member))
       .add("standing", name_of(member.standing))
       .add("answers", status != nullptr)
-      .add("healthy", status != nullptr && trouble.empty());
-  add_text_or_null(json, "why", trouble);
+      .add("healthy", status != nullptr && problem.empty());
+  add_text_or_null(json, "why", problem);
   add_text_or_null(json, "version", status != nullptr ? status->version : "");
   add_text_or_null(json, "disk", id_text(status != nullptr ? status->disk : member.listed_disk));
   json.add("disk_refused", member.is_refused());

@@ -39,11 +39,11 @@ std::string log_lines(std::size_t count) {
 
 /// Returns the judge's text about a crash with this standard error. The file's path is replaced by
 /// FILE.
-std::string said_about(const std::string& errors) {
+std::string report_on_errors(const std::string& errors) {
   const tools::HistoryFiles files;
   ErrorFile file{files.add("n0.err", errors), small_limit};
-  std::set<std::string> told;
-  std::string text = file.traces_text("n0", told);
+  std::set<std::string> reported;
+  std::string text = file.traces_text("n0", reported);
   text += file.last_words_text();
   for (std::size_t at = 0; (at = text.find(file.path())) != std::string::npos;) {
     text.replace(at, file.path().size(), "FILE");
@@ -54,13 +54,13 @@ std::string said_about(const std::string& errors) {
 /// Checks that the judge finds the trace, both alone and in the middle of many log lines.
 void expect_trace(const std::string& trace, bool ends_a_thread, int line,
                   const std::string& reason) {
-  const auto told = [&](int number) {
+  const auto expected = [&](int number) {
     return std::string{"\nn0 has "} + (ends_a_thread ? "lost a thread" : "printed an error") +
            ". The trace is in line " + std::to_string(number) + " of FILE: " + reason;
   };
-  BOOST_TEST(said_about(trace) == told(line));
-  BOOST_TEST(said_about(log_lines(5000) + trace + log_lines(5000)) ==
-             told(5000 + line) + "\nIts last words in FILE: Received: a heartbeat");
+  BOOST_TEST(report_on_errors(trace) == expected(line));
+  BOOST_TEST(report_on_errors(log_lines(5000) + trace + log_lines(5000)) ==
+             expected(5000 + line) + "\nIts last words in FILE: Received: a heartbeat");
 }
 
 }  // namespace
@@ -120,17 +120,18 @@ BOOST_AUTO_TEST_CASE(a_trace_that_ends_a_thread_is_reported_even_among_caught_ex
   const auto caught = [](const std::string& name) {
     return "Traceback (most recent call last):\n  File \"a.py\", line 1\n" + name + "Error\n";
   };
-  const std::string said = said_about(caught("A") + python_thread + caught("B") + caught("C"));
-  BOOST_TEST(said.starts_with("\nn0 has lost a thread. The trace is in line 4 "), said);
-  BOOST_TEST(said.find("CError") != std::string::npos, said);
+  const std::string report =
+      report_on_errors(caught("A") + python_thread + caught("B") + caught("C"));
+  BOOST_TEST(report.starts_with("\nn0 has lost a thread. The trace is in line 4 "), report);
+  BOOST_TEST(report.find("CError") != std::string::npos, report);
 }
 
 BOOST_AUTO_TEST_CASE(without_a_trace_the_last_line_is_shown_with_its_control_characters_escaped) {
-  BOOST_TEST(said_about("Error: no leader yet\nbye \x1b[2J") ==
+  BOOST_TEST(report_on_errors("Error: no leader yet\nbye \x1b[2J") ==
              "\nIts last words in FILE: bye \\x1b[2J");
-  BOOST_TEST(said_about("started\n  no such term\n \n") ==
+  BOOST_TEST(report_on_errors("started\n  no such term\n \n") ==
              "\nIts last words in FILE: no such term");
-  BOOST_TEST(said_about("") == "\nIts standard error, FILE, has no reason.");
+  BOOST_TEST(report_on_errors("") == "\nIts standard error, FILE, shows no reason.");
 }
 
 BOOST_AUTO_TEST_CASE(a_trace_is_written_back_to_the_file_if_the_file_was_emptied) {
@@ -139,10 +140,11 @@ BOOST_AUTO_TEST_CASE(a_trace_is_written_back_to_the_file_if_the_file_was_emptied
   file.watch();
   BOOST_TEST(std::filesystem::file_size(file.path()) < 100U);
   std::ofstream{file.path(), std::ios::app} << "panic: later\n";
-  std::set<std::string> told;
-  const std::string said = file.traces_text("n0", told);
-  BOOST_TEST(said.find("near the end of " + file.path() + ": KeyError") != std::string::npos, said);
-  BOOST_TEST(said.ends_with("in line 2 of " + file.path() + ": panic: later"), said);
+  std::set<std::string> reported;
+  const std::string report = file.traces_text("n0", reported);
+  BOOST_TEST(report.find("near the end of " + file.path() + ": KeyError") != std::string::npos,
+             report);
+  BOOST_TEST(report.ends_with("in line 2 of " + file.path() + ": panic: later"), report);
   std::ifstream kept{file.path()};
   const std::string text{std::istreambuf_iterator<char>{kept}, {}};
   BOOST_TEST(text.find("    body[\"term\"]\n") != std::string::npos, text);
@@ -155,14 +157,14 @@ BOOST_AUTO_TEST_CASE(only_the_beginning_and_the_end_of_a_flood_of_output_are_sea
                  small_limit};
   file.watch();
   BOOST_TEST(std::filesystem::file_size(file.path()) < 100U);
-  std::set<std::string> told;
-  BOOST_TEST(file.traces_text("n0", told) ==
+  std::set<std::string> reported;
+  BOOST_TEST(file.traces_text("n0", reported) ==
              "\nn0 has printed an error. The trace is near the end of " + file.path() +
                  ": panic: the end");
 }
 
 BOOST_AUTO_TEST_CASE(a_trace_after_a_flood_of_output_is_reported_with_its_correct_line_number) {
-  BOOST_TEST(said_about(log_lines(200000) + "panic: the end\n") ==
+  BOOST_TEST(report_on_errors(log_lines(200000) + "panic: the end\n") ==
              "\nn0 has printed an error. The trace is in line 200001 of FILE: panic: the end");
 }
 
@@ -172,9 +174,9 @@ BOOST_AUTO_TEST_CASE(a_file_that_the_program_has_truncated_is_read_from_its_begi
     ErrorFile file{files.add("n0.err", log_lines(10)), small_limit};
     file.restart();
     std::ofstream{file.path()} << "panic: anew\n" << log_lines(lines_after);
-    std::set<std::string> told;
-    const std::string said = file.traces_text("n0", told);
-    BOOST_TEST(said.ends_with("in line 1 of " + file.path() + ": panic: anew"), said);
+    std::set<std::string> reported;
+    const std::string report = file.traces_text("n0", reported);
+    BOOST_TEST(report.ends_with("in line 1 of " + file.path() + ": panic: anew"), report);
   }
 }
 

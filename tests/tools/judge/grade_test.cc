@@ -14,12 +14,12 @@ namespace {
 using namespace std::chrono_literals;
 
 /// Nodes 3 to 5 of five must make progress within 15 s.
-struct ProgressTable {
+struct ProgressFixture {
   /// Runs the check to its end. Only the requests for which `is_served` is true get an answer.
   bool is_met_if_served(const std::function<bool(const Request&)>& is_served) {
     for (; !progress.is_met() && !progress.standstill(); now += 4ms) {
       BOOST_REQUIRE(now < 10min);
-      std::vector<Request*> begun{progress.go_on(now)};
+      std::vector<Request*> begun{progress.tick(now)};
       std::erase(begun, nullptr);
       begun = progress.is_quiet(now) ? begun : joined(begun, clients.begin_due(now));
       for (const Request* const request : begun) {
@@ -46,15 +46,15 @@ struct ProgressTable {
 
 /// Plays a test on five nodes that share one store, and need 3 s for an election. Node 1 looks like
 /// the leader. The event loop never runs.
-struct GradeTable {
-  explicit GradeTable(std::string_view name)
+struct GradeFixture {
+  explicit GradeFixture(std::string_view name)
       : run(std::ranges::find(tests, name, &GradedTest::name)->runs.front()) {}
 
   /// Plays the test. When the stage begins whose words start with `fault`, all nodes stop answering
   /// for `outage`.
   void play(std::string_view fault, Duration outage) {
     Instant works_from{3s};
-    for (; player.go_on(now, {}); now += 20ms) {
+    for (; player.tick(now, {}); now += 20ms) {
       BOOST_REQUIRE(now < Instant{10min});
       if (!fault.empty() && !stages.empty() && stages.back().words.starts_with(fault)) {
         fault = {};
@@ -101,26 +101,26 @@ struct GradeTable {
 
 BOOST_AUTO_TEST_CASE(
     after_a_round_times_out_only_its_partition_stays_and_the_majority_must_make_progress) {
-  GradeTable table{"random-faults"};
-  table.play("cut off the leader n0 too", 9min);
-  const Stage& last = table.stages.back();
+  GradeFixture fixture{"random-faults"};
+  fixture.play("cut off the leader n0 too", 9min);
+  const Stage& last = fixture.stages.back();
   BOOST_TEST((!last.keeps_faults && last.faults.size() == 1));
   BOOST_TEST((last.faults.at(0).groups == std::vector<Nodes>{{{1}}, {{2}, {3}, {4}, {5}}}));
-  BOOST_TEST((table.record.standstill.value().group == Nodes{{2}, {3}, {4}, {5}}));
+  BOOST_TEST((fixture.record.standstill.value().group == Nodes{{2}, {3}, {4}, {5}}));
 }
 
 BOOST_AUTO_TEST_CASE(a_slow_program_gets_the_time_of_20_elections_if_few_nodes_can_win_one) {
   for (const auto& [name, fault] : {std::pair{"paused-leader", "pause the leader"},
                                     {"healed", "cut off n1, n2"},
                                     {"restart-one", "restart n0"}}) {
-    GradeTable in_time{name};
+    GradeFixture in_time{name};
     in_time.play(fault, 20 * 3s);
     BOOST_TEST((!in_time.record.standstill && !in_time.record.why_not_played), name);
-    GradeTable too_late{name};
+    GradeFixture too_late{name};
     too_late.play(fault, 2min);
     BOOST_TEST(too_late.record.standstill.has_value(), name);
   }
-  GradeTable ordinary{"leader-down"};
+  GradeFixture ordinary{"leader-down"};
   ordinary.play("kill n0", 30s);
   BOOST_TEST((ordinary.record.standstill.value().limit == 15s));
 }
@@ -138,27 +138,27 @@ BOOST_AUTO_TEST_CASE(values_of_another_run_are_recognized_and_arbitrary_numbers_
 }
 
 BOOST_FIXTURE_TEST_CASE(the_progress_check_passes_early_if_one_node_of_the_majority_serves,
-                        ProgressTable) {
+                        ProgressFixture) {
   BOOST_TEST(is_met_if_served([](const Request& each) { return each.node.value == 5; }));
   BOOST_TEST((now < 1s));
 }
 
-BOOST_FIXTURE_TEST_CASE(answers_of_the_minority_do_not_count_as_progress, ProgressTable) {
+BOOST_FIXTURE_TEST_CASE(answers_of_the_minority_do_not_count_as_progress, ProgressFixture) {
   BOOST_TEST(!is_met_if_served([](const Request& each) { return each.node.value < 3; }));
   BOOST_TEST((now > 15s && now < 18s));
 }
 
-BOOST_FIXTURE_TEST_CASE(the_progress_check_fails_if_only_writes_succeed, ProgressTable) {
+BOOST_FIXTURE_TEST_CASE(the_progress_check_fails_if_only_writes_succeed, ProgressFixture) {
   BOOST_TEST(!is_met_if_served([](auto& each) { return each.operation.verb != Verb::get; }));
 }
 
 BOOST_FIXTURE_TEST_CASE(a_majority_passes_if_it_begins_to_serve_just_at_the_time_limit,
-                        ProgressTable) {
+                        ProgressFixture) {
   BOOST_TEST(is_met_if_served([this](const Request&) { return now >= 15s; }));
 }
 
 BOOST_FIXTURE_TEST_CASE(proposers_that_obstruct_each_other_pass_once_only_a_single_client_asks,
-                        ProgressTable) {
+                        ProgressFixture) {
   Duration duel_ends = 1s;
   BOOST_TEST(is_met_if_served([&](const Request&) {
     duel_ends = now < duel_ends ? now + 2500ms : duel_ends;

@@ -19,17 +19,17 @@ BOOST_AUTO_TEST_SUITE(tools_judge_rounds)
 namespace {
 
 constexpr Duration slow_program = std::chrono::seconds{3};
-constexpr Duration table_step = std::chrono::milliseconds{10};
+constexpr Duration time_step = std::chrono::milliseconds{10};
 
 /// Five nodes that do only what a test tells them. Node 1 looks like the leader. The event loop
 /// never runs.
-struct RoundTable {
-  RoundTable() { player.time_first_election(slow_program); }
+struct RoundFixture {
+  RoundFixture() { player.time_first_election(slow_program); }
 
   void wait(Duration time) {
     for (const Instant end = now + time; now < end;) {
-      now += table_step;
-      player.go_on(now, true);
+      now += time_step;
+      player.tick(now, true);
     }
   }
 
@@ -48,7 +48,7 @@ struct RoundTable {
       } else if (answered < sent.size()) {
         acknowledge(*sent[answered++]);
       } else {
-        wait(table_step);
+        wait(time_step);
       }
     }
   }
@@ -98,7 +98,7 @@ BOOST_AUTO_TEST_CASE(the_plan_cuts_off_any_leader_with_each_of_its_followers) {
   }
 }
 
-BOOST_FIXTURE_TEST_CASE(held_messages_can_be_delivered_even_over_a_link_that_is_cut, RoundTable) {
+BOOST_FIXTURE_TEST_CASE(held_messages_can_be_delivered_even_over_a_link_that_is_cut, RoundFixture) {
   const sim::Link link{{1}, {2}};
   router.cut(link, cluster::Cut::silent);
   router.hold(link);
@@ -121,7 +121,7 @@ BOOST_FIXTURE_TEST_CASE(held_messages_can_be_delivered_even_over_a_link_that_is_
 }
 
 BOOST_FIXTURE_TEST_CASE(
-    the_router_finds_a_leader_that_only_receives_messages_or_only_serves_clients, RoundTable) {
+    the_router_finds_a_leader_that_only_receives_messages_or_only_serves_clients, RoundFixture) {
   const Nodes all{{1}, {2}, {3}, {4}, {5}};
   router.note_served({2});
   BOOST_TEST(router.busiest().value == 2U);
@@ -149,7 +149,7 @@ BOOST_AUTO_TEST_CASE(the_start_gate_holds_messages_until_it_opens_and_drops_them
 }
 
 BOOST_FIXTURE_TEST_CASE(the_partition_heals_early_if_the_minority_acknowledges_no_write,
-                        RoundTable) {
+                        RoundFixture) {
   player.begin_round(now);
   BOOST_TEST(player.is_quiet());
   wait(slow_program / 3);
@@ -160,17 +160,17 @@ BOOST_FIXTURE_TEST_CASE(the_partition_heals_early_if_the_minority_acknowledges_n
 }
 
 BOOST_FIXTURE_TEST_CASE(
-    a_minority_that_acknowledges_a_write_stays_cut_off_until_the_majority_writes, RoundTable) {
+    a_minority_that_acknowledges_a_write_stays_cut_off_until_the_majority_writes, RoundFixture) {
   player.begin_round(now);
   acknowledge(*sent.at(0));
   wait(2 * slow_program);
   BOOST_TEST((stages.size() == 2 && stages.back().keeps_faults));
   acknowledge(*sent.back());
-  wait(table_step);
+  wait(time_step);
   BOOST_TEST((stages.size() == 3 && stages.back().keeps_faults && stages.back().reviews));
 }
 
-BOOST_FIXTURE_TEST_CASE(a_stage_waits_for_a_campaign_and_the_next_delivers_it, RoundTable) {
+BOOST_FIXTURE_TEST_CASE(a_stage_waits_for_a_campaign_and_the_next_delivers_it, RoundFixture) {
   play_until([](const Stage& stage) { return stage.broadcasts == 2; });
   const std::size_t count = stages.size();
   for (const NodeId candidate : std::vector{stages.back().broadcasters}) {
@@ -181,14 +181,14 @@ BOOST_FIXTURE_TEST_CASE(a_stage_waits_for_a_campaign_and_the_next_delivers_it, R
       player.on_sent(now, {candidate, {to}}, node_name(candidate));
     }
   }
-  wait(2 * table_step);
+  wait(2 * time_step);
   BOOST_TEST(stages.size() == count + 1);
   // Two voters get the first campaign, and the other two nodes get the second.
   BOOST_TEST(arrived.size() == 4U);
 }
 
 BOOST_FIXTURE_TEST_CASE(a_leaders_messages_are_held_right_after_it_has_sent_its_old_entry,
-                        RoundTable) {
+                        RoundFixture) {
   play_until([](const Stage& stage) { return stage.stops_replicator; });
   const NodeId leader = stages.back().replicator;
   const NodeId rival = stages.back().apart.at(0);
@@ -207,7 +207,7 @@ BOOST_FIXTURE_TEST_CASE(a_leaders_messages_are_held_right_after_it_has_sent_its_
 }
 
 BOOST_FIXTURE_TEST_CASE(a_new_leader_gets_a_limited_number_of_reads_while_it_broadcasts,
-                        RoundTable) {
+                        RoundFixture) {
   play_until([](const Stage& stage) { return stage.reads_at_broadcasts; });
   const std::vector<NodeId> apart = stages.back().apart;
   const Nodes majority = without<NodeId>({{1}, {2}, {3}, {4}, {5}}, apart);
@@ -229,7 +229,7 @@ BOOST_FIXTURE_TEST_CASE(a_new_leader_gets_a_limited_number_of_reads_while_it_bro
   BOOST_TEST(sent.size() < before + 20);
 }
 
-BOOST_FIXTURE_TEST_CASE(lagging_voters_get_old_messages_while_two_rivals_time_out, RoundTable) {
+BOOST_FIXTURE_TEST_CASE(lagging_voters_get_old_messages_while_two_rivals_time_out, RoundFixture) {
   play_until([](const Stage& stage) { return stage.broadcasts == 2 && !stage.trickled.empty(); });
   const sim::Link link = stages.back().trickled.front();
   for (std::uint64_t number = 1; number <= 9; ++number) {
@@ -240,18 +240,19 @@ BOOST_FIXTURE_TEST_CASE(lagging_voters_get_old_messages_while_two_rivals_time_ou
 }
 
 BOOST_FIXTURE_TEST_CASE(
-    in_a_succession_the_node_that_missed_the_campaign_gets_the_old_leaders_writes, RoundTable) {
+    in_a_succession_the_node_that_missed_the_campaign_gets_the_old_leaders_writes, RoundFixture) {
   play_until([](const Stage& stage) { return !stage.dropped.empty(); });
   const Stage elect = stages.back();
-  const NodeId heir = elect.delivered.at(0).from;
+  const NodeId successor = elect.delivered.at(0).from;
   BOOST_TEST(elect.delivered.size() == 2U);  // a bare majority
   play_until([](const Stage& stage) { return stage.gets_burst.value != 0; });
   BOOST_TEST((stages.back().gets_burst == elect.apart.at(0)));  // the old leader writes first
   play_until([](const Stage& stage) { return stage.reads_at_broadcasts; });
   const sim::Link late = stages.back().delivered.at(0);
   BOOST_TEST((late.from == elect.apart.at(0)));
-  BOOST_TEST(std::ranges::count(elect.dropped, sim::Link{heir, late.to}) == 1);
-  BOOST_TEST(stages.back().words.ends_with(node_name(heir) + " has just acknowledged a write"));
+  BOOST_TEST(std::ranges::count(elect.dropped, sim::Link{successor, late.to}) == 1);
+  BOOST_TEST(
+      stages.back().words.ends_with(node_name(successor) + " has just acknowledged a write"));
 }
 
 BOOST_AUTO_TEST_CASE(rounds_expect_pre_votes_after_a_chosen_node_loses_and_stop_if_it_loses_again) {
@@ -290,7 +291,7 @@ BOOST_AUTO_TEST_CASE(the_plan_uses_only_existing_links_for_any_number_of_nodes) 
   }
 }
 
-BOOST_FIXTURE_TEST_CASE(a_slow_program_gets_all_rounds, RoundTable) {
+BOOST_FIXTURE_TEST_CASE(a_slow_program_gets_all_rounds, RoundFixture) {
   BOOST_TEST(!player.has_played_enough(Instant{std::chrono::seconds{150}}));
   play_until([this](const Stage&) { return player.left_out() == 0; });
   BOOST_TEST(player.has_played_enough(Instant{std::chrono::seconds{150}}));
@@ -302,8 +303,8 @@ BOOST_FIXTURE_TEST_CASE(a_slow_program_gets_all_rounds, RoundTable) {
 }
 
 BOOST_FIXTURE_TEST_CASE(a_few_messages_between_followers_do_not_make_a_program_count_as_leaderless,
-                        RoundTable) {
-  player.time_first_election(table_step);
+                        RoundFixture) {
+  player.time_first_election(time_step);
   const Nodes all{{1}, {2}, {3}, {4}, {5}};
   for (const sim::Link& link : joined(links_of(all, all), links_of(Nodes(20, {1}), all))) {
     player.on_sent(now, link, "hello");
@@ -311,8 +312,8 @@ BOOST_FIXTURE_TEST_CASE(a_few_messages_between_followers_do_not_make_a_program_c
   BOOST_TEST(!player.is_leaderless());
 }
 
-BOOST_FIXTURE_TEST_CASE(a_program_without_a_leader_gets_no_figure_8, RoundTable) {
-  player.time_first_election(table_step);
+BOOST_FIXTURE_TEST_CASE(a_program_without_a_leader_gets_no_figure_8, RoundFixture) {
+  player.time_first_election(time_step);
   for (std::uint32_t from = 1; from <= 3; ++from) {
     player.on_sent(now, {{from}, {4}}, "prepare");
     player.on_sent(now, {{from}, {5}}, "prepare");

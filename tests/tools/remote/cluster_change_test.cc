@@ -11,17 +11,17 @@ const ChangeRequest add_fourth{.verb = ChangeVerb::add, .node = {4}, .address = 
 const ChangeRequest remove_third{.verb = ChangeVerb::remove, .node = {3}};
 
 /// Makes the change, and returns its progress lines, followed by "ok" or the error.
-std::string story_of(FakeCluster& cluster, const ChangeRequest& request,
-                     const OwnProcesses* own = nullptr) {
-  std::string story;
+std::string output_of(FakeCluster& cluster, const ChangeRequest& request,
+                      const OwnProcesses* own = nullptr) {
+  std::string output;
   const ChangeOutcome outcome = change_cluster(
-      cluster, request, [&story](const std::string& line) { story += line + "\n"; }, own);
-  return story + (outcome.result ? "ok" : outcome.result.error().message);
+      cluster, request, [&output](const std::string& line) { output += line + "\n"; }, own);
+  return output + (outcome.result ? "ok" : outcome.result.error().message);
 }
 
-bool tells(const std::string& story, std::string_view part) {
-  BOOST_TEST_INFO(story);
-  return story.find(part) != std::string::npos;
+bool output_has(const std::string& output, std::string_view part) {
+  BOOST_TEST_INFO(output);
+  return output.find(part) != std::string::npos;
 }
 
 }  // namespace
@@ -39,7 +39,7 @@ BOOST_AUTO_TEST_CASE(a_change_is_sent_to_the_new_leader_if_the_old_one_dies) {
     cluster.drop(3);
     return Reply{.status = Status::ok};
   };
-  BOOST_TEST(story_of(cluster, remove_third).ends_with("\nok"));
+  BOOST_TEST(output_of(cluster, remove_third).ends_with("\nok"));
   BOOST_TEST(cluster.asked_at == (std::vector<std::string>{"n1:1", "n4:1"}));
 }
 
@@ -49,7 +49,7 @@ BOOST_AUTO_TEST_CASE(a_change_fails_if_the_reply_is_ok_but_the_replicas_never_sh
         ChangeRequest{.verb = ChangeVerb::upgrade, .level = 2}}) {
     FakeCluster cluster{5, 3};
     cluster.start_empty(4);
-    BOOST_TEST(story_of(cluster, request).ends_with("it may still take effect"));
+    BOOST_TEST(output_of(cluster, request).ends_with("it may still take effect"));
   }
 }
 
@@ -68,9 +68,9 @@ BOOST_AUTO_TEST_CASE(
       cluster.admit(4);
       return Reply{.status = Status::ok};
     };
-    BOOST_TEST(tells(story_of(cluster, add_fourth), bytes_a_second == 2'000
-                                                        ? "not done in time"
-                                                        : "3.4GiB received\nnode 4 is a member"));
+    BOOST_TEST(output_has(
+        output_of(cluster, add_fourth),
+        bytes_a_second == 2'000 ? "not done in time" : "3.4GiB received\nnode 4 is a member"));
   }
 }
 
@@ -88,45 +88,49 @@ BOOST_AUTO_TEST_CASE(a_leader_that_dies_during_a_catch_up_is_not_asked_again) {
     }
     return Reply{.status = asked < 4 ? Status::unknown : Status::ok};
   };
-  BOOST_TEST(story_of(cluster, add_fourth).ends_with("\nok"));
+  BOOST_TEST(output_of(cluster, add_fourth).ends_with("\nok"));
   BOOST_TEST(cluster.asked_at.back() == "n2:1");
 }
 
 BOOST_AUTO_TEST_CASE(mistakes_are_refused_before_a_replica_is_asked) {
   FakeCluster cluster{5, 3};
-  BOOST_TEST(tells(story_of(cluster, add_fourth), "Check the address"));
+  BOOST_TEST(output_has(output_of(cluster, add_fourth), "Check the address"));
   cluster.start_empty(4);
   cluster.at(4).cluster = "other";
-  BOOST_TEST(tells(story_of(cluster, add_fourth), "with --cluster other"));
+  BOOST_TEST(output_has(output_of(cluster, add_fourth), "with --cluster other"));
   cluster.start_empty(4);
   cluster.at(4).standing = DiskStanding::member;
-  BOOST_TEST(tells(story_of(cluster, add_fourth), "has the data of another cluster"));
+  BOOST_TEST(output_has(output_of(cluster, add_fourth), "has the data of another cluster"));
   cluster.at(4).committed.cluster = 8;
-  BOOST_TEST(tells(story_of(cluster, remove_third), "belongs to another cluster"));
+  BOOST_TEST(output_has(output_of(cluster, remove_third), "belongs to another cluster"));
   cluster.kill(4);
-  BOOST_TEST(tells(story_of(cluster, {.verb = ChangeVerb::add, .node = {2}, .address = "typo:1"}),
-                   "Check the address"));
-  BOOST_TEST(tells(story_of(cluster, {.verb = ChangeVerb::replace, .node = {2}}), "still answers"));
+  BOOST_TEST(
+      output_has(output_of(cluster, {.verb = ChangeVerb::add, .node = {2}, .address = "typo:1"}),
+                 "Check the address"));
+  BOOST_TEST(
+      output_has(output_of(cluster, {.verb = ChangeVerb::replace, .node = {2}}), "still answers"));
   cluster.kill(2);
-  BOOST_TEST(tells(story_of(cluster, remove_third), "without node 3 there is no majority"));
-  BOOST_TEST(tells(story_of(cluster, {.verb = ChangeVerb::transfer, .node = {2}}), "not answer"));
-  BOOST_TEST(tells(story_of(cluster, {.verb = ChangeVerb::upgrade}), "node 2 does not answer"));
+  BOOST_TEST(output_has(output_of(cluster, remove_third), "without node 3 there is no majority"));
+  BOOST_TEST(
+      output_has(output_of(cluster, {.verb = ChangeVerb::transfer, .node = {2}}), "not answer"));
+  BOOST_TEST(
+      output_has(output_of(cluster, {.verb = ChangeVerb::upgrade}), "node 2 does not answer"));
   cluster.kill(3);
-  BOOST_TEST(tells(story_of(cluster, remove_third), "restore a backup"));
+  BOOST_TEST(output_has(output_of(cluster, remove_third), "restore a backup"));
   BOOST_TEST(cluster.asked_at.empty());
 }
 
 BOOST_AUTO_TEST_CASE(only_a_member_or_a_joining_node_can_be_removed) {
   FakeCluster cluster{5, 2};
-  BOOST_TEST(story_of(cluster, remove_third) == "node 3 is no member");
+  BOOST_TEST(output_of(cluster, remove_third) == "node 3 is no member");
   cluster.at(1).members.members.push_back({{3}, "typo:1", MemberStanding::joining});
-  BOOST_TEST(story_of(cluster, remove_third).ends_with("\nok"));
+  BOOST_TEST(output_of(cluster, remove_third).ends_with("\nok"));
 }
 
 BOOST_AUTO_TEST_CASE(replacing_a_node_that_is_not_a_member_is_refused_and_suggests_add) {
   FakeCluster cluster{5, 3};
   cluster.start_empty(4);
-  BOOST_TEST(story_of(cluster, {.verb = ChangeVerb::replace, .node = {4}, .address = "n4:1"})
+  BOOST_TEST(output_of(cluster, {.verb = ChangeVerb::replace, .node = {4}, .address = "n4:1"})
                  .ends_with("`add 4 n4:1`"));
   BOOST_TEST(cluster.asked_at.empty());
 }
@@ -134,7 +138,7 @@ BOOST_AUTO_TEST_CASE(replacing_a_node_that_is_not_a_member_is_refused_and_sugges
 BOOST_AUTO_TEST_CASE(phase_3_is_not_asked_to_remove_a_living_member_while_another_is_silent) {
   FakeCluster cluster{3, 4};
   cluster.kill(2);
-  BOOST_TEST(tells(story_of(cluster, remove_third), "Phase 3 needs all other members"));
+  BOOST_TEST(output_has(output_of(cluster, remove_third), "Phase 3 needs all other members"));
   BOOST_TEST(cluster.asked_at.empty());
 }
 
@@ -142,7 +146,7 @@ BOOST_AUTO_TEST_CASE(an_add_with_a_timeout_waits_that_long_for_the_new_node_to_s
   FakeCluster cluster{5, 3};
   ChangeRequest request = add_fourth;
   request.timeout = std::chrono::minutes{1};
-  BOOST_TEST(story_of(cluster, request).starts_with("waiting: node 4 does not answer"));
+  BOOST_TEST(output_of(cluster, request).starts_with("waiting: node 4 does not answer"));
   BOOST_TEST((cluster.now() >= Instant{} + *request.timeout));
 }
 
@@ -159,7 +163,7 @@ BOOST_AUTO_TEST_CASE(a_change_waits_for_a_node_whose_port_is_open_but_that_does_
       cluster.set(1, "peer_connected{peer=\"3\"}", is_connected);
       cluster.mute_until[FakeCluster::address_of(node)] = Instant{} + std::chrono::seconds{20};
       cluster.answer = [] { return Reply{.status = Status::bad_request, .why = "it was asked"}; };
-      BOOST_TEST(tells(story_of(cluster, request), "it was asked"));
+      BOOST_TEST(output_has(output_of(cluster, request), "it was asked"));
     }
   }
 }
@@ -168,8 +172,8 @@ BOOST_AUTO_TEST_CASE(replace_is_refused_if_the_members_reach_the_node_but_the_ca
   FakeCluster cluster{4, 3};
   cluster.set(1, "peer_connected{peer=\"3\"}", "1");
   cluster.mute_until["n3:1"] = never;
-  const std::string story = story_of(cluster, {.verb = ChangeVerb::replace, .node = {3}});
-  BOOST_TEST(tells(story, "node 3 does not answer at n3:1: no hello. The others reach it"));
+  const std::string output = output_of(cluster, {.verb = ChangeVerb::replace, .node = {3}});
+  BOOST_TEST(output_has(output, "node 3 does not answer at n3:1: no hello. The others reach it"));
   BOOST_TEST((cluster.now() < Instant{} + change_timeout_default + objection_timeout));
   BOOST_TEST(cluster.asked_at.empty());
 }
@@ -185,14 +189,14 @@ BOOST_AUTO_TEST_CASE(a_transfer_is_tried_three_times_while_the_successor_answers
       cluster.lead(2);
       return Reply{.status = Status::ok};
     };
-    BOOST_TEST(story_of(cluster, transfer).ends_with(failures == 2 ? "\nok" : "\ntoo slow"));
+    BOOST_TEST(output_of(cluster, transfer).ends_with(failures == 2 ? "\nok" : "\ntoo slow"));
     BOOST_TEST(cluster.asked_at.size() == 3);
   }
   FakeCluster cluster{4, 3};
   cluster.kill(2);
   cluster.answer = [] { return Reply{.status = Status::aborted, .why = "too slow"}; };
   const OwnProcesses own;
-  BOOST_TEST(story_of(cluster, transfer, &own).ends_with("too slow"));
+  BOOST_TEST(output_of(cluster, transfer, &own).ends_with("too slow"));
   BOOST_TEST(cluster.asked_at.size() == 1);
 }
 
@@ -201,9 +205,9 @@ BOOST_AUTO_TEST_CASE(an_add_fails_if_the_new_member_is_unhealthy_unless_the_caus
   cluster.start_empty(4);
   cluster.admit(4);
   cluster.at(4).why_unhealthy = "the disk is full";
-  BOOST_TEST(story_of(cluster, add_fourth).ends_with("but is not healthy: the disk is full"));
+  BOOST_TEST(output_of(cluster, add_fourth).ends_with("but is not healthy: the disk is full"));
   cluster.set(4, "store_full", "1");
-  BOOST_TEST(story_of(cluster, add_fourth).ends_with("\nok"));
+  BOOST_TEST(output_of(cluster, add_fourth).ends_with("\nok"));
 }
 
 BOOST_AUTO_TEST_CASE(a_process_is_not_started_for_a_change_that_is_refused) {
@@ -211,21 +215,21 @@ BOOST_AUTO_TEST_CASE(a_process_is_not_started_for_a_change_that_is_refused) {
   cluster.kill(2);
   cluster.kill(3);
   const OwnProcesses own{.start_node = [] { return Result<>{Error{"started"}}; }};
-  BOOST_TEST(tells(story_of(cluster, {.verb = ChangeVerb::replace, .node = {3}}, &own),
-                   "Phase 3 needs all other members"));
+  BOOST_TEST(output_has(output_of(cluster, {.verb = ChangeVerb::replace, .node = {3}}, &own),
+                        "Phase 3 needs all other members"));
 }
 
 BOOST_AUTO_TEST_CASE(phase_3_is_told_that_a_node_is_dead_only_if_its_process_was_seen_to_end) {
   FakeCluster cluster{3, 3};
   cluster.kill(3);
   cluster.answer = [] { return Reply{.status = Status::aborted, .why = "stop it"}; };
-  BOOST_TEST(story_of(cluster, remove_third).ends_with("stop it"));
+  BOOST_TEST(output_of(cluster, remove_third).ends_with("stop it"));
   BOOST_TEST_REQUIRE(cluster.asked_for.size() == 1);
   BOOST_TEST((cluster.asked_for.back().dead == std::vector<NodeId>{}));
-  story_of(cluster, {.verb = ChangeVerb::remove, .node = {3}, .force = true});
+  output_of(cluster, {.verb = ChangeVerb::remove, .node = {3}, .force = true});
   BOOST_TEST(!cluster.asked_for.back().dead.has_value());
   const OwnProcesses own{.ended = [] { return std::vector<NodeId>{{3}}; }};
-  BOOST_TEST(tells(story_of(cluster, remove_third, &own), "not done in time"));
+  BOOST_TEST(output_has(output_of(cluster, remove_third, &own), "not done in time"));
   BOOST_TEST((cluster.asked_for.back().dead == std::vector<NodeId>{{3}}));
 }
 
@@ -233,16 +237,16 @@ BOOST_AUTO_TEST_CASE(
     an_upgrade_picks_the_level_that_all_support_and_names_the_members_that_limit_it) {
   FakeCluster cluster{4, 3};
   cluster.set(1, "feature_level_max", "3");
-  BOOST_TEST(tells(story_of(cluster, {.verb = ChangeVerb::upgrade}), "stays 1: nodes 2, 3"));
+  BOOST_TEST(output_has(output_of(cluster, {.verb = ChangeVerb::upgrade}), "stays 1: nodes 2, 3"));
   cluster.set(2, "feature_level_max", "2");
   cluster.set(3, "feature_level_max", "3");
   cluster.answer = [&cluster] {
     cluster.at(1).members.feature_level = cluster.asked_for.back().feature_level;
     return Reply{.status = Status::ok};
   };
-  const std::string story = story_of(cluster, {.verb = ChangeVerb::upgrade});
-  BOOST_TEST(tells(story, "node 2 supports only feature level 2, and others support 3"));
-  BOOST_TEST(story.ends_with("the feature level is 2\nok"));
+  const std::string output = output_of(cluster, {.verb = ChangeVerb::upgrade});
+  BOOST_TEST(output_has(output, "node 2 supports only feature level 2, and others support 3"));
+  BOOST_TEST(output.ends_with("the feature level is 2\nok"));
 }
 
 BOOST_AUTO_TEST_SUITE_END()

@@ -67,16 +67,16 @@ void ErrorFile::search(std::string_view bytes, std::uint64_t lines_max) {
   }
 }
 
-void ErrorFile::skip_to(std::uint64_t place) {
-  if (place > bytes_read_) {
-    bytes_read_ = place;
+void ErrorFile::skip_to(std::uint64_t offset) {
+  if (offset > bytes_read_) {
+    bytes_read_ = offset;
     last_read_.clear();
     partial_.clear();
     traces_.restart();
   }
 }
 
-void ErrorFile::begin_anew() {
+void ErrorFile::rewind() {
   bytes_read_ = 0;
   lines_emptied_ = lines_;
   last_read_.clear();
@@ -87,7 +87,7 @@ void ErrorFile::begin_anew() {
 /// opens /dev/stderr for writing.
 void ErrorFile::follow_truncation() {
   if (bytes_at(bytes_read_ - last_read_.size(), last_read_.size()) != last_read_) {
-    begin_anew();
+    rewind();
   }
 }
 
@@ -106,7 +106,7 @@ void ErrorFile::empty() {
   }
   search(tail);
   if (!failure) {
-    begin_anew();
+    rewind();
   }
 }
 
@@ -136,7 +136,7 @@ void ErrorFile::restart() {
   traces_.restart();
 }
 
-std::string ErrorFile::place_of(const StackTrace& trace) const {
+std::string ErrorFile::location_text(const StackTrace& trace) const {
   if (trace.line > lines_emptied_) {
     return fmt::format("in line {} of {}", trace.line - lines_emptied_, path_);
   }
@@ -145,16 +145,16 @@ std::string ErrorFile::place_of(const StackTrace& trace) const {
   return (file ? "near the end of " : "in the emptied part of ") + path_;
 }
 
-std::string ErrorFile::traces_text(std::string_view node, std::set<std::string>& told) {
+std::string ErrorFile::traces_text(std::string_view node, std::set<std::string>& reported) {
   read_to_end(2 * bytes_max_);
   std::string text;
   for (const StackTrace* const trace : {traces_.first(), traces_.last()}) {
-    if (trace == nullptr || !told.insert(trace->reason + trace->place).second) {
+    if (trace == nullptr || !reported.insert(trace->reason + trace->place).second) {
       continue;
     }
     text += fmt::format("\n{} has {}. The trace is {}{}{}{}{}", node,
                         trace->ends_a_thread ? "lost a thread" : "printed an error",
-                        place_of(*trace), trace->reason.empty() ? "" : ": ", trace->reason,
+                        location_text(*trace), trace->reason.empty() ? "" : ": ", trace->reason,
                         trace->place.empty() ? "" : "\n    ", trace->place);
   }
   return text;
@@ -164,7 +164,7 @@ std::string ErrorFile::last_words_text() const {
   const std::string words = traces_.last_words();
   return !words.empty() ? fmt::format("\nIts last words in {}: {}", path_, words)
          : traces_.last() == nullptr
-             ? fmt::format("\nIts standard error, {}, has no reason.", path_)
+             ? fmt::format("\nIts standard error, {}, shows no reason.", path_)
              : "";
 }
 

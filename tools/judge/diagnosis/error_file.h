@@ -40,7 +40,7 @@ class ErrorFile {
   /// begins with a line end. Traces whose reasons are in `reported` are skipped, and the reasons of
   /// the others are added to it. If a trace was lost when the file was emptied, it is appended to
   /// the file again.
-  std::string traces_text(std::string_view node, std::set<std::string>& told);
+  std::string traces_text(std::string_view node, std::set<std::string>& reported);
   /// Returns a line end and a sentence with the file's last line, unless that line belongs to a
   /// trace. Call traces_text() first.
   std::string last_words_text() const;
@@ -49,12 +49,12 @@ class ErrorFile {
   std::uint64_t file_bytes() const;
   std::string bytes_at(std::uint64_t from, std::size_t count) const;
   void search(std::string_view bytes, std::uint64_t lines_max = UINT64_MAX);
-  void skip_to(std::uint64_t place);
-  void begin_anew();
+  void skip_to(std::uint64_t offset);
+  void rewind();
   void follow_truncation();
   void empty();
   void read_to_end(std::uint64_t searched_bytes_max);
-  std::string place_of(const StackTrace& trace) const;
+  std::string location_text(const StackTrace& trace) const;
 
   std::string path_;
   std::uint64_t bytes_max_ = 0;

@@ -37,7 +37,7 @@ std::string cause_of_break(const boost::system::error_code& failure, std::string
   }
   return utf8_length(rest) == 0             ? "this byte is not UTF-8"
          : printable_utf8_length(rest) == 0 ? "a control character must be escaped"
-                                            : "this text cannot stand here";
+                                            : "JSON does not allow this text here";
 }
 
 }  // namespace

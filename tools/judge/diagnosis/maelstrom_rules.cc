@@ -93,12 +93,12 @@ bool MaelstromRules::exists(std::string_view name) const {
 void MaelstromRules::count(const Line& line, Breach breach) {
   Tally& tally = tallies_[breach.rule];
   if (tally.lines == 0) {
-    tally.place = fmt::format("line {} of {}'s output", line.number, node_name(line.node));
+    tally.location = fmt::format("line {} of {}'s output", line.number, node_name(line.node));
     tally.why = std::move(breach.why);
     tally.excerpt = breach.rule == Rule::empty_line ? "" : "    " + excerpt_of(line.text) + "\n";
   }
-  const std::pair place{line.node, line.number};
-  tally.lines += std::exchange(tally.last, place) == place ? 0 : 1;
+  const std::pair location{line.node, line.number};
+  tally.lines += std::exchange(tally.last, location) == location ? 0 : 1;
 }
 
 std::string MaelstromRules::report() const {
@@ -106,7 +106,7 @@ std::string MaelstromRules::report() const {
   for (const auto& [rule, tally] : tallies_) {
     const std::string more =
         tally.lines > 1 ? fmt::format(", and {} more like it", tally.lines - 1) : "";
-    text += fmt::format("Maelstrom would reject {}{}: {}.\n{}", tally.place, more, tally.why,
+    text += fmt::format("Maelstrom would reject {}{}: {}.\n{}", tally.location, more, tally.why,
                         tally.excerpt);
   }
   return text;

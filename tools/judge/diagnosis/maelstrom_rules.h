@@ -49,7 +49,7 @@ class MaelstromRules {
     std::string why;
   };
   struct Tally {
-    std::string place;
+    std::string location;
     std::string why;
     std::string excerpt;
     std::uint64_t lines = 0;

@@ -31,7 +31,7 @@ bool ProgressCheck::is_quiet(Duration now) const {
   return is_alone_ || (needed_ == Verb::get && now - since_ > crowded_read_max);
 }
 
-Request* ProgressCheck::go_on(Duration now) {
+Request* ProgressCheck::tick(Duration now) {
   const Duration waited = now - since_;
   if (!is_alone_ && waited > limit_ / 5) {
     is_alone_ = true;
@@ -45,13 +45,13 @@ Request* ProgressCheck::go_on(Duration now) {
   }
   // Send a probe, because all clients may be waiting for lost requests.
   next_request_ = now + std::max(request_pause, waited / 16);
-  return clients_.begin_probe(now, group_[turn_++ % group_.size()]);
+  return clients_.begin_probe(now, group_[node_index_++ % group_.size()]);
 }
 
 Request* ProgressCheck::ask_alone(Duration now) {
   if (open_ == nullptr) {
     // A new leader may need a write before it can read.
-    Request* const request = clients_.begin_alone(now, group_[turn_ % group_.size()],
+    Request* const request = clients_.begin_alone(now, group_[node_index_ % group_.size()],
                                                   has_written_here_ ? needed_ : Verb::put);
     open_ = request;
     return request;
@@ -68,14 +68,14 @@ Request* ProgressCheck::ask_alone(Duration now) {
 void ProgressCheck::try_next_node(Duration now) {
   const Duration asked_after = called_at(*open_) - since_;
   if (asked_after >= limit_ / 3) {
-    tried_in_vain_.insert(open_->node);
+    failed_nodes_.insert(open_->node);
   }
-  if (asked_after >= limit_ && tried_in_vain_.size() == group_.size()) {
+  if (asked_after >= limit_ && failed_nodes_.size() == group_.size()) {
     standstill_ = {group_, needed_, since_, stalled_, limit_};
   }
   open_ = nullptr;
   has_written_here_ = false;
-  ++turn_;
+  ++node_index_;
   next_request_ = now + request_pause;
 }
 
@@ -107,7 +107,7 @@ void ProgressCheck::advance(Duration now) {
   unread_keys_ = clients_.unread_keys();
   since_ = now;
   stalled_ = {};
-  tried_in_vain_.clear();
+  failed_nodes_.clear();
   standstill_.reset();
 }
 

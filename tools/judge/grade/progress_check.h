@@ -21,7 +21,7 @@ class ProgressCheck {
   ProgressCheck(Clients& clients, Nodes group, Demand demand, Duration limit, Duration now);
 
   /// Advances the check, and returns a request to send, or null. Call it often.
-  Request* go_on(Duration now);
+  Request* tick(Duration now);
   void on_answer(Duration now, const Request& request);
   /// Records that the machine has not run the judge for `time`.
   void note_stall(Duration time) { stalled_ += time; }
@@ -48,12 +48,12 @@ class ProgressCheck {
   std::size_t unread_keys_ = 0;
   Duration since_;  // the start of the check, or the time of the latest answer that it needed
   Duration stalled_{};
-  std::set<NodeId> tried_in_vain_;
+  std::set<NodeId> failed_nodes_;
   std::optional<Standstill> standstill_;
 
   bool is_alone_;
   Duration next_request_{};
-  std::size_t turn_ = 0;           // selects the node of group_ that is asked
+  std::size_t node_index_ = 0;     // selects the node of group_ that is asked
   const Request* open_ = nullptr;  // the single client's open request
   bool has_written_here_ = false;
 };

@@ -16,8 +16,8 @@ namespace {
 
 /// Stalls of the machine excuse a lack of progress if they took at least 1/15 of the time limit,
 /// which is 1 s by default.
-constexpr int stalled_part = 15;
-constexpr std::size_t faults_told_max = 6;
+constexpr int stall_divisor = 15;
+constexpr std::size_t faults_shown_max = 6;
 
 /// Returns a list such as "n1, n2 and n3".
 std::string names_in_prose(const Nodes& nodes) {
@@ -117,7 +117,7 @@ TestResult result_of(const GradedTest& test, const Record& record, const Verdict
   if (record.failure) {
     return {test.name, Outcome::failed, record.failure->message};
   }
-  if (record.standstill && record.standstill->stalled >= progress_within / stalled_part) {
+  if (record.standstill && record.standstill->stalled >= progress_within / stall_divisor) {
     return {test.name, Outcome::undecided,
             fmt::format("there was no progress, but the machine stalled for {:.1f} s",
                         std::chrono::duration<double>{record.standstill->stalled}.count())};
@@ -136,7 +136,7 @@ TestResult result_of(const GradedTest& test, const Record& record, const Verdict
 std::string latest_faults_text(const Record& record) {
   const std::span faults{record.faults};
   std::string text;
-  for (const FaultMark& fault : faults.last(std::min(faults.size(), faults_told_max))) {
+  for (const FaultMark& fault : faults.last(std::min(faults.size(), faults_shown_max))) {
     text +=
         fmt::format("At {:.1f} s: {}\n",
                     std::chrono::duration<double>{fault.at - record.began}.count(), fault.words);

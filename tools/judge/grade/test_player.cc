@@ -27,7 +27,7 @@ TestPlayer::TestPlayer(TestRun run, Nodes nodes, Duration progress_within, Route
       actions_(std::move(actions)),
       steps_(run_.warm_up) {}
 
-bool TestPlayer::go_on(Instant now, Duration stall) {
+bool TestPlayer::tick(Instant now, Duration stall) {
   if (began_ == never) {
     begin_step(now);
     return true;
@@ -71,7 +71,7 @@ void TestPlayer::begin_step(Instant now) {
 bool TestPlayer::play_step(Instant now, Duration stall) {
   if (check_) {
     check_->note_stall(stall);
-    if (Request* const request = check_->go_on(now - record_.began)) {
+    if (Request* const request = check_->tick(now - record_.began)) {
       actions_.send({request});
     }
     record_.standstill = check_->standstill();
@@ -86,9 +86,9 @@ bool TestPlayer::play_step(Instant now, Duration stall) {
 
 bool TestPlayer::play_rounds(Instant now) {
   if (rounds_.waits_in_vain(now, progress_within_)) {
-    return end_vain_round();
+    return end_stalled_round();
   }
-  rounds_.go_on(now, /*nodes_are_ready=*/true);
+  rounds_.tick(now, /*nodes_are_ready=*/true);
   if (rounds_.is_in_round()) {
     return true;
   }
@@ -125,7 +125,7 @@ bool TestPlayer::play_rounds(Instant now) {
 /// Ends a round that has waited for writes without success. That is no failure yet, because a
 /// correct program may stall while the judge drops or holds its messages. So this inserts a step
 /// that keeps only the partition, and demands progress of the majority.
-bool TestPlayer::end_vain_round() {
+bool TestPlayer::end_stalled_round() {
   note_played_round();
   const Nodes apart = rounds_.apart();
   const Nodes others = without(nodes_, apart);

@@ -18,7 +18,7 @@ class TestPlayer {
 
   /// Advances the test, and returns false when the test is over. Call it often, but not while a
   /// node starts. `stall` is how long the machine has stalled since the last call.
-  bool go_on(Instant now, Duration stall);
+  bool tick(Instant now, Duration stall);
   void on_answer(Instant now, const Request& request);
   /// While this is true, the clients must begin no requests. `time` counts from the start of the
   /// run.
@@ -32,7 +32,7 @@ class TestPlayer {
   /// The next four functions return whether the current step continues.
   bool play_step(Instant now, Duration stall);
   bool play_rounds(Instant now);
-  bool end_vain_round();
+  bool end_stalled_round();
   bool end_rounds(std::string_view why);
   void note_played_round();
 

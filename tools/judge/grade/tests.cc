@@ -11,10 +11,10 @@ using Goal = TestStep::Goal;
 
 /// Returns a minority of the largest size. It begins at `index` of `order`, and wraps around at the
 /// end.
-Nodes minority_at(const Nodes& order, std::size_t place) {
+Nodes minority_at(const Nodes& order, std::size_t index) {
   Nodes nodes;
   while (nodes.size() < order.size() - majority(order.size())) {
-    nodes.push_back(order[place++ % order.size()]);
+    nodes.push_back(order[index++ % order.size()]);
   }
   return nodes;
 }
@@ -57,19 +57,19 @@ TestSteps survive(const Stage& fault) {
   return {progress_in(fault), load_in(unchanged(fault)), progress_in(unchanged(fault))};
 }
 
-TestRun lose_one(std::size_t place, bool kills) {
+TestRun lose_one(std::size_t index, bool kills) {
   return after_warm_up(
-      [=](const Nodes& order) { return survive(take_down({order[place]}, order, kills)); });
+      [=](const Nodes& order) { return survive(take_down({order[index]}, order, kills)); });
 }
 
 /// Takes down each minority in a run of its own, so that no node has to return. Later tests cover
 /// nodes that return.
 std::vector<TestRun> lose_each(std::uint32_t nodes, bool kills) {
   std::vector<TestRun> runs;
-  for (std::size_t place = 0; place < nodes; place += nodes - majority(nodes)) {
+  for (std::size_t index = 0; index < nodes; index += nodes - majority(nodes)) {
     runs.push_back(after_warm_up([=](Nodes all) {
       std::ranges::sort(all);
-      return survive(take_down(minority_at(all, place), all, kills));
+      return survive(take_down(minority_at(all, index), all, kills));
     }));
   }
   return runs;

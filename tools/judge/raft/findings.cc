@@ -6,7 +6,7 @@
 namespace kv::judge {
 namespace {
 
-constexpr std::size_t leaders_told_max = 12;
+constexpr std::size_t leaders_shown_max = 12;
 constexpr std::string_view raft_rules[] = {
     "a node votes for at most one candidate in a term, and its term does not fall across a restart",
     "a node leads a term only after a majority's votes for that term have reached it",
@@ -16,7 +16,7 @@ constexpr std::string_view raft_rules[] = {
 
 }  // namespace
 
-std::string Findings::told(const RaftMessage& message) {
+std::string Findings::part_text(const RaftMessage& message) {
   return fmt::format("{:.3f} s", std::chrono::duration<double>{message.printed}.count());
 }
 
@@ -28,8 +28,8 @@ void Findings::keep(int rule, std::string_view section, std::vector<const RaftMe
   std::ranges::stable_sort(messages, {}, &RaftMessage::printed);
   messages.erase(std::unique(messages.begin(), messages.end()), messages.end());
   for (const RaftMessage* const message : messages) {
-    text += fmt::format("    {} {} to {}: {}\n", told(*message), told(message->from),
-                        told(message->to), message->summary);
+    text += fmt::format("    {} {} to {}: {}\n", part_text(*message), part_text(message->from),
+                        part_text(message->to), message->summary);
   }
   firsts_.try_emplace({rule, section}, std::move(text));
 }
@@ -52,30 +52,30 @@ std::string findings_text(const RaftTrace& trace) {
 /// A program that implements only elections so far sends no append_entries. Its leaders are then
 /// derived from the votes.
 std::string leaders_text(const RaftTrace& trace) {
-  std::set<std::pair<std::int64_t, NodeId>> reigns;
+  std::set<std::pair<std::int64_t, NodeId>> leaderships;
   std::map<std::pair<std::int64_t, NodeId>, std::set<NodeId>> voters;
   for (const auto& [number, message] : trace.messages()) {
     const RaftMessage* const request = trace.request_of(message);
     if (message.kind == RaftMessage::append_entries) {
-      reigns.emplace(*message.term, message.from);
+      leaderships.emplace(*message.term, message.from);
     } else if (message.kind == RaftMessage::request_vote) {
       voters[{*message.term, message.from}].insert(message.from);
     } else if (request != nullptr && message.has_arrived && message.vote_granted == true) {
       voters[{*request->term, request->from}].insert(message.from);
     }
   }
-  const bool has_appends = !reigns.empty();
-  for (const auto& [reign, nodes] : voters) {
+  const bool has_appends = !leaderships.empty();
+  for (const auto& [leadership, nodes] : voters) {
     if (!has_appends && 2 * nodes.size() > trace.nodes()) {
-      reigns.insert(reign);
+      leaderships.insert(leadership);
     }
   }
-  if (reigns.empty()) {
+  if (leaderships.empty()) {
     return voters.empty() ? "" : "Nodes campaigned, but the judge saw no leader.\n";
   }
-  std::string text = reigns.size() > leaders_told_max ? "The latest leaders:" : "Leaders:";
-  for (std::size_t left = reigns.size(); const auto& [term, node] : reigns) {
-    if (--left < leaders_told_max) {
+  std::string text = leaderships.size() > leaders_shown_max ? "The latest leaders:" : "Leaders:";
+  for (std::size_t left = leaderships.size(); const auto& [term, node] : leaderships) {
+    if (--left < leaders_shown_max) {
       text += fmt::format(" {} in term {}{}", node_name(node), term, left > 0 ? "," : ".\n");
     }
   }

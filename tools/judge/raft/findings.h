@@ -20,15 +20,15 @@ class Findings {
   template <class... Parts>
   void add(int rule, std::string_view section, const std::vector<const RaftMessage*>& messages,
            std::string_view sentence, const Parts&... parts) {
-    keep(rule, section, messages, fmt::format(fmt::runtime(sentence), told(parts)...));
+    keep(rule, section, messages, fmt::format(fmt::runtime(sentence), part_text(parts)...));
   }
   std::string text() const;
 
  private:
-  static std::string told(const RaftMessage& message);
-  static std::string told(NodeId node) { return node_name(node); }
-  static std::string told(RaftNumber number) { return std::to_string(number.value()); }
-  static std::string told(const char* words) { return words; }
+  static std::string part_text(const RaftMessage& message);
+  static std::string part_text(NodeId node) { return node_name(node); }
+  static std::string part_text(RaftNumber number) { return std::to_string(number.value()); }
+  static std::string part_text(const char* words) { return words; }
   void keep(int rule, std::string_view section, std::vector<const RaftMessage*> messages,
             const std::string& sentence);
 

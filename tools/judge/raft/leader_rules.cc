@@ -38,9 +38,9 @@ class LeaderRules {
 
   void on_printed(const RaftMessage& message) {
     if (message.kind == RaftMessage::append_entries) {
-      on_append(message, reigns_[{message.from, message.term}]);
+      on_append(message, leaderships_[{message.from, message.term}]);
     } else if (message.kind == RaftMessage::request_vote) {
-      reigns_[{message.from, message.term}].campaign = &message;
+      leaderships_[{message.from, message.term}].campaign = &message;
     } else if (trace_.may_be_raft(message)) {
       covered_[&message] = offers_[{message.to, message.from}];
     }
@@ -64,7 +64,7 @@ class LeaderRules {
         votes_[message.to][message.from].raise(covered->second.campaign, message);
       }
       if (may_agree(message, RaftMessage::append_entries, message.success)) {
-        reigns_[{message.to, term}].acknowledged[message.from].raise(index, message);
+        leaderships_[{message.to, term}].acknowledged[message.from].raise(index, message);
       }
     }
   }
@@ -76,7 +76,7 @@ class LeaderRules {
     // The sender's number of starts, its term, and the index of its last entry.
     std::tuple<std::uint32_t, RaftNumber, RaftNumber> entries;
   };
-  struct Reign {
+  struct Leadership {
     const RaftMessage* campaign = nullptr;
     const RaftMessage* latest_append = nullptr;
     Support older;  // the highest index that is known to hold an entry of an earlier term
@@ -97,12 +97,12 @@ class LeaderRules {
     return peers;
   }
 
-  void on_append(const RaftMessage& append, Reign& reign) {
-    const bool is_fixed = reign.campaign == nullptr && (!has_leader_ || append.term <= 1);
-    if (reign.latest_append == nullptr && has_elections_ && !is_fixed) {
-      check_election(append, reign);
+  void on_append(const RaftMessage& append, Leadership& leadership) {
+    const bool is_fixed = leadership.campaign == nullptr && (!has_leader_ || append.term <= 1);
+    if (leadership.latest_append == nullptr && has_elections_ && !is_fixed) {
+      check_election(append, leadership);
     }
-    reign.older.raise(append.older_until, append);
+    leadership.older.raise(append.older_until, append);
     // An entry of term 0 or lower is a placeholder that every log begins with.
     if (append.position && append.position->term <= 0) {
       committed_ = std::max(committed_, append.position->index);
@@ -110,32 +110,32 @@ class LeaderRules {
     // Only a commit index above all earlier ones is checked. A leader may announce an earlier
     // commit in steps, as far as each follower has the entries.
     const std::int64_t index = append.leader_commit.value_or(committed_) - commit_offset_;
-    if (index > committed_ && reign.latest_append != nullptr &&
-        reign.latest_append->leader_commit) {
-      check_commit(append, index, reign);
+    if (index > committed_ && leadership.latest_append != nullptr &&
+        leadership.latest_append->leader_commit) {
+      check_commit(append, index, leadership);
     }
     committed_ = std::max(committed_, index);
-    reign.latest_append = &append;
+    leadership.latest_append = &append;
     has_leader_ = true;
   }
 
-  void check_election(const RaftMessage& append, const Reign& reign) {
+  void check_election(const RaftMessage& append, const Leadership& leadership) {
     const std::vector<Support> peers = ranked(votes_[append.from]);
     if (peers[deciding_].until < append.term) {
-      findings_.add(2, "5.2", {reign.campaign, peers.front().message, &append},
+      findings_.add(2, "5.2", {leadership.campaign, peers.front().message, &append},
                     "{} led term {} at {}, before a majority's votes for that term had reached it",
                     append.from, append.term, append);
     }
   }
 
-  void check_commit(const RaftMessage& append, std::int64_t index, const Reign& reign) {
-    const std::vector<Support> peers = ranked(reign.acknowledged);
+  void check_commit(const RaftMessage& append, std::int64_t index, const Leadership& leadership) {
+    const std::vector<Support> peers = ranked(leadership.acknowledged);
     if (peers[deciding_].until < index) {
-      findings_.add(5, "5.3", {reign.latest_append, peers.front().message, &append},
+      findings_.add(5, "5.3", {leadership.latest_append, peers.front().message, &append},
                     "{} committed index {} in term {} at {}, before a majority had acknowledged it",
                     append.from, index, append.term, append);
-    } else if (peers.back().until < index && peers[deciding_].until <= reign.older.until) {
-      findings_.add(5, "5.4.2", {reign.older.message, peers[deciding_].message, &append},
+    } else if (peers.back().until < index && peers[deciding_].until <= leadership.older.until) {
+      findings_.add(5, "5.4.2", {leadership.older.message, peers[deciding_].message, &append},
                     "{0} committed index {1} in term {2} at {3}. That entry is of an earlier term, "
                     "and no majority had acknowledged one of term {2}",
                     append.from, index, append.term, append);
@@ -153,7 +153,7 @@ class LeaderRules {
   std::map<std::pair<NodeId, NodeId>, Offer> offers_;
   std::map<const RaftMessage*, Offer> covered_;
   std::map<NodeId, Supporters> votes_;
-  std::map<std::pair<NodeId, RaftNumber>, Reign> reigns_;
+  std::map<std::pair<NodeId, RaftNumber>, Leadership> leaderships_;
 };
 
 }  // namespace

@@ -26,7 +26,7 @@ Stages Schedules::challenge(NodeId candidate, NodeId leader, bool pauses_voters,
     last = quiet({.keeps_faults = true, .delivered = links_of({candidate}, voters)});
   }
   if (writes == 0) {
-    last.linger = moment;
+    last.linger = delivery_time;
     return {campaign, last};
   }
   return {campaign, worded("cut off " + node_name(leader) + ", and write to it",
@@ -34,33 +34,33 @@ Stages Schedules::challenge(NodeId candidate, NodeId leader, bool pauses_voters,
 }
 
 /// Makes `successor` the leader. It first gets the time to repair its log.
-Stages Schedules::hand_over_to(NodeId heir) const {
+Stages Schedules::hand_over_to(NodeId successor) const {
   Stage repair = Stage::calm();
   repair.writes = 1;
   Stage rest = settle();
-  rest.linger = glance_;
+  rest.linger = tolerated_silence_;
   return {repair,
           rest,
-          await_campaign({heir}),
-          quiet({.words = "deliver the campaign of " + node_name(heir),
-                 .delivered = links_of({heir}, order_)}),
+          await_campaign({successor}),
+          quiet({.words = "deliver the campaign of " + node_name(successor),
+                 .delivered = links_of({successor}, order_)}),
           {.writes = 1, .linger = {}}};
 }
 
 /// Finds out whether the program uses pre-votes. The chosen node's first campaign makes it the
 /// leader, unless that campaign only asks for pre-votes.
 Stages Schedules::choice() const {
-  const NodeId heir = order_[1];
-  const Links from_heir = links_of({heir}, all_but({leader_}));
-  Stage elect = quiet(delivering(from_heir, cut_off({leader_})));
+  const NodeId successor = order_[1];
+  const Links from_successor = links_of({successor}, all_but({leader_}));
+  Stage elect = quiet(delivering(from_successor, cut_off({leader_})));
   elect.words = "deliver that campaign, and " + elect.words;
-  elect.held = from_heir;
+  elect.held = from_successor;
   elect.linger = 2 * round_trip_;
   Stage write = await_acknowledgement(
-      quiet({.keeps_faults = true, .delivered = from_heir, .gets_burst = heir}));
-  write.acknowledger = heir;
+      quiet({.keeps_faults = true, .delivered = from_successor, .gets_burst = successor}));
+  write.acknowledger = successor;
   write.tests_choice = true;
-  return {settle(), await_campaign({heir}), elect, write};
+  return {settle(), await_campaign({successor}), elect, write};
 }
 
 /// Gives a write to each of the two rivals. If both have become leaders of one term, their answers
@@ -70,7 +70,7 @@ Stages Schedules::write_to_rivals(Stage before) const {
   return {quiet(std::move(before)),
           quiet({.keeps_faults = true, .gets_burst = order_[1]}),
           quiet({.keeps_faults = true, .gets_burst = order_[2]}),
-          {.keeps_faults = true, .waits = false, .linger = glance_},
+          {.keeps_faults = true, .waits = false, .linger = tolerated_silence_},
           Stage::review()};
 }
 
@@ -88,7 +88,7 @@ Stages Schedules::rivals() const {
       quiet({.words = "deliver the campaigns of " + names + ", and hold the answers",
              .held = votes,
              .delivered = joined(links_of({one}, enough), links_of({other}, all_but(enough)))});
-  both.linger = moment;
+  both.linger = delivery_time;
   return joined({settle(), await_campaign({one, other}), both,
                  quiet({.held = votes, .delivered = links_of({other}, enough)})},
                 write_to_rivals({.words = "deliver the answers, and cut the link between " + names,
@@ -124,10 +124,10 @@ Stages Schedules::late_rival() const {
                    .waits = false,
                    .broadcasters = {winner},
                    .broadcasts = 1,
-                   .linger = moment,
-                   .wait_max = glance_};
+                   .linger = delivery_time,
+                   .wait_max = tolerated_silence_};
   Stage greets = quiet({.keeps_faults = true, .held = appends, .delivered = appends});
-  greets.linger = moment;
+  greets.linger = delivery_time;
   const Stage late = quiet({.words = "deliver its first messages, and then the campaign of " +
                                      node_name(loser) + ", which does not hear it",
                             .faults = {cut_between(winner, loser)},
@@ -142,16 +142,16 @@ Stages Schedules::late_rival() const {
 /// successor's write, and then gets the old leader's write. In the next majority, only the witness
 /// has the successor's write.
 Stages Schedules::succession() const {
-  const NodeId heir = order_[1];
-  const Nodes voters = without(first(order_.size() - minority_ + 1), {leader_, heir});
-  const NodeId witness = all_but(joined(voters, {heir})).back();
-  const Links from_heir = links_of({heir}, order_);
+  const NodeId successor = order_[1];
+  const Nodes voters = without(first(order_.size() - minority_ + 1), {leader_, successor});
+  const NodeId witness = all_but(joined(voters, {successor})).back();
+  const Links from_successor = links_of({successor}, order_);
   const Links to_witness = links_of({leader_}, {witness});
 
-  Stage elect = quiet(delivering(links_of({heir}, voters), cut_off({leader_})));
+  Stage elect = quiet(delivering(links_of({successor}, voters), cut_off({leader_})));
   elect.words = "deliver that campaign only to " + names_of(voters) + ", and " + elect.words;
-  elect.held = from_heir;
-  elect.dropped = links_of({heir}, all_but(voters));
+  elect.held = from_successor;
+  elect.dropped = links_of({successor}, all_but(voters));
   // The old leader's first write has a key of its own, so that no later write hides its loss. The
   // further writes cover the case that the successor begins with an entry of its own. The voters'
   // answers are held, so that no refusal deposes the old leader before it has all these writes.
@@ -159,28 +159,28 @@ Stages Schedules::succession() const {
   Stage old_write = quiet({.words = "write to the old leader " + node_name(leader_) +
                                     ", which reaches only " + names_of(voters),
                            .faults = {partition_into({joined(voters, {leader_})})},
-                           .held = joined(joined(from_heir, to_witness), answers),
+                           .held = joined(joined(from_successor, to_witness), answers),
                            .gets_burst = leader_});
-  old_write.linger = moment;
+  old_write.linger = delivery_time;
   const Stage more =
       with_burst(leader_, short_burst, quiet({.keeps_faults = true, .held = old_write.held}));
-  const Nodes acceptors = joined(joined({heir}, without(voters, {voters.back()})), {witness});
+  const Nodes acceptors = joined(joined({successor}, without(voters, {voters.back()})), {witness});
   Stage new_write = await_acknowledgement(
-      quiet({.words = "write to " + node_name(heir) + ", which reaches only " +
-                      names_of(without(acceptors, {heir})),
+      quiet({.words = "write to " + node_name(successor) + ", which reaches only " +
+                      names_of(without(acceptors, {successor})),
              .faults = {partition_into({acceptors})},
-             .delivered = joined(links_of({heir}, acceptors), answers),
-             .gets_burst = heir}));
-  new_write.acknowledger = heir;
+             .delivered = joined(links_of({successor}, acceptors), answers),
+             .gets_burst = successor}));
+  new_write.acknowledger = successor;
   new_write.tests_choice = true;
   const Nodes apart{acceptors.begin(), acceptors.begin() + static_cast<std::ptrdiff_t>(minority_)};
   Stage late = delivering(to_witness, cut_off(apart));
   late.words += ", and deliver the held messages of " + node_name(leader_);
-  late.recalled = heir;
+  late.recalled = successor;
   late.reads_at_broadcasts = true;
   Stage review = Stage::review();
   review.apart = apart;
-  return {settle(), await_campaign({heir}), elect, old_write, more, new_write, late, review};
+  return {settle(), await_campaign({successor}), elect, old_write, more, new_write, late, review};
 }
 
 /// Plays figure 8 of the Raft paper. The leader and its rival each have entries that no other node
@@ -205,7 +205,7 @@ Stages Schedules::figure_8(bool pauses_voters) const {
   copies.faults = joined(copies.faults, cuts_among(voters));  // no voter can win
   copies.replicator = leader_;
   copies.stops_replicator = pauses_voters;
-  copies.wait_max = pauses_voters ? timeout_max_ : 2 * glance_;
+  copies.wait_max = pauses_voters ? timeout_max_ : 2 * tolerated_silence_;
   const Stages rival_returns = challenge(rival, leader_, pauses_voters, 0);
   copies.skips = static_cast<std::uint32_t>(rival_returns.size());
 
@@ -288,7 +288,7 @@ Stages Schedules::with_pre_votes(const Stages& round) const {
     Stage asks = delivering(alone.held, await_campaign(candidates));
     asks.words = "deliver the pre-votes of " + names_of(candidates) + ", and hold what follows";
     asks.faults = cuts_among(all_but(candidates));
-    asks.wait_max = glance_;
+    asks.wait_max = tolerated_silence_;
     asks.tests_choice = true;
     stages.push_back(std::move(alone));
     stages.push_back(std::move(asks));

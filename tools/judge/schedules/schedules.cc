@@ -30,7 +30,7 @@ Schedules::Schedules(Nodes order, Duration election)
       minority_(order_.size() - majority(static_cast<std::uint32_t>(order_.size()))),
       election_(election),
       round_trip_(std::clamp<Duration>(election / 10, milliseconds{40}, milliseconds{200})),
-      glance_(std::clamp<Duration>(election / 3, milliseconds{200}, milliseconds{900})),
+      tolerated_silence_(std::clamp<Duration>(election / 3, milliseconds{200}, milliseconds{900})),
       timeout_max_(2 * election + milliseconds{200}),
       long_burst_(election < election_least ? short_burst : std::uint32_t{Clients::burst_writes}) {}
 
@@ -77,7 +77,7 @@ Stage Schedules::await_campaign(const Nodes& candidates) const {
   stage.broadcasters = candidates;
   stage.broadcasts = static_cast<std::uint32_t>(candidates.size());
   stage.wait_max = timeout_max_;
-  stage.linger = moment;
+  stage.linger = delivery_time;
   stage.awaits_campaign = true;
   return stage;
 }
@@ -85,7 +85,7 @@ Stage Schedules::await_campaign(const Nodes& candidates) const {
 Stage Schedules::await_acknowledgement(Stage stage) const {
   stage.waits = false;
   stage.acknowledger = leader_;
-  stage.wait_max = glance_;
+  stage.wait_max = tolerated_silence_;
   stage.linger = {};
   return stage;
 }
@@ -94,10 +94,10 @@ Stage Schedules::await_acknowledgement(Stage stage) const {
 /// that write, and the round ends without an election. If the leader does acknowledge it, the
 /// majority gets the time to show that the write is lost.
 Stages Schedules::check_minority(Stage stage) const {
-  Stage glance = await_acknowledgement(quiet(std::move(stage)));
-  glance.skips = 2;
-  return {glance,
-          {.keeps_faults = true, .writes = 1, .apart = glance.apart, .linger = {}},
+  Stage await_ack = await_acknowledgement(quiet(std::move(stage)));
+  await_ack.skips = 2;
+  return {await_ack,
+          {.keeps_faults = true, .writes = 1, .apart = await_ack.apart, .linger = {}},
           Stage::review()};
 }
 
@@ -121,7 +121,7 @@ Stages Schedules::overtake(NodeId node, Duration time) const {
            .held = links,
            .keeps_keys = true,
            .waits = false,
-           .linger = glance_},
+           .linger = tolerated_silence_},
           {.words = "let later messages overtake them",
            .keeps_keys = true,
            .waits = false,
@@ -166,7 +166,8 @@ Stages Schedules::laggards() const {
   after.words = "deliver that campaign, and " + after.words + " instead";
   // Delay all messages, so that the reads reach the next leader before its first entry commits,
   // even on a busy machine.
-  after.faults.push_back({.kind = FaultKind::storm, .weather = {.delay = {moment / 2, moment}}});
+  after.faults.push_back(
+      {.kind = FaultKind::storm, .weather = {.delay = {delivery_time / 2, delivery_time}}});
   // The burst is short: a node that wrongly keeps a few old entries can still lead, and show the
   // bug. With many old entries, it may only get stuck.
   return joined({lag, campaign}, depose(quiet(worded("", lag)), after, short_burst));
@@ -199,7 +200,7 @@ Stages Schedules::pause_leader() const {
                       .waits = false,
                       .linger = 2 * round_trip_}),
           paused,
-          {.keeps_faults = true, .gets_read = leader_, .waits = false, .linger = moment},
+          {.keeps_faults = true, .gets_read = leader_, .waits = false, .linger = delivery_time},
           {.words = "resume " + leader,
            .keeps_faults = true,
            .resumed = {leader_},
@@ -223,11 +224,11 @@ Stages Schedules::late_appends() const {
                       .gets_burst = leader_,
                       .broadcasters = {leader_},
                       .broadcasts = 1,
-                      .wait_max = glance_});
+                      .wait_max = tolerated_silence_});
   hold.linger = round_trip_ / 2;
   Stage overtake = await_acknowledgement(
       quiet({.words = "let its later messages overtake them", .gets_burst = leader_}));
-  overtake.wait_max = 2 * glance_;
+  overtake.wait_max = 2 * tolerated_silence_;
   Stage late = quiet(delivering(appends, cut_off({leader_})));
   late.words += ", and deliver its held messages";
   late.recalled = leader_;
@@ -274,7 +275,7 @@ Stages Schedules::late_votes() const {
   again.linger = election_ / 2;
   Stage returns = Stage::calm();
   returns.waits = false;
-  returns.linger = glance_;
+  returns.linger = tolerated_silence_;
   Stage late = quiet(delivering(votes, cut_off({candidate})));
   late.words = "deliver the held answers to " + name;
   return {settle(), await_campaign({candidate}), vote, others, again, last, late, returns};
@@ -329,13 +330,13 @@ Stages Schedules::storm() const {
 
 /// A correct program may make no progress in these partitions, so the stage does not wait for
 /// writes.
-Stages Schedules::odd_partition(std::uint64_t turn) const {
+Stages Schedules::odd_partition(std::uint64_t shape_index) const {
   const std::string leader = node_name(leader_);
   const std::pair<sim::Shape, std::string> shapes[] = {
       {sim::Shape::ring, "let each node reach only two neighbours"},
       {sim::Shape::bridge, "cut the others into halves that only " + leader + " connects"},
       {sim::Shape::one_way, "let the leader " + leader + " send, but not receive"}};
-  const auto& [shape, words] = shapes[turn % std::size(shapes)];
+  const auto& [shape, words] = shapes[shape_index % std::size(shapes)];
   return {{.words = words,
            .faults = {{.kind = FaultKind::partition,
                        .who = std::to_string(leader_.value),

@@ -49,7 +49,7 @@ class Schedules {
   Stages shuffle(Random& random) const;
   Stages race() const;
   Stages storm() const;
-  Stages odd_partition(std::uint64_t turn) const;
+  Stages odd_partition(std::uint64_t shape_index) const;
 
   /// Adapts a round to a program whose nodes ask for pre-votes before they campaign.
   Stages with_pre_votes(const Stages& round) const;
@@ -57,7 +57,7 @@ class Schedules {
  private:
   static constexpr Duration pause_max = std::chrono::seconds{5};
   /// A message reaches a node's input within this time.
-  static constexpr Duration moment = std::chrono::milliseconds{10};
+  static constexpr Duration delivery_time = std::chrono::milliseconds{10};
   static constexpr std::uint32_t short_burst = 4;
 
   Nodes first(std::size_t count) const;
@@ -68,7 +68,7 @@ class Schedules {
   Stage await_campaign(const Nodes& candidates) const;
   Stage await_acknowledgement(Stage stage) const;
   Stages challenge(NodeId candidate, NodeId leader, bool pauses_voters, std::uint32_t writes) const;
-  Stages hand_over_to(NodeId heir) const;
+  Stages hand_over_to(NodeId successor) const;
   Stages write_to_rivals(Stage before) const;
   Stages overtake(NodeId node, Duration time) const;
   Stages check_minority(Stage stage) const;
@@ -81,7 +81,7 @@ class Schedules {
   /// Enough time for a message, one turn of the program's loop, and the answer.
   const Duration round_trip_;
   /// How long a follower can go without hearing its leader before it might campaign.
-  const Duration glance_;
+  const Duration tolerated_silence_;
   /// A node that has not campaigned within this time never will.
   const Duration timeout_max_;
   const std::uint32_t long_burst_;
