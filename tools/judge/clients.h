@@ -29,7 +29,7 @@
 namespace kv::judge {
 
 struct Request {
-  sim::Operation operation;  // its times count from the start of the run
+  sim::Operation operation;  // the operation's times count from the start of the run
   std::int64_t msg_id = 0;
   NodeId node;
   NodeId answered_by{};  // 0: there is no answer yet

@@ -44,7 +44,7 @@ struct RaftMessage {
   RaftNumber id{};  // msg_id of a request, in_reply_to of a reply
   PreVote pre_vote = PreVote::no;
   // The fields of a request:
-  bool is_relayed = false;  // its leader_id is not its `src`
+  bool is_relayed = false;  // the message's leader_id differs from its `src`
   /// In a vote request, the candidate's last entry. In an append, the entry before `entries`.
   std::optional<LogPosition> position{};
   /// The last of `entries`. If the entries don't name their terms, its real term may be higher.

@@ -246,7 +246,7 @@ Stages Schedules::race() const {
   const Nodes rivals{order_[1], order_[2]};
   Stage alone = worded("cut off the leader " + node_name(leader_), cut_off({leader_}));
   alone.waits = false;
-  alone.linger = std::chrono::milliseconds{30};  // its last messages arrive
+  alone.linger = std::chrono::milliseconds{30};  // the leader's last messages arrive
   return {alone,
           {.words = "pause the others",
            .keeps_faults = true,
