@@ -71,7 +71,8 @@ Stamp ClockWatch::stamp() {
   return clock_.stamp(now);
 }
 
-/// The cluster's time is no later than this. A member without a fresh answer may have any time.
+/// Returns an upper bound of the cluster's time. A member without a fresh answer is assumed to have
+/// any time.
 std::optional<Duration> ClockWatch::latest_utc(Instant now) const {
   std::vector<Duration> times;
   for (const NodeId member : members_) {
@@ -87,7 +88,8 @@ std::optional<Duration> ClockWatch::latest_utc(Instant now) const {
   return times[members_.size() - majority(members_.size())];
 }
 
-/// The process may be paused between any two readings of its clocks.
+/// The monotonic clock is read before and after the time of day, because the process may be paused
+/// between any two readings.
 Duration ClockWatch::skew() {
   const MutexLock lock{mutex_};
   const Instant before = host::run_now();

@@ -1,9 +1,9 @@
-// A replica's ClusterClock with the machine's own clocks. It warns when this machine's time of day
-// differs from the cluster's.
+// Feeds a replica's ClusterClock from the machine's real clocks, and warns when this machine's time
+// of day differs from the cluster's.
 //
-// A report that a pause or a slow link has delayed shows too early a time. So it can only prove
-// that this clock is behind. That it is ahead takes an answer, whose time was read after the
-// question left.
+// A report that a pause or a slow link has delayed shows too early a time. So a plain report can
+// only prove that the local clock is behind. To prove that the local clock is ahead, the watch
+// needs the answer to a poll, because the peer read its clock after the poll was sent.
 #pragma once
 
 #include <chrono>
@@ -30,15 +30,15 @@ class ClockWatch {
 
   ClockReport report() const;
   void hear(NodeId node, const ClockReport& report);
-  /// The report is the answer to a question that left at `asked_at`, or later.
+  /// Records a report that answers a poll. The poll was sent at `asked_at` or later.
   void hear_answer(NodeId node, const ClockReport& report, Instant asked_at);
   void set_members(std::vector<NodeId> members);
-  /// An empty list changes nothing.
+  /// Makes the voters of `list` the members. A list without voters changes nothing.
   void set_members(const MemberList& list);
 
   Stamp stamp();
-  /// How far this machine's clock is at least ahead of the cluster's, or behind it (below 0). 0 if
-  /// the reports prove neither.
+  /// Returns the proven difference between this machine's clock and the cluster's: positive if this
+  /// clock is ahead, negative if it is behind. Returns 0 if the reports prove neither.
   Duration skew();
 
  private:
@@ -53,9 +53,9 @@ class ClockWatch {
   const std::uint64_t memory_max_;
   const PeerNotice notice_;
   Mutex mutex_;
-  ClusterClock clock_ QUINTET_GUARDED_BY(mutex_);  // the cluster's time is no earlier than this
+  ClusterClock clock_ QUINTET_GUARDED_BY(mutex_);  // a lower bound of the cluster's time
   std::vector<NodeId> members_ QUINTET_GUARDED_BY(mutex_);
-  std::map<NodeId, Answer> answers_ QUINTET_GUARDED_BY(mutex_);  // the last of each node
+  std::map<NodeId, Answer> answers_ QUINTET_GUARDED_BY(mutex_);  // each node's last answer
   Instant warn_at_ QUINTET_GUARDED_BY(mutex_){};
 };
 

@@ -15,12 +15,14 @@
 namespace kv::rpc {
 namespace {
 
-/// A node is refused for a moment while members change. Only longer refusals are told.
+/// Only a refusal that lasts this long is reported, because nodes are refused briefly whenever
+/// members change.
 constexpr Duration refusal_told_after = std::chrono::milliseconds{500};
-/// What a resumed process reads at first has waited in its sockets, and proves nothing.
+/// For this time after a pause, input proves nothing about a peer, because it may have waited in
+/// the sockets during the pause.
 constexpr Duration old_input_read_within = std::chrono::milliseconds{100};
 
-/// "replica 3", "replicas 3, 4 and 5".
+/// Returns a text such as "replica 3" or "replicas 3, 4 and 5".
 std::string replicas_text(const std::vector<NodeId>& nodes) {
   std::string text = nodes.size() == 1 ? "replica " : "replicas ";
   for (std::size_t i = 0; i < nodes.size(); ++i) {
@@ -42,14 +44,14 @@ std::string why_program_is_too_old(const MemberList& members) {
   return why_too_old(members.feature_level, members.introduction.feature_level_max);
 }
 
-/// Which voters can't work with this replica.
+/// The voters that can't work with this replica, by reason.
 struct Absences {
   std::size_t voters = 0;
-  std::vector<NodeId> missing;  // they do not answer
-  std::vector<NodeId> astray;   // they answer, but have never called this replica
-  std::vector<NodeId> empty;    // they answer, and began on an empty directory with --join
+  std::vector<NodeId> missing;  // voters that do not answer
+  std::vector<NodeId> astray;   // voters that answer, but have never called this replica
+  std::vector<NodeId> empty;    // voters that answer, but began on an empty directory with --join
   bool flags_suspected = false;
-  bool network_suspected = false;  // a missing one may run behind a cut or slow link
+  bool network_suspected = false;  // a missing voter may be running behind a cut or slow link
 };
 
 /// Only a closed port, or a refusal by the replica, proves that the network works.
@@ -112,7 +114,8 @@ std::string why_founders_are_empty(const ReplicaSetup& setup, const std::vector<
                      replicas_text(empty), remedy);
 }
 
-/// A founder speaks when a majority of the other founders has noted its disk (disk_identity.h).
+/// Returns how many replicas must answer. The first start may need more than a majority: a founder
+/// votes only after a majority of the other founders has recorded its disk (disk_identity.h).
 std::size_t replicas_needed(Quorum quorum, std::size_t voters, bool founding) {
   if (quorum == Quorum::all) {
     return voters;
@@ -173,7 +176,8 @@ Advice advice_for_missing(const PeerContact& link, const std::string& subject) {
   return {subject, link.why, fmt::format("{} refuses this one: {}", who, explained(link.why))};
 }
 
-/// One line for each node: a refusal is mostly mutual.
+/// Adds at most one line for each node. Two replicas usually refuse each other, and one line is
+/// enough for that.
 void advise_on_peers(const ReplicaSetup& setup, const PeerContacts& contacts, Instant now,
                      std::vector<Advice>& all) {
   std::map<NodeId, Advice> lines;
@@ -202,8 +206,8 @@ void advise_on_peers(const ReplicaSetup& setup, const PeerContacts& contacts, In
   }
 }
 
-/// An empty disk can't know whether its cluster lives, is lost, or has yet to begin. So the advice
-/// puts what keeps data first.
+/// A replica with an empty disk can't know whether its cluster is running, lost, or not yet
+/// founded. So the advice names first the steps that lose no data.
 Advice advice_for_joiner(const ReplicaSetup& setup, const PeerContacts& contacts, Instant now) {
   for (const auto& [node, call] : contacts.calls) {
     if (!call.awaits_restore_of.empty() &&
@@ -248,7 +252,7 @@ Advice advice_for_disk(const ReplicaSetup& setup, const MemberList& members,
                       setup.self.value, setup.data, without_cluster)};
 }
 
-/// The other voters that have reported this trouble lately.
+/// Returns the other voters that have recently reported this trouble.
 std::vector<NodeId> voters_with(PeerTrouble trouble, const ReplicaSetup& setup,
                                 const MemberList& members, const PeerContacts& contacts,
                                 Instant now) {
@@ -264,7 +268,7 @@ std::vector<NodeId> voters_with(PeerTrouble trouble, const ReplicaSetup& setup,
   return found;
 }
 
-/// The other voters that have not answered since `since`, or whose connection has ended.
+/// Returns the other voters that have not answered since `since`, or whose connection has ended.
 std::vector<NodeId> voters_unreached(const MemberList& members, const PeerContacts& contacts,
                                      Instant since) {
   std::vector<NodeId> found;
@@ -306,7 +310,8 @@ std::string why_peers_cannot_write(const ReplicaSetup& setup, const MemberList& 
     if (!hung.empty()) {
       return "no majority can write: " + disks_are(hung, "hung");
     }
-    // A probe is the better proof: it may reach a majority through the leader.
+    // If the replica sends probes, let them decide: a probe may still reach a majority through the
+    // leader.
     return setup.probes ? "" : "no majority: " + replicas_do_not(unreached, "answer");
   }
   if (setup.quorum != Quorum::all) {
@@ -353,12 +358,14 @@ host::Outage outage_of(const ReplicaSetup& setup, const MemberList& members,
   const bool founding = members.introduction.standing == DiskStanding::founding;
   const std::size_t needed = replicas_needed(setup.quorum, absent.voters, founding);
   const std::size_t present = absent.voters - absent.missing.size();
-  // Others answer a member over its own connections, but must reach a founder (peer_table.h).
+  // Peers can answer a member over the member's own connections. But they must be able to dial a
+  // founder (peer_table.h), so while founding, peers that never call don't count.
   if (absent.voters == 0 ||
       present - (founding ? absent.astray.size() + absent.empty.size() : 0) >= needed) {
     return {};
   }
-  // Once two-phase commit has begun, a replica reads alone, under a lease from half of all.
+  // Once a 2PC cluster is founded, a replica serves reads alone, as long as half of all members
+  // grant it a lease.
   const bool gets_lease = 2 * present >= absent.voters;
   return {.why = present < needed        ? why_too_few(setup.quorum, absent, needed)
                  : absent.astray.empty() ? why_founders_are_empty(setup, absent.empty)

@@ -1,5 +1,5 @@
-// Says in words which replicas are missing, why, and what to do: for clients and for the terminal.
-// These functions are told everything, including the time.
+// Explains to clients and operators which replicas are missing, why, and what to do. These
+// functions do no I/O and read no clock.
 #pragma once
 
 #include <cstdint>
@@ -16,46 +16,48 @@
 
 namespace kv::rpc {
 
-/// What stays the same while a replica runs.
+/// The settings of a replica that stay the same while it runs.
 struct ReplicaSetup {
   NodeId self;
   Quorum quorum = Quorum::none;
-  Duration silence_max = std::chrono::seconds{1};  // then a peer counts as missing
+  Duration silence_max = std::chrono::seconds{1};  // a peer silent this long is missing
   bool joins = false;
-  std::string listens;          // the address of its RPC, or "off"
-  std::string address;          // its own entry in --peers, if that may be a mistake; else empty
-  std::string data;             // its directory
+  std::string listens;          // the replica's RPC address, or "off"
+  std::string address;          // the entry in --peers, if it may be wrong; else empty
+  std::string data;             // the data directory
   bool probes = true;           // whether it tests its health with reads (health_history.h)
-  std::string restored_from{};  // the backup of its directory; empty: none
+  std::string restored_from{};  // the backup that its directory came from; empty: none
 };
 
-/// One line for the terminal.
+/// One line of advice for the operator's terminal.
 struct Advice {
   std::string subject;  // for example "replica 3"
-  std::string kind;     // tells the troubles of one subject apart; empty: the subject is well
+  std::string kind;     // distinguishes the problems of one subject; empty: the subject is fine
   std::string text;
-  std::vector<NodeId> missing{};  // if too few replicas answer: the others
+  std::vector<NodeId> missing{};  // if too few replicas answer: those that don't
 };
 
-/// `event=advice why=… about=quorum missing=4,5`
+/// Returns log fields such as `event=advice why=… about=quorum missing=4,5`.
 std::string log_fields_of(const Advice& advice);
 
-/// An error if the replica has not started, because its data needs a higher feature level.
+/// Fails if the replica could not start because its data needs a higher feature level than this
+/// program supports.
 Result<> accept_data(const std::string& directory, const MemberList& members);
 
-/// Empty if enough replicas answer, or if this replica is no member.
+/// Returns the current outage. Its reason is empty if enough replicas answer, or if this replica is
+/// not a member.
 host::Outage outage_of(const ReplicaSetup& setup, const MemberList& members,
                        const PeerContacts& contacts, Instant now);
 
-/// What a replica knows of itself when it judges its peers.
+/// The replica's own state at the moment when it judges its peers.
 struct OwnState {
   Instant now{};
-  Instant awake_since{};  // its start, or the end of its last pause
-  bool serving = false;   // as far as its protocol knows
+  Instant awake_since{};  // the replica's start, or the end of its last pause
+  bool serving = false;   // the protocol expects a write to succeed
 };
 
-/// Why the other voters would hold up a write, even if there is no outage yet. Empty if they would
-/// not.
+/// Returns why the other voters would delay a write, even if there is no outage yet. Returns an
+/// empty string if they would not.
 std::string why_peers_cannot_write(const ReplicaSetup& setup, const MemberList& members,
                                    const PeerContacts& contacts, const OwnState& own);
 
@@ -63,7 +65,8 @@ std::string why_peers_cannot_write(const ReplicaSetup& setup, const MemberList& 
 bool has_healthy_peer(const ReplicaSetup& setup, const MemberList& members,
                       const PeerContacts& contacts, Instant now);
 
-/// Everything that is wrong now, and everything that is well. `serves`: a write would succeed.
+/// Returns advice on every current problem, and an entry with an empty `kind` for each subject that
+/// is fine. `serves` says whether a write would succeed.
 std::vector<Advice> advice_for(const ReplicaSetup& setup, const MemberList& members,
                                const PeerContacts& contacts, bool serves, Instant now);
 

@@ -32,7 +32,7 @@ bool leads_to(const host::Endpoint& called, const host::Endpoint& listens) {
           (names_wildcard(listens) && names_loopback(called)));
 }
 
-/// Whether it arrives elsewhere, unless something forwards it.
+/// Whether a call to `called` misses `listens`, unless a proxy forwards it.
 bool leads_past(const host::Endpoint& called, const host::Endpoint& listens) {
   return called.port != listens.port || (called.host != listens.host && is_numeric(called) &&
                                          !names_wildcard(called) && !names_wildcard(listens));
@@ -118,7 +118,7 @@ std::string doubt_about(const host::ServerFlags& flags, const host::Endpoint& li
     return "with --rpc off no other replica can call this one: start it with --rpc " +
            host::to_text(own->rpc);
   }
-  // Routes show that the replicas reach each other by detours.
+  // With --routes, the replicas reach each other indirectly, so different addresses are expected.
   return flags.routes.empty() ? doubt_about_rpc(flags, own->rpc, listens) : "";
 }
 

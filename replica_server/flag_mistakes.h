@@ -1,5 +1,6 @@
-// Finds mistakes in one replica's flags, before any peer is asked. It looks up no names. Each text
-// is one line with what is wrong and what to do; empty: nothing is wrong.
+// Finds mistakes in one replica's flags, without contacting a peer or resolving a host name. Each
+// message is one line that says what is wrong and what to do. An empty string means that nothing is
+// wrong.
 #pragma once
 
 #include <string>
@@ -9,21 +10,24 @@
 
 namespace kv::rpc {
 
-/// This replica's entry in --peers, as HOST:PORT; empty if there is none.
+/// Returns this replica's entry in --peers as HOST:PORT, or an empty string if there is none.
 std::string own_entry(const host::ServerFlags& flags);
 
-/// The same, but empty if --routes is given or the entry fits `listens`.
+/// Like own_entry(), but returns an empty string if --routes is given or the entry matches
+/// `listens`.
 std::string entry_that_differs(const host::ServerFlags& flags, const host::Endpoint& listens);
 
-/// --rpc is another node's entry in --peers. The replica must not start: it would mark its
-/// directory with the wrong number, and announce a second disk of that node.
+/// Returns a message if --rpc is another node's entry in --peers. The replica must not start then:
+/// it would mark its directory with the wrong node, and announce a second disk for that node.
 std::string why_another_node(const host::ServerFlags& flags);
 
-/// A likely mistake. Proxies, NAT and containers can make it right, so the replica starts anyway.
-/// `listens` is --rpc with the port that it got.
+/// Returns a warning about a likely mistake. The replica starts anyway, because the flags may be
+/// right behind a proxy or NAT, or in a container. `listens` is --rpc with the port that was
+/// actually bound.
 std::string doubt_about(const host::ServerFlags& flags, const host::Endpoint& listens);
 
-/// What to do about ports that are in use. `taken` has their flags, for example "--tcp".
+/// Returns advice about ports that are in use. `taken` has the flags of those ports, for example
+/// "--tcp".
 std::string advice_for_ports(const host::ServerFlags& flags, const std::vector<std::string>& taken);
 
 }  // namespace kv::rpc

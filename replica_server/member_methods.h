@@ -8,8 +8,8 @@
 
 namespace kv::rpc {
 
-/// Adds both methods. `host` must outlive the calls. The same callers that may be peers may change
-/// the members.
+/// Adds both methods to `dispatcher`. `host` must outlive the calls. Any caller that may act as a
+/// peer may also change the members.
 void serve_members(Dispatcher& dispatcher, host::ReplicaHost& host, Callers callers);
 
 }  // namespace kv::rpc

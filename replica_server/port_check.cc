@@ -14,7 +14,7 @@ namespace kv::rpc {
 
 Result<> check_ports(const host::ServerFlags& server, RpcServer& rpc) {
   std::optional<Error> first;
-  std::vector<std::string> taken;  // all of them, so that one correction is enough
+  std::vector<std::string> taken;  // collects all ports in use, so that one correction is enough
   const auto note_failure = [&](const std::string& flag, const Error& error) {
     if (!first) {
       first = error;
@@ -29,7 +29,7 @@ Result<> check_ports(const host::ServerFlags& server, RpcServer& rpc) {
     }
     note_failure("--rpc", Error{std::move(why)});
   }
-  std::vector<host::Descriptor> held;  // so that two flags with the same port fail here
+  std::vector<host::Descriptor> held;  // kept open, so that two flags with one port fail here
   for (const auto& [name, place] : {std::pair{"tcp", server.tcp},
                                     {"http", server.http},
                                     {"resp", server.resp},

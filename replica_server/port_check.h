@@ -11,8 +11,9 @@
 
 namespace kv::rpc {
 
-/// Binds `rpc`, which keeps its port. The ports of the front door are released again, because it
-/// opens after the replica. The Error has the first failure, and advice for all ports in use.
+/// Binds `rpc`, which keeps its port, and tests the ports of the front door. Those are released
+/// again, because the front door opens after the replica. The Error has the first failure, and
+/// advice for all ports that are in use.
 Result<> check_ports(const host::ServerFlags& server, RpcServer& rpc);
 
 /// Fails, as the front door would, if other machines can reach a port that lacks protection.

@@ -20,16 +20,18 @@
 namespace kv::rpc {
 namespace {
 
-/// `systemctl start` waits so long for a replica to load its data. Data that contradicts the flags
-/// is nearly always refused sooner.
+/// `systemctl start` waits at most this long for a replica to load its data. If the data
+/// contradicts the flags, the start nearly always fails sooner.
 constexpr Duration load_wait_max = std::chrono::seconds{1};
 
-/// If the data takes long to load, it tells systemd meanwhile that the start has succeeded.
+/// Starts the replica. If loading the data takes longer than load_wait_max, reports to systemd that
+/// the start has succeeded while the loading continues.
 Result<std::unique_ptr<ReplicaServer>> start_replica(ReplicaProgram program,
                                                      const ReplicaFlags& flags) {
   Ticker timer;
   if (host::systemd_waits()) {
-    // start() calls this once: after it has checked files and ports, and before it loads the data.
+    // start() calls `make` once: after it has checked files and ports, and before it loads the
+    // data.
     program.make = [&timer, make = program.make](const ReplicaSettings& settings) {
       timer.start("load timer", load_wait_max, [has_notified = false]() mutable {
         if (!std::exchange(has_notified, true)) {
@@ -42,7 +44,7 @@ Result<std::unique_ptr<ReplicaServer>> start_replica(ReplicaProgram program,
   return ReplicaServer::start(program, flags);
 }
 
-/// --found.
+/// Carries out --found: prepares the data directory of a founder.
 Result<> found(host::ServerFlags server) {
   server.joins = false;
   if (Result<> founded = found_replica(server); !founded) {
@@ -90,13 +92,14 @@ int run_replica_server(const ReplicaProgram& program, int argc, char** argv) {
     const Result<> founded = found(settings.server);
     return founded ? 0 : exit_with(program, founded.error());
   }
-  if (settings.server.log != "-") {  // otherwise standard error has the log's line
+  // With `--log -`, the log already writes each piece of advice to standard error.
+  if (settings.server.log != "-") {
     settings.on_advice = [&program](const std::string& line) {
       host::print_warning({program.name, ": ", line});
     };
   }
   host::prepare_server_process(program.name);
-  // The front door drains first, then the host.
+  // The time limit is two drain timeouts: the front door drains first, and then the host.
   host::SignalWatch signals{program.name, 2 * settings.drain_patience};
   const host::ReloadRequests reloads;
   const auto started =

@@ -62,7 +62,7 @@ std::string why_unsafe_with_peers(const ReplicaFlags& flags) {
 }
 
 void declare(host::Flags& flags, const ReplicaProgram& program, ReplicaFlags& target) {
-  flags.topic("Protocol");  // so it is the first topic
+  flags.topic("Protocol");  // named first, so that --help shows this topic first
   host::add_server_flags(flags, program.phase, target.server, program.roles);
   flags.topic("Cluster and disk");
   flags.add("--cluster", target.cluster, "its name: replicas of another one are refused", "NAME");

@@ -25,25 +25,28 @@ struct ReplicaFlags {
   Duration answer_patience = std::chrono::seconds{5};
   Duration drain_patience = std::chrono::seconds{5};
   std::uint64_t feature_level_max = newest_feature_level;
-  bool founds = false;  // only the step of founding.h; nothing is served
+  bool founds = false;  // --found: only prepare the directory (founding.h), and serve nothing
   std::string record;   // a folder for recordings; empty: none
-  /// Receives what is wrong with the cluster and what to do, a line at a time, on another thread.
-  /// The log has the same lines: `event=advice`, and the warnings about access.
+  /// Receives advice on what is wrong with the cluster and what to do. It is called on another
+  /// thread, with one line at a time. The log has the same lines: `event=advice`, and the warnings
+  /// about access.
   std::function<void(const std::string& line)> on_advice;
-  /// As ReplicaHost::Options::fatal.
+  /// Called when the disk fails: see ReplicaHost::Options::fatal.
   std::function<void(const std::string& why)> on_disk_failure = host::die_of_disk;
-  /// `--snapshot-every auto`, which declare() makes the default. It counts only while
-  /// `snapshot_every` keeps its own default.
+  /// True for `--snapshot-every auto`, which declare() makes the default. The field is ignored if
+  /// `snapshot_every` differs from its default.
   bool uses_snapshot_rule = false;
 };
 
 /// Returns nothing if the flags ask for a fixed interval.
 std::optional<host::SnapshotRule> snapshot_rule_of(const ReplicaFlags& flags);
 
-/// Why a replica with these flags must have no peers. Empty if it may.
+/// Returns why these flags are unsafe for a replica that has peers, or an empty string if they are
+/// safe.
 std::string why_unsafe_with_peers(const ReplicaFlags& flags);
 
-/// Declares these flags and the program's own. Refuses a role that the program does not have.
+/// Declares these flags and the program's own flags. The parser then refuses a --fail for a role
+/// that the program does not have.
 void declare(host::Flags& flags, const ReplicaProgram& program, ReplicaFlags& target);
 
 }  // namespace kv::rpc

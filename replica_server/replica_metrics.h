@@ -1,4 +1,4 @@
-// A replica's numbers on /metrics and /status: requests and answers, the journal, messages to and
+// A replica's metrics on /metrics and /status: requests and answers, the journal, messages to and
 // from each peer, and the protocol's own gauges.
 #pragma once
 
@@ -13,19 +13,19 @@
 
 namespace kv::rpc {
 
-/// From any thread. `gauges` are those that the host was started with.
+/// Any thread may call this. `gauges` must be the gauges that the host was started with.
 void append_replica_metrics(const host::ReplicaHost& host,
                             const std::vector<host::ReplicaGauge>& gauges,
                             const host::PeerTransport& transport, const std::vector<NodeId>& peers,
                             std::vector<host::Metric>& metrics);
 
-/// The number of `lag_entries`, if the protocol has it.
+/// Returns the index of the gauge `lag_entries`, if the protocol has that gauge.
 std::optional<std::size_t> lag_gauge_among(const std::vector<host::ReplicaGauge>& gauges);
 
-/// `skew`: see ClockWatch.
+/// Appends `store_full` and `clock_skew_seconds`. `skew` is the result of ClockWatch::skew().
 void append_store_metrics(bool is_full, Duration skew, std::vector<host::Metric>& metrics);
 
-// Its name in release 0.2.0.
+// The name of append_replica_metrics() in release 0.2.0.
 inline constexpr auto& append_replica_figures = append_replica_metrics;
 
 }  // namespace kv::rpc

@@ -1,4 +1,5 @@
-// What a phase tells the shared server about its replicas: how to create one, its flags, its roles.
+// Describes a phase to the shared server: how to create a replica, and which flags and roles it
+// has.
 #pragma once
 
 #include <cstdint>
@@ -16,22 +17,22 @@
 
 namespace kv::rpc {
 
-/// What a phase needs to create its replica.
+/// The settings from which a phase creates its replica.
 struct ReplicaSettings {
   NodeId self;
-  std::vector<NodeId>
-      nodes;               // the founders, sorted; a node that is not among them joins the cluster
+  /// The founders, sorted. A node that is not among them joins the cluster.
+  std::vector<NodeId> nodes;
   std::uint64_t seed = 0;  // different for each start and node
   Level note_level = Level::info;
   bool recorded = false;  // with --record or --replay: the same calls must give the same effects
-  bool syncs = true;      // false: a loss of power can take records that were called durable
-  std::string address;    // of its RPC, for the other replicas; empty: not known
+  bool syncs = true;      // if false, a power loss can destroy records that were reported durable
+  std::string address;    // the RPC address that peers dial; empty if not known
   FeatureLevel feature_level_max = newest_feature_level;
 };
 
 /// Which replicas a write needs.
 enum class Quorum : std::uint8_t {
-  none,  // not known: the server refuses nothing for a lack of replicas
+  none,  // unknown, so the server never refuses a request because replicas are missing
   majority,
   all,
 };
@@ -45,19 +46,20 @@ struct ReplicaProgram {
   std::vector<std::string> roles;               // roles for --fail, besides `all`
   std::vector<host::ReplicaGauge> gauges;       // for /metrics and /status
   std::function<bool(const Replica&)> serving;  // see ReplicaHost::Options
-  bool members_change = false;                  // whether its Replica is a kv::Members
-  /// Flags that must be the same at all replicas as long as their disks exist. Called after
-  /// parsing.
+  bool members_change = false;  // whether the phase's Replica implements kv::Members
+  /// Returns the flags that must be the same at all replicas, and must never change for a data
+  /// directory. The server calls this after parsing.
   std::function<std::string()> choices = [] { return std::string{}; };
-  /// The same, but only while the replicas run together.
+  /// Returns the flags that must be the same at all running replicas, but may change between runs.
   std::function<std::string()> manners = [] { return std::string{}; };
-  /// Flags that should be the same. Replicas that differ work together, and say so.
+  /// Returns the flags that should be the same at all replicas. Replicas that differ still work
+  /// together, and log a warning.
   std::function<std::string()> advised = [] { return std::string{}; };
   Quorum quorum = Quorum::none;
-  /// The longest election timeout. Called after parsing.
+  /// Returns the longest election timeout. The server calls this after parsing.
   std::function<Duration()> election_max = [] { return Duration{}; };
-  /// Whether a read makes replicas write to their disks. Then health rests on the pings between
-  /// replicas alone. Called after parsing.
+  /// Returns whether a read makes replicas write to their disks. If so, the server sends no probes,
+  /// and judges health only by the pings between replicas. The server calls this after parsing.
   std::function<bool()> reads_are_recorded = [] { return false; };
 };
 

@@ -9,21 +9,22 @@
 
 namespace kv::rpc {
 
-/// The same program, but its replica writes a recording to `folder`: nodeN-TIME.recording. If
-/// writing fails, standard error has one line about it, and the replica continues without a
-/// recording. `arguments` is the command line.
+/// Returns `program` changed so that its replica writes a recording to `folder`, as
+/// nodeN-TIME.recording. If writing fails, one line on standard error reports that, and the replica
+/// continues without recording. `arguments` is the command line.
 ReplicaProgram recording_program(ReplicaProgram program, std::string folder,
                                  std::vector<std::string> arguments);
 
 struct ReplayFlags {
-  std::string file;   // empty: serve
-  std::string until;  // an operation's ID: stop after it
-  bool trap = false;  // stop in the debugger right before it
+  std::string file;   // the recording; if empty, the server runs normally
+  std::string until;  // the replay stops after the operation with this ID
+  bool trap = false;  // stop in the debugger right before that operation
   bool syncs = true;  // as in ReplicaSettings, from the recorded flags
 };
 
-/// Prints the replica's log lines with their original times. Returns the exit status: 0 if every
-/// call had the same effects, 1 if one had not, or if the file is no recording of this program.
+/// Replays a recording, and prints the replica's log lines with their original times. Returns the
+/// exit status: 0 if every call had the recorded effects, and 1 if one did not, or if the file is
+/// not a recording of this program.
 int replay_recording(const ReplicaProgram& program, const ReplayFlags& flags);
 
 }  // namespace kv::rpc

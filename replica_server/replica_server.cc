@@ -50,7 +50,7 @@ using wire::LogFields;
 constexpr std::size_t descriptors_for_files = 2;  // the next segment and a snapshot
 constexpr std::size_t descriptors_a_peer = 2;     // a connection in each direction
 
-/// The flags that peers compare.
+/// Returns the flags that must be the same at all replicas, which peers compare in their hellos.
 std::string alike(const ReplicaProgram& program) {
   const std::string choices = program.choices();
   const std::string manners = program.manners();
@@ -67,13 +67,14 @@ std::string without_dashes(std::string_view words) {
   return text;
 }
 
-/// As in the data directory.
+/// Returns the line about the founders in the form in which the data directory stores it.
 std::string founders_text(const host::ServerFlags& server) {
   return server.joins ? std::string{joiners_line} : founders_line(founders_of(server));
 }
 
-/// The address for the other replicas: from --peers, which is the same for all; otherwise the
-/// listening address, unless that is a wildcard.
+/// Returns the address at which the other replicas reach this one. That is its entry in --peers,
+/// which all replicas share. Without an entry it is the listening address, unless that is a
+/// wildcard.
 std::string address_of(const host::ServerFlags& server, const RpcServer& rpc) {
   if (std::string entry = own_entry(server); !entry.empty() || server.rpc.off) {
     return entry;
@@ -87,9 +88,10 @@ std::string log_context(const ReplicaProgram& program, const host::ServerFlags& 
          " node=" + std::to_string(server.node.value);
 }
 
-/// /status also shows the leader, which `quintet ctl kill leader` needs.
+/// Adds the gauge `plays_leader`, from which `quintet ctl kill leader` finds the leader in /status.
 ReplicaProgram with_roles(ReplicaProgram program) {
-  // The host reads this after each turn, and the cast costs more than the query. So it is cached.
+  // The result of the dynamic_cast is cached: the host reads this gauge after each turn, and the
+  // cast costs more than the query.
   const auto read = [cast = static_cast<const Replica*>(nullptr),
                      roles = static_cast<const Roles*>(nullptr)](const Replica& replica) mutable {
     if (std::exchange(cast, &replica) != &replica) {
@@ -135,7 +137,8 @@ ReplicaServer::Parts::Parts(const ReplicaProgram& its_program, const ReplicaFlag
       clock(flags.server.node, flags.server.memory_max.value, notice()),
       dispatcher([] { return host::run_now(); }, [](auto&&) { return false; }) {}
 
-/// Gives up leadership first. Then it answers the last clients, while the peers still help.
+/// A leader first hands over. Then the server answers its last clients, while it is still connected
+/// to its peers.
 void ReplicaServer::Parts::stop() {
   if (health) {
     health->stop();
@@ -202,7 +205,7 @@ Result<> ReplicaServer::Parts::open_log() {
   return {};
 }
 
-/// The steps of a start after open_log(), in their order.
+/// Runs the steps of a start that follow open_log().
 Result<> ReplicaServer::Parts::open_rest() {
   rpc = std::make_unique<RpcServer>(rpc_options(), dispatcher, notice());
   if (Result<> ports = check_ports(flags.server, *rpc); !ports) {
@@ -225,7 +228,7 @@ Result<> ReplicaServer::Parts::open_rest() {
   if (Result<> recovered = open_replica(); !recovered) {
     return recovered;
   }
-  // The disk may know peers that the flags don't name.
+  // The recovered member list may have peers that the flags don't name, so check the flags again.
   if (std::string why = why_unsafe_with_peers(flags);
       !why.empty() && replica->members().members.size() > 1) {
     return Error{std::move(why)};
@@ -267,7 +270,8 @@ void ReplicaServer::Parts::make_watch() {
 void ReplicaServer::Parts::start_watch() {
   std::vector<Advice> first;
   host::ServerFlags server = flags.server;
-  server.joins = server.joins || other_first_start;  // it founds nothing now
+  // A directory that was used before founds no cluster now, so treat it like --join.
+  server.joins = server.joins || other_first_start;
   if (std::string doubt = doubt_about(server, listens()); !doubt.empty()) {
     first.push_back({"flags", "doubt", std::move(doubt)});
   }
@@ -333,7 +337,7 @@ Result<> ReplicaServer::Parts::find_founders() {
       founders = founders_of(server);
       std::erase(founders, server.node);
     }
-    other_first_start = std::move(first);  // judged when the members are known
+    other_first_start = std::move(first);  // accept_peers() judges it once the members are known
     return {};
   }
   if (!server.joins && founders != founders_of(server)) {
@@ -373,7 +377,8 @@ void ReplicaServer::Parts::on_listed(const Introduction& own, const DisksOfClust
   if (founded_by_flags && guard.on_listed(own, list)) {
     access->write(Level::error,
                   LogFields{}.add("event", "second_cluster").add("why", guard.why()).text());
-    // The host updates `serving` at the end of a turn, so it must run one before the next client.
+    // Submit a read to force a turn. The host updates `serving` only at the end of a turn, and must
+    // do so before the next client's request.
     replica->submit({.verb = Verb::get, .key = "any"}, [](const Reply&) {});
   }
 }
@@ -449,8 +454,8 @@ host::ReplicaHost::Options ReplicaServer::Parts::host_options(Random& chance) {
       founded_by_step || host::has_owner(server.data) || began_as_founder(disk, server.data);
   return {
       .self = server.node,
-      // A node with --join has no founders. But a replica with data may be started with other
-      // flags than at first.
+      // Empty `founders` are not compared with the directory's. A replica that already has data may
+      // be started with --join, or with other --peers than the first time.
       .claims = {.owner = owner(),
                  .founders =
                      other_first_start || (server.joins && has_begun) ? "" : founders_text(server),
@@ -478,7 +483,8 @@ host::ReplicaHost::Options ReplicaServer::Parts::host_options(Random& chance) {
       .history_bytes = server.history_max.value,
       .gives_views = true,
       .snapshot_rule = snapshot_rule_of(flags),
-      .anchors_directory = false};  // a server stays in its folder, and a Node has done it
+      // A server never changes its working directory, and a Node has resolved the path already.
+      .anchors_directory = false};
 }
 
 RpcServer::Options ReplicaServer::Parts::rpc_options() const {
@@ -488,11 +494,12 @@ RpcServer::Options ReplicaServer::Parts::rpc_options() const {
   options.peer_connections_max = 64;
   options.insecure = flags.server.security.insecure;
   options.credentials = credentials;
-  options.core.memory = flags.cluster;  // replicas share the memory of operations
+  options.core.memory = flags.cluster;  // all replicas of a cluster remember the same operations
   return options;
 }
 
-/// The nodes to connect to: the members, or the founders if members never change.
+/// Returns the nodes to connect to: the other members, or the other founders if the members never
+/// change.
 std::vector<NodeId> ReplicaServer::Parts::peers_now() const {
   std::vector<NodeId> peers = transformed(replica->members().members, &Member::node);
   if (peers.empty()) {
@@ -517,9 +524,11 @@ sockets::FrontDoorOptions ReplicaServer::Parts::door_options() {
     options.sweeps.is_watched = [this] { return replica->feed()->has_readers(); };
   }
   if (flags.server.memory_max.value != 0) {
-    options.sweeps.pause /= 4;  // /healthz follows it
+    // Sweep more often, because /healthz learns of a full store from the sweeps.
+    options.sweeps.pause /= 4;
   }
-  // The start time in microseconds, with 4096 names for each microsecond until the next start.
+  // Names begin at the start time in microseconds, times 4096. So this run can use 4096 names per
+  // microsecond without colliding with the next start.
   options.names_from = static_cast<std::uint64_t>(host::wall_now().time_since_epoch().count())
                        << 12;
   options.more_figures = [this](std::vector<host::Metric>& metrics) {

@@ -29,17 +29,18 @@
 
 namespace kv::rpc {
 
-/// The step of founding.h, for the node, peers and directory of these flags.
+/// Carries out --found (founding.h) for the node, peers and directory in these flags.
 Result<> found_replica(host::ServerFlags server);
 
 /// Use it from one thread.
 class ReplicaServer {
  public:
-  /// The server is serving when this returns. Fails if a port or the data directory is in use, the
-  /// journal is damaged, the directory belongs to another replica …
+  /// Starts a server, which is serving when this returns. The start fails, for example, if a port
+  /// or the data directory is in use, the journal is damaged, or the directory belongs to another
+  /// replica.
   static Result<std::unique_ptr<ReplicaServer>> start(const ReplicaProgram& program,
                                                       const ReplicaFlags& flags);
-  /// The form of earlier releases: null, with the reason in `why`.
+  /// The overload of earlier releases. On failure it returns null, and puts the reason into `why`.
   static std::unique_ptr<ReplicaServer> start(const ReplicaProgram& program,
                                               const ReplicaFlags& flags, std::string& why) {
     return start(program, flags).value_or_why(why);
@@ -47,30 +48,30 @@ class ReplicaServer {
   ReplicaServer() = default;
   ReplicaServer(const ReplicaServer&) = delete;
   ReplicaServer& operator=(const ReplicaServer&) = delete;
-  virtual ~ReplicaServer() = default;  // as stop()
+  virtual ~ReplicaServer() = default;  // calls stop()
 
-  /// Accepts nothing more, answers what was accepted, and closes.
+  /// Stops accepting requests, answers the accepted ones, and closes all connections.
   virtual void stop() = 0;
 
-  /// Continues in a new file, after the old one was renamed.
+  /// Reopens the log under its original name, after log rotation has renamed the old file.
   virtual void reopen_log() = 0;
-  /// Reads certificates, password and secret again, all or nothing. A failure is also logged, and
-  /// passed to ReplicaFlags::on_advice.
+  /// Reads the certificates, the password and the secret again. If any of them fails, none is
+  /// replaced. A failure is also logged, and passed to ReplicaFlags::on_advice.
   virtual Result<> reload() = 0;
 
-  /// `ready tcp=HOST:PORT udp=… http=… rpc=…`.
+  /// Returns a line of the form `ready tcp=HOST:PORT udp=… http=… rpc=…`.
   virtual std::string ready_line() const = 0;
   virtual host::SocketAddress tcp() const = 0;
   virtual host::SocketAddress http() const = 0;
   virtual host::ReplicaHost& host() = 0;
-  /// Returns the service that answers clients' commands: host() knows items
-  /// (common/kv/items/item.h).
+  /// Returns the service that answers clients' commands. That service is host() itself, because the
+  /// host understands items (common/kv/items/item.h).
   virtual Service& values() = 0;
-  /// As the RPC method kv.watch. It calls `done` once, on any thread.
+  /// Waits for changes, like the RPC method kv.watch. Calls `done` once, on any thread.
   virtual void await_changes(const WatchRequest& request,
                              std::function<void(const WatchReply&)> done) = 0;
   virtual bool connected(NodeId peer) const = 0;
-  /// Whether /healthz is 200.
+  /// Whether /healthz answers with status 200.
   virtual bool healthy() const = 0;
 
  private:

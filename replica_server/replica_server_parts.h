@@ -1,4 +1,4 @@
-// What a ReplicaServer is made of. Private to this folder.
+// The implementation of ReplicaServer. Only files in this folder may include this header.
 #pragma once
 
 #include <atomic>
@@ -30,7 +30,7 @@ namespace kv::rpc {
 /// The founders of the cluster, as the flags name them.
 std::vector<NodeId> founders_of(const host::ServerFlags& server);
 
-/// Created in this order and destroyed in reverse.
+/// The members are created in the order of their declaration, and destroyed in reverse.
 struct ReplicaServer::Parts final : ReplicaServer {
   Parts(const ReplicaProgram& its_program, const ReplicaFlags& its_flags);
   ~Parts() override { stop(); }
@@ -78,7 +78,7 @@ struct ReplicaServer::Parts final : ReplicaServer {
   sockets::FrontDoorOptions door_options();
   std::vector<NodeId> peers_now() const;
   RpcServer::Options rpc_options() const;
-  /// Who may change members, kill roles and take backups.
+  /// Returns which callers may change members, kill roles and take backups.
   Callers operators() const { return flags.secret_file.empty() ? Callers::all : Callers::trusted; }
   PeerNotice notice() {
     return [this](Level level, std::string_view fields) { access->write(level, fields); };
@@ -91,17 +91,18 @@ struct ReplicaServer::Parts final : ReplicaServer {
   std::unique_ptr<host::Log> log;
   std::unique_ptr<AccessLog> access;
   host::SystemDisk disk;
-  std::vector<NodeId> founders;  // if it joins: the nodes to ask
+  std::vector<NodeId> founders;  // for a replica that joins: the nodes to contact
   bool founded_by_step = false;
   bool founded_by_flags = false;
-  std::optional<FirstStart> other_first_start;  // if it had other --peers or --join
+  /// Set if the first start had other --peers or --join.
+  std::optional<FirstStart> other_first_start;
   std::string doubt_about_peers;
-  bool may_lead = false;  // it has started, and its protocol has leaders
-  std::string backup;     // that the data directory was restored from; empty: none
+  bool may_lead = false;  // the server has started, and its protocol has a leader
+  std::string backup;     // the backup that the data directory was restored from; empty: none
   std::atomic<bool> is_restored_alone{false};
   SecondClusterGuard guard;
   ClockWatch clock;
-  std::atomic<PeerTrouble> trouble{PeerTrouble::other};  // its own
+  std::atomic<PeerTrouble> trouble{PeerTrouble::other};  // this replica's own trouble, for polls
   DiskUsage disk_usage;
   Dispatcher dispatcher;
   std::unique_ptr<RpcPeerTransport> transport;

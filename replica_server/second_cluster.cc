@@ -15,7 +15,7 @@ namespace {
 
 constexpr const char* addresses_file = "addresses";  // NODE DISK HOST:PORT, for each node
 
-/// 0: the list does not have one.
+/// Returns the node's disk in a committed list, or 0 if there is none.
 std::uint64_t listed_disk_of(NodeId node, const DisksOfCluster& list) {
   const DiskOfMember* const member = list.find(node);
   return list.cluster == 0 || member == nullptr ? 0 : member->disk;
@@ -28,7 +28,7 @@ SecondClusterGuard::SecondClusterGuard(NodeId self, host::Disk& disk, std::strin
   std::string line;
   stopped_ = !host::read_line(disk_, directory_ + "/" + second_cluster_file, line);
   if (host::read_line(disk_, directory_ + "/" + addresses_file, line)) {
-    return;  // each member answers again
+    return;  // without the file, the addresses are learned again as the members answer
   }
   std::istringstream words{line};
   words.imbue(std::locale::classic());  // in others, a blank can separate thousands
@@ -83,18 +83,20 @@ void SecondClusterGuard::persist() {
   }
   if (host::write_line(disk_, directory_, addresses_file, line)) {
     const MutexLock lock{mutex_};
-    changed_ = true;  // the disk may have space later
+    changed_ = true;  // try again later, when the disk may have space
   }
 }
 
-// A disk that does not speak yet has founded nothing: DiskIdentity makes it wait.
+// A disk that is not a member yet has founded nothing, so the guard ignores it. DiskIdentity makes
+// such a disk wait.
 bool SecondClusterGuard::on_listed(const Introduction& own, const DisksOfCluster& list) {
   const std::uint64_t listed = listed_disk_of(self_, list);
   if (own.standing != DiskStanding::member || list.cluster == own.list.cluster || listed == 0 ||
       listed == own.disk || stopped_ || stopping_.exchange(true)) {
     return false;
   }
-  // If this fails, the next hello stops the next start.
+  // If this write fails, the replica serves again after a restart, but only until the next such
+  // hello stops it.
   static_cast<void>(host::write_line(disk_, directory_, second_cluster_file,
                                      fmt::format("cluster {}", list.cluster)));
   stopped_ = true;

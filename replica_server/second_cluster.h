@@ -1,12 +1,13 @@
-// Finds a replica that began a second cluster in the place of a member, and stops it.
+// Detects a replica that has founded a second cluster at a member's address, and stops it.
 //
-// A founder that lost its disk founds again, unless a member reaches it in time. The members keep
-// dialling its address. Their hello says `listed_here` if their committed list has that node at the
-// address that they dial. A founder of another cluster that hears this stops serving, unless it was
-// founded on purpose (founding.h).
+// A founder that lost its disk founds a new cluster, unless a member of the old one reaches it in
+// time. The members keep dialling its address. Their hello sets `listed_here` if their committed
+// list has that node at the address that they dial. A founder of another cluster that gets such a
+// hello stops serving, unless its cluster was founded on purpose with --found (founding.h).
 //
-// A member's address is where its listed disk last answered; until it has answered, the address in
-// the list. Flags don't count, because a typing error must not stop another cluster.
+// A member's address is the one at which its listed disk last answered. Until the disk has
+// answered, it is the address in the member list. Addresses from flags don't count, because a
+// typing error must not stop another cluster.
 #pragma once
 
 #include <atomic>
@@ -20,35 +21,36 @@
 
 namespace kv::rpc {
 
-/// In the data directory of a replica that the guard has stopped.
+/// This file exists in the data directory of a replica that the guard has stopped.
 inline constexpr const char* second_cluster_file = "second_cluster";
 
-/// Any thread. `own` is always this replica's introduction.
+/// Any thread may call the guard. `own` is always this replica's introduction.
 class SecondClusterGuard {
  public:
-  /// Beyond it, the addresses of nodes that are no members are forgotten.
+  /// When the guard holds this many addresses, it forgets those of nodes that are not members.
   static constexpr std::size_t addresses_max = 64;
 
-  /// Reads its files in the data directory. `disk` must outlive the guard.
+  /// Reads the guard's files from the data directory. `disk` must outlive the guard.
   SecondClusterGuard(NodeId self, host::Disk& disk, std::string directory);
 
-  // As the caller.
+  // For the replica that dials a peer.
 
-  /// `node` has answered at `address`, on the disk `disk`.
+  /// Records that `node` has answered at `address`, with the disk ID `disk`.
   void on_welcome(const Introduction& own, NodeId node, std::uint64_t disk,
                   const std::string& address);
   bool is_listed_at(const Introduction& own, NodeId node, const std::string& address) const;
-  /// Writes the addresses if they have changed, and waits for the disk. The caller must hold the
-  /// directory's lock. Only from one thread.
+  /// Writes the addresses to the disk if they have changed, and waits for the sync. The caller must
+  /// hold the directory's lock. Call it from one thread only.
   void persist();
 
-  // As a founder that is called.
+  // For a founder that a peer has dialled.
 
-  /// A member with this list has this node at this replica's address. True if the replica stops
-  /// because of it, now and in later starts. Waits for the disk.
+  /// Call it when a caller's member list, `list`, has this node at this replica's address. Returns
+  /// true if the replica therefore stops serving, now and after any restart. The call waits for the
+  /// disk.
   bool on_listed(const Introduction& own, const DisksOfCluster& list);
   bool has_stopped() const { return stopped_; }
-  /// For clients and the operator: why it has stopped, and what to do.
+  /// Returns a message for clients and the operator: why the replica has stopped, and what to do.
   std::string why() const;
 
  private:
@@ -62,7 +64,7 @@ class SecondClusterGuard {
   const NodeId self_;
   host::Disk& disk_;
   const std::string directory_;
-  std::atomic<bool> stopping_{false};  // a thread writes the file, or has written it
+  std::atomic<bool> stopping_{false};  // a thread is writing second_cluster_file, or has written it
   std::atomic<bool> stopped_{false};
   mutable Mutex mutex_;
   std::map<NodeId, Answered> answered_ QUINTET_GUARDED_BY(mutex_);

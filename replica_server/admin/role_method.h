@@ -6,7 +6,7 @@
 
 namespace kv::rpc {
 
-/// `host` must outlive the calls. The method can stop a cluster, so `callers` are those of
+/// `host` must outlive the calls. The method can stop a cluster, so pass the same `callers` as for
 /// members.change.
 void serve_roles(Dispatcher& dispatcher, host::ReplicaHost& host, Callers callers);
 

@@ -33,7 +33,8 @@ ServerStatus status_from(const StatusSources& sources) {
       status.peers.push_back({peer.node, host::to_text(peer.rpc)});
     }
   }
-  status.wall_ms = host::wall_ms();  // last, because the caller compares it at the arrival
+  // Read the clock last, because the caller compares it with its own when the answer arrives.
+  status.wall_ms = host::wall_ms();
   return status;
 }
 

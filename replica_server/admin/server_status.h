@@ -14,7 +14,8 @@
 
 namespace kv::rpc {
 
-/// All must outlive the calls. The functions are called from any thread.
+/// The referenced objects must outlive the calls of the method. Any thread may call the two
+/// functions.
 struct StatusSources {
   host::Phase phase;
   const ReplicaFlags& flags;
@@ -23,7 +24,7 @@ struct StatusSources {
   std::function<std::string()> why_unhealthy;
 };
 
-/// The answer has the member list, so `callers` are those of members.list.
+/// The answer includes the member list, so pass the same `callers` as for members.list.
 void serve_status(Dispatcher& dispatcher, Callers callers, StatusSources sources);
 
 }  // namespace kv::rpc

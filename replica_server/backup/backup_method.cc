@@ -12,7 +12,9 @@ void serve_backups(Dispatcher& dispatcher, host::ReplicaHost& host, Callers call
     host.submit(command_of(step), [&host, about, answer = std::move(answer)](const Reply& reply) {
       BackupAnswer whole = about;
       whole.reply = reply;
-      whole.feature_level = host.feature_level();  // after the freeze, so it is high enough
+      // Read the level after the backup has frozen the store, so that it is high enough for all the
+      // data.
+      whole.feature_level = host.feature_level();
       answer(whole);
     });
   };

@@ -35,7 +35,7 @@ Result<bool> was_restored_alone(host::Disk& disk, const std::string& directory) 
   return !error;
 }
 
-/// host::claim_directory() reports a missing or damaged file.
+/// A missing or damaged owner file is accepted here, because host::claim_directory() reports it.
 Result<> check_restored_for(host::Disk& disk, const std::string& directory,
                             const std::string& owner) {
   std::string line;

@@ -1,5 +1,5 @@
-// Measures a replica's data directory and its file system once a second. It has a thread of its
-// own, because a busy disk can delay even a listing for seconds.
+// Measures a replica's data directory and its file system once a second. The measuring has its own
+// thread, because on a busy disk even listing a directory can take seconds.
 #pragma once
 
 #include <atomic>
@@ -14,9 +14,10 @@ namespace kv::rpc {
 
 class DiskUsage {
  public:
-  /// Measures at once. A metric that can't be measured keeps its last value.
+  /// Measures once before it returns, and then once a second. A metric that can't be measured keeps
+  /// its last value.
   void start(const std::string& directory);
-  /// `disk_bytes` and `disk_free_bytes`. From any thread.
+  /// Appends `disk_bytes` and `disk_free_bytes`. Any thread may call this.
   void append_to(std::vector<host::Metric>& metrics) const;
 
  private:

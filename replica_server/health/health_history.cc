@@ -33,7 +33,8 @@ bool HealthHistory::begin_probe(Instant now) {
 
 void HealthHistory::on_probe(Instant now, Instant sent, const Reply& reply) {
   --probes_open_;
-  // Its confirmation may have waited in a socket for as long as the pause lasted.
+  // Ignore a probe that was sent before a pause. Its confirmation may have waited in a socket for
+  // the whole pause.
   if (sent < awake_since_ || was_paused(now)) {
     return;
   }

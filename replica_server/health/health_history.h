@@ -1,8 +1,9 @@
-// Remembers when a replica last completed a round trip, and when its disk last made progress. It
-// is told everything, including the time.
+// Remembers when a replica last completed a round trip to a majority, and when its disk last made
+// progress. The class does no I/O and reads no clock.
 //
-// A *probe* is a read that takes the way of a client's read. In Paxos and Raft it succeeds only if
-// a majority confirms the leader, and this replica has applied all that was committed before.
+// A *probe* is a read that takes the same path as a client's read. In Paxos and Raft it succeeds
+// only if a majority confirms the leader, and this replica has applied everything that was
+// committed before.
 #pragma once
 
 #include <cstddef>
@@ -18,32 +19,32 @@ namespace kv::rpc {
 /// Use it from one thread at a time.
 class HealthHistory {
  public:
-  /// A longer gap between two looks means that the process was paused. Then all that happened
-  /// before is void.
+  /// A gap this long between two calls of look() means that the process was paused. All earlier
+  /// observations are then discarded.
   static constexpr Duration pause_least = std::chrono::milliseconds{600};
-  /// While probes succeed. Otherwise one goes at each look.
+  /// The pause between two probes while they succeed. Otherwise a probe is sent after each look().
   static constexpr Duration probe_interval = std::chrono::milliseconds{180};
   static constexpr std::size_t probes_open_max = 64;
-  /// Under load a probe may wait in a queue, or find it full. For so long after the last good
-  /// probe, answers to clients count as round trips too.
+  /// For this time after the last successful probe, answers to clients count as round trips too.
+  /// Under load, a probe may wait in a queue or find the queue full.
   static constexpr Duration answers_count_for = std::chrono::seconds{5};
 
-  /// What the host has counted since its start.
+  /// The host's counters since its start.
   struct Counts {
-    std::uint64_t served = 0;           // reads and writes; it may be too low for a moment
-    std::uint64_t durable_records = 0;  // and any other progress of the disk
+    std::uint64_t served = 0;           // reads and writes that were served; may briefly be too low
+    std::uint64_t durable_records = 0;  // also includes any other progress of the disk
     bool records_wait = false;
   };
   struct Summary {
     Instant awake_since{};                   // the start, or the end of the last pause
-    std::optional<Instant> round_trip_at{};  // the last one since then
+    std::optional<Instant> round_trip_at{};  // the last round trip since `awake_since`
     Duration disk_stall{};                   // how long records have waited without progress
-    std::string probe_failure{};             // of the last probe; empty if it succeeded
+    std::string probe_failure{};             // why the last probe failed; empty if it succeeded
   };
 
-  /// Call it several times within pause_least.
+  /// Records the host's counters. Call it several times within pause_least.
   void look(Instant now, const Counts& counts);
-  /// True: send a probe now, and pass its reply to on_probe().
+  /// If this returns true, send a probe now, and pass its reply to on_probe().
   bool begin_probe(Instant now);
   void on_probe(Instant now, Instant sent, const Reply& reply);
 

@@ -13,14 +13,14 @@ namespace {
 
 using Offer = ServerHealth::Offer;
 
-/// Long turns excuse a silence until requests time out.
+/// Long turns explain a lack of round trips for at most this time, after which requests time out.
 constexpr Duration busy_silence_max = std::chrono::seconds{5};
 
 std::int64_t milliseconds_in(Duration time) {
   return std::chrono::duration_cast<std::chrono::milliseconds>(time).count();
 }
 
-/// Judges one set of signs.
+/// Derives a replica's health from one HealthSigns.
 class HealthJudge {
  public:
   HealthJudge(const ReplicaSetup& setup, const HealthSigns& signs) : setup_(setup), signs_(signs) {}
@@ -43,7 +43,8 @@ class HealthJudge {
     return health;
   }
 
-  /// The journal's thread may be the one that works on a long turn.
+  /// The time of a long turn does not count against the disk, because the journal's thread may be
+  /// the one that runs the turn.
   bool disk_hangs() const {
     const Duration stall = signs_.history.disk_stall;
     return std::min(stall, since_stall(signs_.contacts.own_stall_at)) >=
@@ -55,14 +56,15 @@ class HealthJudge {
     return at == Instant{} ? Duration::max() : signs_.now - at;
   }
 
-  /// Without probes it is unknown, and counts as 0.
+  /// Returns the time since the last round trip. A replica without probes can't know it, and gets
+  /// 0.
   Duration since_round_trip() const {
     const HealthHistory::Summary& history = signs_.history;
     return setup_.probes ? signs_.now - history.round_trip_at.value_or(history.awake_since)
                          : Duration{};
   }
 
-  /// The part of that time that neither a long turn nor a slow disk explains.
+  /// Returns the part of since_round_trip() that neither a long turn nor a slow disk explains.
   Duration silence() const {
     return std::min(since_round_trip() - 2 * signs_.ailments.disk_delay,
                     since_stall(signs_.contacts.any_stall_at));
@@ -72,14 +74,17 @@ class HealthJudge {
     return !setup_.probes || (signs_.history.round_trip_at && silence() < recent_max(setup_));
   }
 
-  /// A follower that reaches only its leader misses a majority, and still serves.
+  /// A follower that reaches only its leader sees no majority, but can still serve. That is not an
+  /// outage.
   bool is_in_outage() const {
     const bool serves_anyway = setup_.quorum == Quorum::majority && setup_.probes &&
                                signs_.serving && silence() < setup_.silence_max;
     return !signs_.outage.why.empty() && !serves_anyway;
   }
 
-  /// A probe may wait behind costly reads until their deadline. That sends no client away.
+  /// True if round trips have failed for so long that clients should move. The limit is longer if
+  /// the probe may only be waiting behind costly reads, because that is no reason to send clients
+  /// away.
   bool is_long_silent() const {
     const std::string& failure = signs_.history.probe_failure;
     const bool may_be_swamped =
@@ -89,8 +94,8 @@ class HealthJudge {
            std::max(2 * recent_max(setup_), may_be_swamped ? busy_silence_max : Duration{});
   }
 
-  /// Peers are silent too while all replicas work on one long command. Then the protocol still
-  /// serves, and the host refuses nothing.
+  /// An outage alone is not enough, because peers are also silent while all replicas work on one
+  /// long command. In that case the protocol still serves, and the host refuses nothing.
   bool has_lost_quorum() const {
     return is_in_outage() && signs_.outage.refuses &&
            (!signs_.serving || !setup_.probes || is_long_silent());
@@ -107,7 +112,8 @@ class HealthJudge {
         }));
   }
 
-  /// A cause that is known, and that no election ends.
+  /// Returns a known cause that blocks writes and that an election would not end, or an empty
+  /// string.
   std::string why_blocked() const {
     if (!signs_.ailments.why_distrusted.empty()) {
       return signs_.ailments.why_distrusted;
@@ -152,7 +158,8 @@ class HealthJudge {
     return failure.empty() ? why : why + "; a read failed: " + failure;
   }
 
-  /// The replica keeps its clients in these cases, because the others may be no better.
+  /// Returns why requests fail although the replica is connected. The replica keeps its clients in
+  /// these cases, because the other replicas may be no better.
   std::string why_requests_fail() const {
     if (since_round_trip() >= busy_silence_max) {
       return fmt::format("a replica is too busy: no request has ended for {} ms",
@@ -165,7 +172,7 @@ class HealthJudge {
     return {};
   }
 
-  /// After a recent round trip.
+  /// Returns which requests the replica can serve. Call it only if there was a recent round trip.
   Offer offer(bool is_unblocked) const {
     const bool elects = setup_.quorum == Quorum::majority && silence() < setup_.silence_max;
     if (is_unblocked && (signs_.serving || elects)) {

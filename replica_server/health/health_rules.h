@@ -1,5 +1,5 @@
-// Decides whether a replica is healthy, what it offers to clients, and when it closes their
-// connections. It is told everything, including the time.
+// Decides whether a replica is healthy, which requests it offers to serve, and when it closes its
+// clients' connections. These rules do no I/O and read no clock.
 #pragma once
 
 #include <cstdint>
@@ -15,11 +15,11 @@
 
 namespace kv::rpc {
 
-/// All that is known about a replica at one moment.
+/// Everything that is known about a replica's health at one moment.
 struct HealthSigns {
   Instant now{};
   bool stopping = false;
-  bool serving = false;      // as ReplicaHost::healthy()
+  bool serving = false;      // the result of ReplicaHost::healthy()
   std::string why_no_space;  // empty: the disk has space
   host::Outage outage;
   MemberList members;
@@ -29,35 +29,37 @@ struct HealthSigns {
   host::Ailments ailments{};
 };
 
-/// A round trip is recent for so long, and a disk hangs after so long without progress. A replica
-/// is out after twice that time without a round trip, if another replica is healthy. Slow disks add
-/// two of their syncs to each of these times.
+/// Returns how long a round trip counts as recent. A disk counts as hung after the same time
+/// without progress. A replica is out of service after twice that time without a round trip, if
+/// another replica is healthy. Slow disks lengthen each of these times by two syncs.
 constexpr Duration recent_max(const ReplicaSetup& setup) {
   return setup.silence_max * 3 / 2;
 }
 
-/// It does not know whether the store is full: the front door adds that.
+/// Returns the replica's health, without regard to a full store: the front door adds that.
 ServerHealth health_of(const ReplicaSetup& setup, const HealthSigns& signs);
-/// What this replica tells its peers.
+/// Returns the trouble that this replica reports to its peers.
 PeerTrouble trouble_of(const ReplicaSetup& setup, const HealthSigns& signs);
 
-/// Whose connections a replica closes. At first it closes all. Clients that come later get time to
-/// read the reason.
+/// Decides when a replica that can't serve closes its clients' connections. The first dismissal
+/// closes all connections. Clients that connect later stay for a while, so that they can read the
+/// reason.
 class Dismissals {
  public:
-  /// Before the first dismissal. A client that has just discovered this replica connects meanwhile.
+  /// The wait before the first dismissal. It lets a client that has just discovered this replica
+  /// finish connecting.
   static constexpr Duration delay = std::chrono::milliseconds{100};
   static constexpr Duration interval = std::chrono::seconds{5};
   enum class Whom : std::uint8_t {
     nobody,
     all,
-    earlier,  // those that were connected at the last dismissal
+    earlier,  // the clients that were already connected at the last dismissal
   };
 
   Whom due(Instant now, const ServerHealth& health);
 
  private:
-  bool has_served_ = false;  // since the last dismissal
+  bool has_served_ = false;  // the replica has served since the last dismissal
   Instant begins_at_ = never;
   Instant next_at_{};
 };

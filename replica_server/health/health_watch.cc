@@ -9,8 +9,8 @@
 namespace kv::rpc {
 namespace {
 
-/// A ping is answered without a round trip. It counts from its arrival, so the result is never too
-/// high.
+/// Returns how many reads and writes were served. Pings are subtracted, because they need no round
+/// trip. A ping is counted when it arrives, before its answer, so the result is never too high.
 std::uint64_t served_by(const host::ReplicaCounts& counts) {
   std::uint64_t answers = 0;
   for (const Status status : {Status::ok, Status::not_found, Status::conflict}) {
@@ -30,7 +30,8 @@ RespReport resp_report_of(const sockets::FrontDoor& door) {
           .is_announced = !announced.off};
 }
 
-/// Waits until each peer has answered or failed once. Its answer says whether it takes writes.
+/// Waits until the first connection to each peer has succeeded or failed. A peer's answer says
+/// whether the peer accepts writes.
 void await_first_contacts(const RpcPeerTransport& transport) {
   const auto is_pending = [](const PeerContact& link) {
     return link.connected_since == never && link.why.empty();
@@ -125,7 +126,8 @@ void HealthWatch::guide_clients(sockets::FrontDoor& door, const HealthSigns& see
   resp_.takes_writes = door.redis_health().offer == ServerHealth::Offer::writes;
   sources_.tell_peers(resp_);
   SentinelRules::Verdict verdict = sentinel_rules_.look(setup(), seen, resp_.takes_writes);
-  door.set_sentinel_view(std::move(verdict.view));  // first, because subscribers ask at once
+  // Set the view before publishing a switch, because subscribers query it at once.
+  door.set_sentinel_view(std::move(verdict.view));
   for (MasterSwitch& change : verdict.switches) {
     door.publish_switch(std::move(change));
   }

@@ -1,5 +1,5 @@
-// Probes a replica on a thread of its own, and gives its health to the front door and its peers.
-// health_rules.h has the rules.
+// Probes a replica on a separate thread, and reports the replica's health to the front door and to
+// the peers. health_rules.h has the rules.
 #pragma once
 
 #include <atomic>
@@ -21,33 +21,33 @@
 
 namespace kv::rpc {
 
-/// Call start() and stop() from one thread. Destroy it after the host has stopped.
+/// Call start() and stop() from one thread. Destroy the watch only after the host has stopped.
 class HealthWatch {
  public:
   static constexpr Duration look_interval = std::chrono::milliseconds{100};
   static constexpr Duration first_contact_timeout = std::chrono::milliseconds{500};
 
-  /// All must exist until the last call.
+  /// The referenced objects must exist until the last call of the watch.
   struct Sources {
     host::ReplicaHost& host;
     const RpcPeerTransport& transport;
     const PeerWatch& peers;
-    std::optional<std::size_t> lag_gauge;  // its number among the host's gauges
-    std::atomic<PeerTrouble>& trouble;     // is kept current, for the polls
+    std::optional<std::size_t> lag_gauge;  // the index of `lag_entries` among the host's gauges
+    std::atomic<PeerTrouble>& trouble;     // the watch updates this, and the polls send it
     PeerNotice notice;
     std::function<void(const RespReport&)> tell_peers = [](const RespReport&) {};
   };
 
   explicit HealthWatch(Sources sources) : sources_(std::move(sources)) {}
 
-  /// Call it before `door` starts, so that the first Sentinel client learns of the peers. If `door`
-  /// has a Redis port, it waits up to first_contact_timeout for the peers. `door` must exist until
-  /// stop().
+  /// Call start() before `door` starts, so that the first Sentinel client learns of the peers. If
+  /// `door` has a Redis port, the call waits up to first_contact_timeout for the peers. `door` must
+  /// exist until stop().
   void start(sockets::FrontDoor& door);
-  /// From now on the replica is unhealthy.
+  /// Stops the watch's thread. From then on, health() reports the replica as unhealthy.
   void stop();
 
-  /// From any thread. It waits for neither disk nor network.
+  /// Any thread may call this. It waits for neither the disk nor the network.
   ServerHealth health() const { return health_of(setup(), signs()); }
 
  private:
@@ -61,7 +61,7 @@ class HealthWatch {
   std::atomic<bool> stopping_{false};
   mutable Mutex mutex_;
   HealthHistory history_ QUINTET_GUARDED_BY(mutex_);
-  // The thread's own, while it runs:
+  // While the watch's thread runs, only that thread uses these:
   Dismissals dismissals_;
   SentinelRules sentinel_rules_;
   RespReport resp_;

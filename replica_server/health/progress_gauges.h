@@ -1,4 +1,4 @@
-// The gauges that show in the same terms how far a replica of any protocol has come.
+// The gauges that show a replica's progress, with the same names in all protocols.
 #pragma once
 
 #include <cstdint>
@@ -11,12 +11,12 @@ namespace kv::rpc {
 
 struct ReplicaProgress {
   std::uint64_t applied_entries = 0;
-  std::uint64_t lag_entries = 0;  // known to be decided, and not applied here
+  std::uint64_t lag_entries = 0;  // entries known to be decided, but not yet applied here
   std::uint64_t store_bytes = 0;
   std::uint64_t store_items = 0;
 };
 
-/// A protocol's own gauges, and one for each field of ReplicaProgress.
+/// Returns the protocol's own `gauges`, followed by one gauge for each field of ReplicaProgress.
 inline std::vector<host::ReplicaGauge> with_progress(ReplicaProgress (*read)(const Replica&),
                                                      std::vector<host::ReplicaGauge> gauges) {
   const auto add = [&](const char* name, const char* help, std::uint64_t ReplicaProgress::*field) {

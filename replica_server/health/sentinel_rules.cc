@@ -18,7 +18,7 @@ std::string sentinel_id(NodeId node, std::uint64_t disk) {
   return fmt::format("{:016x}{:024x}", disk, node.value);
 }
 
-/// Empty if `address` is none.
+/// Returns the host in HOST:PORT, or an empty string if `address` is not valid.
 std::string host_in(const std::string& address) {
   host::Endpoint endpoint;
   return !address.empty() && host::read_endpoint(address, endpoint).empty() ? endpoint.host : "";
@@ -28,7 +28,8 @@ bool is_loopback_host(const std::string& name) {
   return name.starts_with("127.") || name == "::1" || name == "localhost";
 }
 
-/// The peer's machine is where its RPC is. A route may lead to a proxy instead.
+/// Returns the address at which clients reach a peer's Redis port. The peer's machine is taken from
+/// its RPC address, but not from a route, because a route may lead to a proxy.
 RespAddress resp_address_of(const PeerResp& peer, const PeerContact& link,
                             const std::string& own_machine) {
   using enum RespAddress::Reach;
@@ -57,9 +58,10 @@ RespAddress resp_address_of(const PeerResp& peer, const PeerContact& link,
                                                          : RespAddress{machine, report.port};
 }
 
-/// The ID of this replica's cluster. An empty disk has none, and an address in its --peers may
-/// belong to another cluster by now. It believes the peers that list it, or else all, if they
-/// agree. 0: it can't tell, or the cluster has no ID yet.
+/// Returns the ID of the cluster whose replicas this replica may name to clients. An empty disk has
+/// no ID of its own, and an address in its --peers may belong to another cluster by now. It
+/// therefore uses the ID of the peers that list it, or else that of all peers, provided that they
+/// agree. Returns 0 if they disagree, or if the cluster has no ID yet.
 std::uint64_t cluster_to_name(const HealthSigns& signs) {
   if (const std::uint64_t own = signs.members.introduction.list.cluster; own != 0) {
     return own;
@@ -75,7 +77,7 @@ std::uint64_t cluster_to_name(const HealthSigns& signs) {
   return believed.size() == 1 ? *believed.begin() : 0;
 }
 
-/// Whether the voters that are not among `excluded` could serve without those.
+/// Whether the voters outside `excluded` form a quorum by themselves.
 bool may_serve_without(const std::set<NodeId>& excluded, const ReplicaSetup& setup,
                        const HealthSigns& signs) {
   std::set<NodeId> voters;
@@ -84,7 +86,7 @@ bool may_serve_without(const std::set<NodeId>& excluded, const ReplicaSetup& set
       voters.insert(member.node);
     }
   }
-  if (voters.empty()) {  // an empty disk only has its flags
+  if (voters.empty()) {  // an empty disk has no member list, so use the peers from its flags
     for (const PeerContact& link : signs.contacts.links) {
       voters.insert(link.node);
     }
@@ -94,8 +96,9 @@ bool may_serve_without(const std::set<NodeId>& excluded, const ReplicaSetup& set
   return setup.quorum == Quorum::all ? voters.size() == all : 2 * voters.size() > all;
 }
 
-/// Of the `silent` peers: those that took writes at their last report. If none did, the silence
-/// began in an election or at the start, and all that reported no lasting trouble will do.
+/// Guesses which of the `silent` peers accept writes: those that did at their last report. If none
+/// did, the silence began during an election or at the start. The guess is then every peer that
+/// reported no lasting trouble.
 std::set<NodeId> guesses_among(const std::set<NodeId>& silent, const PeerContacts& contacts) {
   std::set<NodeId> healthy;
   std::set<NodeId> untroubled;
@@ -124,13 +127,15 @@ std::map<NodeId, OtherReplica> other_replicas(const ReplicaSetup& setup, const H
     }
     const PeerResp& peer = found->second;
     if (link.refused_at >= peer.at + stalled_after) {
-      continue;  // a stranger has its RPC address now, and perhaps its Redis address too
+      continue;  // another process has the peer's RPC address, and perhaps its Redis address
     }
-    // A founder may have reported before it had the first list.
+    // A founder may have sent its report before it had a cluster ID, so also accept its listed
+    // disk.
     const DiskOfMember* const listed = own.list.find(link.node);
     const bool belongs =
         peer.cluster == cluster || (listed != nullptr && listed->disk == peer.disk);
-    // Without a closed port, silence may be this replica's own trouble.
+    // Only a closed port proves that the peer has ended. Mere silence may be this replica's own
+    // fault.
     const bool has_ended = !link.routed && link.port_closed_at >= peer.at + stalled_after;
     const bool answers = !has_ended && signs.now - peer.at < setup.silence_max;
     (answers || has_ended || !belongs ? accounted_for : silent).insert(link.node);
@@ -147,7 +152,9 @@ std::map<NodeId, OtherReplica> other_replicas(const ReplicaSetup& setup, const H
   return others;
 }
 
-/// Those with an address that take writes and answer, or else the guesses.
+/// Returns the replicas that have an address and accept writes, sorted by node. If `answer` is
+/// true, these are the ones that answer. Otherwise they are the silent ones that are guessed to
+/// accept writes. An empty element stands for `self`.
 std::vector<std::optional<RespAddress>> successors_among(
     const std::map<NodeId, OtherReplica>& others, std::optional<NodeId> self, bool answer) {
   std::map<NodeId, std::optional<RespAddress>> by_node;
@@ -173,7 +180,7 @@ void SentinelRules::watch_new_replicas(const HealthSigns& signs, const Others& o
   for (const auto& [node, other] : others) {
     const std::optional<RespReport>& report = signs.contacts.resps.at(node).report;
     if (report && report->port == 0) {
-      watched_.erase(node);  // it has no Redis clients
+      watched_.erase(node);  // this peer has no Redis port
     } else if (Watched& watched = watched_[node]; other.address.port != 0) {
       watched.address = other.address;
     }
@@ -192,7 +199,8 @@ SentinelRules::Verdict SentinelRules::look(const ReplicaSetup& setup, const Heal
   watched_.try_emplace(setup.self);
   const auto known =
       successors_among(others, takes_writes ? std::optional{setup.self} : std::nullopt, true);
-  // Peers only seem silent after a pause of this process, and during a long turn.
+  // After a pause of this process or a long turn, peers seem silent although they are not. Give
+  // them time to answer.
   const Instant judges_from =
       std::max(signs.history.awake_since, signs.contacts.any_stall_at) + setup.silence_max;
   for (auto& [node, watched] : watched_) {
@@ -210,7 +218,7 @@ SentinelRules::Verdict SentinelRules::look(const ReplicaSetup& setup, const Heal
       continue;
     }
     const bool is_silent = other != others.end() && !other->second.answers;
-    // A peer that was heard, and is silent now, is not just starting.
+    // A peer that has answered and is silent now is not just starting, so the short delay applies.
     watched.switch_at =
         std::min(watched.switch_at, signs.now + (is_silent ? switch_delay : watched.delay));
     if (signs.now >= watched.switch_at && (!(is_self || is_silent) || signs.now >= judges_from)) {
@@ -224,15 +232,17 @@ SentinelRules::Verdict SentinelRules::look(const ReplicaSetup& setup, const Heal
   return verdict;
 }
 
-/// With two replicas down, one that is cut off may have guessed the other. A client follows the
-/// last message, so that must come from a replica that knows.
+/// Repeats the last switch if two or more replicas are down. A replica that is cut off may have
+/// guessed the other failed replica as the successor. Clients follow the last message, so that
+/// message must come from a replica that knows a working successor.
 void SentinelRules::repeat_if_due(const HealthSigns& signs, const Successors& known,
                                   Verdict& verdict) {
   if (signs.now < repeat_at_) {
     return;
   }
   repeat_at_ = never;
-  std::erase_if(watched_, [&signs](const auto& each) {  // members that have left
+  // Stop watching the members that have left the cluster.
+  std::erase_if(watched_, [&signs](const auto& each) {
     return each.second.is_down &&
            std::ranges::count(signs.contacts.links, each.first, &PeerContact::node) == 0;
   });

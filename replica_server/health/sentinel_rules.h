@@ -1,9 +1,10 @@
-// Decides what a replica tells Sentinel's clients about the other replicas, and when they must
-// move. It is told everything, including the time.
+// Decides what a replica tells Sentinel's clients about the other replicas, and when those clients
+// must move to another one. The class does no I/O and reads no clock.
 //
-// Any replica may be a client's master, and a client may listen at any other. So each replica
-// publishes a switch for each replica that stops taking writes. All name the same successor: the
-// lowest node that takes writes. A replica that hears none guesses from the last reports.
+// A client may use any replica as its master, and may listen for switches at any other replica. So
+// every replica publishes a switch for each replica that stops accepting writes. All replicas name
+// the same successor: the lowest node that accepts writes. A replica that hears from no such node
+// guesses from the last reports.
 #pragma once
 
 #include <map>
@@ -21,11 +22,12 @@ namespace kv::rpc {
 /// Use it from one thread.
 class SentinelRules {
  public:
-  /// A switch is due when a replica has taken no writes for so long, while another did. Reports
-  /// are a poll late, so all replicas seem to recover from an election at different times.
+  /// A switch is due when a replica has accepted no writes for this time, while another replica
+  /// did. The delay is needed because reports arrive up to one poll late, so the replicas seem to
+  /// recover from an election at different times.
   static constexpr Duration switch_delay = std::chrono::milliseconds{500};
-  /// The same for a peer that has taken none since this replica began. Clients may have used it
-  /// before that, but it may also just be starting.
+  /// The delay of a switch for a peer that has accepted no writes since this replica started.
+  /// Clients may have used that peer earlier, but it may also just be starting.
   static constexpr Duration first_switch_delay = std::chrono::seconds{3};
 
   struct Verdict {
@@ -33,15 +35,18 @@ class SentinelRules {
     std::vector<MasterSwitch> switches;
   };
 
-  /// Call it several times within switch_delay. `takes_writes` is about this replica.
+  /// Call it several times within switch_delay. `takes_writes` says whether this replica accepts
+  /// writes.
   Verdict look(const ReplicaSetup& setup, const HealthSigns& signs, bool takes_writes);
 
  private:
   struct Watched {
-    RespAddress address{};  // the last one that was known
-    Duration delay{};       // zero: its clients were told to move, or it had none
+    RespAddress address{};  // the replica's last known Redis address
+    /// The wait before a switch. Zero if the replica's clients were already told to move, or if it
+    /// had none.
+    Duration delay{};
     Instant switch_at = never;
-    bool is_down = false;  // since its switch
+    bool is_down = false;  // a switch was published, and the replica has not recovered
   };
   using Others = std::map<NodeId, OtherReplica>;
   using Successors = std::vector<std::optional<RespAddress>>;
@@ -49,10 +54,10 @@ class SentinelRules {
   void watch_new_replicas(const HealthSigns& signs, const Others& others);
   void repeat_if_due(const HealthSigns& signs, const Successors& known, Verdict& verdict);
 
-  std::map<NodeId, Watched> watched_;  // with this replica
+  std::map<NodeId, Watched> watched_;  // includes this replica
   bool has_looked_ = false;
   Instant repeat_at_ = never;
-  std::optional<RespAddress> last_from_;  // of the last switch
+  std::optional<RespAddress> last_from_;  // the replica that the last switch led away from
 };
 
 }  // namespace kv::rpc

@@ -1,5 +1,5 @@
-// Answers at --http while a replica loads its data, so that no supervisor restarts it meanwhile.
-// /livez is 200. /healthz, /metrics and /status are 503.
+// Serves --http while a replica loads its data, so that no supervisor restarts the replica
+// meanwhile. /livez answers 200, and /healthz, /metrics and /status answer 503.
 #pragma once
 
 #include <memory>
@@ -12,11 +12,12 @@
 
 namespace kv::rpc {
 
-/// It has its own thread. Destroy it before the front door opens the same port.
+/// The pages are served on a separate thread. Destroy this object before the front door opens the
+/// same port.
 class StartupPages {
  public:
-  /// Does nothing if the kernel picks the port, because only the `ready` line names that one. Also
-  /// does nothing if the port can't be opened: the front door reports that.
+  /// Does nothing if the kernel picks the port, because nobody knows that port before the `ready`
+  /// line. Also does nothing if the port can't be opened: the front door reports that later.
   StartupPages(const host::ServerFlags& server, const host::Credentials& credentials);
   StartupPages(const StartupPages&) = delete;
   StartupPages& operator=(const StartupPages&) = delete;

@@ -28,7 +28,7 @@ bool Ticker::stop() {
   return ran;
 }
 
-/// False when the ticker stops.
+/// Sleeps for `pause`. Returns false if the ticker is stopping.
 bool Ticker::rest(Duration pause) {
   MutexLock lock{mutex_};
   return !woken_.wait_for(lock, pause, [this]() QUINTET_REQUIRES(mutex_) { return stopping_; });

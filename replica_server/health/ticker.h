@@ -1,4 +1,4 @@
-// Calls a function again and again, on a thread of its own.
+// Calls a function periodically, on a separate thread.
 #pragma once
 
 #include <condition_variable>
@@ -18,9 +18,10 @@ class Ticker {
   Ticker& operator=(const Ticker&) = delete;
   ~Ticker() { stop(); }
 
-  /// A pause precedes each call. Throws std::system_error if the system refuses the thread.
+  /// Starts the thread, which sleeps for `pause` before each call of `tick`. Throws
+  /// std::system_error if the system refuses the thread.
   void start(const char* thread_name, Duration pause, std::function<void()> tick);
-  /// Waits for the call that is running. Returns whether the thread ran.
+  /// Stops the thread, and waits for a running call to end. Returns whether the thread was running.
   bool stop();
 
  private:

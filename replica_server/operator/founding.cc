@@ -12,7 +12,7 @@ namespace {
 constexpr const char* founded_file = "founded";
 constexpr std::string_view founders_line_begin = "nodes ";
 
-/// Empty if it is no such line.
+/// Parses a founders_line(). Returns an empty list for any other line.
 std::vector<NodeId> founders_in(std::string line) {
   std::vector<NodeId> nodes;
   if (line.starts_with(founders_line_begin)) {
@@ -28,7 +28,8 @@ std::vector<NodeId> founders_in(std::string line) {
 
 }  // namespace
 
-/// A file system may have its own entries in an empty directory, such as `lost+found`.
+/// Only known names count, because a file system may put its own entries into an empty directory,
+/// such as `lost+found`.
 bool is_of_a_replica(const std::string& name) {
   return name == "owner" || name.starts_with("segment-") || name.starts_with("snapshot-");
 }

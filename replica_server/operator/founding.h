@@ -1,6 +1,6 @@
-// Founding as a one-time step (--found). It notes in an empty data directory that this disk is a
-// founder's. A replica with --join then founds its cluster on this directory, and on no other one.
-// So the same flags are safe at every start, also after the disk was lost.
+// Implements --found, a one-time step that marks an empty data directory as a founder's. A replica
+// with --join then founds its cluster on this directory, and on no other one. So the same flags are
+// safe at every start, even after the disk was lost.
 #pragma once
 
 #include <cstdint>
@@ -15,38 +15,40 @@
 
 namespace kv::rpc {
 
-/// `nodes 1,2,3`, as in a data directory.
+/// Returns a line such as `nodes 1,2,3`, as a data directory stores it.
 std::string founders_line(const std::vector<NodeId>& founders);
 
-/// `phase=5 node=1 cluster=quintet`, as in a data directory.
+/// Returns a line such as `phase=5 node=1 cluster=quintet`, as a data directory stores it.
 std::string owner_line(std::uint32_t phase, NodeId node, const std::string& cluster);
 
 /// Whether a file of this name shows that a replica has used its directory.
 bool is_of_a_replica(const std::string& name);
 
-/// The step. Creates `directory` if it is missing. If a replica has used it, the error has
-/// no `code`.
+/// Marks `directory` as a founder's, and creates it if it is missing. Fails if a replica has
+/// already used the directory; that error has no `code`.
 Result<> found_directory(host::Disk& disk, const std::string& directory,
                          const std::vector<NodeId>& founders);
 
-/// The founders that the step noted. Empty if `directory` did not get the step.
+/// Returns the founders that found_directory() stored, or an empty list if it never ran on
+/// `directory`.
 Result<std::vector<NodeId>> founders_by_step(host::Disk& disk, const std::string& directory);
 
-/// What a directory notes instead of founders_line() if its first start had --join.
+/// A directory stores this line instead of founders_line() if its first start had --join.
 inline constexpr std::string_view joiners_line = "a cluster that this node joins";
 
 /// How a replica was first started on a directory.
 struct FirstStart {
   std::string line;              // founders_line() or joiners_line
-  std::vector<NodeId> founders;  // empty: it joined
+  std::vector<NodeId> founders;  // empty if the replica started with --join
 };
-/// Nothing if no replica has used `directory`, or if it has no valid note of that.
+/// Returns nothing if no replica has used `directory`, or if the directory has no valid record of
+/// its first start.
 std::optional<FirstStart> first_start_on(host::Disk& disk, const std::string& directory);
 
-/// The founders in the flags of the first start. Empty if it had --join.
+/// Returns the founders in the flags of the first start, or an empty list if that start had --join.
 std::vector<NodeId> first_founders(host::Disk& disk, const std::string& directory);
 
-/// Whether the first start on `directory` was a founder's, with or without the step.
+/// Whether the replica on `directory` first started as a founder, with or without --found.
 bool began_as_founder(host::Disk& disk, const std::string& directory);
 
 }  // namespace kv::rpc

@@ -14,7 +14,8 @@
 
 namespace kv::rpc {
 
-/// Like the metrics, the disk and the lists can be a second old.
+/// The answer of server.status. The metrics, the disk's state and the member lists can be a second
+/// old.
 struct ServerStatus {
   struct Metric {
     std::string name;   // with its label: peer_connected{peer="2"}
@@ -38,16 +39,16 @@ struct ServerStatus {
   std::string version;
   NodeId node;
   std::uint32_t phase = 0;
-  std::string cluster;        // its --cluster
-  std::uint64_t wall_ms = 0;  // its machine's time of day, since 1970
-  std::string why_unhealthy;  // empty: a write could succeed
+  std::string cluster;        // the replica's --cluster
+  std::uint64_t wall_ms = 0;  // the time of day on its machine, in ms since 1970
+  std::string why_unhealthy;  // empty if a write could succeed
   std::vector<Metric> metrics;
   std::uint64_t disk = 0;
   DiskStanding standing = DiskStanding::founding;
-  std::string address;       // of its RPC, as it tells the others; empty: it does not know
-  MemberList members;        // as members.list
-  DisksOfCluster committed;  // the newest list on its disk
-  std::vector<Peer> peers;   // its --peers and --routes
+  std::string address;       // the RPC address that it announces; empty if it does not know one
+  MemberList members;        // the same as the answer of members.list
+  DisksOfCluster committed;  // the newest committed member list on its disk
+  std::vector<Peer> peers;   // the replica's --peers and --routes
 
   static void fields(auto& self, auto& visit) {
     visit("version", self.version);
@@ -69,11 +70,11 @@ struct ServerStatus {
 inline constexpr Method<Nothing, ServerStatus> server_status{
     .id = 3, .name = "server.status", .safety = Safety::idempotent};
 
-/// Ends one role of the replica, or restarts it.
+/// Kills or restarts one role of the replica.
 struct RoleChange {
-  std::string role;  // as for --fail
+  std::string role;  // a role's name, as in --fail
   bool kills = false;
-  std::uint32_t down_ms = 0;  // with `kills`, unless 0: a failure that ends after this time
+  std::uint32_t down_ms = 0;  // if not 0, a killed role restarts by itself after this time
 
   static void fields(auto& self, auto& visit) {
     visit("role", self.role);
@@ -82,15 +83,15 @@ struct RoleChange {
   }
 };
 
-/// For the Reply see host::ReplicaHost::kill_role().
+/// host::ReplicaHost::kill_role() describes the Reply.
 inline constexpr Method<RoleChange, Reply> roles_change{
     .id = 14, .name = "roles.change", .safety = Safety::never};
 
 /// The values of the metric `role_down`.
 enum class RoleDown : std::uint8_t { no, by_failure, by_operator };
 
-/// For the Reply see kv::Members: programs may retry after `unavailable` and `unknown`; only an
-/// operator retries after `aborted`.
+/// kv::Members describes the Reply. Programs may retry after `unavailable` and `unknown`, but only
+/// an operator should retry after `aborted`.
 inline constexpr Method<MemberChange, Reply> members_change{
     .id = 10, .name = "members.change", .safety = Safety::idempotent};
 inline constexpr Method<Nothing, MemberList> members_list{

@@ -1,4 +1,5 @@
-// What a replica's transport knows about the other replicas: who answers, who calls, and why not.
+// The transport's knowledge of the other replicas: which ones answer, which ones call this replica,
+// and why the others don't.
 #pragma once
 
 #include <chrono>
@@ -16,24 +17,25 @@ namespace kv::rpc {
 /// A turn of this length may delay pings, polls and probes so much that a replica seems missing.
 inline constexpr Duration stalled_after = std::chrono::milliseconds{400};
 
-/// Why a peer does not answer, if it doesn't.
+/// The reason why a peer does not answer. It is meaningless while the peer answers.
 enum class LinkFault : std::uint8_t {
-  unreachable,  // no connection begins
+  unreachable,  // no connection can be opened
   silent,       // there is a connection, but nothing arrives
-  foreign,      // the other side closes it, or does not speak as a replica does
+  foreign,      // the other side closes the connection, or does not speak the peer protocol
   refused,      // the peer refuses this replica
 };
 
-/// What keeps a peer from writing although it answers. `none`: it is healthy.
+/// The problem that keeps a peer from writing although it answers. `none` means that the peer is
+/// healthy.
 enum class PeerTrouble : std::uint8_t { none, disk_full, disk_hangs, misses_members, other };
 constexpr PeerTrouble last_of(PeerTrouble) {
   return PeerTrouble::other;
 }
 
-/// What a replica tells its peers for Sentinel's discovery.
+/// A replica's report to its peers about its Redis port, for Sentinel's discovery.
 struct RespReport {
-  std::string host;        // of --announce, or else where --resp listens; it may be a wildcard
-  std::uint16_t port = 0;  // 0: it has no --resp
+  std::string host;        // from --announce, or else where --resp listens; may be a wildcard
+  std::uint16_t port = 0;  // 0 if the replica has no --resp
   bool is_announced = false;
   bool takes_writes = false;
 
@@ -49,50 +51,54 @@ struct RespReport {
 /// The last RespReport of a peer, with parts of the introduction that came with it.
 struct PeerResp {
   Instant at{};
-  std::optional<RespReport> report{};  // absent: it is starting, or of release 0.3.0
-  bool takes_writes = false;           // by the report, or else by its PeerTrouble
+  std::optional<RespReport> report{};  // absent if the peer is starting, or runs release 0.3.0
+  bool takes_writes = false;           // from the report, or else from the peer's PeerTrouble
   std::uint64_t cluster = 0;
   std::uint64_t disk = 0;
   std::string rpc_address{};        // may be empty
-  bool lists_this_replica = false;  // its member list has this node at this address
+  bool lists_this_replica = false;  // the peer's member list has this node at this address
 };
 
-/// The connection to one peer.
+/// The state of this replica's own connection to one peer.
 struct PeerContact {
   NodeId node;
-  std::string address;              // where it is called
+  std::string address;              // the address that is dialled
   bool routed = false;              // the address is from --routes
-  Instant heard{};                  // its last sign of life; at first, when the calls began
-  Instant connected_since = never;  // never: it is not connected now
+  Instant heard{};                  // the peer's last sign of life; initially, when dialling began
+  Instant connected_since = never;  // `never` while the peer is not connected
   LinkFault fault = LinkFault::unreachable;
-  std::string why;           // the last failure; may be empty
-  Instant polled{};          // its last poll, while messages go back over its own connection
-  Instant answered{};        // as `heard`, but only on this connection: that needs both directions
+  std::string why;   // the last failure; may be empty
+  Instant polled{};  // the peer's last poll, while its connection is the return path
+  /// Like `heard`, but counts only this connection. An answer on it proves that both directions
+  /// work.
+  Instant answered{};
   Instant port_closed_at{};  // when the port last refused a connection
   Instant refused_at{};      // when a hello last ended in a refusal, by either side
 };
 
-/// The last hello from one node, and what its last poll said.
+/// The last hello from one node, and the contents of its last poll.
 struct PeerCall {
   Instant at{};
-  std::string refusal;      // empty: it was accepted
-  Instant refused_since{};  // with this refusal
-  std::string difference;   // in flags that should be the same; empty: none
+  std::string refusal;      // empty if the hello was accepted
+  Instant refused_since{};  // when this refusal was first given
+  std::string difference;   // describes flags that should be the same but differ; empty: none
   PeerTrouble trouble = PeerTrouble::other;
-  Instant trouble_at{};         // when it was last reported
-  Instant trouble_since{};      // when it was first reported
-  bool has_empty_disk = false;  // at the hello: it waits for a cluster to add it
-  std::string
-      awaits_restore_of{};  // the backup of the caller, if this node is a founder that it lacks
+  Instant trouble_at{};         // when `trouble` was last reported
+  Instant trouble_since{};      // when `trouble` was first reported
+  bool has_empty_disk = false;  // at the hello, the caller was waiting to be added to a cluster
+  /// The backup that the caller was restored from, if the caller still waits for this node as a
+  /// founder.
+  std::string awaits_restore_of{};
 };
 
 struct PeerContacts {
   std::vector<PeerContact> links;
-  std::map<NodeId, PeerCall> calls;  // also of nodes that are no peers
-  /// When this replica, and when any replica, was last in a turn of stalled_after or more.
+  std::map<NodeId, PeerCall> calls;  // includes callers that are not members
+  /// The last time at which this replica, and at which any replica, was in a turn of stalled_after
+  /// or longer.
   Instant own_stall_at{};
   Instant any_stall_at{};
-  std::map<NodeId, PeerResp> resps{};  // of the nodes that this replica dials
+  std::map<NodeId, PeerResp> resps{};  // the reports of the nodes that this replica dials
 };
 
 }  // namespace kv::rpc

@@ -17,7 +17,8 @@ namespace {
 
 constexpr const char* frames_refused = "messages are damaged, or not from and to these replicas";
 
-/// The table compares addresses as text. Empty if `text` is no address.
+/// Returns the address in a canonical form, because the table compares addresses as text. Returns
+/// an empty string if `text` is not an address.
 std::string normal_address(const std::string& text) {
   host::Endpoint place;
   return !text.empty() && host::read_endpoint(text, place).empty() && !place.off
@@ -109,7 +110,7 @@ void PeerIntake::tick() {
   });
 }
 
-/// Updates what the sending thread reads without the lock.
+/// Updates the copies of the table's state that the sending thread reads without the lock.
 void PeerIntake::after_change() {
   uses_only_links_ = table_.uses_only_links();
   awaits_invitation_ = table_.awaits_invitation();
@@ -141,7 +142,7 @@ std::vector<PeerPlaces> PeerIntake::places() const {
 
 bool PeerIntake::divert(const Send& send, std::uint64_t msg) {
   if (send.message.size() > peer_message_bytes_max) {
-    return false;  // the link reports it
+    return false;  // the link drops an oversized message, and logs it
   }
   std::optional<PeerTable::Connection> path;
   if (!awaits_invitation_ || is_introduction(send.message)) {
@@ -174,8 +175,10 @@ void PeerIntake::add_to(PeerCounts& counts) const {
   counts.messages_dropped += dropped_;
 }
 
-/// A hello shows that a peer is back, a moment before the link to it connects. Its messages count
-/// only while it can be answered. While this replica stalls, they may be unread.
+/// Adds the callers' signs of life to `contacts`. A hello shows that a peer is back, a moment
+/// before the link to it connects. A peer's messages count only while the link is up, so that the
+/// peer can be answered. A long turn of this replica counts too, because the peer's messages may be
+/// unread meanwhile.
 void PeerIntake::add_to(PeerContacts& contacts) const {
   const ReadLock lock{table_mutex_};
   contacts.any_stall_at = contacts.own_stall_at = own_stall_at_;
@@ -238,7 +241,8 @@ void PeerIntake::note_resp(NodeId node, const Introduction& introduction,
                            const std::optional<RespReport>& report, bool takes_writes) {
   const std::uint64_t cluster = table_.own().list.cluster;
   const std::uint64_t its = introduction.list.cluster;
-  // A process without a cluster may have the number of a member that runs elsewhere.
+  // Ignore a process without a cluster if a member with the same number has just reported from
+  // elsewhere.
   const auto known = resps_.find(node);
   const bool is_stand_in = its == 0 && known != resps_.end() && known->second.cluster != 0 &&
                            host::run_now() - known->second.at < stalled_after;
@@ -294,8 +298,8 @@ void PeerIntake::hear_refusal(NodeId node, const host::Endpoint& place) {
     const WriteLock lock{table_mutex_};
     has_ended = table_.on_refused(node, host::to_text(place));
   }
-  // Only Paxos and Raft have a leader to give up. A protocol that was written for release 0.2.0
-  // would take this signal for one of its own messages.
+  // Only Paxos and Raft get this signal, because only they have a leader to give up on. A protocol
+  // that was written for release 0.2.0 would mistake the signal for one of its own messages.
   constexpr std::uint32_t first_phase_with_leader = 4;
   if (has_ended && options_.phase >= first_phase_with_leader) {
     deliver_signal(node, wire::LinkEvent::refused);
@@ -316,7 +320,8 @@ CallResult PeerIntake::on_hello(const CallContext& context, ByteView body) {
   }
   const std::string who = "node " + std::to_string(hello->from.value);
   const bool trusted = options_.secret.empty() || context.trusted;
-  // Before the flags are compared: a second cluster may have other founders.
+  // Check for a second cluster before the flags are compared, because a second cluster may have
+  // other founders.
   if (trusted && hello->listed_here && hello->to == options_.self &&
       hello->phase == options_.phase && hello->cluster == options_.cluster &&
       options_.hooks.on_listed) {
@@ -330,7 +335,7 @@ CallResult PeerIntake::on_hello(const CallContext& context, ByteView body) {
     note_call(*hello, welcome.refusal);
     const CallResult error =
         refuse(trusted ? Code::failed_precondition : Code::unauthenticated, welcome.refusal);
-    // Version 0.1.0 takes every welcome for a yes.
+    // Version 0.1.0 treats every welcome as an acceptance, so an old caller gets an error instead.
     return trusted && hello->versions.newest != 0 ? CallResult{.body = wire::encode(welcome)}
                                                   : error;
   }
@@ -357,7 +362,8 @@ CallResult PeerIntake::on_hello(const CallContext& context, ByteView body) {
   return {.body = wire::encode(welcome)};
 }
 
-/// How the caller's flags differ, and what to do. The text follows "node N". Empty: they fit.
+/// Returns how the caller's flags differ and what to do, or an empty string if they match. The text
+/// continues a sentence that begins with "node N".
 std::string PeerIntake::mismatch_of(const PeerHello& hello) const {
   const std::uint32_t self = options_.self.value;
   if (const std::string versions = refusal_of_versions(hello.versions); !versions.empty()) {
@@ -429,7 +435,7 @@ void PeerIntake::note_call(const PeerHello& hello, const std::string& refusal) {
 
 // --- polls and messages --------------------------------------------------------------------------
 
-/// Only a connection with an accepted hello is in the table, so it has proved the secret.
+/// A poll needs no check of the secret: the table only holds connections whose hello has proved it.
 void PeerIntake::on_poll(const CallContext& context, ByteView body, Dispatcher::Respond respond) {
   const auto poll = wire::decode<PeerPoll>(body);
   if (!poll) {
@@ -456,7 +462,8 @@ void PeerIntake::on_poll(const CallContext& context, ByteView body, Dispatcher::
     }
     own = table_.own();
     resp = own_resp_;
-    // An empty disk hears callers of any cluster. It trusts only the addresses that it dials.
+    // A replica with an empty disk accepts callers of any cluster. So it takes reports only from
+    // its own cluster here, and otherwise only from the addresses that it dials.
     if (is_heard && poll->introduction.list.cluster == own.list.cluster) {
       note_resp(poll->from, poll->introduction, poll->resp,
                 poll->resp ? poll->resp->takes_writes : poll->trouble == PeerTrouble::none);
@@ -474,7 +481,7 @@ void PeerIntake::on_poll(const CallContext& context, ByteView body, Dispatcher::
              .introduction = own, .frames = {}, .clock = options_.own_clock(), .resp = resp})});
   }
   returns_.hold(connection, std::move(respond), own, resp);
-  if (stopped_) {  // an open call would delay the end of the RPC server
+  if (stopped_) {  // an open poll would delay the RPC server's stop
     returns_.close_unless([](PeerTable::Connection) { return false; });
   }
 }
@@ -493,12 +500,12 @@ CallResult PeerIntake::on_batch(const CallContext& context, ByteView body) {
   if (!hear_caller(context.arrived, context.caller.connection, messages.front().from)) {
     return refuse(Code::data_loss, frames_refused);
   }
-  hear_if_stalled(context.arrived, messages.front());  // such a signal travels alone
+  hear_if_stalled(context.arrived, messages.front());  // a busy signal is always alone in its batch
   deliver(messages);
   return {};
 }
 
-/// The table only hears connections whose hello has proved the secret.
+/// The secret needs no check here: the table only accepts connections whose hello has proved it.
 void PeerIntake::on_arriving(const Caller& caller, ByteView body) {
   const std::optional<NodeId> from = wire::sender_of_frame(body);
   if (from && hear_caller(host::run_now(), caller.connection, *from)) {
@@ -506,7 +513,8 @@ void PeerIntake::on_arriving(const Caller& caller, ByteView body) {
   }
 }
 
-/// Notes a sign of life. Returns false if `from` may not send over this connection.
+/// Records a sign of life from the caller. Returns false if `from` may not send over this
+/// connection.
 bool PeerIntake::hear_caller(Instant now, PeerTable::Connection connection, NodeId from) {
   if (!uses_only_links_) {
     const WriteLock lock{table_mutex_};
@@ -535,7 +543,7 @@ void PeerIntake::hear_if_stalled(Instant now, const host::PeerMessage& message) 
 
 void PeerIntake::deliver_signal(NodeId from, wire::LinkEvent event) {
   if (options_.phase == 0) {
-    return;  // other protocols only know their own messages
+    return;  // a protocol other than phases 3 to 5 does not understand link signals
   }
   std::vector<host::PeerMessage> messages{
       {.from = from, .msg = 0, .bytes = wire::encode_link_signal({.event = event})}};
@@ -570,7 +578,8 @@ CallResult PeerIntake::refuse(Code code, const std::string& why) {
   return failure(code, Executed::no, why);
 }
 
-/// Limits the log lines for a peer that is refused again and again.
+/// Counts a refusal and logs it, at most once per notice_interval, because a refused peer keeps
+/// calling.
 void PeerIntake::note_refusal(const std::string& why) {
   ++refused_;
   const Instant now = host::run_now();

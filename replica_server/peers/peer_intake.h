@@ -1,6 +1,7 @@
-// The receiving half of the transport between replicas. It serves the methods that peers call, and
-// takes what arrives over this replica's own links. The PeerTable decides who is heard; this class
-// gives it a lock and the time. Any thread may call every method.
+// The receiving half of the transport between replicas. This class serves the methods that peers
+// call, and handles the input from this replica's own links. The PeerTable decides whose messages
+// are accepted, and this class provides the table's lock and clock. Any thread may call every
+// method.
 #pragma once
 
 #include <atomic>
@@ -22,7 +23,7 @@ namespace kv::rpc {
 
 class PeerIntake {
  public:
-  /// Adds its methods to `dispatcher`, which must not serve yet.
+  /// Adds the peers' RPC methods to `dispatcher`, which must not be serving yet.
   PeerIntake(const PeerOptions& options, Dispatcher& dispatcher, PeerNotice notice);
 
   // For the transport:
@@ -35,18 +36,19 @@ class PeerIntake {
   /// Call it a few times a second.
   void tick();
 
-  /// The nodes to dial.
+  /// Returns the nodes to dial, with their addresses.
   std::vector<PeerPlaces> places() const;
   /// Whether places() has changed since the last call.
   bool take_news() { return news_.exchange(false); }
-  /// If this is true, every message goes to its link, so divert() is not needed. It takes no lock.
+  /// If this is true, every message goes over its link, so divert() is not needed. The call takes
+  /// no lock.
   bool uses_only_links() const { return uses_only_links_; }
-  /// Returns false if the message must use its link. Otherwise it waits for flush(), or was
-  /// dropped.
+  /// Returns false if the message must go over its link. Otherwise the message was queued on a
+  /// return path until flush(), or was dropped.
   bool divert(const Send& send, std::uint64_t msg);
   void flush() { returns_.flush(); }
 
-  /// This replica has worked on one turn for `length`.
+  /// Records that this replica has worked on one turn for `length`.
   void see_own_turn(Duration length);
 
   void set_own_resp(const RespReport& report);
@@ -61,10 +63,10 @@ class PeerIntake {
   PeerTable::Verdict on_welcome(NodeId node, const host::Endpoint& place,
                                 const Introduction& introduction);
   void on_link_lost(NodeId node);
-  /// Takes a report from the process that was dialled as `node`.
+  /// Records a report from the process that was dialled as `node`.
   void on_resp(NodeId node, const Introduction& introduction, const RespReport& report);
-  /// Whether this replica or `node` is in a long turn. The thread that reads connections, and
-  /// answers pings, may be the one that works.
+  /// Whether this replica or `node` is in a long turn. Pings may then go unanswered, because the
+  /// thread that reads the connections may be the one that runs the turn.
   bool is_stalled(Instant now, NodeId node) const;
 
   // Links call these without their lock, because the replica may answer at once.
@@ -73,16 +75,17 @@ class PeerIntake {
   void hear(NodeId from, const Introduction& introduction);
   /// Delivers the frames in the answer to a poll.
   void hear_returned(NodeId from, ByteView frames);
-  /// Bytes of a long message move over a link that is the peer's return path.
+  /// Call it when bytes of a long message move over a link that the peer uses as its return path.
   void hear_transfer(NodeId from, wire::LinkEvent event);
-  /// The port at `place` has refused a connection.
+  /// Call it when the peer's port has refused a connection.
   void hear_refusal(NodeId node, const host::Endpoint& place);
 
  private:
   struct LastCall {
     PeerCall call;
-    std::atomic<Instant> sent_at{Instant{}};   // its last messages
-    std::atomic<Instant> stall_at{Instant{}};  // its last signal of a turn of stalled_after or more
+    std::atomic<Instant> sent_at{Instant{}};  // when the caller's last messages arrived
+    /// When the caller last signalled a turn of stalled_after or longer.
+    std::atomic<Instant> stall_at{Instant{}};
   };
 
   static constexpr Duration notice_interval = std::chrono::seconds{1};
@@ -112,7 +115,7 @@ class PeerIntake {
   ReturnQueues returns_;
   SharedMutex delivery_mutex_;
   host::PeerTransport::OnMessages on_messages_ QUINTET_GUARDED_BY(delivery_mutex_);
-  mutable SharedMutex table_mutex_;  // on_messages_ may take it, to change the table
+  mutable SharedMutex table_mutex_;  // on_messages_ may take this lock to change the table
   PeerTable table_ QUINTET_GUARDED_BY(table_mutex_);
   std::map<NodeId, std::vector<std::string>> dials_ QUINTET_GUARDED_BY(table_mutex_);
   std::map<NodeId, LastCall> calls_ QUINTET_GUARDED_BY(table_mutex_);

@@ -20,27 +20,28 @@ using boost::system::error_code;
 
 namespace {
 
-/// If connections were accepted but never welcomed, the next one gets twice the time, up to this
-/// many times.
+/// After a connection that was accepted but never welcomed, the next one waits twice as long for
+/// its welcome. The timeout doubles at most this many times.
 constexpr std::size_t welcome_doublings_max = 1;
-/// A peer that has not welcomed a connection for so long counts as silent.
+/// A peer that has not welcomed a connection within this time counts as silent.
 constexpr Duration welcome_usual_max = std::chrono::milliseconds{800};
 
-/// Polls take the place of pings. The peer holds one while the next is on its way.
+/// The interval of polls, which also serve as pings. Two polls may be open: the peer holds one
+/// while the next is on its way.
 constexpr Duration poll_interval = std::chrono::milliseconds{180};
 constexpr std::size_t polls_open_max = 2;
 
-/// With TLS: how much is encrypted at a time, while the sender waits.
+/// With TLS, at most this many bytes are encrypted at a time, because the sender waits meanwhile.
 constexpr std::size_t link_sealed_bytes_max = 256 * 1024;
 
 constexpr const char* why_peer_closed = "the peer closed the connection";
 
-/// Why a hello was answered with an error.
+/// Returns the message for a hello that the peer answered with an error.
 std::string refusal_in(const CallResult& result) {
   switch (result.code) {
     case Code::unimplemented:
       return "it is no replica of phases 3 to 5: start the same program for all --peers";
-    case Code::failed_precondition:  // later versions refuse in a welcome
+    case Code::failed_precondition:  // only old versions refuse this way, not in a welcome
       return "it runs " + refusal_of_versions({});
     default:
       return result.why;
@@ -86,7 +87,8 @@ void PeerLink::connect() {
     return;
   }
   state_ = State::connecting;
-  // One address for each attempt, so a name's addresses take turns whatever makes them fail.
+  // Each attempt dials one IP address. So all addresses of a host name are tried in rotation,
+  // whatever makes them fail.
   dialer_.dial({.server = place(),
                 .first_address = attempts_,
                 .addresses_max = 1,
@@ -101,7 +103,8 @@ void PeerLink::on_dialed(Result<Dialer::Connected> dialed) {
     contact_.port_closed_at = host::run_now();
   }
   if (!dialed) {
-    // The peer may never have listened at the other addresses of its name.
+    // Report a refusal only from the IP address that worked before. The peer may never have
+    // listened at the other addresses of its host name.
     if (is_refused && attempts_ == attempts_when_up_) {
       intake_.hear_refusal(peer_.node, place());
     }
@@ -134,7 +137,7 @@ void PeerLink::on_dialed(Result<Dialer::Connected> dialed) {
 void PeerLink::fail(const std::string& why) {
   timer_.cancel();
   dialer_.cancel();
-  error_code ignored;  // it is closed in any case
+  error_code ignored;  // the socket is closed even after an error
   {
     const MutexLock lock{mutex_};
     note_failure_locked(why);
@@ -145,7 +148,7 @@ void PeerLink::fail(const std::string& why) {
     }
     stream_.reset();
     socket_.shutdown(boost::asio::socket_base::shutdown_send,
-                     ignored);  // a forked child may have it
+                     ignored);  // a forked child may keep the socket open
     socket_.close(ignored);
     core_.reset();
     waits_until_writable_ = greeted_ = is_return_path_ = false;
@@ -183,7 +186,7 @@ void PeerLink::note_failure_locked(const std::string& why) {
   } else if (state_ != State::greeting || core_->server_is_leaving()) {
     contact_.fault = LinkFault::unreachable;
   } else if (greeted_ && !options_.secret.empty()) {
-    // A server closes the connection without a word when the proof is wrong.
+    // A server closes the connection without an answer when the proof of the secret is wrong.
     contact_.fault = LinkFault::refused;
     contact_.why =
         "it does not accept this secret: give all replicas the same --cluster-secret, or without "
@@ -201,7 +204,8 @@ void PeerLink::close() {
   fail("closing");
 }
 
-/// False if that connection has already ended.
+/// Closes the connection of this generation if it has failed. Returns true if the connection is
+/// still open.
 bool PeerLink::end_if_failed(std::uint64_t generation) {
   if (generation != generation_) {
     return false;
@@ -242,7 +246,8 @@ void PeerLink::on_timer() {
   }
 }
 
-/// Checks a connection that is up: does data move, and is the peer alive?
+/// Checks that a connected peer is alive and that sent data is acknowledged. Also sends the poll or
+/// ping that is due.
 void PeerLink::look_after(Instant now) {
   progress_.look(socket_.native_handle(), now);
   const bool is_stalled = intake_.is_stalled(now, peer_.node);
@@ -254,7 +259,7 @@ void PeerLink::look_after(Instant now) {
   {
     const MutexLock lock{mutex_};
     if (progress_.gets_on() || is_stalled) {
-      core_->alive(now);  // a ping and its answer would wait behind that data, or that turn
+      core_->alive(now);  // a ping or its answer would be delayed by the data or the long turn
       contact_.heard = now;
     }
     if (now >= poll_at_) {
@@ -262,7 +267,8 @@ void PeerLink::look_after(Instant now) {
     }
     if (core_->tick(now)) {
       write_locked();
-      // A catch-up leaves two large buffers: the stream's and the core's.
+      // Once everything is sent, free the two large buffers that a catch-up leaves: the stream's
+      // and the core's.
       if (!waits_until_writable_ && failed_.empty() && !core_->has_output() &&
           stream_->send(*core_) == SocketStream::Sent::all) {
         stream_->release_buffers();
@@ -279,7 +285,7 @@ void PeerLink::look_after(Instant now) {
   }
 }
 
-// --- what comes back -----------------------------------------------------------------------------
+// --- input from the peer -------------------------------------------------------------------------
 
 void PeerLink::read() {
   socket_.async_read_some(asio::buffer(input_),
@@ -334,7 +340,8 @@ void PeerLink::on_input(std::size_t count) {
   }
 }
 
-/// This runs without the lock, because the replica may answer at once through this link.
+/// Passes the received input to the PeerIntake. The lock is not held during those calls, because
+/// the replica may answer at once through this link.
 void PeerLink::hand_over() {
   std::optional<Introduction> met;
   std::vector<Bytes> returned;
@@ -356,9 +363,9 @@ void PeerLink::hand_over() {
   }
 }
 
-/// Reports what the last input shows about a long message. While such a message leaves, the polls
-/// wait behind it. A peer that depends on the polls then can't send, and only its server's pongs
-/// show that it is receiving.
+/// Returns the event to report if the last input shows that a long message is moving. While a long
+/// message is being sent, the polls wait behind it. A peer that uses this link as its return path
+/// then can't send, and only its server's pongs show that it is receiving.
 std::optional<wire::LinkEvent> PeerLink::transfer_locked() {
   if (!ready_ || contact_.heard < report_at_) {
     return std::nullopt;
@@ -373,7 +380,8 @@ std::optional<wire::LinkEvent> PeerLink::transfer_locked() {
 
 void PeerLink::hear_locked(ByteView arrived) {
   const ByteView plain = stream_->decode(arrived);
-  // What came before the end of TLS may tell why the peer ends it.
+  // Process the plaintext before a TLS failure, because it may say why the peer ends the
+  // connection.
   if (!core_->feed(host::run_now(), plain)) {
     failed_ = core_->why();
   } else if (core_->server_is_leaving()) {
@@ -387,7 +395,8 @@ void PeerLink::hear_locked(ByteView arrived) {
   }
 }
 
-/// Call this after the peer's hello, so that the proof of the secret is sent first.
+/// Sends peer.hello. Call this only after the server's RPC hello has arrived, so that the proof of
+/// the secret is sent first.
 void PeerLink::say_hello_locked() {
   nonce_ = options_.secret.empty() ? Bytes{} : draw_nonce();
   const Introduction own = intake_.own();
@@ -415,14 +424,14 @@ void PeerLink::say_hello_locked() {
                     {.method = peer_hello.id,
                      .metadata = {},
                      .body = hello,
-                     .deadline = never,  // the connection has its own
+                     .deadline = never,  // the link's own timer limits the wait
                      .idempotent = true},
                     on_welcome, refusal)) {
     failed_ = refusal.why;
   }
 }
 
-/// Called by feed(), so the lock is held.
+/// ClientCore::feed() calls this, so the lock is held.
 void PeerLink::hear_welcome_locked(const CallResult& result) {
   if (result.code != Code::ok) {
     refused_ = true;
@@ -440,7 +449,8 @@ void PeerLink::hear_welcome_locked(const CallResult& result) {
                                                            welcome->proof, welcome_purpose)) {
     failed_ = welcome->refusal.empty() ? std::string{"it"} + lacks_secret : welcome->refusal;
   } else if (!welcome->refusal.empty() && welcome->introduction.disk == 0) {
-    // Don't tell the table, because a link's refusal would close the node's return path.
+    // Don't report this welcome to the table, because a refused link would close the node's return
+    // path.
     failed_ = welcome->refusal;
   } else {
     const PeerTable::Verdict verdict =
@@ -461,7 +471,7 @@ void PeerLink::hear_welcome_locked(const CallResult& result) {
   refused_ = !failed_.empty();
   if (!refused_) {
     ready_ = true;
-    poll_locked();  // before any message, because it may have an invitation
+    poll_locked();  // poll before any message is sent, because the poll may carry an invitation
   }
 }
 
@@ -473,7 +483,7 @@ void PeerLink::poll() {
   }
 }
 
-/// A poll that can't start now is left out: the next one follows soon.
+/// Sends a poll. A poll that can't start now is skipped, because the next one follows soon.
 void PeerLink::poll_locked() {
   const Instant now = host::run_now();
   poll_at_ = now + poll_interval;
@@ -489,7 +499,8 @@ void PeerLink::poll_locked() {
       refusal);
 }
 
-/// Called by feed(), so the lock is held. After a refusal, the next hello tells both sides more.
+/// ClientCore::feed() calls this, so the lock is held. A refusal closes the connection, and the
+/// next hello gives both sides the detailed reason.
 void PeerLink::hear_poll_answer_locked(const CallResult& result, Instant asked_at) {
   if (result.code != Code::ok) {
     failed_ = result.code == Code::failed_precondition ? result.why : failed_;

@@ -1,5 +1,6 @@
-// The connection from one replica to one peer: it connects, says hello, sends batches of messages,
-// polls, and reconnects when the connection is lost. Only for files that include Asio.
+// The connection from one replica to one peer. A link connects, says hello, sends batches of
+// messages, polls, and reconnects when the connection is lost. Include this header only from files
+// that already use Asio.
 #pragma once
 
 #include <array>
@@ -30,8 +31,8 @@
 
 namespace kv::rpc {
 
-/// Call gather() and flush() from the sending thread, send_alone(), ready(), contact() and add_to()
-/// from any thread, and everything else from the loop's thread.
+/// Call gather() and flush() from the sending thread. Any thread may call send_alone(), ready(),
+/// contact() and add_to(). Call everything else from the loop's thread.
 class PeerLink : public std::enable_shared_from_this<PeerLink> {
  public:
   PeerLink(boost::asio::io_context& loop, const PeerOptions& options, PeerPlaces peer,
@@ -45,10 +46,10 @@ class PeerLink : public std::enable_shared_from_this<PeerLink> {
   bool ready() const { return ready_; }
   PeerContact contact() const;
 
-  /// Adds a message for the next flush(). Its bytes must live until then.
+  /// Adds a message for the next flush(). The message's bytes must stay valid until then.
   void gather(ByteView message, std::uint64_t msg);
   void flush();
-  /// Sends a short message at once, without those that were gathered.
+  /// Sends a short message at once, ahead of the gathered messages.
   void send_alone(ByteView message);
 
   void connect();
@@ -63,7 +64,7 @@ class PeerLink : public std::enable_shared_from_this<PeerLink> {
 
   bool send_frames(std::span<const wire::Frame> frames, std::size_t bytes);
 
-  // On the loop's thread, without the lock:
+  // The loop's thread calls these, without the lock:
   void on_dialed(Result<Dialer::Connected> dialed);
   void read();
   void on_input(std::size_t count);
@@ -93,7 +94,7 @@ class PeerLink : public std::enable_shared_from_this<PeerLink> {
 
   // For the sending thread only:
   std::vector<wire::Frame> batch_;
-  std::size_t batch_bytes_ = 0;  // with their headers
+  std::size_t batch_bytes_ = 0;  // includes the frames' headers
 
   // For the loop's thread only:
   boost::asio::steady_timer timer_;
@@ -102,36 +103,39 @@ class PeerLink : public std::enable_shared_from_this<PeerLink> {
   Random random_;
   BackOff back_off_;
   State state_ = State::idle;
-  std::size_t place_ = 0;     // index in peer_.at: the current address
-  std::size_t attempts_ = 0;  // failed, at the addresses of its name
+  std::size_t place_ = 0;     // the index of the current address in peer_.at
+  std::size_t attempts_ = 0;  // failed attempts at the IP addresses of the current host name
   std::size_t attempts_when_up_ = 0;
   std::size_t hellos_in_vain_ = 0;  // connections in a row that failed before they were ready
   host::SendProgress progress_;
   bool closing_ = false;
-  bool told_ = false;  // whether the log says that it can't be reached
+  bool told_ = false;  // the log already says that the peer is unreachable
   std::array<char, 4096> input_;
 
   mutable Mutex mutex_;
-  /// Identifies the connection: results of an earlier one are ignored. Only the loop's thread
-  /// changes it, under the lock, and reads it without. Other threads need the lock.
+  /// Identifies the current connection, so that results of an earlier one are ignored. Only the
+  /// loop's thread changes this number, under the lock. That thread may read it without the lock,
+  /// but other threads need the lock.
   std::uint64_t generation_ = 0;
   std::optional<ClientCore> core_ QUINTET_GUARDED_BY(mutex_);
-  std::optional<SocketStream> stream_ QUINTET_GUARDED_BY(mutex_);  // between core and socket
-  /// The loop continues when the socket is writable.
+  std::optional<SocketStream> stream_ QUINTET_GUARDED_BY(mutex_);  // connects core_ to socket_
+  /// True while the socket is full. The loop continues to write when the socket is writable.
   bool waits_until_writable_ QUINTET_GUARDED_BY(mutex_) = false;
   bool greeted_ QUINTET_GUARDED_BY(mutex_) = false;  // peer.hello was sent
-  Bytes nonce_ QUINTET_GUARDED_BY(mutex_);           // in that hello
+  Bytes nonce_ QUINTET_GUARDED_BY(mutex_);           // the nonce in that hello
   std::string failed_ QUINTET_GUARDED_BY(mutex_);    // empty, or why the connection must close
-  std::optional<Introduction> met_ QUINTET_GUARDED_BY(mutex_);  // from the peer, until hand_over()
-  /// The same for frames in the answers to polls.
+  /// The peer's introduction, kept until hand_over() delivers it.
+  std::optional<Introduction> met_ QUINTET_GUARDED_BY(mutex_);
+  /// The frames from the answers to polls, kept until hand_over() delivers them.
   std::vector<Bytes> returned_ QUINTET_GUARDED_BY(mutex_);
   Instant poll_at_ QUINTET_GUARDED_BY(mutex_) = never;
-  Instant report_at_ QUINTET_GUARDED_BY(mutex_){};  // the earliest next PeerIntake::hear_transfer()
-  /// The last answer to a poll had messages.
+  /// The earliest time for the next call of PeerIntake::hear_transfer().
+  Instant report_at_ QUINTET_GUARDED_BY(mutex_){};
+  /// True if the last answer to a poll carried messages.
   bool is_return_path_ QUINTET_GUARDED_BY(mutex_) = false;
-  /// The peer has answered the hello with a refusal.
+  /// True if the peer has answered the hello with a refusal.
   bool refused_ QUINTET_GUARDED_BY(mutex_) = false;
-  /// While a connection waits for its welcome.
+  /// Since when the connection has waited for the peer's welcome; `never` if it is not waiting.
   Instant greeting_since_ QUINTET_GUARDED_BY(mutex_) = never;
   PeerContact contact_ QUINTET_GUARDED_BY(mutex_);
 

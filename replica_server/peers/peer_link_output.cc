@@ -80,7 +80,8 @@ void PeerLink::write_locked() {
     failed_ = stream_->tls_failure();
     boost::asio::post(loop_, [this, generation = generation_] { end_if_failed(generation); });
   }
-  // A socket's error is left to read(): it also sees a TLS alert that arrived before the end.
+  // read() handles a socket error, because read() also sees a TLS alert that arrived before the
+  // error.
 }
 
 }  // namespace kv::rpc

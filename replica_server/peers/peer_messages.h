@@ -1,9 +1,10 @@
-// The RPC methods between replicas: an introduction for each connection, and then messages.
+// The RPC methods between replicas: a handshake for each connection, and then messages.
 //
 // `peer.hello` must be answered with ok and without a refusal before any other call. Then the
-// replica that opened the connection sends its messages by `peer.messages`. That is a one-way call.
-// Its body has peer frames (common/wire/frame.h), all from the same replica to the same other one.
-// It also calls `peer.poll` a few times a second, whose answer can bring messages back.
+// replica that opened the connection sends its messages with `peer.messages`, a one-way call. The
+// body of that call holds peer frames (common/wire/frame.h), all with the same sender and receiver.
+// The replica also calls `peer.poll` a few times a second. The answer to a poll can bring messages
+// back.
 #pragma once
 
 #include <optional>
@@ -21,18 +22,19 @@
 namespace kv::rpc {
 
 struct PeerHello {
-  std::string cluster;  // its name: replicas of another cluster are refused
+  std::string cluster;  // the cluster's name; replicas with another name are refused
   NodeId from;
   NodeId to;  // the node that the caller expects here
   /// The nodes in the caller's --peers when the cluster began, sorted. Replicas with different
-  /// lists would count different majorities. Empty: it joined later.
+  /// lists would count different majorities. The list is empty if the caller joined later.
   std::vector<NodeId> founders;
-  std::string
-      choices;  // flags that must be the same at all replicas; empty: none, or an older version
+  /// The flags that must be the same at all replicas. Empty if there are none, or if the caller
+  /// runs an older version.
+  std::string choices;
   Introduction introduction;
   std::string address;         // the address of the caller's RPC; empty: not given
   std::uint32_t commands = 0;  // the caller's commands_version (common/kv/replica.h)
-  std::uint32_t phase = 0;     // 3 to 5; 0: an older version
+  std::uint32_t phase = 0;     // 3 to 5; 0 from an older version
   std::string advised;         // flags that should be the same at all replicas
   PeerVersions versions;
   Bytes nonce;                  // for the proof in the welcome; empty: the caller has no secret
@@ -61,11 +63,12 @@ struct PeerHello {
 struct PeerWelcome {
   NodeId node;
   Introduction introduction;
-  std::string refusal;  // not empty: the reason why no messages may follow
+  std::string refusal;  // if not empty, the reason why no messages may follow
   std::uint32_t commands = 0;
   PeerVersions versions;
-  Bytes proof;  // of the secret, since messages may come back over this connection
-  /// Also for a caller that the peer table refuses: its clients need a replica that serves.
+  Bytes proof;  // proves the secret, since messages may come back over this connection
+  /// This report is sent even to a caller that the peer table refuses, because that caller's
+  /// clients need a replica that serves.
   std::optional<RespReport> resp{};
 
   static void fields(auto& self, auto& visit) {
@@ -81,16 +84,17 @@ struct PeerWelcome {
   }
 };
 
-/// The purpose of the proof in a welcome. It needs one, because a caller proves any nonce to any
-/// server under the secret alone.
+/// This text is mixed into the proof in a welcome. A caller proves any nonce to any server with the
+/// secret alone, so without this text a caller's proof could be replayed as a welcome.
 inline constexpr std::string_view welcome_purpose = "welcome ";
 
-/// It follows "node N" or "it".
+/// This text continues a sentence that begins with "node N" or "it".
 inline constexpr const char* lacks_secret =
     " does not know this cluster's secret: give all replicas the same --cluster-secret";
 
-/// Disks and member lists change while a connection lasts, so each poll introduces both sides
-/// again. It also reports their clocks and Redis ports, and the caller's trouble.
+/// Each poll and its answer repeat both introductions, because disks and member lists change while
+/// a connection lasts. They also report both sides' clocks and Redis ports, and the caller's
+/// trouble.
 struct PeerPoll {
   Introduction introduction;
   bool invites = false;  // the caller is adding the called node to its cluster
@@ -115,7 +119,7 @@ struct PeerPollAnswer {
   std::optional<Introduction> introduction;
   Bytes frames;  // messages for the caller, as in `peer.messages`
   std::optional<ClockReport> clock{};
-  std::optional<RespReport> resp{};  // only with a clock
+  std::optional<RespReport> resp{};  // sent only together with `clock`
 
   static void fields(auto& self, auto& visit) {
     visit("introduction", self.introduction);
@@ -129,16 +133,17 @@ struct PeerPollAnswer {
   }
 };
 
-/// The size of one batch of frames, except for a larger single message. Pings can only be sent
-/// between batches.
+/// The size limit of one batch of frames. Only a single larger message may exceed it. Pings can
+/// only be sent between batches.
 inline constexpr std::size_t peer_batch_bytes_usual = 256 * 1024;
 
-/// A refusal by the peer table, with what to do.
+/// Returns a refusal of the peer table, followed by advice for the operator.
 inline std::string with_remedy(const char* refusal) {
   return std::string{refusal} + ": check --node, --peers and --data of both";
 }
 
-/// What a replica says of one with another commands_version; empty if there is nothing to say.
+/// Returns why a peer with the commands_version `others` is refused, or an empty string if the
+/// versions are equal.
 inline std::string refusal_of_commands(std::uint32_t others) {
   return others == commands_version
              ? ""

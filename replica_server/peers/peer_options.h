@@ -26,7 +26,7 @@ namespace kv::rpc {
 /// Larger messages are not sent, and an error in the log reports them.
 inline constexpr std::size_t peer_message_bytes_max = 8 * 1024 * 1024 - 64;
 
-/// A peer and its possible addresses, to be tried in turn.
+/// A peer and its possible addresses, in the order in which they are tried.
 struct PeerPlaces {
   NodeId node;
   std::vector<host::Endpoint> at;  // at least one
@@ -35,13 +35,14 @@ struct PeerPlaces {
 };
 
 struct PeerCounts {
-  std::uint64_t connects = 0;          // to all peers together
-  std::uint64_t calls = 0;             // batches that were written, unless a socket was full
+  std::uint64_t connects = 0;          // successful connections, summed over all peers
+  std::uint64_t calls = 0;             // batches that were written, or queued behind a full socket
   std::uint64_t messages_dropped = 0;  // because there was no connection, or its queue was full
-  std::uint64_t batches_refused = 0;   // from strangers, or damaged
+  std::uint64_t batches_refused = 0;   // batches that were damaged or came from unknown callers
 };
 
-/// For SecondClusterGuard (second_cluster.h). Called from several threads; each may be empty.
+/// The callbacks of SecondClusterGuard (second_cluster.h). Several threads call them, and each may
+/// be empty.
 struct AddressHooks {
   std::function<void(const Introduction& own, NodeId node, std::uint64_t disk,
                      const std::string& address)>
@@ -54,40 +55,43 @@ struct AddressHooks {
 struct PeerOptions {
   NodeId self;
   std::string cluster = "quintet";
-  std::vector<NodeId> founders;  // of the cluster, sorted; empty: this replica joined later
-  std::string choices;           // flags that must be the same at all replicas; empty: none
+  /// The cluster's founders, sorted; empty if this replica joined later.
+  std::vector<NodeId> founders;
+  std::string choices;  // flags that must be the same at all replicas; empty: none
   /// The addresses for this replica's own connections. They take precedence over all others.
   std::vector<host::Peer> routes;
   std::string address;  // where others reach this replica, as HOST:PORT; empty: not given
-  std::string secret;   // of the cluster; empty: no proof is needed
+  std::string secret;   // the cluster secret; if empty, no proof is needed
   std::shared_ptr<boost::asio::ssl::context> tls;  // from open_tls(), for a client; null: plain TCP
   std::size_t queue_bytes_max = 32 * 1024 * 1024;  // for each peer, while its socket is full
   Duration retry_first = std::chrono::milliseconds{5};
   Duration retry_max = std::chrono::milliseconds{150};
-  /// Until the peer's machine accepts the connection.
+  /// The timeout for the peer's machine to accept a connection.
   Duration connect_patience = std::chrono::milliseconds{500};
-  Duration hello_patience = std::chrono::seconds{2};  // after that, until the peer's welcome
-  /// A connection closes if sent data is not acknowledged for so long. After a partition, a new
+  Duration hello_patience = std::chrono::seconds{2};  // the timeout for the peer's welcome
+  /// A connection closes if sent data is not acknowledged for this time. After a partition, a new
   /// connection is ready long before TCP would retry on the old one.
   Duration unacknowledged_max = std::chrono::seconds{2};
-  /// Pings are frequent, so that a paused peer is missed within a second (PeerContact::heard).
+  /// Pings are frequent, so that a paused peer is detected within a second (PeerContact::heard).
   KeepAlive::Options keep_alive{.silence_max = std::chrono::milliseconds{200},
                                 .ping_patience = std::chrono::milliseconds{3800}};
   std::uint64_t seed = 1;
-  std::string advised;      // flags that should be the same; a difference is only told
-  std::uint32_t phase = 0;  // 3 to 5; 0: not compared
+  std::string advised;      // flags that should be the same; a difference only causes a warning
+  std::uint32_t phase = 0;  // 3 to 5; if 0, the phases are not compared
   AddressHooks hooks;
-  /// For ClockWatch. Called from several threads.
+  /// The callbacks of ClockWatch. Several threads call them.
   std::function<ClockReport()> own_clock = [] { return ClockReport{}; };
   std::function<void(NodeId, const ClockReport&)> on_clock = [](NodeId, const ClockReport&) {};
-  /// If set, the secret can change: `secret` was the first one. Called from several threads.
+  /// If set, returns the current secret, which may have been reloaded. `secret` is then only the
+  /// initial one. Several threads call this.
   std::function<std::string()> reloaded_secret = {};
 
   std::string current_secret() const { return reloaded_secret ? reloaded_secret() : secret; }
-  /// For HealthWatch. Called from several threads.
+  /// Returns this replica's trouble, as HealthWatch has found it. Several threads call this.
   std::function<PeerTrouble()> own_trouble = [] { return PeerTrouble::none; };
   std::string restored_from{};  // the backup, if this replica's directory was restored from one
-  /// As on_clock, and before it, for a report that answers a poll sent at that time.
+  /// Called before on_clock for a report that answers a poll. The Instant is the time at which the
+  /// poll was sent.
   std::function<void(NodeId, const ClockReport&, Instant)> on_clock_answer =
       [](NodeId, const ClockReport&, Instant) {};
 };

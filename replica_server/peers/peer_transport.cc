@@ -21,8 +21,8 @@ namespace asio = boost::asio;
 
 class RpcPeerTransport::Links {
  public:
-  /// A loop opens its descriptors at its first use, here by the timer. That must fail now, not when
-  /// a peer is added.
+  /// The timer is created here on purpose: an Asio loop opens its descriptors at its first use. If
+  /// descriptors are lacking, that must fail now, and not later when a peer is added.
   Links(Options options, PeerIntake& intake, Notice notice)
       : options_(std::move(options)),
         intake_(intake),
@@ -33,7 +33,8 @@ class RpcPeerTransport::Links {
   Links& operator=(const Links&) = delete;
   ~Links() { stop(); }
 
-  /// Closes links to other nodes and keeps existing ones. `peers` is without this replica.
+  /// Opens a link to each of `peers` that has none, and closes all other links. `peers` must not
+  /// include this replica.
   void reach(const std::vector<PeerPlaces>& peers) {
     const MutexLock lock{mutex_};
     std::erase_if(links_, [&](const std::shared_ptr<PeerLink>& link) {
@@ -53,7 +54,8 @@ class RpcPeerTransport::Links {
     }
   }
 
-  /// An invitation travels in a poll. It should arrive before the messages that follow it.
+  /// Polls `peer` at once. An invitation travels in a poll, and should arrive before the messages
+  /// that follow it.
   void poll_soon(NodeId peer) {
     const MutexLock lock{mutex_};
     if (PeerLink* const link = link_to(peer)) {
@@ -107,7 +109,7 @@ class RpcPeerTransport::Links {
     }
   }
 
-  /// On any thread.
+  /// Any thread may call this.
   void send_to_all(const Bytes& message) {
     const MutexLock lock{mutex_};
     for (const auto& link : links_) {
@@ -118,7 +120,7 @@ class RpcPeerTransport::Links {
     intake_.flush();
   }
 
-  /// There are few, so a search is faster than a map.
+  /// There are few links, so a linear search is faster than a map.
   PeerLink* link_to(NodeId peer) const QUINTET_REQUIRES(mutex_) {
     const auto found =
         std::ranges::find_if(links_, [peer](const auto& link) { return link->peer() == peer; });
@@ -155,7 +157,8 @@ class RpcPeerTransport::Links {
  private:
   static constexpr Duration tick_interval = std::chrono::milliseconds{500};
 
-  /// Its timer also keeps the loop running.
+  /// Ticks the PeerIntake periodically. The pending timer also keeps the loop running when it has
+  /// no other work.
   void tick() {
     intake_.tick();
     timer_.expires_after(tick_interval);
@@ -170,8 +173,8 @@ class RpcPeerTransport::Links {
     asio::post(loop_, [link] { link->connect(); });
   }
 
-  /// It is destroyed when its operations on the loop have ended, which are queued before the last
-  /// post.
+  /// Closes a link on the loop's thread. The second post keeps the link alive until its cancelled
+  /// operations have run, because close() queues them first.
   void close_soon(const std::shared_ptr<PeerLink>& link) {
     asio::post(loop_, [this, link] {
       link->close();

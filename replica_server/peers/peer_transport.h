@@ -5,9 +5,9 @@
 // transport's own thread connects, says hello, pings, and writes what a full socket did not accept.
 // The RPC server's threads receive messages from peers, a batch at a time.
 //
-// An unreachable peer is tried again forever, with pauses below retry_max. Meanwhile messages for
-// it go back over its own connection, or are dropped. common/replica/members/peer_table.h has the
-// rules.
+// The transport dials an unreachable peer again and again, with pauses below retry_max. Meanwhile
+// messages for that peer go back over the peer's own connection, or are dropped.
+// common/replica/members/peer_table.h has the rules.
 #pragma once
 
 #include <memory>
@@ -28,18 +28,19 @@ class RpcPeerTransport final : public host::PeerTransport {
   using Options = PeerOptions;
   using Notice = PeerNotice;
 
-  /// Adds its methods to `dispatcher`, which must not serve yet. Both must outlive the RPC server.
-  /// `notice` is called from several threads.
+  /// Adds the peers' RPC methods to `dispatcher`, which must not be serving yet. The transport and
+  /// the dispatcher must outlive the RPC server. Several threads call `notice`.
   RpcPeerTransport(Options options, Dispatcher& dispatcher, Notice notice);
-  ~RpcPeerTransport() override;  // as stop()
+  ~RpcPeerTransport() override;  // calls stop()
 
-  /// All replicas; this one is ignored. Call it before start(): until then no peer is heard.
+  /// Sets the addresses of all replicas; this replica's own entry is ignored. Call it before
+  /// start(). Until this call, no peer's messages are accepted.
   void know(const std::vector<host::Peer>& peers);
 
   void meet(const MemberList& list) override;
   void start(OnMessages on_messages) override;
   void send(std::vector<Send>& sends, std::uint64_t first_msg) override;
-  /// Only this replica's own connection counts.
+  /// True if this replica's own connection to `peer` is up. A return path does not count.
   bool connected(NodeId peer) const override;
   bool lends_threads() const override { return true; }
   bool carries_link_signals() const override { return knows_phase_; }
@@ -47,9 +48,9 @@ class RpcPeerTransport final : public host::PeerTransport {
   void stop() override;
 
   PeerCounts counts() const;
-  /// Any thread.
+  /// Any thread may call this.
   PeerContacts contacts() const;
-  /// The peers get it with the next polls. Any thread.
+  /// Sets the report that the peers get with the next polls. Any thread may call this.
   void set_own_resp(const RespReport& report);
 
  private:

@@ -8,7 +8,7 @@
 
 namespace kv::rpc {
 
-/// Both are 0 for Quintet 0.2.0 and before, which name no range.
+/// Both fields are 0 for Quintet 0.2.0 and earlier, which send no range.
 struct PeerVersions {
   std::uint32_t oldest = 0;
   std::uint32_t newest = 0;
@@ -21,11 +21,12 @@ struct PeerVersions {
 };
 
 /// Raise `newest` when a message changes, and `oldest` when the code for a version is deleted.
-/// 1: Quintet 0.3.0.
+/// Version 1 is that of Quintet 0.3.0.
 inline constexpr PeerVersions peer_versions{.oldest = 1, .newest = 1};
 
-/// Why a replica with `theirs` can't work with this one, and what to do. The text follows "it
-/// runs". Empty: the ranges have a version in common.
+/// Returns why a replica with the versions `theirs` can't work with this one, and what to do. The
+/// text continues a sentence that begins with "it runs". Returns an empty string if the ranges have
+/// a version in common.
 inline std::string refusal_of_versions(PeerVersions theirs, PeerVersions ours = peer_versions) {
   if (std::max(theirs.oldest, ours.oldest) <= std::min(theirs.newest, ours.newest)) {
     return {};

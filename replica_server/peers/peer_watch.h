@@ -1,5 +1,5 @@
-// Watches a replica's peers on a thread of its own. It tells each trouble once, and tells its end.
-// It also gives the host the reason for refusing clients.
+// Watches a replica's peers on a separate thread, and reports each problem once when it begins and
+// once when it ends. The watch also gives the host the reason for refusing clients.
 #pragma once
 
 #include <atomic>
@@ -24,14 +24,16 @@ class PeerWatch {
   using Tell = std::function<void(const Advice&)>;
 
   static constexpr Duration look_interval = std::chrono::milliseconds{100};
-  /// A longer gap between two looks means that this process was paused. Its peers only seem silent
-  /// then, so they get `resume_grace` to answer.
+  /// A gap this long between two checks means that this process was paused. Its peers then seem
+  /// silent although they may be fine, so they get `resume_grace` to answer.
   static constexpr Duration pause_least = HealthHistory::pause_least;
   static constexpr Duration resume_grace = std::chrono::milliseconds{300};
-  /// Of troubles that were told and have not ended. Beyond it they are told again.
+  /// The most open problems that the watch remembers as reported. At this limit it forgets them
+  /// all, and reports them again.
   static constexpr std::size_t told_max = 1024;
 
-  /// `transport` and `guard` must outlive the watch. It persists the guard's addresses.
+  /// `transport` and `guard` must outlive the watch. The watch's thread also writes the guard's
+  /// addresses to the disk.
   PeerWatch(ReplicaSetup setup, const RpcPeerTransport& transport, SecondClusterGuard& guard,
             Tell tell)
       : setup_(std::move(setup)), transport_(transport), guard_(guard), tell_(std::move(tell)) {}
@@ -39,13 +41,15 @@ class PeerWatch {
   PeerWatch& operator=(const PeerWatch&) = delete;
   ~PeerWatch() { stop(); }
 
-  /// `first` is told at the first look. `host` must exist until stop().
+  /// Starts the thread, which reports the advice in `first` at its first check. `host` must exist
+  /// until stop().
   void start(const host::ReplicaHost& host, std::vector<Advice> first);
   void stop();
 
-  /// For ReplicaHost::Options. Any thread. Only the guard's reason unless the watch runs.
+  /// Implements ReplicaHost::Options::outage, and any thread may call it. While the watch is not
+  /// running, only the SecondClusterGuard can cause an outage.
   host::Outage outage(const MemberList& members) const;
-  /// How long after the replica's start outage() can tell, with some reserve.
+  /// Returns how long after the replica's start outage() can first detect an outage, with a margin.
   Duration judges_after() const { return setup_.silence_max + pause_least; }
   const ReplicaSetup& setup() const { return setup_; }
 
@@ -60,7 +64,8 @@ class PeerWatch {
   const Tell tell_;
   std::atomic<Instant> looked_at_{Instant{}};
   std::atomic<Instant> judges_from_{never};
-  std::set<std::pair<std::string, std::string>> told_;  // subjects and kinds; the thread's own
+  /// The subjects and kinds that were reported. Only the watch's thread uses this set.
+  std::set<std::pair<std::string, std::string>> told_;
   Ticker ticker_;
 };
 

@@ -67,7 +67,7 @@ void ReturnQueues::close_unless(const std::function<bool(Connection)>& stays) {
   answer(due);
 }
 
-/// Moves the open poll to `due`, if there is one, with the first batch.
+/// If the queue has an open poll, moves it to `due`, together with the queue's first batch.
 void ReturnQueues::take_poll(Queue& queue, std::vector<Poll>& due) {
   if (!queue.poll) {
     return;
@@ -84,7 +84,8 @@ void ReturnQueues::take_poll(Queue& queue, std::vector<Poll>& due) {
 void ReturnQueues::answer(std::vector<Poll>& due) const {
   for (Poll& poll : due) {
     PeerPollAnswer answer{.introduction = std::nullopt, .frames = std::move(poll.frames)};
-    if (answer.frames.size() <= peer_batch_bytes_usual) {  // the largest message leaves no room
+    // After a very large message, the answer has no space left for the other fields.
+    if (answer.frames.size() <= peer_batch_bytes_usual) {
       answer.introduction = std::move(poll.own);
       answer.clock = own_clock_();
       answer.resp = std::move(poll.resp);

@@ -28,8 +28,8 @@ class ReturnQueues {
   ReturnQueues(std::size_t bytes_max, std::function<ClockReport()> own_clock)
       : bytes_max_(bytes_max), own_clock_(std::move(own_clock)) {}
 
-  /// Keeps the poll until there are messages, or the next poll comes. Its answer has `own` and
-  /// `resp`.
+  /// Keeps a poll open until there are messages for the caller, or until the next poll arrives. The
+  /// poll's answer will carry `own` and `resp`.
   void hold(Connection connection, Dispatcher::Respond respond, const Introduction& own,
             const std::optional<RespReport>& resp = {});
   /// Queues a message for the next flush() or poll. Returns false if the queue is full.
@@ -57,7 +57,7 @@ class ReturnQueues {
 
   const std::size_t bytes_max_;
   const std::function<ClockReport()> own_clock_;
-  Mutex mutex_;  // polls are answered without it
+  Mutex mutex_;  // not held while polls are answered
   std::map<Connection, Queue> queues_ QUINTET_GUARDED_BY(mutex_);
 };
 

@@ -35,7 +35,8 @@ Reply resign_within(Duration timeout, host::ReplicaHost& replica,
       return {.status = Status::unknown, .why = "no voter took over in time"};
     }
     if (!answer.valid()) {
-      // Shared, because the answer may come after the wait.
+      // The callback shares the promise, because the answer may arrive after this function has
+      // returned.
       const auto answered = std::make_shared<std::promise<Reply>>();
       answer = answered->get_future();
       replica.change_members({.verb = MemberVerb::resign},
@@ -56,7 +57,7 @@ Result<> hand_over(host::ReplicaHost& replica, NodeId self,
   const bool leads_others = list.leader == self && list.members.size() > 1;
   const Reply reply = resign_within(
       timeout, replica, [&] { return majority_stays(replica.members(), self, is_connected); });
-  // bad_request: it runs without a leader.
+  // bad_request means that the protocol runs without a leader, so there is nothing to hand over.
   if (leads_others && reply.status != Status::ok && reply.status != Status::bad_request) {
     return Error{reply.why};
   }

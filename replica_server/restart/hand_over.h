@@ -1,4 +1,5 @@
-// Before an orderly stop a leader hands over, so that nobody waits for an election timeout.
+// Hands leadership over before an orderly stop, so that the cluster need not wait for an election
+// timeout.
 #pragma once
 
 #include <functional>
@@ -10,9 +11,10 @@
 
 namespace kv::rpc {
 
-/// Asks the replica to resign (MemberVerb::resign), and waits for its answer, at most `timeout`. It
-/// only waits while it is connected to a majority of the voters besides `self`: fewer could not
-/// continue anyway. The replica serves meanwhile. Fails if it leads, and nobody takes over.
+/// Asks the replica to resign (MemberVerb::resign), and waits at most `timeout` for its answer. The
+/// replica serves meanwhile. The wait ends early unless the other connected voters form a majority,
+/// because fewer could not continue anyway. Fails if the replica leads and no other voter takes
+/// over.
 Result<> hand_over(host::ReplicaHost& replica, NodeId self,
                    const std::function<bool(NodeId)>& is_connected, Duration timeout);
 

@@ -41,7 +41,8 @@ Result<std::string> judge_other_peers(const host::ServerFlags& flags, const Firs
                  "and --rpc"};
   }
   const std::vector<NodeId> strangers = strangers_in(flags, first.founders, members);
-  if (is_alone && !strangers.empty()) {  // so nobody was added while it was down
+  // A replica that is the only member can't have missed an `add` while it was down.
+  if (is_alone && !strangers.empty()) {
     return Error{fmt::format(
         "{} is a cluster of its own, and --peers has {}. To add them, start it with --join, and "
         "use `quintet ctl add`. If it belongs to their cluster, its first start was a mistake: "

@@ -1,8 +1,9 @@
-// Judges a restart whose --peers or --join differ from those of the directory's first start.
+// Checks a restart whose --peers or --join differ from those of the directory's first start.
 //
-// The directory knows its founders and its members, so --peers only adds addresses. It may name the
-// founders, the current members, or some of them. This holds once the replica has been a member.
-// Before that, other flags show that one of the two starts is a mistake.
+// Once a replica has been a member, its directory knows the founders and the members, so --peers
+// only adds addresses. The flag may then name the founders, the current members, or some of them.
+// Before the replica has been a member, different flags show that one of the two starts is a
+// mistake.
 #pragma once
 
 #include <string>
@@ -14,12 +15,13 @@
 
 namespace kv::rpc {
 
-/// `members` is what the replica has recovered. Fails if the flags are certainly a mistake.
-/// Otherwise returns a warning, or an empty text.
+/// `members` is the list that the replica has recovered. Fails if the flags are certainly a
+/// mistake. Otherwise returns a warning, or an empty string.
 Result<std::string> judge_other_peers(const host::ServerFlags& flags, const FirstStart& first,
                                       const MemberList& members);
 
-/// A warning if --peers names nodes that are neither `founders` nor members. Otherwise empty.
+/// Returns a warning if --peers names nodes that are neither `founders` nor members, and an empty
+/// string otherwise.
 std::string doubt_about_strangers(const host::ServerFlags& flags,
                                   const std::vector<NodeId>& founders, const MemberList& members);
 

@@ -7,7 +7,7 @@
 namespace kv::rpc {
 namespace {
 
-/// Node 1 of three.
+/// The ClockWatch of node 1 in a cluster of three.
 struct WatchedClock {
   WatchedClock() { watch.set_members(std::vector<NodeId>{{1}, {2}, {3}}); }
 
@@ -32,7 +32,7 @@ constexpr Duration long_delay = std::chrono::seconds{3};
 
 BOOST_FIXTURE_TEST_SUITE(replica_server_clock_watch, WatchedClock)
 
-BOOST_AUTO_TEST_CASE(reports_that_a_pause_or_a_slow_link_delayed_are_no_wrong_clock) {
+BOOST_AUTO_TEST_CASE(delayed_reports_cause_no_warning_about_the_clock) {
   hear_peers({}, long_delay);
   BOOST_TEST(warnings == 0);
   BOOST_TEST((std::chrono::abs(watch.skew()) < ClockWatch::skew_warned));
@@ -50,7 +50,7 @@ BOOST_AUTO_TEST_CASE(a_clock_that_is_behind_is_reported_even_over_slow_links) {
   BOOST_TEST((watch.skew() < -wrong_by / 2));
 }
 
-BOOST_AUTO_TEST_CASE(one_peer_that_is_behind_does_not_make_this_clock_wrong) {
+BOOST_AUTO_TEST_CASE(one_peer_whose_clock_is_behind_causes_no_warning_about_the_local_clock) {
   const Instant asked_at = host::run_now();
   const ClockReport report{.utc = watch.report().utc - wrong_by};
   watch.hear_answer({2}, report, asked_at);

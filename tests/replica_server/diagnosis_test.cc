@@ -7,7 +7,7 @@
 namespace kv::rpc {
 namespace {
 
-/// Node 1 of five, whose peers all answer and call.
+/// Node 1 in a cluster of five. At first, every peer answers node 1 and has called it.
 struct FirstOfFive {
   FirstOfFive() {
     members.introduction.standing = DiskStanding::member;
@@ -43,7 +43,8 @@ std::string doubt_of_node_1(const host::Endpoint& listens, std::string_view peer
 
 BOOST_AUTO_TEST_SUITE(replica_server_diagnosis)
 
-BOOST_FIXTURE_TEST_CASE(only_a_majority_that_is_missing_for_long_is_an_outage, FirstOfFive) {
+BOOST_FIXTURE_TEST_CASE(an_outage_begins_only_when_a_majority_has_been_silent_for_the_whole_limit,
+                        FirstOfFive) {
   silence({4, 5}, std::chrono::seconds{30});
   BOOST_TEST(outage().why.empty());
   silence({3}, setup.silence_max - Duration{1});
@@ -55,7 +56,8 @@ BOOST_FIXTURE_TEST_CASE(only_a_majority_that_is_missing_for_long_is_an_outage, F
              "resume 1 of them");
 }
 
-BOOST_FIXTURE_TEST_CASE(silence_may_be_the_network_and_a_closed_port_is_not, FirstOfFive) {
+BOOST_FIXTURE_TEST_CASE(the_advice_suspects_the_network_for_a_silent_peer_but_not_for_a_closed_port,
+                        FirstOfFive) {
   silence({3, 4, 5}, setup.silence_max);
   for (PeerContact& link : contacts.links) {
     link.why = "Connection refused";
@@ -74,7 +76,8 @@ BOOST_FIXTURE_TEST_CASE(a_learner_counts_neither_for_nor_against_a_majority, Fir
   BOOST_TEST(outage().why.starts_with("no majority: replicas 2 and 3 do not answer"));
 }
 
-BOOST_FIXTURE_TEST_CASE(two_phase_commit_misses_one_replica_and_still_reads, FirstOfFive) {
+BOOST_FIXTURE_TEST_CASE(with_one_replica_missing_two_phase_commit_reports_an_outage_but_still_reads,
+                        FirstOfFive) {
   setup.quorum = Quorum::all;
   silence({4}, setup.silence_max);
   BOOST_TEST(outage().why == "two-phase commit needs all 5 replicas: start or resume replica 4");
@@ -83,21 +86,22 @@ BOOST_FIXTURE_TEST_CASE(two_phase_commit_misses_one_replica_and_still_reads, Fir
   BOOST_TEST(outage().refuses);
 }
 
-BOOST_FIXTURE_TEST_CASE(peers_that_answer_but_never_call_point_to_the_own_rpc, FirstOfFive) {
+BOOST_FIXTURE_TEST_CASE(
+    a_founder_whose_peers_answer_but_never_call_is_advised_to_correct_its_rpc_flag, FirstOfFive) {
   contacts.calls.clear();
-  BOOST_TEST(outage().why.empty());  // they answer a member over its own connections
+  BOOST_TEST(outage().why.empty());  // a member gets its answers over its own connections
   members.introduction.standing = DiskStanding::founding;
   BOOST_TEST(outage().why.ends_with("but it has --rpc a:2. Start it with --rpc a:1"));
 }
 
-BOOST_AUTO_TEST_CASE(an_rpc_on_loopback_is_doubted_if_the_peers_are_remote) {
+BOOST_AUTO_TEST_CASE(an_rpc_address_on_loopback_causes_a_warning_if_the_peers_are_remote) {
   BOOST_TEST(doubt_of_node_1({"127.0.0.1", 9}, "1=192.0.2.1:9,2=192.0.2.2:9")
                  .ends_with("start it with --rpc 192.0.2.1:9, and with TLS or --insecure"));
   BOOST_TEST(doubt_of_node_1({"127.0.0.1", 9}, "1=127.0.0.1:9,2=192.0.2.2:9")
                  .starts_with("only this machine can reach --rpc 127.0.0.1:9"));
 }
 
-BOOST_AUTO_TEST_CASE(wildcards_and_names_that_may_lead_to_the_rpc_raise_no_doubt) {
+BOOST_AUTO_TEST_CASE(wildcards_and_host_names_that_may_match_the_rpc_address_cause_no_warning) {
   BOOST_TEST(doubt_of_node_1({"0.0.0.0", 9}, "1=192.0.2.1:9,2=192.0.2.2:9") == "");
   BOOST_TEST(doubt_of_node_1({"192.0.2.1", 9}, "1=one:9,2=two:9") == "");
   BOOST_TEST(doubt_of_node_1({"127.0.0.1", 9}, "1=localhost:9,2=localhost:10") == "");

@@ -13,7 +13,7 @@ using namespace std::chrono_literals;
 using Offer = ServerHealth::Offer;
 using Whom = Dismissals::Whom;
 
-/// Node 1 of three in virtual time. At first it is healthy.
+/// Node 1 in a cluster of three, in virtual time. At first the node is healthy.
 struct WatchedNode {
   WatchedNode() {
     signs.now = Instant{} + 1min;
@@ -54,14 +54,15 @@ struct WatchedNode {
   HealthHistory::Counts counts;
   Reply probe_reply{.status = Status::not_found};
   bool clients_are_served = false;
-  NodeId deaf;  // it is heard, but does not hear node 1
+  NodeId deaf;  // a peer whose messages reach node 1, but which gets none from node 1
 };
 
 const Reply probe_timeout{.status = Status::unavailable, .why = "too late"};
 
 }  // namespace
 
-BOOST_FIXTURE_TEST_CASE(a_long_turn_of_any_replica_is_no_silence, WatchedNode) {
+BOOST_FIXTURE_TEST_CASE(
+    failed_probes_during_a_long_turn_of_any_replica_leave_this_replica_in_service, WatchedNode) {
   probe_reply = probe_timeout;
   run(4s);
   report(2, PeerTrouble::none);
@@ -74,7 +75,8 @@ BOOST_FIXTURE_TEST_CASE(a_long_turn_of_any_replica_is_no_silence, WatchedNode) {
   BOOST_TEST(health().is_out);
 }
 
-BOOST_FIXTURE_TEST_CASE(long_turns_in_which_no_request_ends_are_unhealthy, WatchedNode) {
+BOOST_FIXTURE_TEST_CASE(a_replica_is_unhealthy_if_no_request_ends_during_five_seconds_of_long_turns,
+                        WatchedNode) {
   probe_reply = probe_timeout;
   run(5s);
   signs.contacts.any_stall_at = signs.now;
@@ -82,7 +84,9 @@ BOOST_FIXTURE_TEST_CASE(long_turns_in_which_no_request_ends_are_unhealthy, Watch
   BOOST_TEST(!health().is_out);
 }
 
-BOOST_FIXTURE_TEST_CASE(one_burst_of_reads_sends_no_client_away, WatchedNode) {
+BOOST_FIXTURE_TEST_CASE(
+    a_probe_that_waits_behind_reads_takes_the_replica_out_of_service_only_if_that_lasts,
+    WatchedNode) {
   probe_reply = {.status = Status::unavailable, .why = why_reads_are_late};
   for (const bool lasts : {false, true}) {
     run(4s);
@@ -91,7 +95,7 @@ BOOST_FIXTURE_TEST_CASE(one_burst_of_reads_sends_no_client_away, WatchedNode) {
   }
 }
 
-BOOST_FIXTURE_TEST_CASE(slow_disks_are_healthy_until_writes_fail, WatchedNode) {
+BOOST_FIXTURE_TEST_CASE(a_replica_with_a_slow_disk_is_healthy_until_writes_fail, WatchedNode) {
   signs.ailments = {.usual_sync = 1s, .disk_delay = 1s};
   probe_reply = probe_timeout;
   counts.records_wait = true;
@@ -103,7 +107,8 @@ BOOST_FIXTURE_TEST_CASE(slow_disks_are_healthy_until_writes_fail, WatchedNode) {
   BOOST_TEST(health().why.starts_with("the disk hangs"));
 }
 
-BOOST_FIXTURE_TEST_CASE(a_known_leader_is_not_enough_without_round_trips, WatchedNode) {
+BOOST_FIXTURE_TEST_CASE(
+    a_replica_that_knows_a_leader_becomes_unhealthy_when_its_probes_keep_failing, WatchedNode) {
   BOOST_TEST(health().why.empty());
   BOOST_TEST(health().other_voters == 2U);
   probe_reply = probe_timeout;
@@ -118,17 +123,18 @@ BOOST_FIXTURE_TEST_CASE(a_known_leader_is_not_enough_without_round_trips, Watche
   BOOST_TEST((health().is_out && health().dismisses_clients));
 }
 
-BOOST_FIXTURE_TEST_CASE(a_cluster_that_is_slow_everywhere_keeps_its_clients, WatchedNode) {
+BOOST_FIXTURE_TEST_CASE(a_replica_keeps_its_clients_if_all_replicas_are_slow, WatchedNode) {
   BOOST_TEST((health().why.empty() && trouble_of(setup, signs) == PeerTrouble::none));
   probe_reply = probe_timeout;
   run(1min);
   report(2, PeerTrouble::other);
-  report(3, PeerTrouble::none, 500ms);  // it is only the first to recover
+  report(3, PeerTrouble::none, 500ms);  // node 3 has been healthy too briefly to count
   BOOST_TEST((!health().why.empty() && !health().dismisses_clients));
   BOOST_TEST((trouble_of(setup, signs) == PeerTrouble::other));
 }
 
-BOOST_FIXTURE_TEST_CASE(silent_peers_send_no_client_away_during_a_long_command, WatchedNode) {
+BOOST_FIXTURE_TEST_CASE(a_replica_keeps_its_clients_while_its_peers_may_be_busy_with_a_long_command,
+                        WatchedNode) {
   probe_reply = probe_timeout;
   signs.outage = {.why = "no majority", .refuses = true};
   run(2s);
@@ -137,7 +143,7 @@ BOOST_FIXTURE_TEST_CASE(silent_peers_send_no_client_away_during_a_long_command, 
   BOOST_TEST(health().dismisses_clients);
 }
 
-BOOST_FIXTURE_TEST_CASE(during_a_short_election_clients_stay, WatchedNode) {
+BOOST_FIXTURE_TEST_CASE(a_replica_keeps_its_clients_during_a_short_election, WatchedNode) {
   signs.serving = false;
   probe_reply = probe_timeout;
   run(700ms);
@@ -147,7 +153,8 @@ BOOST_FIXTURE_TEST_CASE(during_a_short_election_clients_stay, WatchedNode) {
   BOOST_TEST((health().offer == Offer::nothing && !health().dismisses_clients));
 }
 
-BOOST_FIXTURE_TEST_CASE(under_load_answers_stand_in_for_probes_but_not_for_ever, WatchedNode) {
+BOOST_FIXTURE_TEST_CASE(answers_to_clients_make_up_for_failed_probes_for_a_limited_time,
+                        WatchedNode) {
   probe_reply = probe_timeout;
   clients_are_served = true;
   signs.lag_entries = 70'000;
@@ -157,7 +164,8 @@ BOOST_FIXTURE_TEST_CASE(under_load_answers_stand_in_for_probes_but_not_for_ever,
   BOOST_TEST(health().why == "this replica is behind by 70000 entries; a read failed: too late");
 }
 
-BOOST_FIXTURE_TEST_CASE(after_a_pause_only_a_new_probe_counts, WatchedNode) {
+BOOST_FIXTURE_TEST_CASE(after_a_pause_of_the_process_only_a_new_probe_makes_the_replica_healthy,
+                        WatchedNode) {
   const Instant before = signs.now += 200ms;
   BOOST_REQUIRE(history.begin_probe(before));
   signs.now += 700ms;
@@ -170,7 +178,7 @@ BOOST_FIXTURE_TEST_CASE(after_a_pause_only_a_new_probe_counts, WatchedNode) {
   BOOST_TEST(health().why.empty());
 }
 
-BOOST_FIXTURE_TEST_CASE(unanswered_probes_are_limited, WatchedNode) {
+BOOST_FIXTURE_TEST_CASE(the_number_of_unanswered_probes_is_limited, WatchedNode) {
   std::size_t sent = 0;
   while (history.begin_probe(signs.now += 1s)) {
     ++sent;
@@ -185,7 +193,7 @@ BOOST_FIXTURE_TEST_CASE(a_follower_that_reaches_only_its_leader_is_healthy, Watc
   BOOST_TEST((health().why == "no majority" && health().is_out));
 }
 
-BOOST_FIXTURE_TEST_CASE(a_disk_hangs_only_while_nothing_becomes_durable, WatchedNode) {
+BOOST_FIXTURE_TEST_CASE(a_disk_counts_as_hung_only_while_no_record_becomes_durable, WatchedNode) {
   counts.records_wait = true;
   for (int i = 0; i < 5; ++i) {
     ++counts.durable_records;
@@ -197,16 +205,18 @@ BOOST_FIXTURE_TEST_CASE(a_disk_hangs_only_while_nothing_becomes_durable, Watched
   BOOST_TEST((trouble_of(setup, signs) == PeerTrouble::disk_hangs));
 }
 
-BOOST_FIXTURE_TEST_CASE(the_disks_of_peers_matter_when_no_majority_is_left, WatchedNode) {
+BOOST_FIXTURE_TEST_CASE(a_peers_hung_disk_makes_a_replica_unhealthy_only_if_no_majority_can_write,
+                        WatchedNode) {
   report(2, PeerTrouble::disk_hangs);
   BOOST_TEST(health().why.empty());
   signs.contacts.links[1] = {.node = {3}};
   BOOST_TEST(health().why == "no majority can write: the disk of replica 2 is hung");
   run(1s);
-  BOOST_TEST(health().why.empty());  // the report is old
+  BOOST_TEST(health().why.empty());  // the report of the hung disk has expired
 }
 
-BOOST_FIXTURE_TEST_CASE(a_full_disk_sends_clients_away_only_if_others_can_write, WatchedNode) {
+BOOST_FIXTURE_TEST_CASE(a_replica_with_a_full_disk_dismisses_its_clients_only_if_others_can_write,
+                        WatchedNode) {
   signs.why_no_space = "the disk is full";
   signs.serving = false;
   report(2, PeerTrouble::disk_full);
@@ -217,7 +227,8 @@ BOOST_FIXTURE_TEST_CASE(a_full_disk_sends_clients_away_only_if_others_can_write,
   BOOST_TEST((health().why == "the disk is full" && !health().dismisses_clients));
 }
 
-BOOST_FIXTURE_TEST_CASE(two_phase_commit_needs_an_answer_of_every_member, WatchedNode) {
+BOOST_FIXTURE_TEST_CASE(a_two_phase_commit_replica_is_healthy_only_if_every_member_answers,
+                        WatchedNode) {
   setup.quorum = Quorum::all;
   BOOST_TEST(health().why.empty());
   deaf = {3};
@@ -226,19 +237,21 @@ BOOST_FIXTURE_TEST_CASE(two_phase_commit_needs_an_answer_of_every_member, Watche
   BOOST_TEST((health().offer == Offer::reads && !health().dismisses_clients));
 }
 
-BOOST_FIXTURE_TEST_CASE(a_replica_that_stops_or_is_no_member_offers_nothing, WatchedNode) {
+BOOST_FIXTURE_TEST_CASE(a_replica_that_is_stopping_or_is_not_a_member_serves_no_requests,
+                        WatchedNode) {
   signs.members.introduction.standing = DiskStanding::waiting;
   BOOST_TEST((health().why.starts_with("this replica is no member") && health().is_out));
   signs.stopping = true;
   BOOST_TEST((health().why == "the server is stopping" && health().offer == Offer::nothing));
 }
 
-BOOST_AUTO_TEST_CASE(all_clients_are_dismissed_once_and_later_ones_after_a_while) {
+BOOST_AUTO_TEST_CASE(the_first_dismissal_closes_all_connections_and_later_ones_spare_new_clients) {
   const ServerHealth out{.offer = Offer::nothing, .is_out = true, .dismisses_clients = true};
   const Instant start = Instant{} + 1min;
   Dismissals dismissals;
   BOOST_TEST((dismissals.due(start - Dismissals::delay, out) == Whom::nobody));
-  BOOST_TEST((dismissals.due(start, out) == Whom::earlier));  // it has never served
+  // The replica has never served, so even its first dismissal spares the newest clients.
+  BOOST_TEST((dismissals.due(start, out) == Whom::earlier));
   BOOST_TEST((dismissals.due(start + 1s, {}) == Whom::nobody));
   BOOST_TEST((dismissals.due(start + 2s - Dismissals::delay, out) == Whom::nobody));
   BOOST_TEST((dismissals.due(start + 2s, out) == Whom::all));

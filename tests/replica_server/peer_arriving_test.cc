@@ -1,4 +1,5 @@
-// What a replica hears from its own transport: a long message is arriving, or a port refuses.
+// Tests the signals that a transport gives its own replica: that a long message is arriving, or
+// that a peer's port refuses connections.
 #include <boost/test/unit_test.hpp>
 
 #include "common/wire/link_signal.h"
@@ -9,7 +10,8 @@ BOOST_AUTO_TEST_SUITE(peer_arriving)
 
 namespace {
 
-/// The first thing that node 2 hears of a message that is too long for one read.
+/// Sends node 2 a message that is too long for one read. Returns the first message or signal that
+/// node 2 then receives.
 host::PeerMessage first_of_a_long_message(std::uint32_t phase) {
   Station one{1, {}, "", "quintet", {}, {}, {}, phase};
   Station two{2, {}, "", "quintet", {}, {}, {}, phase};
@@ -21,17 +23,17 @@ host::PeerMessage first_of_a_long_message(std::uint32_t phase) {
 
 }  // namespace
 
-BOOST_AUTO_TEST_CASE(the_first_part_of_a_long_message_is_a_sign_of_life) {
+BOOST_AUTO_TEST_CASE(the_first_part_of_a_long_message_causes_a_signal_that_it_is_arriving) {
   const host::PeerMessage first = first_of_a_long_message(5);
   BOOST_TEST((first.from == NodeId{1}));
   BOOST_TEST((wire::link_signal_in(first.bytes).value().event == wire::LinkEvent::arriving));
 }
 
-BOOST_AUTO_TEST_CASE(a_protocol_of_no_phase_only_hears_its_own_messages) {
+BOOST_AUTO_TEST_CASE(a_protocol_outside_phases_3_to_5_gets_no_link_signals) {
   BOOST_TEST(first_of_a_long_message(0).bytes.size() == 3'000'000U);
 }
 
-BOOST_AUTO_TEST_CASE(a_port_that_refuses_after_the_link_broke_is_reported) {
+BOOST_AUTO_TEST_CASE(the_replica_gets_a_signal_when_the_port_of_a_lost_peer_refuses_connections) {
   Station one{1, {}, "", "quintet", {}, {}, {}, 5};
   Station two{2, {}, "", "quintet", {}, {}, {}, 5};
   connect_all({&one, &two});

@@ -1,4 +1,5 @@
-// Replicas with TLS: which ones are accepted, which ones are not, and complete replicas with it.
+// Tests TLS between replicas: which peers are accepted and which are refused, and whole servers
+// that use TLS.
 #include <string>
 
 #include <boost/test/unit_test.hpp>
@@ -22,7 +23,8 @@ std::unique_ptr<Replica> primary_backup(const ReplicaSettings& settings) {
 
 BOOST_AUTO_TEST_SUITE(phase2_peer_tls)
 
-BOOST_AUTO_TEST_CASE(peers_of_one_authority_hear_each_other_in_order) {
+BOOST_AUTO_TEST_CASE(
+    peers_with_certificates_from_one_authority_receive_each_others_messages_in_order) {
   host::Certificates certificates;
   certificates.authority("ours");
   Station one{1, {}, "", "quintet", certificates.signed_by("ours", "one")};
@@ -45,7 +47,7 @@ BOOST_AUTO_TEST_CASE(peers_of_one_authority_hear_each_other_in_order) {
   }
 }
 
-BOOST_AUTO_TEST_CASE(a_secret_is_proved_through_tls_as_well) {
+BOOST_AUTO_TEST_CASE(the_cluster_secret_is_also_required_over_tls) {
   host::Certificates certificates;
   certificates.authority("ours");
   const host::TlsFiles files = certificates.signed_by("ours", "all");
@@ -58,7 +60,8 @@ BOOST_AUTO_TEST_CASE(a_secret_is_proved_through_tls_as_well) {
   BOOST_TEST(!guest.transport->connected({1}));
 }
 
-BOOST_AUTO_TEST_CASE(a_peer_of_another_authority_or_without_tls_is_refused_and_both_say_so) {
+BOOST_AUTO_TEST_CASE(
+    a_peer_with_a_foreign_certificate_or_without_tls_is_refused_and_both_sides_log_it) {
   host::Certificates certificates;
   const std::string ours = certificates.authority("ours");
   certificates.authority("theirs");
@@ -85,7 +88,7 @@ BOOST_AUTO_TEST_CASE(a_peer_of_another_authority_or_without_tls_is_refused_and_b
   BOOST_TEST(!plain.transport->connected({1}));
 }
 
-BOOST_AUTO_TEST_CASE(replicas_and_their_clients_agree_over_tls_and_strangers_are_not_served) {
+BOOST_AUTO_TEST_CASE(replicas_replicate_over_tls_and_serve_only_rpc_clients_that_use_tls) {
   host::Certificates certificates;
   certificates.authority("ours");
   ReplicaWorld world{2, primary_backup};
@@ -114,7 +117,7 @@ BOOST_AUTO_TEST_CASE(replicas_and_their_clients_agree_over_tls_and_strangers_are
   BOOST_TEST(world.log_of(1).find(" tls=mutual ") != std::string::npos);
 }
 
-BOOST_AUTO_TEST_CASE(a_replica_whose_files_cannot_be_used_says_which_and_does_not_start) {
+BOOST_AUTO_TEST_CASE(a_replica_with_an_unreadable_tls_file_does_not_start_and_names_the_file) {
   host::Certificates certificates;
   certificates.authority("ours");
   ReplicaWorld world{1, primary_backup};

@@ -23,7 +23,7 @@ BOOST_AUTO_TEST_SUITE(phase2_peer_transport)
 
 namespace {
 
-/// The descriptors of this process that a program started by it would inherit.
+/// Returns how many sockets of this process a child program would inherit.
 int sockets_for_children() {
   int count = 0;
   for (const auto& entry : std::filesystem::directory_iterator{"/proc/self/fd"}) {
@@ -42,7 +42,7 @@ int sockets_for_children() {
 
 }  // namespace
 
-BOOST_AUTO_TEST_CASE(no_socket_of_a_server_a_client_or_a_peer_is_left_to_other_programs) {
+BOOST_AUTO_TEST_CASE(child_programs_inherit_no_socket_of_a_server_a_client_or_a_peer) {
   const int before = sockets_for_children();
   Station one{1};
   Station two{2};
@@ -72,7 +72,7 @@ BOOST_AUTO_TEST_CASE(messages_of_one_call_arrive_together_in_order_with_their_nu
   BOOST_TEST(one.transport->counts().calls == 1U);
 }
 
-BOOST_AUTO_TEST_CASE(a_peer_that_comes_back_is_reached_again) {
+BOOST_AUTO_TEST_CASE(the_transport_reconnects_to_a_peer_that_has_restarted) {
   Station one{1};
   auto two = std::make_unique<Station>(2);
   const host::Endpoint address = two->server->address();
@@ -114,7 +114,8 @@ BOOST_AUTO_TEST_CASE(a_full_socket_delays_messages_and_a_full_queue_drops_them) 
   }
 }
 
-BOOST_AUTO_TEST_CASE(who_does_not_know_the_secret_is_refused_and_who_knows_it_heard) {
+BOOST_AUTO_TEST_CASE(
+    a_peer_with_the_wrong_secret_is_refused_and_one_with_the_right_secret_is_accepted) {
   Station one{1, {}, "open sesame"};
   Station two{2, {}, "open sesame"};
   Station stranger{3, {}, "a guess"};
@@ -130,7 +131,7 @@ BOOST_AUTO_TEST_CASE(who_does_not_know_the_secret_is_refused_and_who_knows_it_he
   BOOST_TEST(two.wait_for(1)[0].bytes == "known");
 }
 
-BOOST_AUTO_TEST_CASE(who_says_nothing_of_the_secret_is_refused_too) {
+BOOST_AUTO_TEST_CASE(a_peer_without_a_secret_is_refused_in_both_directions) {
   Station one{1, {}, "open sesame"};
   Station stranger{2};
   stranger.peers_at({one.server->address(), stranger.server->address()});
@@ -139,10 +140,12 @@ BOOST_AUTO_TEST_CASE(who_says_nothing_of_the_secret_is_refused_too) {
   BOOST_TEST(!stranger.transport->connected({1}));
   BOOST_TEST(one.transport->counts().batches_refused >= 1U);
   one.wait_until([&] { return one.said("it does not know this cluster's secret"); });
-  BOOST_TEST(!one.transport->connected({2}));  // messages could come back over this link
+  // This link is refused too, because node 2 could send messages back over it.
+  BOOST_TEST(!one.transport->connected({2}));
 }
 
-BOOST_AUTO_TEST_CASE(a_replica_of_another_cluster_or_at_another_address_is_told_so) {
+BOOST_AUTO_TEST_CASE(
+    a_caller_with_the_wrong_cluster_name_or_the_wrong_address_is_told_its_mistake) {
   Station one{1};
   Station other{2, {}, "", "elsewhere"};
   other.peers_at({one.server->address(), other.server->address(), other.server->address()});
@@ -156,7 +159,7 @@ BOOST_AUTO_TEST_CASE(a_replica_of_another_cluster_or_at_another_address_is_told_
 BOOST_AUTO_TEST_CASE(replicas_that_were_started_with_different_peers_refuse_each_other) {
   Station one{1, {}, "", "quintet", {}, {{1}, {2}}};
   Station other{2, {}, "", "quintet", {}, {{1}, {2}, {3}}};
-  Station newcomer{3};  // it is no founder, so nobody connects to it
+  Station newcomer{3};  // not a founder, so its list of peers is not compared
   const auto addresses = {one.server->address(), other.server->address(),
                           newcomer.server->address()};
   for (Station* const each : {&one, &other, &newcomer}) {
@@ -188,7 +191,7 @@ BOOST_AUTO_TEST_CASE(a_replica_of_version_0_1_0_gets_no_message) {
   Dispatcher its_methods{[] { return host::run_now(); }, [](auto) { return false; }};
   its_methods.add(8, "peer.hello", Safety::idempotent, {.comes_first = true},
                   Dispatcher::Handler{[](const CallContext&, ByteView) {
-                    return CallResult{.body = "\1\2"};  // its welcome: "I am node 2"
+                    return CallResult{.body = "\1\2"};  // the welcome of 0.1.0: "I am node 2"
                   }});
   its_methods.add(9, "peer.messages", Safety::never, {},
                   Dispatcher::Handler{[&](const CallContext&, ByteView) {
@@ -207,7 +210,7 @@ BOOST_AUTO_TEST_CASE(a_replica_of_version_0_1_0_gets_no_message) {
   BOOST_TEST(messages == 0);
 }
 
-BOOST_AUTO_TEST_CASE(a_replica_of_version_0_2_0_is_named_whatever_it_answers) {
+BOOST_AUTO_TEST_CASE(a_peer_of_version_0_2_0_is_reported_as_too_old_whether_it_accepts_or_refuses) {
   const PeerWelcome its_welcome{.node = {2}, .commands = commands_version};
   for (const CallResult& answer :
        {CallResult{.body = wire::encode(its_welcome)},
@@ -225,7 +228,7 @@ BOOST_AUTO_TEST_CASE(a_replica_of_version_0_2_0_is_named_whatever_it_answers) {
   }
 }
 
-BOOST_AUTO_TEST_CASE(a_later_version_is_welcome_while_it_also_speaks_this_one) {
+BOOST_AUTO_TEST_CASE(a_newer_version_is_accepted_only_if_it_also_speaks_this_versions_messages) {
   Station one{1};
   one.peers_at({one.server->address(), one.server->address()});
   RpcClient client{{.servers = {one.server->address()}, .drive = RpcClient::Drive::caller},
@@ -236,7 +239,7 @@ BOOST_AUTO_TEST_CASE(a_later_version_is_welcome_while_it_also_speaks_this_one) {
                                                .to = {1},
                                                .commands = commands_version,
                                                .versions = versions}) +
-                        "\3new";  // a field of that version
+                        "\3new";  // a field that only the newer version knows
     const CallResult answer =
         client.call_and_wait({.method = 8, .body = hello}, std::chrono::seconds{30});
     return wire::decode<PeerWelcome>(answer.body).value_or(PeerWelcome{.refusal = "?"}).refusal;
@@ -267,7 +270,7 @@ BOOST_AUTO_TEST_CASE(a_peer_that_cannot_be_dialled_is_answered_over_its_own_conn
   one.wait_until([&] { return one.dispatcher.in_flight() == 0; });
 }
 
-BOOST_AUTO_TEST_CASE(an_added_member_is_connected_and_a_removed_member_is_cut_off) {
+BOOST_AUTO_TEST_CASE(the_transport_connects_to_an_added_member_and_disconnects_from_a_removed_one) {
   Station one{1};
   Station two{2};
   Station three{3};
@@ -293,7 +296,7 @@ BOOST_AUTO_TEST_CASE(an_added_member_is_connected_and_a_removed_member_is_cut_of
   BOOST_TEST(one.batches() == 0);
 }
 
-BOOST_AUTO_TEST_CASE(replicas_of_two_clusters_are_introduced_and_exchange_nothing_else) {
+BOOST_AUTO_TEST_CASE(replicas_of_different_clusters_exchange_only_their_introductions) {
   Station one{1};
   Station two{2};
   connect_all({&one, &two});
@@ -310,8 +313,8 @@ BOOST_AUTO_TEST_CASE(replicas_of_two_clusters_are_introduced_and_exchange_nothin
   };
   one.transport->meet(list(11, 7));
   two.transport->meet(list(22, 8));
-  Station stranger{2, {}, "", "quintet"};  // from now on, node 1 looks for node 2 here
-  stranger.peers_at({});                   // it calls nobody before it has its introduction
+  Station stranger{2, {}, "", "quintet"};  // a second process that claims to be node 2
+  stranger.peers_at({});                   // dial nobody until meet() has set the introduction
   stranger.transport->meet(list(22, 8));
   const auto heard = one.wait_for(1);
   const auto introduction = wire::introduction_in(heard.front().bytes);
@@ -321,7 +324,7 @@ BOOST_AUTO_TEST_CASE(replicas_of_two_clusters_are_introduced_and_exchange_nothin
   BOOST_TEST(!stranger.transport->connected({1}));
 }
 
-BOOST_AUTO_TEST_CASE(a_replica_that_was_away_talks_to_new_members_of_its_cluster) {
+BOOST_AUTO_TEST_CASE(a_replica_with_an_outdated_member_list_accepts_a_new_member_of_its_cluster) {
   Station away{1};
   Station fresh{2};
   const auto list = [](std::uint64_t version, const std::vector<const Station*>& stations) {
@@ -342,7 +345,7 @@ BOOST_AUTO_TEST_CASE(a_replica_that_was_away_talks_to_new_members_of_its_cluster
   BOOST_TEST(fresh.transport->connected({1}));
 }
 
-BOOST_AUTO_TEST_CASE(a_route_goes_before_the_address_that_a_member_is_said_to_have) {
+BOOST_AUTO_TEST_CASE(a_route_takes_precedence_over_the_address_in_the_member_list) {
   Station two{2};
   Dispatcher dispatcher{[] { return host::run_now(); }, [](auto) { return false; }};
   RpcPeerTransport::Options options;
@@ -356,7 +359,7 @@ BOOST_AUTO_TEST_CASE(a_route_goes_before_the_address_that_a_member_is_said_to_ha
   BOOST_TEST(transport.connected({2}));
 }
 
-BOOST_AUTO_TEST_CASE(a_message_that_is_damaged_or_not_its_senders_is_refused) {
+BOOST_AUTO_TEST_CASE(a_message_that_is_damaged_or_names_the_wrong_sender_or_receiver_is_refused) {
   Station one{1};
   one.peers_at({one.server->address(), one.server->address(), one.server->address()});
   RpcClient client{{.servers = {one.server->address()}, .drive = RpcClient::Drive::caller},

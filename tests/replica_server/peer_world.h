@@ -1,4 +1,4 @@
-// The ends of the transport between replicas, in one process, for tests.
+// A test fixture that runs the transports of several replicas in one process.
 #pragma once
 
 #include <condition_variable>
@@ -53,7 +53,7 @@ struct Station {
     server->stop(Duration::zero());
   }
 
-  /// From now on messages can come and go. Node i + 1 is at addresses[i].
+  /// Sets the peers' addresses and starts the transport. Node i + 1 is at addresses[i].
   void peers_at(const std::vector<host::Endpoint>& addresses) {
     std::vector<host::Peer> peers;
     for (std::uint32_t i = 0; i < addresses.size(); ++i) {
@@ -62,7 +62,8 @@ struct Station {
     transport->know(peers);
     start();
   }
-  /// Hears `caller`, but does not dial it. So the caller has only its own link.
+  /// Accepts messages from `caller`, but does not dial it. So the only connection is the caller's
+  /// own link.
   void only_hear(NodeId caller) {
     transport->meet({.members = {{.node = caller}}});
     start();
@@ -79,9 +80,9 @@ struct Station {
     });
   }
 
-  static constexpr std::chrono::seconds wait_max{60};  // then the test fails
+  static constexpr std::chrono::seconds wait_max{60};  // a longer wait fails the test
 
-  /// Waits until so many messages have come, and returns all of them.
+  /// Waits until at least `count` messages have arrived, and returns all of them.
   std::vector<host::PeerMessage> wait_for(std::size_t count) {
     std::unique_lock lock{mutex};
     BOOST_REQUIRE(changed.wait_for(lock, wait_max, [&] { return heard.size() >= count; }));
@@ -96,7 +97,7 @@ struct Station {
     const std::lock_guard lock{mutex};
     return notes.find(words) != std::string::npos;
   }
-  /// From now on, threads that bring messages must wait.
+  /// Blocks the threads that deliver messages, until release().
   void hold() {
     const std::lock_guard lock{mutex};
     held = true;
@@ -118,7 +119,7 @@ struct Station {
   std::unique_ptr<RpcPeerTransport> transport;
   std::unique_ptr<RpcServer> server;
 
-  std::mutex mutex;  // guards all that follows
+  std::mutex mutex;  // guards the fields below
   std::condition_variable changed;
   std::vector<host::PeerMessage> heard;
   int batches_heard = 0;
@@ -126,7 +127,8 @@ struct Station {
   bool held = false;
 };
 
-/// Station i is node i + 1. Each knows all addresses, and is connected to all.
+/// Gives every station all addresses, and waits until all are connected to each other. Station i is
+/// node i + 1.
 inline void connect_all(const std::vector<Station*>& stations) {
   std::vector<host::Endpoint> addresses;
   addresses.reserve(stations.size());

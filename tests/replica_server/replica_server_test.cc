@@ -38,7 +38,8 @@ std::string parse(const ReplicaProgram& program, const std::vector<std::string>&
 
 }  // namespace
 
-BOOST_AUTO_TEST_CASE(a_lone_replica_serves_every_client_and_remembers_after_a_restart) {
+BOOST_AUTO_TEST_CASE(
+    a_single_replica_serves_tcp_and_rpc_clients_and_keeps_its_data_after_a_restart) {
   ReplicaWorld world{1, journaling};
   world.start(1);
   BOOST_TEST(world.ask(1, "PUT k v") == "OK");
@@ -55,7 +56,7 @@ BOOST_AUTO_TEST_CASE(a_lone_replica_serves_every_client_and_remembers_after_a_re
   BOOST_TEST(world.ask(1, "GET r") == "VALUE over RPC");
 }
 
-BOOST_AUTO_TEST_CASE(two_replicas_agree_over_their_sockets_and_after_either_was_away) {
+BOOST_AUTO_TEST_CASE(two_replicas_replicate_over_sockets_and_continue_after_either_one_restarts) {
   ReplicaWorld world{2, primary_backup};
   world.start(1);
   world.start(2);
@@ -72,7 +73,7 @@ BOOST_AUTO_TEST_CASE(two_replicas_agree_over_their_sockets_and_after_either_was_
   BOOST_TEST(world.ask(1, "PUT k 4") == "OK");
 }
 
-BOOST_AUTO_TEST_CASE(who_lacks_the_secret_gets_no_message) {
+BOOST_AUTO_TEST_CASE(a_replica_without_the_cluster_secret_receives_no_messages) {
   ReplicaWorld world{2, primary_backup};
   std::ofstream{world.file("secret")} << "open sesame\n";
   ReplicaFlags knows = world.flags(1);
@@ -95,7 +96,7 @@ BOOST_AUTO_TEST_CASE(who_lacks_the_secret_gets_no_message) {
   BOOST_TEST(answer == "OK");
 }
 
-BOOST_AUTO_TEST_CASE(a_replica_starts_again_with_the_peers_of_its_first_start_only) {
+BOOST_AUTO_TEST_CASE(a_replica_refuses_to_restart_with_other_peers_than_at_its_first_start) {
   ReplicaWorld world{2, journaling};
   world.start(1);
   world.servers[0].reset();
@@ -109,7 +110,7 @@ BOOST_AUTO_TEST_CASE(a_replica_starts_again_with_the_peers_of_its_first_start_on
   world.start(1);
 }
 
-BOOST_AUTO_TEST_CASE(what_all_must_have_alike_stays_as_it_was_chosen_first) {
+BOOST_AUTO_TEST_CASE(flags_that_all_replicas_must_share_cannot_differ_between_peers_or_restarts) {
   ReplicaWorld world{2, primary_backup};
   world.program.choices = [] { return "--presumed abort"; };
   world.start(1);
@@ -128,7 +129,7 @@ BOOST_AUTO_TEST_CASE(what_all_must_have_alike_stays_as_it_was_chosen_first) {
       world.why);
 }
 
-BOOST_AUTO_TEST_CASE(who_cannot_change_its_members_says_so_over_rpc) {
+BOOST_AUTO_TEST_CASE(a_replica_whose_members_are_fixed_refuses_a_change_of_members_over_rpc) {
   ReplicaWorld world{1, journaling};
   world.start(1);
   RpcClient client{{.servers = {world.ports[0].endpoint()}, .drive = RpcClient::Drive::caller}, {}};
@@ -143,7 +144,7 @@ BOOST_AUTO_TEST_CASE(who_cannot_change_its_members_says_so_over_rpc) {
   BOOST_TEST(list.answer->members.empty());
 }
 
-BOOST_AUTO_TEST_CASE(what_keeps_a_replica_from_starting_is_said_in_a_line) {
+BOOST_AUTO_TEST_CASE(a_failed_start_gives_its_reason_in_one_line) {
   ReplicaWorld world{2, journaling};
   world.start(1);
   ReplicaFlags flags = world.flags(2);
@@ -154,7 +155,8 @@ BOOST_AUTO_TEST_CASE(what_keeps_a_replica_from_starting_is_said_in_a_line) {
   flags.server.rpc = world.flags(1).server.rpc;
   BOOST_TEST(!world.start(2, flags));
   BOOST_TEST(world.why.starts_with("cannot serve RPC at 127.0.0.1:"), world.why);
-  BOOST_TEST(!std::filesystem::exists(flags.server.data));  // nothing was begun
+  // The failed start has not even created the data directory.
+  BOOST_TEST(!std::filesystem::exists(flags.server.data));
   flags = world.flags(2);
   flags.server.tcp.port = world.at(1).tcp().port();
   BOOST_TEST(!world.start(2, flags));
@@ -193,7 +195,7 @@ BOOST_AUTO_TEST_CASE(a_damaged_journal_keeps_its_replica_from_starting) {
   BOOST_TEST(world.why.find("acknowledged records may be lost") != std::string::npos, world.why);
 }
 
-BOOST_AUTO_TEST_CASE(its_pages_tell_of_work_peers_and_the_protocol) {
+BOOST_AUTO_TEST_CASE(the_http_pages_show_requests_peers_protocol_gauges_and_health) {
   ReplicaWorld world{2, primary_backup};
   world.program.gauges = {{"places", "Places of the log", [](const Replica& replica) {
                              const auto& log =
@@ -217,12 +219,13 @@ BOOST_AUTO_TEST_CASE(its_pages_tell_of_work_peers_and_the_protocol) {
   BOOST_TEST(world.get_page(1, "/status").find("\"messages_sent_total\": {\"2\": ") !=
              std::string::npos);
   *serves = false;
-  BOOST_TEST(world.ask(1, "PUT k w") == "OK");  // the host asks after each turn
+  // The write causes a turn, after which the host calls `serving`.
+  BOOST_TEST(world.ask(1, "PUT k w") == "OK");
   BOOST_TEST(
       eventually([&] { return world.get_page(1, "/healthz").find(" 503 ") != std::string::npos; }));
 }
 
-BOOST_AUTO_TEST_CASE(the_form_of_earlier_releases_starts_or_gives_the_reason) {
+BOOST_AUTO_TEST_CASE(the_start_overload_of_earlier_releases_returns_a_server_or_the_reason) {
   const ReplicaWorld world{1, journaling};
   std::string why;
   const auto first = ReplicaServer::start(world.program, world.flags(1), why);
@@ -231,7 +234,7 @@ BOOST_AUTO_TEST_CASE(the_form_of_earlier_releases_starts_or_gives_the_reason) {
   BOOST_TEST(why.starts_with("cannot serve RPC at 127.0.0.1:"), why);
 }
 
-BOOST_AUTO_TEST_CASE(wrong_flags_are_refused_with_what_would_be_right) {
+BOOST_AUTO_TEST_CASE(wrong_flags_are_refused_with_a_message_that_says_what_is_allowed) {
   ReplicaProgram program{.name = "test_server", .purpose = "For tests.", .make = journaling};
   program.roles = {"participant", "coordinator"};
   BOOST_TEST(parse(program, {"--fail", "participant=5s:1s,all=9s:1s"}) == "");

@@ -69,7 +69,7 @@ struct ReplicaWorld {
   void start(std::uint32_t node) { BOOST_REQUIRE_MESSAGE(start(node, flags(node)), why); }
   ReplicaServer& at(std::uint32_t node) { return *servers[node - 1]; }
 
-  /// One request over the line protocol, and its answer without the line's end.
+  /// Sends one request over the line protocol, and returns the answer without its newline.
   std::string ask(std::uint32_t node, const std::string& line) {
     std::string answer = sockets::TcpTalk{at(node).tcp()}.ask(line + "\n");
     answer.pop_back();

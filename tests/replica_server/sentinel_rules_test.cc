@@ -12,7 +12,8 @@ namespace {
 
 using namespace std::chrono_literals;
 
-/// Node 2 of five in virtual time. Node N has the Redis port N. At first all take writes.
+/// Node 2 in a cluster of five, in virtual time. Node N has the Redis port N. At first, all nodes
+/// accept writes.
 struct SentinelNode {
   SentinelNode() {
     signs.now = Instant{} + 1min;
@@ -29,7 +30,7 @@ struct SentinelNode {
   }
 
   PeerResp& peer(std::uint32_t node) { return signs.contacts.resps[{node}]; }
-  /// Returns the switches, as "FROM>TO ".
+  /// Advances the time, and returns the switches that were published, each as "FROM>TO ".
   std::string run(Duration time) {
     const auto port = [](const std::optional<RespAddress>& at) {
       return std::to_string(at ? at->port : 2);
@@ -48,7 +49,8 @@ struct SentinelNode {
     }
     return switches;
   }
-  /// For a peer that listens at `listens`, and has its RPC at `rpc_address`.
+  /// Returns the Redis address that clients get for a peer whose Redis port listens at `listens`,
+  /// and whose RPC is at `rpc_address`.
   RespAddress address(const std::string& listens, const std::string& rpc_address) {
     peer(1).report->host = listens;
     peer(1).rpc_address = rpc_address;
@@ -66,7 +68,8 @@ struct SentinelNode {
 
 }  // namespace
 
-BOOST_FIXTURE_TEST_CASE(each_failure_causes_one_switch_and_a_return_none, SentinelNode) {
+BOOST_FIXTURE_TEST_CASE(each_failure_of_a_replica_causes_one_switch_and_its_recovery_causes_none,
+                        SentinelNode) {
   silent = {1};
   BOOST_TEST(run(1400ms) == "");
   BOOST_TEST(run(200ms) == "1>2 ");
@@ -91,7 +94,7 @@ BOOST_FIXTURE_TEST_CASE(a_long_election_moves_only_the_clients_of_the_dead_leade
   BOOST_TEST(run(1min) == "1>2 ");
 }
 
-BOOST_FIXTURE_TEST_CASE(a_long_turn_moves_nobody, SentinelNode) {
+BOOST_FIXTURE_TEST_CASE(peers_that_are_silent_during_a_long_turn_cause_no_switch, SentinelNode) {
   silent = {1, 3};
   for (int i = 0; i < 50; ++i) {
     signs.contacts.any_stall_at = signs.now;
@@ -101,7 +104,8 @@ BOOST_FIXTURE_TEST_CASE(a_long_turn_moves_nobody, SentinelNode) {
   BOOST_TEST(run(1min) == "");
 }
 
-BOOST_FIXTURE_TEST_CASE(a_replica_that_is_cut_off_guesses_one_that_was_healthy, SentinelNode) {
+BOOST_FIXTURE_TEST_CASE(
+    a_replica_that_is_cut_off_sends_its_clients_to_a_peer_that_was_healthy_before, SentinelNode) {
   peer(1).takes_writes = false;
   BOOST_TEST(run(5s) == "1>2 ");
   silent = {1, 3, 4, 5};
@@ -110,7 +114,8 @@ BOOST_FIXTURE_TEST_CASE(a_replica_that_is_cut_off_guesses_one_that_was_healthy, 
   BOOST_TEST(run(1min) == "2>3 ");
 }
 
-BOOST_FIXTURE_TEST_CASE(a_cut_during_an_election_leaves_guesses_too, SentinelNode) {
+BOOST_FIXTURE_TEST_CASE(a_replica_that_is_cut_off_during_an_election_still_guesses_a_successor,
+                        SentinelNode) {
   takes_writes = peer(1).takes_writes = peer(3).takes_writes = false;
   peer(4).takes_writes = peer(5).takes_writes = false;
   signs.contacts.calls[{1}].trouble = PeerTrouble::disk_full;
@@ -118,7 +123,8 @@ BOOST_FIXTURE_TEST_CASE(a_cut_during_an_election_leaves_guesses_too, SentinelNod
   BOOST_TEST(run(1min) == "2>3 ");
 }
 
-BOOST_FIXTURE_TEST_CASE(silent_peers_that_are_no_quorum_are_no_guess, SentinelNode) {
+BOOST_FIXTURE_TEST_CASE(silent_peers_are_not_guessed_as_successors_if_they_cannot_form_a_quorum,
+                        SentinelNode) {
   takes_writes = peer(3).takes_writes = peer(4).takes_writes = peer(5).takes_writes = false;
   peer(1).at -= 1s;
   silent = {1};
@@ -126,21 +132,24 @@ BOOST_FIXTURE_TEST_CASE(silent_peers_that_are_no_quorum_are_no_guess, SentinelNo
   BOOST_TEST(!others.at(0).takes_writes);
 }
 
-BOOST_FIXTURE_TEST_CASE(a_peer_that_fails_before_its_first_good_report_is_announced_as_soon,
-                        SentinelNode) {
+BOOST_FIXTURE_TEST_CASE(
+    a_peer_that_falls_silent_before_it_ever_took_writes_causes_a_switch_without_extra_delay,
+    SentinelNode) {
   rules = {};
   peer(3).takes_writes = false;
   silent = {3};
   BOOST_TEST(run(1600ms) == "3>1 ");
 }
 
-BOOST_FIXTURE_TEST_CASE(with_two_replicas_down_a_survivor_has_the_last_word, SentinelNode) {
+BOOST_FIXTURE_TEST_CASE(with_two_replicas_down_a_surviving_replica_repeats_the_last_switch,
+                        SentinelNode) {
   silent = {1, 3};
   BOOST_TEST(run(2500ms) == "1>2 3>2 ");
   BOOST_TEST(run(1min) == "3>2 ");
 }
 
-BOOST_FIXTURE_TEST_CASE(a_removed_member_and_one_of_an_old_release_cause_switches, SentinelNode) {
+BOOST_FIXTURE_TEST_CASE(a_removed_member_and_a_silent_peer_of_an_old_release_each_cause_a_switch,
+                        SentinelNode) {
   signs.contacts.links.pop_back();
   BOOST_TEST(run(1min) == "5>1 ");
   rules = {};
@@ -150,7 +159,8 @@ BOOST_FIXTURE_TEST_CASE(a_removed_member_and_one_of_an_old_release_cause_switche
   BOOST_TEST(run(1min) == "0>2 ");
 }
 
-BOOST_FIXTURE_TEST_CASE(after_a_restart_it_announces_a_member_that_stays_away, SentinelNode) {
+BOOST_FIXTURE_TEST_CASE(a_restarted_replica_publishes_a_switch_for_a_member_that_never_reports,
+                        SentinelNode) {
   rules = {};
   signs.contacts.resps.erase({4});
   BOOST_TEST(run(2s) == "");
@@ -172,7 +182,7 @@ BOOST_FIXTURE_TEST_CASE(replicas_of_other_clusters_are_never_listed, SentinelNod
   BOOST_TEST(others.at(0).address.port == 4);
 }
 
-BOOST_FIXTURE_TEST_CASE(a_peer_gets_an_address_that_clients_can_reach, SentinelNode) {
+BOOST_FIXTURE_TEST_CASE(clients_are_given_only_a_peer_address_that_they_can_reach, SentinelNode) {
   using enum RespAddress::Reach;
   BOOST_TEST(address("10.0.0.1", "kv1:7").host == "10.0.0.1");
   BOOST_TEST(address("0.0.0.0", "kv1:7").host == "kv1");

@@ -17,7 +17,7 @@ void LinkMonitor::hear(Instant now, NodeId from, const LinkSignal& signal) {
   if (signal.shows_transfer()) {
     link.moved_at = now;
   }
-  // An echo for another process or role may carry any time.
+  // Ignore an echo that was meant for an earlier process or another role: it may carry any time.
   if (signal.event != LinkEvent::echo || signal.probed_at > link.probed_at) {
     return;
   }
@@ -39,7 +39,8 @@ Instant LinkMonitor::overdue_before(NodeId peer) const {
   return link == links_.end() ? Instant::min() : link->second.overdue;
 }
 
-/// It waits for the disk, so that it also follows the messages that do.
+/// The probe leaves after the pending records are durable, so it cannot overtake the messages that
+/// wait for those records.
 void LinkMonitor::probe(Instant now, NodeId peer, std::vector<Send>& sends) {
   links_[peer].probed_at = now;
   sends.push_back({peer, encode_link_signal({LinkEvent::probe, now})});

@@ -1,13 +1,14 @@
-// Tells a slow link from a dead peer, and a late message from a lost one, at any bandwidth.
+// Distinguishes a slow link from a dead peer, and a late message from a lost one, at any bandwidth.
 //
 // Heartbeats and answers queue behind a long message. Two rules keep that harmless:
-//  - Moving bytes are a sign of life. The transport reports them to the receiver, which tells the
-//    sender.
-//  - A long message is not repeated because time has passed: the copy would only delay everything
-//    behind it. The sender sends a short probe instead. A connection keeps the order, so the echo
-//    shows that the message has arrived or is lost.
+//  - Any bytes that arrive show that the peer is alive. The transport reports them to the receiving
+//    replica, which then signals the sender.
+//  - A timeout alone never repeats a long message, because the copy would only delay everything
+//    behind it. The sender sends a short probe instead. A connection keeps the order, so when the
+//    probe's echo arrives, the message has either arrived or been lost.
 //
-// If a network changes the order, a message may be repeated in vain. Use it from one thread.
+// If the network reorders messages, a message may be repeated needlessly. Use a LinkMonitor from
+// one thread.
 #pragma once
 
 #include <chrono>
@@ -22,32 +23,37 @@
 
 namespace kv::wire {
 
-/// With fewer unanswered bytes, a copy costs little more than a probe.
+/// While fewer bytes than this are unanswered, a message is repeated without a probe, because the
+/// copy costs little more than the probe would.
 inline constexpr std::size_t long_message_bytes = 4096;
 
-/// Sends the answer that `signal` needs, if any. Call it once for each signal. The answer waits for
-/// the disk, as the protocol's answers do. So a replica whose disk hangs stays silent.
+/// Adds the answer to `signal` to `sends`, if the signal needs one. Call it once for each signal.
+/// The answer leaves after the pending records are durable, like the protocol's answers. So a
+/// replica whose disk hangs stays silent.
 void answer_link_signal(NodeId from, const LinkSignal& signal, std::vector<Send>& sends);
 
 class LinkMonitor {
  public:
-  /// To one peer, while a question below has the answer no.
+  /// The pause between two probes to one peer, while has_passed() or is_overdue() returns false.
   static constexpr Duration probe_interval = std::chrono::milliseconds{20};
-  /// The time that a peer gets to answer a message, after it has arrived.
+  /// The time that a peer gets to answer a message, counted from the message's arrival.
   static constexpr Duration answer_timeout = std::chrono::milliseconds{50};
 
   void hear(Instant now, NodeId from, const LinkSignal& signal);
 
   /// Whether bytes of a long message moved to or from `peer` in the last `window`.
   bool transfers(Instant now, NodeId peer, Duration window) const;
-  /// Answers to the messages from before this time would be here. Only probes advance it.
+  /// Returns a time such that the answer to any message sent earlier should have arrived by now.
+  /// Only the echoes of probes advance this time.
   Instant overdue_before(NodeId peer) const;
 
-  /// Adds a probe to `sends`. The next two functions probe by themselves.
+  /// Adds a probe to `sends`. has_passed() and is_overdue() send their own probes when they need
+  /// one.
   void probe(Instant now, NodeId peer, std::vector<Send>& sends);
-  /// Whether everything that was sent to `peer` until `sent_at` has arrived or is lost.
+  /// Whether every message that was sent to `peer` up to `sent_at` has either arrived or been lost.
   bool has_passed(Instant now, NodeId peer, Instant sent_at, std::vector<Send>& sends);
-  /// The same, and an answer that left within answer_timeout would be here too.
+  /// Like has_passed(), but also requires that the peer has had answer_timeout to answer, and that
+  /// such an answer would have arrived by now.
   bool is_overdue(Instant now, NodeId peer, Instant sent_at, std::vector<Send>& sends);
   /// Whether to repeat a message whose timeout is over. `unanswered_bytes` includes the message.
   bool may_repeat(Instant now, NodeId peer, Instant sent_at, std::size_t unanswered_bytes,
@@ -59,15 +65,15 @@ class LinkMonitor {
   struct Link {
     Instant moved_at = Instant::min();
     Instant probed_at = Instant::min();
-    Instant passed = Instant::min();   // the newest probe with an echo
-    Instant overdue = Instant::min();  // messages from before this time are overdue
-    // The next value of `overdue`, and when its echo came. A probe after answer_timeout confirms
-    // it.
+    Instant passed = Instant::min();   // when the newest echoed probe was sent
+    Instant overdue = Instant::min();  // messages sent before this time are overdue
+    // The next value of `overdue`, and the time at which the echo of that probe arrived. The value
+    // takes effect with the echo of a probe that was sent at least answer_timeout later.
     Instant next_overdue = Instant::min();
     Instant next_echoed_at = Instant::min();
   };
 
-  /// Probes unless the answer is `known`, and returns `known`.
+  /// Returns `known`. If `known` is false, also sends a probe, at most once per probe_interval.
   bool probe_unless(bool known, Instant now, NodeId peer, std::vector<Send>& sends);
 
   std::map<NodeId, Link> links_;

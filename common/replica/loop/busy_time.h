@@ -1,13 +1,14 @@
 // Distinguishes a busy replica from a dead one. All protocols use the same two rules:
 //
-//  - While a turn is long, another thread sends wire::LinkSignal::busy() to the peers. WorkMeter
-//    tells it when. The signals stop when one command has run for hang_after.
+//  - During a long turn, another thread sends wire::LinkSignal::busy() to the peers. That thread
+//    reads a WorkMeter to detect the long turn. The signals stop when one command has run for
+//    hang_after.
 //  - After a long turn, the replica itself receives that signal on behalf of each peer, because
 //    their messages may still be unread. It also receives one on behalf of its own disk.
 //    LocalBusySignals makes these signals.
 //
 // A signal only delays timeouts. It has no term, ballot or round, so it confirms no read and renews
-// no lease. The replica's clock runs on.
+// no lease. The replica's clock keeps running during the turn.
 #pragma once
 
 #include <atomic>
@@ -24,14 +25,15 @@ namespace kv::host {
 
 /// A turn counts as long after this time. The signals repeat at the same interval.
 inline constexpr Duration busy_after = std::chrono::milliseconds{40};
-/// A thread hangs if it begins no new command for so long.
+/// A thread counts as hung if its turn begins no new command for this time.
 inline constexpr Duration hang_after = std::chrono::seconds{10};
 
 /// Shows a monitoring thread how long the current turn has lasted. The working thread only stores
 /// to atomics, and each turn may run on a different thread.
 class WorkMeter {
  public:
-  /// Meters a turn on the calling thread, with the commands that it begins: see mark_progress().
+  /// Measures one turn on the calling thread, and counts the commands that the turn begins. See
+  /// mark_progress().
   class Turn {
    public:
     Turn(WorkMeter& meter, Instant now);
@@ -54,14 +56,14 @@ class WorkMeter {
     Duration length{};  // the age of the current turn; 0 between turns
     Instant next{};     // when to read again
   };
-  /// Only for the watching thread.
+  /// Only the monitoring thread may call this.
   Reading read(Instant now);
 
  private:
   std::atomic<Instant> began_{never};
   std::atomic<std::uint64_t> commands_{0};
 
-  // Only for the watching thread.
+  // Only the monitoring thread uses these.
   std::uint64_t commands_seen_ = 0;
   Instant progress_at_{};
 };
@@ -71,20 +73,22 @@ class LocalBusySignals {
  public:
   explicit LocalBusySignals(NodeId self) : self_(self) {}
 
-  /// Notes that the sender is alive.
+  /// Records that the sender of `message` is alive.
   void on_message(const PeerMessage& message);
   void end_turn(Duration length) { total_ = length >= busy_after ? total_ + length : total_; }
   bool are_due() const { return total_ > Duration{}; }
-  /// Returns the signals for the long turns since the last call. A peer gets a signal only if it
-  /// sent a message since its last signal. The local disk gets one only if it made progress. So a
-  /// series of long turns hides neither a dead peer nor a hung disk.
+  /// Returns the signals for the long turns since the last call. There is a signal in a peer's name
+  /// only if that peer has sent a message since the last call. There is one for the local disk
+  /// unless records have waited for it without progress. So a series of long turns hides neither a
+  /// dead peer nor a hung disk.
   std::vector<PeerMessage> take(std::uint64_t durable_records, bool records_wait);
 
  private:
   const NodeId self_;
-  Duration total_{};                         // the length of the long turns since take()
-  std::vector<NodeId> heard_;                // the peers that sent a message since take()
-  std::optional<std::uint64_t> stalled_at_;  // the durable count at take(), if records waited
+  Duration total_{};           // the length of the long turns since take()
+  std::vector<NodeId> heard_;  // the peers that sent a message since take()
+  /// The number of durable records at the last take(), if other records waited for the disk then.
+  std::optional<std::uint64_t> stalled_at_;
 };
 
 }  // namespace kv::host

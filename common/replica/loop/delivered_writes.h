@@ -1,7 +1,9 @@
-// Remembers which writes with an ID were delivered to the protocol. The host must not tell a retry
-// of such a write that it certainly did not happen. The table has a fixed size and forgets nothing.
-// It may give false positives: it keeps only each client's highest sequence number, and can't tell
-// apart the clients that have lost their slot to a later one.
+// Remembers which writes with an operation ID were delivered to the protocol. The host must never
+// answer a retry of such a write with "certainly not executed".
+//
+// The table has a fixed size and never forgets a write, so it may give false positives. It keeps
+// only each client's highest sequence number. When a new client takes over a slot, the earlier
+// clients of that slot share one highest number.
 #pragma once
 
 #include <algorithm>
@@ -32,7 +34,7 @@ class DeliveredWrites {
     }
   }
 
-  /// False only if no write with this ID was added.
+  /// True if a write with this ID may have been added. False means that it certainly was not.
   bool may_have(const Origin& origin) const {
     const std::uint64_t client = hash_of(origin.client);
     const Slot& slot = slots_[client % slots];

@@ -6,17 +6,19 @@
 namespace kv::host {
 namespace {
 
-/// Other programs fill and free the volume too. A server measures it twice a second.
+/// The free space is measured this many times per SnapshotRule::idle_after, which is twice a second
+/// in a server. Other programs fill and free the volume too.
 constexpr int measurements_until_idle = 20;
-/// After a quota has refused space, the replica keeps within it for so many snapshots. Then it
-/// tries a spare copy again, because the quota may have grown.
+/// After a quota has refused space, the replica stays within that quota for this many snapshots.
+/// Then it tries again to keep a spare copy, because the quota may have grown.
 constexpr int snapshots_after_refusal = 16;
-/// If all writes have waited so long for space, the disk counts as full.
+/// The disk counts as full when all writes have waited this long for space.
 constexpr Duration space_awaited_max = std::chrono::seconds{5};
 
 }  // namespace
 
-/// Until the first decision, no spare takes space that a snapshot may need.
+/// Until the first decision, the journal gets a quota of 0. So no spare segment takes space that a
+/// snapshot may need.
 DiskKeeper::DiskKeeper(const SnapshotRule& rule, NodeId self, Replica& replica,
                        storage::Journal& journal, storage::SnapshotFiles& files,
                        SnapshotTaker& taker)
@@ -41,7 +43,8 @@ Bytes DiskKeeper::advance(Instant now, Host host) {
   Bytes record;
   const bool has_new_files = std::exchange(taker_was_busy_, false) || !usage_version_;
   const std::uint64_t version = journal_.usage_version();
-  // A peer's snapshot has replaced the state, so the own one must not begin with the old plan.
+  // If a peer's snapshot has made the state much larger, the plan for the deferred local snapshot
+  // is outdated. That snapshot must wait for a new decision.
   const bool is_outdated =
       taker_.is_deferred() && footprint_.state_bytes > state_bytes_ + rule_.journal_bytes_least;
   if (is_outdated) {
@@ -83,9 +86,10 @@ void DiskKeeper::suspend() {
   pass_plan_on();
 }
 
-/// Only lasting refusals show that a quota is too small. Its size is then about that of the files.
+/// A quota counts as too small only if the disk keeps refusing space. The size of the quota is then
+/// about the present size of the files.
 VolumeNeed DiskKeeper::need() const {
-  // The file system and small files take a little of a volume that has the planned size.
+  // Ignore a small shortfall: the file system and small files take a little of any volume.
   const auto missing_in = [this](std::uint64_t bytes) {
     const std::uint64_t missing = minus(decision_.needed_bytes, bytes);
     return missing > rule_.journal_bytes_least ? missing : 0;
@@ -105,21 +109,23 @@ bool DiskKeeper::admit(Instant now, ByteView message) {
   if (!exceeds_quota_ && bytes <= decision_.unapplied_bytes_max) {
     drop_interval_ = {};
     if (taker_.is_deferred() && is_write()) {
-      deferred_write_bytes_ += wire::journal_unit_bytes + message.size();  // its batch is padded
+      deferred_write_bytes_ += wire::journal_unit_bytes + message.size();  // with batch padding
     }
     return true;
   }
   if (!is_write()) {
     return true;
   }
-  // A new leader repeats entries that this replica holds already. Those make no snapshot longer.
+  // Let a write through if the unapplied bytes have not grown. A new leader repeats entries that
+  // this replica already holds, and those make no snapshot longer.
   const bool begins = drop_interval_ == Duration{};
   const bool has_journal_space = !exceeds_quota_ && deferred_write_bytes_ == 0;
   if (!begins && has_journal_space && bytes <= bytes_at_last_pass_) {
     return true;
   }
-  // A few more pass, less and less often: that leader may also need new entries before it commits.
-  // Only a write that passes takes space, so only that doubles the interval, unless it has helped.
+  // Let single writes through at growing intervals, because a new leader may also need new entries
+  // before it can commit. Only a write that is let through takes space, so only such a write
+  // doubles the interval. The interval starts again if the unapplied bytes have shrunk.
   const bool passes = !begins && now >= admits_one_at_;
   if (passes || begins) {
     const bool has_shrunk = bytes < std::exchange(bytes_at_last_pass_, bytes);
@@ -160,8 +166,9 @@ void DiskKeeper::pass_plan_on() {
   journal_.follow(plan);
 }
 
-/// The plan stays while the snapshot files change. Only the records that a snapshot covers may
-/// exceed it, since the snapshot can't end without them.
+/// Fixes the journal's plan when the taker begins a task. The plan stays the same while the
+/// snapshot files change. Only the records that the snapshot covers may exceed the plan's quota,
+/// because the snapshot can't finish without them.
 void DiskKeeper::follow_taker() {
   if (std::exchange(taker_was_busy_, true)) {
     return;
@@ -189,8 +196,9 @@ void DiskKeeper::end_task() {
   journal_.pause_after(UINT64_MAX);
 }
 
-/// Spreads the journal's share over the taker's task, so that writes slow down and never stop. If
-/// the journal has half that pace, the snapshot hurries. If it is ahead by a quarter, it waits.
+/// Spreads the bytes that the journal may write over the duration of the taker's task, so that
+/// writes slow down but never stop. If the journal writes at least half as fast as this even pace,
+/// the snapshot hurries. If the journal is ahead by a quarter of its bytes, the journal pauses.
 void DiskKeeper::pace_journal() {
   const std::optional<std::uint64_t> done = taker_.writer().bytes_done();
   if (!done) {
@@ -205,15 +213,16 @@ void DiskKeeper::pace_journal() {
   journal_.pause_after(even + decision_.paced_bytes / 4);
 }
 
-/// Under a quota, a snapshot may have taken the space that the journal needs. It is repeated after
-/// the spare copy has gone, or after the records that it waits for are durable.
+/// Abandons a snapshot that may have taken the space that the journal needs under a quota. The
+/// snapshot is taken again after the spare copy is removed, or after the records that it waited for
+/// are durable.
 void DiskKeeper::give_way(Host host) {
   if ((decision_.gives_way && journal_.is_refused_space()) ||
       (taker_.awaits_records() && journal_.is_stalled())) {
     taker_.abandon();
   }
   if (host != Host::lacks_role) {
-    taker_.end_trial();  // a role's restart waits for it
+    taker_.end_trial();  // a role can't restart while the trial runs
   }
 }
 
@@ -240,15 +249,16 @@ Bytes DiskKeeper::carry_out(Instant now, const storage::JournalUsage& usage) {
   const bool is_trial_due = decision_.step == Step::try_space;
   const bool tries =
       is_trial_due && !taker_.backs_off(now) && (!is_idle(now) || journal_.lacks_space());
-  // If no snapshot can begin for a while, the peers' writes end at the quota too. Otherwise they
-  // would take its space, and the disk would stay full.
+  // If no snapshot can begin for a while, the quota also applies to the peers' writes. Otherwise
+  // they would take the snapshot's space, and the disk would stay full.
   if (host_ == Host::lacks_role ||
       (host_ == Host::ready && (taker_.backs_off(now) || !plan.space_comes))) {
     plan.urgent_records = 0;
     plan.trims = false;
   }
   if (drops || tries || (host_ == Host::ready && !taker_.backs_off(now) && !taker_.is_deferred())) {
-    plan.quota_bytes = std::max(plan.quota_bytes, decision_.step_quota_bytes);  // it begins at once
+    // The step begins in this turn, so its quota applies now.
+    plan.quota_bytes = std::max(plan.quota_bytes, decision_.step_quota_bytes);
     if (decision_.step == Step::snapshot && decision_.begins_segment) {
       journal_.end_segment();
     }
@@ -258,7 +268,7 @@ Bytes DiskKeeper::carry_out(Instant now, const storage::JournalUsage& usage) {
   pass_plan_on();
   exceeds_quota_ = usage.segment_bytes > plan.quota_bytes;
 
-  // A Replica that has put a snapshot off may hold other work back until it has taken one.
+  // A Replica that has deferred a snapshot may hold other work back until the snapshot is taken.
   const bool frees_space =
       drops || plan.trims || (decision_.step == Step::await_space && usage.spare_bytes > 0);
   const bool wants = decision_.step == Step::snapshot || (taker_.is_deferred() && !frees_space);
@@ -302,7 +312,8 @@ DiskFacts DiskKeeper::facts(Instant now, const storage::JournalUsage& usage) con
                   .can_snapshot = has_record && idle_snapshots_ < idle_snapshots_max,
                   .can_drop = taker_.may_drop(now),
                   .has_old_files = files_.has_old()};
-  // The role that applies entries is dead. When it returns, they may all wait behind a gap.
+  // The role that applies entries is dead. When it restarts, all entries since the last snapshot
+  // may be stuck behind a gap in the log, so count them all as unapplied.
   if (host_ == Host::lacks_role && has_footprint_ && !replica_.footprint()) {
     facts.unapplied_bytes = growth.disk_bytes;
     facts.missed_bytes = journal_.bytes_written() - written_at_footprint_;
@@ -325,7 +336,8 @@ storage::SnapshotFiles::Kept DiskKeeper::newest() const {
   return files_.kept().empty() ? storage::SnapshotFiles::Kept{} : files_.kept().front();
 }
 
-/// That record does not end the replica's idleness.
+/// Returns the Replica's neutral record. The keeper expects this record, so appending it does not
+/// count as activity: an idle replica stays idle.
 Bytes DiskKeeper::neutral_record() {
   Bytes record = replica_.neutral_record();
   next_record_ = journal_.next_record() + (record.empty() ? 0 : 1);

@@ -76,7 +76,8 @@ InputUsed HostCore::turn(TurnInput& input, Pace pace) {
   open_.window().advance(now_, replica_.syncs_per_write() * slow_disks_.delay());
   std::size_t message_bytes = take_input(input);
 
-  // 1. See what the disk has done, and send what earlier turns withheld for it.
+  // 1. Read the disk's progress, and send the effects that earlier turns withheld until their
+  //    records were durable.
   release_durable();
   disk_.update(volume_need());
   restart_roles(pace);
@@ -93,7 +94,7 @@ InputUsed HostCore::turn(TurnInput& input, Pace pace) {
   announce_watchers();
   watch_syncs();
 
-  // 3. Append the records, and send what need not wait for their sync.
+  // 3. Append the records, and send the effects that need not wait for the sync.
   apply_effects();
 
   // 4. Do the background work: subscribers, timeouts, and one step of a snapshot.
@@ -129,14 +130,14 @@ bool HostCore::drained() const {
 
 // --- input ---------------------------------------------------------------------------------------
 
-/// Returns the bytes of the messages that were for the host itself.
+/// Queues the turn's input. Returns the bytes of the messages that the host handled itself.
 std::size_t HostCore::take_input(TurnInput& input) {
   if (input.stopping && !stopping()) {
     stop_by_ = now_ + options_.drain_timeout;
   }
   log_dropped(driver_, input.messages_dropped, "this replica is behind");
   if (input.has_refused_requests) {
-    open_.window().begin_short_waits();  // waiting writes must leave places for reads
+    open_.window().begin_short_waits();  // waiting writes must leave queue space for reads
   }
   std::size_t used_bytes = 0;
   for (PeerMessage& message : input.messages) {
@@ -157,7 +158,8 @@ std::size_t HostCore::take_input(TurnInput& input) {
   return used_bytes;
 }
 
-/// Returns the bytes of the peers' messages that it has delivered or dropped.
+/// Delivers the waiting messages. Returns the bytes of the peers' messages that were delivered or
+/// dropped.
 std::size_t HostCore::deliver_messages() {
   if (input_paused()) {
     return 0;
@@ -185,8 +187,8 @@ std::size_t HostCore::deliver_messages() {
   return used_bytes;
 }
 
-/// Writes stop waiting for the start as soon as the host knows whether it can serve them. A replica
-/// that is not a member refuses writes by itself.
+/// Ends the startup phase, in which writes wait, as soon as the host knows whether it can serve
+/// them. A replica that is not a member need not wait: its protocol refuses writes.
 void HostCore::end_start() {
   const auto is_no_member = [this] {
     return members_ != nullptr &&
@@ -268,9 +270,9 @@ void HostCore::refuse_request(const WaitingRequest& request, Admission::Reason r
       return refuse(why_time_is_needed);
     case Admission::Reason::founders_have_not_agreed:
       return refuse("the founders have not agreed yet");
-    case Admission::Reason::time_is_over:  // it may be answered already
+    case Admission::Reason::time_is_over:  // the request may have its answer already
       return refuse(why_too_busy);
-    default:  // its time has ended while it waited
+    default:  // the request timed out while it waited
       return request.has_waited_for_capacity ? open_.refuse_for_overload(request)
                                              : open_.refuse_as_late(request);
   }
@@ -291,8 +293,8 @@ void HostCore::deliver_tick() {
 
 // --- effects -------------------------------------------------------------------------------------
 
-/// Appends this turn's records to the journal, sends what needs no sync, and withholds the rest for
-/// release_durable().
+/// Appends this turn's records to the journal, and sends the effects that need no sync. The other
+/// effects wait for release_durable().
 void HostCore::apply_effects() {
   report_members();
   for (const LogEvent& note : effects_.notes) {
@@ -390,7 +392,8 @@ void HostCore::release_durable() {
   }
 }
 
-/// The changes leave first, so a client that has its answer finds them in the history.
+/// Publishes the changes before the answers, so a client that has its answer finds its change in
+/// the history.
 void HostCore::release_answers(std::vector<ChangeBatch>& changes,
                                const std::vector<Answer>& answers) {
   if (!changes.empty()) {

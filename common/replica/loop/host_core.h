@@ -9,10 +9,11 @@
 // batch. So a single command is never delayed, and many commands share one sync. A message from the
 // Replica to itself is input for the next turn.
 //
-// Requests wait in a RequestQueue. Clients' writes stay there while the protocol has enough of them
-// (see WriteWindow), or the journal waits for its next segment. Reads pass them.
-// When the disk is full, the host refuses writes, and everything else continues. If messages from
-// peers then use up the journal's reserve, the host refuses all requests.
+// Requests wait in a RequestQueue. Clients' writes stay there while the protocol has too many
+// writes in flight (see WriteWindow), or while the journal waits for its next segment. Reads
+// overtake the waiting writes. When the disk is full, the host refuses writes, and everything else
+// continues. If messages from peers then use up the journal's reserve, the host refuses all
+// requests.
 #pragma once
 
 #include <cstddef>
@@ -56,14 +57,14 @@ class HostCore {
     Duration drain_timeout{};     // how long a stop waits for the last answers
     Duration outage_ask_again{};  // how often to check for an outage while requests wait
     SnapshotTaker::Options snapshots;
-    /// These limit the input of one turn, so that answers, timers and snapshots don't starve.
+    /// The limits of one turn's input. They keep answers, timers and snapshots from starving.
     std::size_t turn_requests_max = 512;
     std::size_t turn_bytes_max = std::size_t{1024} * 1024;
-    /// True if the Replica understands wire::LinkSignal. It then learns of its own long turns: see
-    /// busy_time.h.
+    /// True if the Replica understands wire::LinkSignal. The core then signals the Replica after
+    /// each long turn: see busy_time.h.
     bool link_signals = false;
-    /// The subscribers of this process's front door, or null if it has none. They must outlive the
-    /// core. Call turn() when they change.
+    /// The subscriber counts of this process's front door, or null if there are none. The counts
+    /// must outlive the core. Call turn() when they change.
     SubscriberCounts* subscribers = nullptr;
     std::uint64_t first_stream = 0;               // see SubscriberExchange
     std::optional<SnapshotRule> snapshot_rule{};  // set either this or `snapshots.is_due`
@@ -76,10 +77,10 @@ class HostCore {
   struct Recovery {
     std::uint64_t snapshot_record = 0;  // the first record that the snapshot does not cover
     std::uint64_t records = 0;          // the number of records after the snapshot
-    std::uint64_t torn_bytes = 0;       // these were dropped, and never acknowledged
+    std::uint64_t torn_bytes = 0;       // bytes of a torn write, which were never acknowledged
   };
-  /// Only a turn with `any` may restart a role, because a restart reads from the disk and waits
-  /// for the journal's thread.
+  /// Says whether a turn may take long. Only a turn with `any` may restart a role, because a
+  /// restart reads from the disk and waits for the journal's thread.
   enum class Pace : bool { quick, any };
 
   /// All arguments except `options` must outlive the core.
@@ -134,8 +135,8 @@ class HostCore {
   std::size_t requests_open() const { return open_.size(); }
   std::size_t requests_waiting() const { return waiting_.size(); }
   std::uint64_t writes_overloaded() const { return open_.writes_overloaded(); }
-  /// True while a snapshot is being written, or none can begin. Nothing frees the journal
-  /// meanwhile.
+  /// True while a snapshot is being written or is overdue, or while none can begin. No part of the
+  /// journal is freed meanwhile.
   bool awaits_snapshot() const {
     return !snapshots_.idle() || snapshots_.owes_snapshot() || !may_begin_snapshot() ||
            auditor_.distrusts_data();
@@ -149,16 +150,16 @@ class HostCore {
  private:
   /// The effects of one turn that wait for a sync.
   struct WithheldEffects {
-    std::uint64_t records;  // they leave when this many records are durable
+    std::uint64_t records;  // the effects leave when this many records are durable
     std::vector<Send> sends;
     std::vector<Answer> answers;
     std::vector<ChangeBatch> changes;
     Instant since;
   };
   struct DownRoles {
-    std::map<std::string, int> dead;   // counts each role's kills that still last
-    std::vector<std::string> revived;  // these restart when the disk is idle
-    bool pause_input = false;          // until one has restarted
+    std::map<std::string, int> dead;   // for each dead role, the number of kills not yet undone
+    std::vector<std::string> revived;  // roles that restart as soon as the disk is idle
+    bool pause_input = false;          // true until a revived role has restarted
   };
 
   // host_core.cc
@@ -221,8 +222,8 @@ class HostCore {
   Instant now_{};  // the time of this turn
   Instant stop_by_ = never;
   Instant announces_watchers_at_{};
-  std::optional<std::uint64_t> reported_members_version_;  // the driver has this version
-  std::deque<Bytes> own_messages_;                         // the Replica sent these to itself
+  std::optional<std::uint64_t> reported_members_version_;  // the version that the driver last got
+  std::deque<Bytes> own_messages_;                         // messages from the Replica to itself
   std::deque<PeerMessage> messages_;
   Effects effects_;
   std::deque<WithheldEffects> withheld_;

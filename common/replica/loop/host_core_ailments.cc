@@ -1,4 +1,4 @@
-// Deals with a replica that is busy, or whose disk is slow or small.
+// The parts of HostCore that handle long turns, slow disks and a lack of disk space.
 #include <algorithm>
 #include <utility>
 
@@ -16,8 +16,8 @@ Ailments HostCore::ailments() const {
           .volume = volume_need()};
 }
 
-/// Takes a peer's message if it is for the host. These need no disk, so they are handled while the
-/// input is paused too.
+/// Handles a peer's message if it is meant for the host and not for the Replica, and then returns
+/// true. Such messages need no disk, so they are handled even while the input is paused.
 bool HostCore::take_host_message(const PeerMessage& message) {
   if (members_ == nullptr || !message.bytes.starts_with(wire::link_signal_tag)) {
     return false;
@@ -40,8 +40,8 @@ bool HostCore::take_host_message(const PeerMessage& message) {
 
 // --- long turns and slow disks -------------------------------------------------------------------
 
-/// Tells the Replica that its last turn was long. It must learn that before its tick, or it would
-/// blame its peers for the silence.
+/// Signals to the Replica that its last turn was long. The Replica must learn this before its next
+/// tick, or it would blame its peers for the silence.
 void HostCore::deliver_busy_signals() {
   if (!busy_signals_.are_due() || input_paused()) {
     return;
@@ -53,9 +53,10 @@ void HostCore::deliver_busy_signals() {
   }
 }
 
-/// A new segment makes records wait for several syncs. After each one, the Replica and its peers
-/// learn that this disk works, so that nobody takes it for hung. They also learn it while records
-/// wait for a snapshot, until the disk counts as full.
+/// Signals to the Replica and its peers that this disk still works, so that they don't consider it
+/// hung. A signal follows each of the syncs that a new segment needs, because records wait for all
+/// of them. Signals also go out while records wait for a snapshot to free space, until the disk
+/// counts as full.
 void HostCore::signal_new_segment() {
   if (withheld_.empty() || !options_.link_signals || input_paused()) {
     return;
@@ -89,8 +90,9 @@ void HostCore::watch_syncs() {
 
 // --- disk space ----------------------------------------------------------------------------------
 
-/// A distrusted replica keeps its files, because they may be older than the damage. A snapshot that
-/// has begun stays unfinished meanwhile.
+/// Manages the disk space and advances the snapshot. A replica whose data is disputed or damaged
+/// does neither: it keeps all its files, because they may be older than the damage. A snapshot that
+/// has already begun stays unfinished meanwhile.
 void HostCore::keep_disk() {
   if (auditor_.distrusts_data()) {
     return keeper_ ? keeper_->suspend() : void();

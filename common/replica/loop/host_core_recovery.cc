@@ -32,7 +32,9 @@ Result<HostCore::Recovery> HostCore::recover() {
     driver_.see_recovered(record);
     replica_.recover(record);
   });
-  // The journal writes only after it has read everything. It may need that file's space to do so.
+  // Remove an unfinished snapshot only if the whole journal could be read. A full disk also proves
+  // that, because the journal writes only after it has read everything. The journal may then need
+  // the space of the unfinished snapshot.
   const bool is_whole = read || storage::is_full(read.error().code);
   const Result<> removed = is_whole ? snapshot_files().remove_unfinished() : Result<>{};
   if (!read || !removed) {
@@ -41,8 +43,7 @@ Result<HostCore::Recovery> HostCore::recover() {
   if (!read->damage.empty()) {
     forget_spare_copy(read->damage);
   }
-  if (keeper_ &&
-      !auditor_.distrusts_data()) {  // a crash may have come before the journal was freed
+  if (keeper_ && !auditor_.distrusts_data()) {  // a crash may have left old segments behind
     journal_.truncate_before(snapshot_files().needed_from());
   }
   return Recovery{.snapshot_record = *from,

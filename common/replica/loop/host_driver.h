@@ -1,5 +1,5 @@
-// What a HostCore needs from the world: a clock, a log, and connections to peers and clients.
-// ReplicaHost has the real ones, sim::Node the simulated ones.
+// The environment of a HostCore: a clock, a log, and connections to peers and clients. ReplicaHost
+// provides the real ones, and sim::Node the simulated ones.
 #pragma once
 
 #include <cstdint>
@@ -20,26 +20,30 @@ namespace kv::host {
 
 /// Describes a state in which too many replicas are unreachable.
 struct Outage {
-  std::string why;       // names the replicas and the remedy; empty if enough replicas answer
-  bool refuses = false;  // false: the Replica still answers, and `why` is added to its refusals
+  std::string why;  // names the replicas and the remedy; empty if enough replicas answer
+  /// If true, the host refuses reads and writes. If false, the Replica still answers, and the host
+  /// adds `why` to the Replica's refusals.
+  bool refuses = false;
 };
 
-/// The size of a volume or quota on which a replica takes writes for ever, with its present data.
+/// The size of volume or quota that a replica needs to accept writes indefinitely, with its present
+/// amount of data.
 struct VolumeNeed {
   std::uint64_t bytes = 0;  // 0 without a SnapshotRule
   std::uint64_t missing_bytes = 0;
 
-  /// Adds the sizes to a message, if space is missing.
+  /// Returns `why`, followed by the needed and the available size if space is missing.
   std::string added_to(std::string why) const;
   bool operator==(const VolumeNeed&) const = default;
 };
 
-/// What troubles a replica that runs.
+/// The current problems of a running replica: bad data, slow disks, or too little disk space.
 struct Ailments {
-  std::string why_distrusted{};  // its data is disputed or damaged, so it serves nobody; or empty
-  Duration usual_sync{};         // of its own disk; 0 if that is fast
-  Duration disk_delay{};         // how long the slowest member's syncs take now; 0 if all are fast
-  bool writes_fail = false;      // during that delay, its last writes have failed
+  /// Why the replica serves nobody: its data is disputed or damaged. Empty if the data is trusted.
+  std::string why_distrusted{};
+  Duration usual_sync{};     // the usual sync time of the local disk; 0 if it is fast
+  Duration disk_delay{};     // the current sync time of the slowest member; 0 if all are fast
+  bool writes_fail = false;  // the last writes have failed while a disk was slow
   VolumeNeed volume{};
 
   bool operator==(const Ailments&) const = default;
@@ -48,7 +52,7 @@ struct Ailments {
 enum class SnapshotEvent : std::uint8_t {
   deferred,  // the Replica could not begin one
   taken,
-  damaged,  // a recovery skipped it
+  damaged,  // a recovery skipped a damaged snapshot
 };
 
 /// The core calls the driver only from inside its own calls. The driver must not call back.
@@ -66,7 +70,8 @@ class HostDriver {
   virtual void note(Level level, std::string_view fields) = 0;
   /// Sends messages to peers, at best effort. The driver may move them out of `sends`.
   virtual void send(std::vector<Send>& sends) = 0;
-  /// Answers a request. The core calls it exactly once for each, with that request's `done`.
+  /// Answers a request. The core calls this exactly once for each request, and passes that
+  /// request's `done`.
   virtual void answer(RequestId id, const Reply& reply, const Service::Done& done) = 0;
   /// Publishes changes to watchers, just before the answers of the same turn. The driver may move
   /// them out of `changes`.
@@ -81,14 +86,14 @@ class HostDriver {
   /// The disk has failed, so the replica must stop.
   virtual void fail(const std::string& why) = 0;
 
-  // --- for counts, traces and checks ---
+  // --- hooks for metrics, traces and checks ---
 
-  /// The core calls these just before it delivers the argument to the Replica.
+  /// The core calls each of the next four just before it delivers the argument to the Replica.
   virtual void see_recovered(ByteView /*record*/) {}
   virtual void see_message(const PeerMessage& /*message*/) {}
   virtual void see_request(const WaitingRequest& /*request*/) {}
   virtual void see_group(const Command& /*group*/, std::span<const Requester> /*requesters*/) {}
-  /// A call of the running Replica has returned.
+  /// The core calls this after each call into the running Replica has returned.
   virtual void see_call() {}
   /// Shows the effects of a turn before the core applies them.
   virtual void see_effects(const Effects& /*effects*/) {}

@@ -9,8 +9,8 @@
 namespace kv::host {
 namespace {
 
-/// Changes of members have extra places in the queue. Otherwise the clients that wait for a dead
-/// member could keep out the request that removes it.
+/// Changes of members may exceed the limit of requests by this number. Otherwise the clients that
+/// wait for a dead member could fill the queue, and keep out the request that removes that member.
 constexpr std::size_t places_for_changes = 8;
 constexpr std::size_t requesters_reserved = 16;
 

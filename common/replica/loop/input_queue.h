@@ -21,7 +21,7 @@ namespace kv::host {
 
 struct PeerMessage {
   NodeId from;
-  std::uint64_t msg = 0;  // the sender's number for it: `msg` in the log lines of both ends
+  std::uint64_t msg = 0;  // the sender's message number, which both ends log as `msg`
   Bytes bytes;
 };
 
@@ -35,10 +35,11 @@ struct WaitingRequest {
   Command command;
   Service::Done done;
   Instant submitted;
-  std::unique_ptr<const MemberChange> change;  // if set, the request is this and not `command`
+  std::unique_ptr<const MemberChange> change;  // if set, this replaces `command`
   RequestId id{};                              // the driver sets it before the turn
 
-  // A group has the time and the ID of its first command, and no `done`.
+  // The receivers of a group's replies. A group has the `submitted` time and the ID of its first
+  // command, and no `done`.
   std::vector<Requester> requesters{};
   std::size_t grouped_bytes = 0;         // the sum of its commands' bytes before grouping
   bool has_waited_for_capacity = false;  // see awaits_capacity() in requests/admission.h
@@ -53,11 +54,12 @@ struct TurnInput {
   std::vector<PeerMessage> messages;
   std::uint64_t messages_dropped = 0;
   bool stopping = false;
-  bool has_refused_requests = false;  // for its limits, since the last turn
+  /// A request has exceeded the queue's limits since the last turn.
+  bool has_refused_requests = false;
 };
 
-/// What a turn has consumed: the requests that it answered, and the bytes that it delivered to the
-/// Replica or dropped.
+/// The input that a turn has consumed: the requests that it answered, and the bytes that it
+/// delivered to the Replica or dropped.
 struct InputUsed {
   std::size_t answered = 0;
   std::size_t request_bytes = 0;
@@ -67,19 +69,20 @@ struct InputUsed {
 /// Use it from one thread at a time.
 class InputQueue {
  public:
-  /// A single request or message always fits, even if it exceeds a byte limit.
+  /// A single request or message always fits into an empty queue, even if it exceeds a byte limit.
   struct Limits {
     std::size_t requests_max;       // requests that are accepted and not answered
     std::size_t request_bytes_max;  // bytes that wait for delivery to the Replica
-    std::size_t message_bytes_max;  // the same for peers' messages; the excess is dropped
+    std::size_t message_bytes_max;  // bytes of peers' messages that wait; the excess is dropped
   };
 
   explicit InputQueue(Limits limits) : limits_(limits) {}
 
-  /// Returns null if it accepts the request. Otherwise it returns why, and leaves `request` alone.
+  /// Returns null if the queue accepts the request. Otherwise returns the reason, and leaves
+  /// `request` unchanged.
   const char* add(WaitingRequest& request);
-  /// Tries to group the command with a waiting request. On success it takes `requester`. If it
-  /// returns false, add() the command.
+  /// Tries to group the command with a waiting request. On success, moves from `requester` and
+  /// returns true. Otherwise the caller should add() the command.
   bool join(const Command& command, Requester& requester);
   /// join() returns false until groups are allowed. See HostCore::takes_groups().
   void allow_groups(bool allows) { allows_groups_ = allows; }
@@ -91,7 +94,8 @@ class InputQueue {
   bool stopping() const { return waiting_.stopping; }
   bool empty() const { return waiting_.requests.empty() && waiting_.messages.empty(); }
 
-  /// Moves all waiting input into `input`. It counts against the limits until release_budget().
+  /// Moves all waiting input into `input`. That input still counts against the limits until
+  /// release_budget().
   void take(TurnInput& input);
   void release_budget(const InputUsed& used);
 
@@ -107,7 +111,7 @@ class InputQueue {
   Limits limits_;
   bool allows_groups_ = false;
   TurnInput waiting_;
-  std::optional<std::size_t> last_read_;  // positions in waiting_.requests
+  std::optional<std::size_t> last_read_;  // indexes into waiting_.requests
   std::optional<std::size_t> last_write_;
   std::size_t requests_open_ = 0;
   std::size_t request_bytes_ = 0;

@@ -102,7 +102,8 @@ void OpenRequests::refuse_for_overload(const WaitingRequest& write) {
 
 void OpenRequests::refuse(const WaitingRequest& request, const std::string& why) {
   const Origin& origin = request.command.origin;
-  if (is_group(request.command.verb) && !origin.client.empty()) {  // their answers may differ
+  // The commands of a group with operation IDs may need different answers, so refuse each alone.
+  if (is_group(request.command.verb) && !origin.client.empty()) {
     for (const WaitingRequest& single : split(request)) {
       refuse(single, why);
     }
@@ -187,7 +188,8 @@ void OpenRequests::finish_group(Open& group, const Reply& reply) {
                   requester.done);
     } else if (own.status < Status::aborted) [[likely]] {
       send_answer(requester.id, own, requester.done);
-    } else {  // treat it like a single command: resubmit it, or add the outage's reason
+    } else {
+      // Treat the failed command like a single one: resubmit it, or add the outage's reason.
       Open& open = open_single(group, requester);
       if (group.command) {
         open.command = command_at(*group.command, i);
@@ -206,7 +208,8 @@ void OpenRequests::send_answer(RequestId id, const Reply& reply, const Service::
   driver_.answer(id, reply, done);
 }
 
-/// Adds the missing replicas to the protocol's refusal. Returns nothing if no replica is missing.
+/// Returns `reply` with the outage's reason added. Returns nothing unless a read or write has
+/// failed while replicas are missing.
 std::optional<Reply> OpenRequests::with_outage_reason(const Open& request,
                                                       const Reply& reply) const {
   const bool failed = reply.status == Status::aborted || reply.status == Status::unavailable ||
@@ -242,7 +245,8 @@ void OpenRequests::check_outage(std::string_view refusal) {
   for (const auto& [deadline, id] : deadlines_) {
     const auto found = open_.find(id);
     if (found != open_.end() && found->second.delivered && found->second.kind != Kind::other) {
-      const bool writes = found->second.kind == Kind::write;  // the protocol may still execute it
+      // The protocol may still execute a write, so a write gets `unknown`.
+      const bool writes = found->second.kind == Kind::write;
       finish(found, {.status = writes ? Status::unknown : Status::unavailable, .why = outage_.why});
     }
   }
@@ -252,7 +256,8 @@ void OpenRequests::expire(Instant now) {
   for (; !deadlines_.empty(); deadlines_.pop_front()) {
     const auto& [deadline, id] = deadlines_.front();
     const auto found = open_.find(id);
-    if (found == open_.end() || found->second.deadline > deadline) {  // answered, or renewed
+    // Skip the entry if the request is answered, or has a later deadline by now.
+    if (found == open_.end() || found->second.deadline > deadline) {
       continue;
     }
     if (deadline > now) {

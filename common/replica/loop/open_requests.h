@@ -1,5 +1,5 @@
 // Tracks the requests that a host has accepted and not yet answered. Each gets exactly one answer.
-// Normally the Replica gives it. This class gives it after a timeout, or during an outage.
+// Normally the Replica gives the answer. This class answers after a timeout, or during an outage.
 //
 // This class never guesses. It answers `unavailable` only if the write certainly did not happen,
 // and `unknown` otherwise.
@@ -26,15 +26,15 @@
 
 namespace kv::host {
 
-/// The reason for a request whose time ended before the Replica received it.
+/// The reason for refusing a request that timed out before the Replica received it.
 inline constexpr const char* why_too_busy = "this replica is too busy";
-/// The reason for a write whose time ended while it waited for capacity.
+/// The reason for refusing a write that timed out while it waited for capacity.
 inline constexpr const char* why_overloaded = "the cluster is overloaded";
 
 class OpenRequests {
  public:
-  /// Gets a command that the Replica has returned because it needs the cluster's time. Its request
-  /// stays open. The Replica can return a read twice.
+  /// Receives a command that the Replica has handed back because the command needs the cluster's
+  /// time. The request stays open. The Replica can hand the same read back twice.
   using OnReturn = std::function<void(RequestId, Command&&)>;
 
   /// `timeout` counts from a request's submission. `driver` must outlive this object.
@@ -45,37 +45,39 @@ class OpenRequests {
         on_return_(std::move(on_return)),
         window_(timeout, window_bytes_least) {}
 
-  /// Opens a request. It takes `request.done`, or the requesters of a group.
+  /// Opens a request. Moves `request.done`, or the requesters of a group, out of `request`.
   void add(WaitingRequest& request);
   /// Turns each command of a group into its own request. The group must be open.
   std::vector<WaitingRequest> split(const WaitingRequest& group);
   /// True if a write of the group repeats one that was delivered to the Replica recently.
   bool has_retry(const Command& group) const;
-  /// The group must be open.
+  /// Returns the receivers of a group's replies. The group must be open.
   std::span<const Requester> requesters_of(RequestId group) const {
     return open_.at(group).requesters;
   }
-  /// Call it just before the Replica receives the request, which must be open. A write that has
-  /// waited for capacity gets its whole timeout anew. Otherwise, under overload, every write would
-  /// enter the protocol just before it times out.
+  /// Call it just before the Replica receives the request, which must be open. The timeout of a
+  /// write that has waited for capacity starts again here. Otherwise, under overload, every write
+  /// would enter the protocol just before it times out.
   void mark_delivered(const WaitingRequest& request, Instant now);
-  // These three answer an open request that waits. A write gets `unknown` if the Replica has
-  // received an earlier attempt of it, because that attempt may take effect.
+  // The next three functions refuse an open request that still waits in the queue. A write gets
+  // `unknown` if the Replica has received an earlier attempt of it, because that attempt may take
+  // effect.
   void refuse_in_outage(const WaitingRequest& request) { refuse(request, outage_.why); }
   void refuse_as_late(const WaitingRequest& request);
   void refuse_for_overload(const WaitingRequest& write);
-  /// Call it after delivery. It keeps the command if the Replica may return it for lack of the
-  /// cluster's time: see why_time_is_needed.
+  /// Call it after the delivery. It keeps the command if the Replica may hand the request back
+  /// because it needs the cluster's time: see why_time_is_needed.
   void keep_for_resubmission(RequestId id, Command&& command);
   /// Answers a request. Later answers to the same request are ignored.
   void answer(RequestId id, const Reply& reply);
 
-  /// Answers the last request to resign, because a host that stops does not wait for a successor.
+  /// Answers the pending request to resign, if there is one. A host that is stopping no longer
+  /// waits for a new leader.
   void abandon_resignation();
 
-  /// Fails the open requests at once during an outage. The protocol would keep them for seconds,
-  /// and clients would give up before they learn the reason. Call it once a turn.
-  /// If the host has its own reason to serve nobody, `refusal` counts as an outage.
+  /// During an outage, fails the open requests at once. The protocol would keep them for seconds,
+  /// and clients would give up before they learn the reason. Call it once a turn. If the host has
+  /// its own reason to refuse all requests, pass that as `refusal`: it counts as an outage.
   void check_outage(std::string_view refusal = {});
   /// True if an outage refuses all reads and writes in this turn.
   bool refuses() const { return outage_.refuses; }
@@ -90,7 +92,7 @@ class OpenRequests {
   bool has(RequestId id) const { return open_.contains(id); }
   /// Returns how many requests were answered since the last call.
   std::size_t take_answered() { return std::exchange(answered_, 0); }
-  /// Counts the delivered writes that are open.
+  /// Returns the window that counts the writes that are delivered and not yet answered.
   WriteWindow& window() { return window_; }
   const WriteWindow& window() const { return window_; }
   /// Returns how many writes were refused as overload since the start.
@@ -109,13 +111,13 @@ class OpenRequests {
   struct Open {
     Service::Done done;
     Kind kind = Kind::other;
-    bool delivered = false;  // the Replica has received it
+    bool delivered = false;  // the Replica has received the request
     bool began_in_outage = false;
     bool is_repeated = false;
     std::optional<Command> command{};
-    std::vector<Requester> requesters{};  // a group has these instead of `done`
+    std::vector<Requester> requesters{};  // a group uses these instead of `done`
     Instant deadline{};
-    WriteWindow::Entry in_window{};  // from its delivery on
+    WriteWindow::Entry in_window{};  // valid once the write is delivered
   };
   using Table = std::unordered_map<RequestId, Open>;
 

@@ -6,10 +6,11 @@
 namespace kv::host {
 namespace {
 
-/// A larger state may take more work to replay. So snapshots take a fixed share of the time.
+/// Each byte of state allows this much more replay work before a snapshot is due. So writing
+/// snapshots takes a fixed share of the time, whatever the state's size.
 constexpr std::uint64_t replay_work_per_byte = 3;
 
-/// The sizes in the comments are a server's.
+/// Computes one DiskDecision. The sizes in the comments assume the default SnapshotRule.
 class DiskDecider {
   using Step = DiskDecision::Step;
 
@@ -39,16 +40,17 @@ class DiskDecider {
   }
 
  private:
-  // --- when ---
+  // --- when a snapshot is due ---
 
-  /// Space is short if a peer's snapshot and the next own one might not fit.
+  /// True if the disk might not hold both a snapshot from a peer and the next local snapshot.
   bool is_short() const {
     const std::uint64_t sure_free = minus(proven_, needed_ + spare_copy_);
     const std::uint64_t free = quota_.cautious_snapshots > 0 ? std::min(free_, sure_free) : free_;
     return quota_.refuses || free < 2 * (next_ + least_);
   }
 
-  /// After a refusal, the freed segments must go first, and the journal must get its spare.
+  /// True if a snapshot of this size fits on the disk now. After the disk has refused space, the
+  /// freed segments must be removed first, and the journal must get its spare segment.
   bool fits(std::uint64_t snapshot_bytes) const {
     const std::uint64_t spares_max = journal_.is_refused_space ? 0 : sure_rest_ / 2;
     return free_ >= snapshot_bytes + journal_.spare_bytes &&
@@ -57,8 +59,9 @@ class DiskDecider {
 
   std::uint64_t usual_interval() const { return std::max(least_, 2 * state_); }
 
-  /// Unapplied entries are written again in each snapshot. So the interval grows by 16 MiB, limited
-  /// to 2 to 8 times their size.
+  /// Returns the bytes of journal between two snapshots. Each snapshot writes the unapplied entries
+  /// again, so they lengthen the interval by 16 MiB, but by at least twice and at most 8 times
+  /// their size.
   std::uint64_t interval() const {
     return staggered(usual_interval(), facts_.node) +
            std::clamp(2 * least_, 2 * facts_.surplus_bytes, 8 * facts_.surplus_bytes);
@@ -71,39 +74,46 @@ class DiskDecider {
            facts_.replay_work >= staggered(work_max, facts_.node);
   }
 
-  /// The state has shrunk, or the replica has time to tidy up.
+  /// True if the files are larger than the state justifies. That happens when the state has shrunk,
+  /// or when the replica is idle, because a lower limit applies then.
   bool holds_too_much() const {
     const std::uint64_t journal = facts_.is_idle ? usual_interval() : 3 * interval();
     return !only_fills() && needed_ + spare_copy_ > 2 * applied_ + journal + 2 * segment_bytes();
   }
 
-  /// The other two thirds of the room are for a peer's snapshot, and for the writes meanwhile.
+  /// True if the journal has used up its share of the disk. The share is a third of the space that
+  /// the newest and the next snapshot leave. The rest is for a snapshot from a peer, and for the
+  /// writes that arrive meanwhile.
   bool fills_its_share() const {
     const bool is_cramped = quota_.refuses && tail_ > journal_.last_segment_bytes;
     return tail_ > room_ / 3 || fills_sure_share() || is_cramped;
   }
-  /// The margin does not grow with the share, so an ample disk reaches the usual interval soon.
+  /// True if the journal is close to `sure_share_`. The margin does not grow with the share, so on
+  /// an ample disk the snapshots soon reach their usual interval.
   bool fills_sure_share() const { return tail_ + (sure_next_ + 5 * least_) / 4 > sure_share_; }
 
-  /// The journal holds little but live data, and less than 256 MiB.
+  /// True while the store is only being filled: the journal holds almost only live data, and less
+  /// than 256 MiB.
   bool only_fills() const {
     return journal_.is_complete &&
            journal_.written_bytes < std::min(state_ + state_ / 5, 32 * least_);
   }
 
-  /// A Replica that puts its snapshot off usually records a peer's snapshot. That may be far larger
-  /// than its own state, so the state says nothing about the planned size.
+  /// True if the Replica is probably storing a snapshot from a peer, which is the usual reason to
+  /// defer a local one. The peer's snapshot may be far larger than the local state, so the state's
+  /// size says nothing about the space that will be needed.
   bool awaits_peer() const { return facts_.is_deferred && !quota_.refuses_again; }
 
-  /// The volume is too small, and with more records even the planned size might not hold the next
-  /// snapshot. So none may exceed the quota before that snapshot has begun.
+  /// True if the volume is smaller than the planned size, and with more records even the planned
+  /// size might not hold the next snapshot. Then no record may exceed the quota until that snapshot
+  /// has begun.
   bool must_await_planned_size() const {
     const std::uint64_t planned = rule_.volume_bytes_enough(state_, 0);
     return needed_ + spare_copy_ + free_ + least_ / 8 < planned &&
            needed_ + next_ + 7 * least_ > planned;
   }
 
-  // --- how ---
+  // --- how the space is shared ---
 
   /// Short segments are freed sooner. Long ones waste less at their ends, and need fewer syncs.
   std::uint64_t segment_bytes() const {
@@ -131,10 +141,12 @@ class DiskDecider {
                 std::max(rule_.volume_bytes_enough(state_, 0), needed_ + next_ + 2 * least_)};
   }
 
-  /// A task needs `bytes` of the free space. Meanwhile the journal may take half of the rest.
+  /// Plans a step that needs `bytes` of the free space. While the step runs, the journal may take
+  /// half of the remaining space.
   DiskDecision task(Step step, std::uint64_t bytes) const {
     DiskDecision decision = decision_for(step);
-    // Otherwise each snapshot that a quota refuses would leave less space for the next one.
+    // After repeated refusals, the journal must stay within its sure share. Otherwise each snapshot
+    // that a quota refuses would leave less space for the next one.
     const std::uint64_t sure_rest =
         quota_.refuses_again ? std::min(sure_rest_, minus(sure_share_, tail_)) : sure_rest_;
     const std::uint64_t rest = std::min(minus(free_, bytes), sure_rest);
@@ -146,8 +158,9 @@ class DiskDecider {
     return decision;
   }
 
-  /// While a role is dead, no snapshot frees the journal or proves more space. So the journal could
-  /// only stop on an ample disk, or fill a quota for good. A trial tells these two apart.
+  /// Plans a trial, which writes a file of zeros to test how much space there really is. While a
+  /// role is dead, no snapshot frees the journal or proves that there is more space. Without a
+  /// trial, the journal would either stop although the disk is ample, or fill a quota for good.
   DiskDecision trial() const {
     DiskDecision decision = decision_for(Step::try_space);
     decision.trial_bytes = trial_bytes();
@@ -159,7 +172,8 @@ class DiskDecider {
     return decision;
   }
 
-  /// It doubles the journal's sure share, but leaves half of the free space to other programs.
+  /// Returns the size of a trial. A trial that succeeds doubles the journal's sure share. A trial
+  /// leaves at least half of the free space to other programs.
   std::uint64_t trial_bytes() const {
     return std::min(minus(sure_reserve_ + tail_, spare_copy_), free_ / 2);
   }
@@ -167,11 +181,13 @@ class DiskDecider {
     return sure_share_ < room_ / 2 && needed_ + spare_copy_ + trial_bytes() > proven_;
   }
 
-  /// The journal may fill the volume, but only so far that the planned size can free it again.
+  /// Decides for a volume on which no snapshot fits. The journal may fill the volume, but only so
+  /// far that a snapshot can free it once the volume has grown to the planned size.
   DiskDecision without_snapshots() const {
     DiskDecision decision = decision_for(Step::none);
     storage::JournalPlan& plan = decision.journal;
-    // The last segment's end can go once a short segment has taken over.
+    // The unused end of the last segment can be freed too, once a new short segment takes the
+    // writes.
     std::uint64_t trimmed = free_ + journal_.trimmable_bytes;
     if (trimmed >= short_segment_ && journal_.last_segment_bytes > 4 * short_segment_) {
       trimmed += journal_.last_unused_bytes;
@@ -194,35 +210,38 @@ class DiskDecider {
   const std::uint64_t least_ = rule_.journal_bytes_least;  // 8 MiB
   const std::uint64_t short_segment_ = least_ / 16;
   const std::uint64_t state_ = facts_.state_bytes;
-  /// The next snapshot, without and with the unapplied entries. The state's size is an estimate.
+  /// The size of the next snapshot, without and with the unapplied entries. Both include a margin,
+  /// because the state's size is an estimate.
   const std::uint64_t applied_ = state_ + state_ / 32 + least_ / 64;
   const std::uint64_t next_ = applied_ + facts_.unapplied_bytes;
-  /// The journal after the newest snapshot.
+  /// The size of the journal after the newest snapshot.
   const std::uint64_t tail_ = journal_.segment_bytes - journal_.bytes_before;
-  // The volume has these three parts. Spare segments count as free.
+  // The volume consists of the next three parts. Spare segments count as free.
   const std::uint64_t needed_ = facts_.newest_snapshot_bytes + tail_;
   const std::uint64_t spare_copy_ = facts_.snapshot_bytes + journal_.segment_bytes - needed_;
   const std::uint64_t free_ = minus(journal_.capacity_bytes, journal_.segment_bytes);
-  /// What the newest snapshot and the next one leave of the volume.
+  /// The part of the volume that is left beside the newest snapshot and the next one.
   const std::uint64_t room_ = minus(tail_ + spare_copy_ + free_, next_);
 
-  // The sizes above come from the free space. The following ones are *sure*: they also hold under a
-  // quota that the free space does not show.
+  // The sizes above are derived from the reported free space. The following ones are *sure*: they
+  // also hold under a quota that the reported free space does not show.
 
   const std::uint64_t sure_next_ = applied_ + facts_.missed_bytes.value_or(facts_.unapplied_bytes);
-  /// A peer's snapshot and the next own one need this, with the unused ends of their segments.
+  /// The space for a snapshot from a peer and the next local one, including the unused ends of
+  /// their segments.
   const std::uint64_t sure_reserve_ = 2 * sure_next_ + 6 * least_;
   const std::uint64_t proven_ = std::max(rule_.volume_bytes_enough(state_, 0), quota_.proven_bytes);
-  /// A large spare copy can be that reserve, because a refusal removes it. Then no limit is needed.
+  /// A large spare copy can serve as `sure_reserve_`, because the replica removes the copy when the
+  /// disk refuses space. The journal then needs no sure limit.
   const bool spare_copy_is_reserve_ = spare_copy_ > 5 * sure_next_ / 2 + 2 * least_ &&
                                       !quota_.refuses && quota_.cautious_snapshots == 0;
   const std::uint64_t sure_ = spare_copy_is_reserve_ ? storage::unlimited_bytes : proven_;
   const std::uint64_t sure_left_ = minus(sure_, facts_.newest_snapshot_bytes);
-  /// The limit of the journal after the newest snapshot. It has at least what a volume would give
-  /// it.
+  /// The size limit of the journal after the newest snapshot. Under a quota, the journal gets at
+  /// least as much as on a volume of the same size.
   const std::uint64_t sure_share_ =
       std::max(minus(sure_left_, sure_reserve_), minus(sure_left_, sure_next_) / 2);
-  /// What is free while the next snapshot is written, once the spare copy has gone.
+  /// The space that is free while the next snapshot is written, after the spare copy is removed.
   const std::uint64_t sure_rest_ = minus(sure_, needed_ + next_);
 };
 

@@ -1,12 +1,13 @@
-// The rule by which a replica's disk follows the size of its state: when a snapshot is due, and
-// how snapshots and journal share the volume. It is a pure function. DiskKeeper carries it out.
+// Decides when a snapshot is due, and how snapshots and journal share the volume, so that a
+// replica's disk use follows the size of its state. The rule is a pure function, and DiskKeeper
+// carries out its decisions.
 //
 // 1. A replica needs its newest snapshot, and the journal after it. Older files are a *spare copy*.
-// 2. When space runs short, the spare copy goes: see SnapshotWriter::drop().
-// 3. The journal leaves space for the next snapshot, wherever the volume can hold two.
-// 4. The free space does not show a quota. So for rule 3, a replica relies only on the planned
-// size,
-//    or on the most that its files have taken. It uses the space beyond until the disk refuses.
+// 2. When space runs short, the replica removes the spare copy: see SnapshotWriter::drop().
+// 3. The journal leaves space for the next snapshot, if the volume can hold two snapshots.
+// 4. A quota may be smaller than the free space that the file system reports. So for rule 3, a
+//    replica relies only on the *planned size* (volume_bytes_enough()), or on the most that its
+//    files have ever taken. It uses any further space until the disk refuses a write.
 #pragma once
 
 #include <algorithm>
@@ -20,12 +21,13 @@
 
 namespace kv::host {
 
-/// The defaults are a server's. The simulator scales them down.
+/// The defaults are those of a real server. The simulator scales them down.
 struct SnapshotRule {
-  /// A snapshot is due after twice the state's size in journal, and at least so much. All other
-  /// sizes of the rule are multiples or fractions of it.
+  /// A snapshot is due when the journal has grown by twice the state's size, and by at least this
+  /// many bytes. All other sizes of the rule are multiples or fractions of this one.
   std::uint64_t journal_bytes_least = std::uint64_t{8} * 1024 * 1024;
-  /// It is also due after so much Footprint::work, about 2 s, and more for a larger state.
+  /// A snapshot is also due when a replay of the journal would take this much Footprint::work,
+  /// which is about 2 s. A larger state raises this threshold.
   std::uint64_t work_least = 600'000'000;
   /// After this time without a record, the replica gives back the space that it does not need.
   Duration idle_after = std::chrono::seconds{10};
@@ -37,25 +39,26 @@ struct SnapshotRule {
 
   // The formulas of docs/operations/capacity.md.
 
-  /// On a volume of this size, a state that never exceeds `state_bytes` can be written for ever.
-  /// `request_bytes` is the longest write. Snapshots also hold the writes that are under way.
+  /// Returns the volume size on which a replica can accept writes indefinitely, if its state never
+  /// exceeds `state_bytes`. `request_bytes` is the longest write. It counts because snapshots also
+  /// hold the writes that are in flight.
   std::uint64_t volume_bytes_enough(std::uint64_t state_bytes, std::uint64_t request_bytes) const {
     return 4 * state_bytes + 11 * std::max(journal_bytes_least, 8 * request_bytes);
   }
-  /// The most that the files take at any moment. `late_bytes` is the most that the journal has
-  /// grown while one snapshot was being written, or could not begin.
+  /// Returns the most disk space that the files take at any moment. `late_bytes` is the most that
+  /// the journal has grown while one snapshot was being written, or could not begin.
   std::uint64_t busy_bytes_max(std::uint64_t state_bytes, std::uint64_t request_bytes,
                                std::uint64_t late_bytes) const {
     return 8 * state_bytes + 25 * std::max(journal_bytes_least, 8 * request_bytes) / 2 +
            4 * late_bytes;
   }
-  /// The most that the files of an idle replica take.
+  /// Returns the most disk space that the files of an idle replica take.
   std::uint64_t idle_bytes_max(std::uint64_t state_bytes) const {
     return 6 * state_bytes + 6 * journal_bytes_least;
   }
 };
 
-/// Subtracts down to 0.
+/// Returns `amount - less`, or 0 if that would be negative.
 inline std::uint64_t minus(std::uint64_t amount, std::uint64_t less) {
   return amount - std::min(amount, less);
 }
@@ -66,34 +69,36 @@ Amount staggered(Amount threshold, NodeId node) {
   return threshold + threshold / 20 * (1 + node.value % 5);
 }
 
-/// What a replica's own files have shown of a quota.
+/// The evidence about a disk quota that a replica has gathered by writing its own files.
 struct QuotaFacts {
-  std::uint64_t proven_bytes = 0;  // the files have taken so much at one time
-  bool refuses = false;        // the disk has no space for the journal, or for the last snapshot
-  bool refuses_again = false;  // it had none for the last two snapshots
-  /// After a refusal, the files keep within `proven_bytes` for so many snapshots.
+  std::uint64_t proven_bytes = 0;  // the most space that the files have taken at one time
+  bool refuses = false;            // the disk had no space for the journal or the last snapshot
+  bool refuses_again = false;      // the disk had no space for the last two snapshots
+  /// For this many more snapshots, the files must stay within `proven_bytes`. A refusal of space
+  /// sets this count.
   int cautious_snapshots = 0;
 };
 
-/// What the rule needs to know. No snapshot is being written.
+/// The input of decide(). The facts are gathered while no snapshot is being written.
 struct DiskFacts {
   NodeId node;
   std::uint64_t state_bytes = 0;      // see Footprint
   std::uint64_t unapplied_bytes = 0;  // see Footprint
-  std::uint64_t surplus_bytes = 0;    // what the last snapshot had beyond its state
-  std::uint64_t replay_bytes = 0;     // the journal since the last snapshot
+  std::uint64_t surplus_bytes = 0;    // the size of the last snapshot minus that of its state
+  std::uint64_t replay_bytes = 0;     // the bytes of journal since the last snapshot
   std::uint64_t replay_work = 0;
-  std::uint64_t snapshot_bytes = 0;  // of all snapshot files
+  std::uint64_t snapshot_bytes = 0;  // the total size of all snapshot files
   std::uint64_t newest_snapshot_bytes = 0;
-  storage::JournalUsage journal;  // its `bytes_before` refers to the newest snapshot
+  storage::JournalUsage journal;  // `bytes_before` refers to the newest snapshot
   QuotaFacts quota{};
-  /// How much the journal has grown since the role that applies entries died, if it is dead.
+  /// Set while the role that applies entries is dead: how much the journal has grown since the role
+  /// died.
   std::optional<std::uint64_t> missed_bytes{};
-  bool is_deferred = false;  // the Replica puts its snapshot off
+  bool is_deferred = false;  // the Replica has declined to begin a snapshot for now
   bool lacks_role = false;   // no snapshot can begin until a dead role returns
   bool is_idle = false;
-  bool owes_snapshot = false;  // the last one failed, was put off, or is damaged
-  bool can_snapshot = true;    // a new one would cover more records than the newest
+  bool owes_snapshot = false;  // the last snapshot failed, was deferred, or is damaged
+  bool can_snapshot = true;    // a new snapshot would cover more records than the newest
   bool can_drop = false;       // see SnapshotWriter::drop()
   bool has_old_files = false;  // see SnapshotFiles::has_old()
 };
@@ -103,21 +108,25 @@ struct DiskDecision {
     none,
     await_space,  // a snapshot is due, and fits once the journal has followed its plan
     snapshot,
-    drop_snapshot,  // the spare copy
+    drop_snapshot,  // remove the spare copy
     try_space,      // see SnapshotTaker::begin_trial()
   };
 
   Step step = Step::none;
   storage::JournalPlan journal;
-  std::uint64_t unapplied_bytes_max = UINT64_MAX;  // with more, the next snapshots might not fit
-  bool holds_writes = false;                       // clients' writes must wait
-  /// Once the step has begun, the journal has this quota, and spreads so many bytes over its time.
+  /// With more unapplied bytes than this, the next snapshots might not fit on the disk.
+  std::uint64_t unapplied_bytes_max = UINT64_MAX;
+  bool holds_writes = false;  // clients' writes must wait
+  /// While the step runs, the journal's quota is `step_quota_bytes`, and the journal spreads
+  /// `paced_bytes` of writes over the step's duration.
   std::uint64_t step_quota_bytes = 0;
   std::uint64_t paced_bytes = storage::unlimited_bytes;
-  bool begins_segment = false;     // with the snapshot, so that it frees all the journal before it
-  bool gives_way = false;          // the step is abandoned if the disk refuses space to the journal
+  /// Begin a new segment together with the snapshot, so that the snapshot frees the whole journal
+  /// before it.
+  bool begins_segment = false;
+  bool gives_way = false;          // abandon the step if the disk refuses space to the journal
   std::uint64_t trial_bytes = 0;   // for `try_space`
-  std::uint64_t needed_bytes = 0;  // a volume of this size takes writes for ever
+  std::uint64_t needed_bytes = 0;  // the volume size that is enough to accept writes indefinitely
 };
 
 DiskDecision decide(const SnapshotRule& rule, const DiskFacts& facts);

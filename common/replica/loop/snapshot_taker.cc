@@ -30,7 +30,7 @@ void SnapshotTaker::advance(Instant now, bool may_begin) {
     writer_.finish();
     stage_ = Stage::finishing;
   }
-  // The Replica must hand over all chunks, even if the writer has given up.
+  // Keep pulling even if the writer has failed, because the Replica must hand over all chunks.
   const auto outcome = idle() || stage_ == Stage::pulling ? std::nullopt : writer_.outcome();
   if (outcome && takes_snapshot()) {
     end(now, *outcome);
@@ -132,7 +132,8 @@ void SnapshotTaker::begin_trial(std::uint64_t bytes) {
   writer_.begin(0, bytes);
 }
 
-/// It writes the zeros, because some file systems reserve nothing for a file's length.
+/// Writes the trial's next chunk. The zeros are really written, because some file systems reserve
+/// no space when only a file's length is set.
 void SnapshotTaker::advance_trial() {
   if (completed_bytes_ >= trial_bytes_) {
     stage_ = Stage::ending_trial;

@@ -1,4 +1,4 @@
-// Takes a Replica's snapshots: it passes one chunk to the disk in each turn.
+// Takes a Replica's snapshots, and passes one chunk to the disk in each turn.
 #pragma once
 
 #include <chrono>
@@ -18,16 +18,18 @@ namespace kv::host {
 /// How much the journal has grown since the last snapshot began.
 struct JournalGrowth {
   std::uint64_t disk_bytes = 0;    // with headers and padding
-  std::uint64_t record_bytes = 0;  // without them
+  std::uint64_t record_bytes = 0;  // without headers and padding
   std::uint64_t batches = 0;
-  std::uint64_t snapshot_bytes = 0;  // the size of that snapshot
+  std::uint64_t snapshot_bytes = 0;  // the size of the last snapshot
 };
 
 class SnapshotTaker {
  public:
   struct Options {
-    std::function<bool(const JournalGrowth&)> is_due;  // if it is empty, want() decides
-    Duration retry{};      // the pause after a failure; without `is_due`, the longest one
+    std::function<bool(const JournalGrowth&)> is_due;  // if empty, want() decides instead
+    /// The pause after a failed snapshot. Without `is_due`, the pause starts shorter and doubles up
+    /// to this length.
+    Duration retry{};
     Duration ask_again{};  // the pause after the Replica could not begin a snapshot
     Duration late{};       // the interval of warnings while the Replica can't begin one
   };
@@ -36,7 +38,7 @@ class SnapshotTaker {
   SnapshotTaker(Replica& replica, storage::Journal& journal, storage::SnapshotWriter& writer,
                 HostDriver& driver, Options options);
 
-  /// Call these for everything that is recovered or appended.
+  /// Call these for each record that is recovered or appended, and each chunk that is restored.
   void count_record(ByteView record) { record_bytes_ += record.size(); }
   void count_chunk(ByteView chunk) { snapshot_bytes_ += chunk.size(); }
 
@@ -46,24 +48,25 @@ class SnapshotTaker {
   Instant due(Instant now, bool may_begin) const;
   bool idle() const { return stage_ == Stage::idle; }
 
-  // For a DiskKeeper.
+  // A DiskKeeper uses the following functions.
 
-  /// Says whether to begin a snapshot. That holds until one has begun.
+  /// Sets whether a snapshot should begin. The setting lasts until a snapshot has begun.
   void want(bool is_wanted) { is_wanted_ = is_wanted; }
-  /// The next snapshot allocates so much when it begins.
+  /// Sets how many bytes the next snapshot allocates when it begins.
   void expect(std::uint64_t bytes) { expected_bytes_ = bytes; }
   storage::SnapshotWriter& writer() { return writer_; }
   /// See SnapshotWriter::drop(). Call it only while idle().
   void drop();
-  /// Writes a file of zeros in the place of a snapshot, and removes it again. Call it only while
-  /// idle(). It stops early after end_trial().
+  /// Tests whether the disk has space for `bytes`: writes a file of zeros instead of a snapshot,
+  /// and removes the file again. Call it only while idle(). end_trial() stops the trial early.
   void begin_trial(std::uint64_t bytes);
   void end_trial() { trial_bytes_ = 0; }
-  /// Gives the open snapshot's space back, because the journal needs it.
+  /// Abandons the open snapshot and frees its space, because the journal needs that space.
   void abandon() { writer_.abandon(std::make_error_code(std::errc::no_space_on_device)); }
   bool takes_snapshot() const { return stage_ >= Stage::pulling && stage_ <= Stage::finishing; }
   bool awaits_records() const { return stage_ == Stage::awaiting_records; }
-  /// The length of the file that the last snapshot or trial has completed; 0 after anything else.
+  /// The length of the file that the last snapshot or trial wrote. It is 0 after a failure or a
+  /// drop.
   std::uint64_t completed_bytes() const { return completed_bytes_; }
   bool may_drop(Instant now) const { return now >= drops_from_; }
   /// The first record that the open snapshot does not cover.
@@ -72,7 +75,7 @@ class SnapshotTaker {
   bool is_deferred() const { return deferred_since_.has_value(); }
   bool backs_off(Instant now) const { return failed_ && !is_deferred() && now < not_before_; }
   bool owes_snapshot() const { return failed_ || is_in_doubt_ || is_deferred(); }
-  /// How many of the last snapshots and trials in a row have found no space.
+  /// The number of snapshots and trials in a row that have failed for lack of space.
   std::uint64_t refusals() const { return refusals_; }
 
   // Names of release 0.3.0.
@@ -123,11 +126,11 @@ class SnapshotTaker {
   std::uint64_t expected_bytes_ = 0;
   std::uint64_t completed_bytes_ = 0;
   std::uint64_t trial_bytes_ = 0;
-  Duration snapshot_pause_{};  // after the last failure
+  Duration snapshot_pause_{};  // the pause that followed the last failure
   Duration drop_pause_{};
   Instant drops_from_{};
   Instant not_before_{};
-  std::optional<Instant> deferred_since_;  // restarts with each warning
+  std::optional<Instant> deferred_since_;  // each warning resets it to the current time
 };
 
 }  // namespace kv::host

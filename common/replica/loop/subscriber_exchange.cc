@@ -8,7 +8,7 @@
 
 namespace kv::host {
 
-/// This is Send::after_records for the exchange: the counts depend on no record.
+/// The value of Send::after_records for all messages here, because the counts depend on no record.
 constexpr bool without_sync = false;
 
 void SubscriberExchange::meet(const MemberList& members) {
@@ -29,8 +29,9 @@ void SubscriberExchange::meet(const MemberList& members) {
   due_ = counts_.has_own() ? Instant{} : due_;
 }
 
-/// While a timer runs, a turn comes at least with each heartbeat. A longer gap was a pause or a
-/// long turn of this replica, which says nothing about its peers.
+/// Advances clock_, by at most one heartbeat_interval. While a timer runs, turns come at least that
+/// often. So a longer gap was a pause or a long turn of this replica, and must not count as silence
+/// of the peers.
 void SubscriberExchange::see_time(Instant now) {
   clock_ += std::clamp(now - std::exchange(seen_at_, now), Duration{}, heartbeat_interval);
 }
@@ -50,7 +51,7 @@ bool SubscriberExchange::receive(Instant now, NodeId from, ByteView bytes,
     return true;
   }
   if (message->to != self_) {
-    // A message takes one detour at most.
+    // Relay a message only if it comes straight from its sender, so it is relayed at most once.
     if (message->from == from && peers_.contains(message->to)) {
       sends.push_back({message->to, Bytes{bytes}, without_sync});
     }
@@ -76,7 +77,7 @@ void SubscriberExchange::see_sign_of_life(Instant now, NodeId from, ByteView byt
     in.heard_at = clock_;
     out.asked_at = out.asked_at == never ? never : clock_;
   } else {
-    // A connection begins, so the peer may have restarted. A probe finds that out.
+    // The peer has opened a new connection, so it may have restarted. Send a probe to find out.
     out.asked_at = std::min(out.asked_at, clock_);
     out.probes_at = clock_;
     due_ = now;
@@ -87,7 +88,7 @@ void SubscriberExchange::on_update(const wire::SubscriberMessage& update, NodeId
                                    std::vector<Send>& sends) {
   Incoming& in = peers_.at(update.from).in;
   if (update.stream < in.stream && clock_ < in.heard_at + silence_timeout) {
-    return;  // the update is late
+    return;  // the update belongs to an older stream
   }
   if (update.stream != in.stream) {
     forget(in);
@@ -115,7 +116,7 @@ void SubscriberExchange::on_update(const wire::SubscriberMessage& update, NodeId
 void SubscriberExchange::on_answer(const wire::SubscriberMessage& answer, NodeId path) {
   auto& [out, in] = peers_.at(answer.from);
   if (in.stream < answer.first_stream) {
-    forget(in);  // rule 6: those were the subscribers of an earlier process
+    forget(in);  // rule 6: these counts came from an earlier process of the peer
   }
   if (answer.stream != out.stream || answer.number <= out.answered) {
     return;
@@ -145,8 +146,8 @@ void SubscriberExchange::set_count(Incoming& in, const SubscriberCount& count) {
   }
 }
 
-/// Drops a peer's counts, but keeps the stream's number, so that late updates of earlier streams
-/// stay out.
+/// Drops a peer's counts. The stream's number stays, so that late updates of earlier streams are
+/// still ignored.
 void SubscriberExchange::forget(Incoming& in) {
   for (const auto& [key, count] : in.counts) {
     counts_.count_peer({key.first, key.second, 0}, count);
@@ -185,7 +186,7 @@ void SubscriberExchange::work(Instant now, std::vector<Send>& sends) {
   due_ = next == never ? never : now + std::min(next - clock_, heartbeat_interval);
 }
 
-/// Sends what is due for this peer. Returns when more is due.
+/// Sends the update or probe that is due for this peer. Returns when the next probe is due.
 Instant SubscriberExchange::serve(NodeId node, Outgoing& out, std::uint64_t version,
                                   std::vector<Send>& sends) {
   const bool is_silent = has_owed(out, silence_timeout);

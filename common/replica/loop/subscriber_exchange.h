@@ -1,18 +1,19 @@
-// Tells the peers how many subscribers this replica has, and learns theirs. The counts are not in
+// Sends this replica's subscriber counts to its peers, and receives theirs. The counts are not in
 // the log or on the disk, and the protocol never sees these messages. The exchange runs from
 // feature level 2 on.
 //
 // 1. Each peer gets a *stream* of updates, one at a time. An update has the counts that changed
 //    after the version that the peer has acknowledged. A stream begins at version 0.
 // 2. A peer that has lost that version gets a new stream. A newer stream replaces all its counts.
-// 3. An update without counts is a *probe*. Probes are the heartbeat while this replica has
-//    subscribers, and follow an update that has no answer. Otherwise nothing is sent.
-// 4. An unanswered probe is repeated through every other peer too. The first answer shows the path
-//    for the next update. Two replicas that serve always have a common neighbour.
-// 5. A SubscriberCounts::Wait ends when all peers have its version, except those that have owed an
-//    answer for answer_timeout. So a dead peer delays only the first one.
-// 6. The counts of a peer expire with its silence. They end at once if it leaves the members, or if
-//    a later process answers in its name. A peer that is busy (busy_time.h) is not silent.
+// 3. An update without counts is a *probe*. Probes serve as the heartbeat while this replica has
+//    subscribers. They also follow an unanswered update. Otherwise nothing is sent.
+// 4. An unanswered probe is also repeated through every other peer. The next update takes the path
+//    of the first answer. Two replicas that both serve always reach a common peer.
+// 5. A SubscriberCounts::Wait ends when all peers have acknowledged its version. Peers that have
+//    not answered for answer_timeout are left out, so a dead peer delays only the first Wait.
+// 6. A peer's counts expire when the peer has been silent for silence_timeout. They are dropped at
+//    once if the peer leaves the cluster, or if it answers from a newer process. A busy peer
+//    (busy_time.h) does not count as silent.
 //
 // Use it from one thread at a time.
 #pragma once
@@ -40,12 +41,14 @@ class SubscriberExchange {
   static constexpr Duration heartbeat_interval = std::chrono::milliseconds{500};
   static constexpr Duration answer_timeout = std::chrono::seconds{1};
   static constexpr Duration silence_timeout = std::chrono::seconds{3};
-  /// These count bytes like SubscriberCounts::own_bytes_max. A peer's further names are ignored.
+  /// The size at which an update is cut off, and the most that is stored for one peer. Further
+  /// names of that peer are ignored. Both count bytes like SubscriberCounts::own_bytes_max.
   static constexpr std::size_t update_bytes_enough = 256 * 1024;
   static constexpr std::size_t peer_bytes_max = 2 * SubscriberCounts::own_bytes_max;
 
-  /// `counts` must outlive it. `first_stream` should be above all streams of this node's earlier
-  /// processes; if not, the peers count its subscribers up to silence_timeout later.
+  /// `counts` must outlive the exchange. `first_stream` should be higher than all stream numbers of
+  /// this node's earlier processes. Otherwise the peers count this replica's subscribers up to
+  /// silence_timeout late.
   SubscriberExchange(SubscriberCounts& counts, NodeId self, std::uint64_t first_stream)
       : counts_(counts), self_(self), first_stream_(first_stream), last_stream_(first_stream) {}
 
@@ -61,23 +64,26 @@ class SubscriberExchange {
   Instant due() const { return due_; }
 
  private:
-  /// What a peer knows of this replica.
+  /// The state of the updates that this replica sends to one peer.
   struct Outgoing {
     std::uint64_t stream = 0;
-    std::uint64_t acknowledged = 0;  // a version
-    bool has_counts = false;         // some were sent in this stream
-    std::uint64_t awaited = 0;       // no counts leave before the answer to this number; 0: none
-    std::uint64_t answered = 0;      // the highest number
-    NodeId path;                     // the peer itself, or one that passes messages on
-    Instant asked_at = never;        // it has owed an answer since then
+    std::uint64_t acknowledged = 0;  // the newest version that the peer has acknowledged
+    bool has_counts = false;         // counts were sent in this stream
+    /// The number of the update that awaits its answer, or 0. No further counts are sent until
+    /// then.
+    std::uint64_t awaited = 0;
+    std::uint64_t answered = 0;  // the highest update number that was answered
+    NodeId path;                 // the peer itself, or another peer that relays
+    Instant asked_at = never;    // since when the peer has owed an answer
     Instant probes_at{};
   };
-  /// What this replica knows of a peer.
+  /// The counts that this replica has received from one peer.
   struct Incoming {
     std::uint64_t stream = 0;
     std::uint64_t version = 0;
     Instant heard_at{};
-    std::map<std::pair<bool, Bytes>, std::uint32_t> counts{};  // true: a pattern
+    /// The counts by name. The bool in the key is true if the name is a pattern.
+    std::map<std::pair<bool, Bytes>, std::uint32_t> counts{};
     std::size_t bytes = 0;
   };
   struct Peer {
@@ -105,9 +111,9 @@ class SubscriberExchange {
   const std::uint64_t first_stream_;
   std::uint64_t last_stream_;
   std::uint64_t last_number_ = 0;
-  bool may_send_ = false;  // the feature level allows it
+  bool may_send_ = false;  // the feature level allows the exchange
   std::map<NodeId, Peer> peers_;
-  Instant clock_{};  // of all timers. It leaves out this replica's own pauses
+  Instant clock_{};  // the time for all timers; it skips this replica's own pauses
   Instant seen_at_{};
   Instant due_ = never;
 };

@@ -13,21 +13,22 @@
 
 namespace kv::wire {
 
-/// The first byte of a link signal, and a number that is no event. So protocols lose no tag.
+/// The tag is the first byte of a link signal, followed by a value that no LinkEvent has. So this
+/// message uses up none of the protocols' own tags.
 inline constexpr ByteView subscriber_message_tag = "\xfe\x7f";
 
 /// An update, or the answer to one. An answer repeats `stream`, `number` and `after`.
 struct SubscriberMessage {
   NodeId from{};
-  NodeId to{};  // another replica passes it on
+  NodeId to{};  // the final receiver; any other replica relays the message
   bool answers = false;
   std::uint64_t stream = 0;  // rises whenever the sender of updates begins at version 0 again
   std::uint64_t number = 0;  // rises with each update
   std::uint64_t after = 0;
-  /// An update has the counts that changed after `after`, up to this version. An answer: the
-  /// version that its sender has now.
+  /// An update holds the counts that changed after version `after`, up to this version. In an
+  /// answer, this is the version that the answering replica has now.
   std::uint64_t version = 0;
-  std::uint64_t first_stream = 0;  // an answer: of its sender's process
+  std::uint64_t first_stream = 0;  // only in an answer: the first stream of the answering process
   std::vector<SubscriberCount> counts{};
 
   bool operator==(const SubscriberMessage&) const = default;

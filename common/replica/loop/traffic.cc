@@ -11,13 +11,13 @@
 namespace kv::host {
 namespace {
 
-/// These reports have no reply, and never serve a read.
+/// Digest reports have no reply, and never serve a read.
 constexpr MessageLabel digests_label{.name = "digests", .purpose = MessagePurpose::idle};
 
 std::string message_line(wire::LogFields fields, const Replica* replica, ByteView message) {
   fields.add("bytes", message.size());
   if (const std::string_view name = label_of(replica, message).name; name != MessageLabel{}.name) {
-    fields.add("name", name);  // a protocol of your own may have none
+    fields.add("name", name);  // a user's own protocol may give its messages no names
   }
   const std::string more = replica == nullptr ? "" : replica->log_fields_of(message);
   return more.empty() ? std::move(fields).text() : fields.text() + " " + more;

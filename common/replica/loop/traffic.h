@@ -17,10 +17,10 @@
 
 namespace kv::host {
 
-/// Like Replica::label_of(), but it also knows the messages that all protocols share. For those,
-/// `replica` may be null in all three functions.
+/// Like Replica::label_of(), but it also knows the messages that all protocols share. For such a
+/// message, `replica` may be null, here and in send_line() and receive_line().
 MessageLabel label_of(const Replica* replica, ByteView message);
-/// Only for the messages that are alike in all protocols.
+/// Returns the label of a message that all protocols share, and nothing for any other message.
 std::optional<MessageLabel> label_of_shared(ByteView message);
 
 std::string send_line(const Replica* replica, std::uint64_t msg, const Send& send);
@@ -32,40 +32,44 @@ std::string receive_line(const Replica* replica, std::uint64_t msg, NodeId from,
 /// messages are idle, unless a client's read waits for them. Use it from one thread at a time.
 class Traffic {
  public:
-  /// After this time, stop expecting the leader to answer a peer's read.
+  /// The leader stops expecting to answer a peer's read query after this time.
   static constexpr Duration read_timeout = std::chrono::seconds{1};
 
   struct Message {
     MessagePurpose purpose = MessagePurpose::idle;  // never `answer`
     bool is_idle = false;
-    bool asks_for_client = false;  // it asks the leader about a client's read
+    bool asks_for_client = false;  // the message asks the leader about a client's read
   };
 
   Message send(NodeId to, const MessageLabel& label);
   /// `asks_for_client` is the value that send() returned at the sender.
   Message receive(NodeId from, const MessageLabel& label, bool asks_for_client);
 
-  /// A client's read is open at this replica. end_read() ignores other requests.
+  /// Call these when a client's read begins and ends at this replica. end_read() ignores the IDs of
+  /// other requests.
   void begin_read(RequestId id) { reads_.insert(id.value); }
   void end_read(RequestId id) { reads_.erase(id.value); }
   void end_turn(Instant now);
 
  private:
-  /// A peer may answer several heartbeats at once, or none. So the log has its replies until one
-  /// has the round of the last read. A new leader counts its rounds anew, hence this limit.
+  /// A peer may answer several heartbeats at once, or none. So its replies are logged until one
+  /// carries the round of the last read. A new leader counts its rounds from the start again, so
+  /// that reply may never come. This limit ends the logging then.
   static constexpr std::uint32_t replies_wanted_max = 64;
 
   struct Direction {
-    MessagePurpose asked = MessagePurpose::control;  // by its last message that needs an answer
-    std::uint64_t confirmed = 0;                     // by its last answer
+    /// The purpose of the last message in this direction that needs an answer.
+    MessagePurpose asked = MessagePurpose::control;
+    std::uint64_t confirmed = 0;  // the log position that the last answer confirmed
   };
   struct Peer {
     Direction out;
     Direction in;
-    bool awaits_grant = false;         // for a client's read
-    std::uint64_t awaited_read = 0;    // the grant of an earlier probe may come first
-    std::uint64_t wanted_round = 0;    // of the last heartbeat for a client's read
-    std::uint32_t replies_wanted = 0;  // at most, until that round
+    bool awaits_grant = false;  // the peer waits for the grant of a client's read
+    /// The number of that read. The grant for an earlier health probe may be sent first.
+    std::uint64_t awaited_read = 0;
+    std::uint64_t wanted_round = 0;    // the round of the last heartbeat for a client's read
+    std::uint32_t replies_wanted = 0;  // the most replies that are still logged before that round
   };
 
   static MessagePurpose purpose_of(const MessageLabel& label, Direction& own,

@@ -1,5 +1,5 @@
-// What other nodes last said about themselves. A replica has one such table of the applicants,
-// which wait to become members, and one of all other nodes.
+// Stores the last announcement that each other node made about itself. A replica has two such
+// tables: one for the *applicants*, which wait to become members, and one for all other nodes.
 #pragma once
 
 #include <cstddef>
@@ -18,8 +18,8 @@ inline constexpr std::size_t member_address_bytes_max = 256;
 struct Announcement {
   NodeId node;
   std::uint64_t disk = 0;
-  FeatureLevel feature_level_max = first_feature_level;  // of its program
-  std::string address;                                   // of its RPC; empty: it does not know
+  FeatureLevel feature_level_max = first_feature_level;  // the highest that its program supports
+  std::string address;  // the node's RPC address; empty if the node does not know it
   Instant heard{};
   bool caught_up = false;                             // see Announcements::see_progress()
   FeatureLevel founding_level = first_feature_level;  // as in an Introduction
@@ -37,30 +37,32 @@ struct Announcement {
 
 class Announcements {
  public:
-  /// Beyond this number, the node that was silent longest is forgotten.
+  /// The table holds at most this many nodes. For a new one, it forgets the node that has been
+  /// silent longest.
   static constexpr std::size_t nodes_max = 128;
-  /// An applicant repeats its announcement three times within this timeout.
+  /// An announcement counts as recent for this time. An applicant repeats its announcement three
+  /// times within it.
   static constexpr Duration timeout = std::chrono::seconds{1};
 
   void hear(Announcement announcement);
-  /// Notes the progress of an applicant that follows the log. It has caught up when it has applied
-  /// everything that was applied here at its previous report.
+  /// Records the progress of an applicant that follows the log. The applicant has caught up when it
+  /// has applied everything that this replica had applied at the applicant's previous report.
   void see_progress(NodeId node, std::uint64_t disk, std::uint64_t applied_there,
                     std::uint64_t applied_here);
   void forget(NodeId node, std::uint64_t disk);
 
-  /// Null if that node has said nothing within the timeout.
+  /// Returns the node's announcement, or null if none has arrived within the timeout.
   const Announcement* of(Instant now, NodeId node) const;
   /// Returns the node's last announcement, however old. Null if there is none, or if it came from
   /// another disk.
   const Announcement* last_of(NodeId node, std::uint64_t disk) const;
-  /// This overload accepts any disk.
+  /// Returns the node's last announcement from any disk, or null if there is none.
   const Announcement* last_of(NodeId node) const;
 
  private:
   struct Entry {
     Announcement said;
-    std::uint64_t applied_here = UINT64_MAX;  // at its previous report
+    std::uint64_t applied_here = UINT64_MAX;  // this replica's progress at the previous report
   };
 
   std::map<NodeId, Entry> entries_;

@@ -11,7 +11,8 @@
 
 namespace kv {
 
-/// Sound replicas have equal checksums at equal indexes.
+/// A checksum of a replica's data at one index. Undamaged replicas have equal checksums at equal
+/// indexes.
 struct DataDigest {
   std::uint64_t index = 0;  // rises with the applied entries or transactions
   std::uint64_t checksum = 0;
@@ -25,40 +26,44 @@ struct DataDigest {
 
 enum class DataVerdict : std::uint8_t {
   sound,
-  unconfirmed,  // it has just started, perhaps from damaged files. It serves its clients
-  questioned,   // its data is trusted, and its digest is needed to judge another replica
-  /// It differs from a voter, and no majority has decided. It must give no reply to a peer.
-  /// It still replicates, so that more replicas can catch up and decide.
+  /// The replica has just started, perhaps from damaged files. It serves its clients.
+  unconfirmed,
+  /// The replica's data is trusted, and its digest is needed to judge another replica.
+  questioned,
+  /// The replica differs from a voter, and no majority has decided. It must not give a command's
+  /// reply to a peer. It still replicates, so that more replicas can catch up and decide.
   disputed,
-  damaged,  // a majority has other data. It must take part in nothing, for good
+  /// A majority has other data. The replica must never take part in the protocol again.
+  damaged,
 };
 constexpr DataVerdict last_of(DataVerdict) {
   return DataVerdict::damaged;
 }
 
-/// A peer that took a damaged snapshot would vote for the damage.
+/// True if a replica with this verdict may send snapshots. A peer that installed a damaged snapshot
+/// would report the same wrong digest, and so help the damage to a majority.
 constexpr bool may_give_snapshots(DataVerdict verdict) {
   return verdict == DataVerdict::sound || verdict == DataVerdict::questioned;
 }
 
-/// The protocol itself has found that a peer's data differs.
+/// The protocol's own finding that a peer's data differs.
 struct Suspicion {
-  std::uint64_t number = 0;  // rises with each one
+  std::uint64_t number = 0;  // rises with each new suspicion
   NodeId peer;
 };
 
-/// Call it under the same rules as the Replica, which must implement Members too.
+/// The threading rules of the Replica apply. The Replica must implement Members too.
 class Audited {
  public:
   virtual ~Audited() = default;
 
-  /// Returns some recent digests, the newest first. A protocol that reports suspicions need not
-  /// have any before it is `questioned`.
+  /// Returns some recent digests, the newest first. A protocol that reports suspicions may return
+  /// none until its verdict is `questioned`.
   virtual std::vector<DataDigest> digests() const = 0;
-  /// Returns the last one. The host calls this in each turn.
+  /// Returns the latest suspicion. The host calls this in each turn.
   virtual Suspicion suspicion() const { return {}; }
-  /// True if the protocol has stopped serving for good. Unless the host distrusts the data already,
-  /// it then compares no more until its restart. The host calls this in each turn.
+  /// True if the protocol has stopped serving for good. The host then stops comparing digests until
+  /// it restarts, unless the data is already disputed or damaged. The host calls this in each turn.
   virtual bool has_halted() const { return false; }
   /// The host calls this when it begins to compare, and when its verdict changes. From the first
   /// call on, the protocol must not halt only because it differs from its leader.

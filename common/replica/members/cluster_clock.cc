@@ -21,8 +21,8 @@ void ClusterClock::hear(NodeId node, const ClockReport& report, Instant now) {
   clock.memory_max = report.memory_max;
 }
 
-/// A silent member still counts with its last report, which decides if the others disagree. But it
-/// can't make the time later than a majority of fresh reports allow.
+/// A silent member still counts with its last report, which breaks the tie if the others disagree.
+/// But an old report can't make the time later than a majority of fresh reports allows.
 std::optional<Duration> ClusterClock::utc(Instant now) const {
   boost::container::small_vector<Duration, 8> all;
   boost::container::small_vector<Duration, 8> fresh;

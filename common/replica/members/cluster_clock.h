@@ -2,9 +2,9 @@
 // of their memory limits. So a minority of wrong clocks changes nothing, even if this replica's own
 // is among them.
 //
-// Members report a few times a second. A report is kept as its distance from this replica's running
-// time, which nobody sets. It errs towards an earlier time, because an item that has expired is
-// gone for good. Use it from one thread at a time.
+// Members report their clocks a few times a second. Each report is stored as an offset from this
+// replica's monotonic clock, which nobody can set. When in doubt, the class chooses the earlier
+// time, because an item that has expired is gone for good. Use it from one thread at a time.
 #pragma once
 
 #include <chrono>
@@ -33,23 +33,23 @@ class ClusterClock {
  public:
   /// The time is known while a majority of the members have reported within this time.
   static constexpr Duration fresh_for = std::chrono::seconds{10};
-  /// Among the reports of this period, the one with the least delay counts.
+  /// Among a node's reports within this period, the one that was delayed least counts.
   static constexpr Duration best_for = std::chrono::seconds{1};
 
-  /// Takes a report. Also call it for this replica's own clock, right before stamp().
+  /// Records a node's report. Also call it with this replica's own clock, right before stamp().
   void hear(NodeId node, const ClockReport& report, Instant now);
-  /// Reports of other nodes don't count.
+  /// Sets the nodes whose reports count.
   void set_members(std::vector<NodeId> members) { members_ = std::move(members); }
   /// Forgets a node's reports, so that the next one counts at once.
   void forget(NodeId node) { clocks_.erase(node); }
 
-  /// Returns nothing if too few members have reported.
+  /// Returns the cluster's time, or nothing if too few members have reported recently.
   std::optional<Duration> utc(Instant now) const;
   Stamp stamp(Instant now) const;
 
  private:
   struct Clock {
-    Duration offset{};  // UTC less the running time
+    Duration offset{};  // UTC minus the monotonic time
     Instant best_at{};
     Instant heard_at{};
     std::uint64_t memory_max = 0;

@@ -1,5 +1,6 @@
-// What a replica logs when a peer contradicts what it has committed. Paxos and Raft rule that out,
-// unless a disk has forgotten what it acknowledged. The replica then halts until its restart.
+// The log event and the reason for a replica whose committed entries a peer contradicts. Paxos and
+// Raft rule that out, unless a disk has lost writes that it acknowledged. The replica then halts
+// until its restart.
 #pragma once
 
 #include <string_view>

@@ -14,8 +14,9 @@ constexpr const char* two_clusters_advice =
     "it may take no writes while it lacks members. Start the other's replicas with --join and an "
     "empty --data, and `quintet ctl replace` them. Only if too few members are left for that, ";
 
-/// Whether `founder` has no cluster yet, and `other` is of one that it did not found. DiskIdentity
-/// would take that list for proof of a lost disk, and make the founder wait for good.
+/// True if `founder` was restored and has no cluster yet, and `other` belongs to a cluster that
+/// `founder` did not found. DiskIdentity would take that cluster's member list as proof that the
+/// founder has lost its disk, and would make the founder wait forever.
 bool meets_survivor(const PeerDescent& founder, const PeerDescent& other) {
   const DisksOfCluster& list = other.introduction.list;
   if (founder.restored_from.empty() || founder.introduction.list.cluster != 0 ||

@@ -1,7 +1,7 @@
 // Keeps a few digests of a log, so that replicas at different indexes still have one in common.
 //
-// It has the latest digests, and the last two multiples of 16, 64, 256 and so on. The further two
-// replicas are apart, the older is the newest digest that they share.
+// The ladder keeps the latest digests, and those at the last two multiples of 16, 64, 256 and so
+// on. The further apart two replicas are, the older is their newest common digest.
 #pragma once
 
 #include <algorithm>
@@ -18,7 +18,8 @@ class DigestLadder {
  public:
   static constexpr std::uint64_t first_step = 16;
 
-  /// Add digests in their order, and leave out no multiple of first_step.
+  /// Add digests in ascending order of their indexes. Don't skip an index that is a multiple of
+  /// first_step.
   void add(const DataDigest& digest) {
     kept_[digest.index % first_step] = digest;
     std::uint64_t step = first_step;
@@ -26,7 +27,7 @@ class DigestLadder {
       kept_[first_step + 2 * rung + digest.index / step % 2] = digest;
     }
   }
-  /// The newest comes first.
+  /// Returns all digests, the newest first.
   std::vector<DataDigest> all() const {
     std::vector<DataDigest> digests{kept_.begin(), kept_.end()};
     std::erase_if(digests, [](const DataDigest& each) { return each.index == 0; });

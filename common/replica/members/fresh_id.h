@@ -8,8 +8,8 @@
 
 namespace kv {
 
-/// The ID is never 0. It includes the time, because other replicas and later starts may have the
-/// same --seed.
+/// Returns a random ID that is never 0. The time is mixed in, because other replicas and later
+/// starts may have the same --seed.
 inline std::uint64_t fresh_id(Random& random, Instant now) {
   const auto time = static_cast<std::uint64_t>(now.time_since_epoch().count());
   return (random.next() ^ time) << 1 | 1;

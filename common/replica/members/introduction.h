@@ -1,5 +1,6 @@
-// Encodes an Introduction as a message between replicas. No other message of any protocol has the
-// same first byte. So the host can create it, and each protocol recognizes it.
+// Encodes an Introduction, the handshake between replicas, as a message. No other message of any
+// protocol has the same first byte. So the host can create this message, and every protocol
+// recognizes it.
 #pragma once
 
 #include <optional>
@@ -18,7 +19,7 @@ inline Bytes encode_introduction(const Introduction& introduction) {
   return message;
 }
 
-/// Nothing if `message` is another message, or damaged.
+/// Returns nothing if `message` is another kind of message, or is damaged.
 inline std::optional<Introduction> introduction_in(ByteView message) {
   if (message.empty() || message.front() != introduction_tag) {
     return std::nullopt;

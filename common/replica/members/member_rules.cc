@@ -85,7 +85,8 @@ Ruling rule_on_remove(NodeId node, const ChangeFacts& facts) {
   return {.step = ChangeStep::remove, .why = {}, .next = std::move(next)};
 }
 
-/// A majority is not enough: any member may have to apply what the new level allows.
+/// Every member must support the new level. A majority is not enough, because any member may have
+/// to apply the commands that the level allows.
 Ruling rule_on_raise(FeatureLevel level, const ChangeFacts& facts) {
   if (level <= facts.list.feature_level) {
     return level == facts.list.feature_level
@@ -137,7 +138,8 @@ Ruling rule_on(const MemberChange& change, const ChangeFacts& facts) {
   Ruling ruling = change.verb == MemberVerb::raise ? rule_on_raise(change.feature_level, facts)
                   : change.verb == MemberVerb::add ? rule_on_add(change, facts)
                                                    : rule_on_remove(change.node, facts);
-  // After an ok the operator may erase a disk. So an old list must not say that nothing is to do.
+  // After an ok, the operator may erase a disk. So don't answer "done" from a member list that may
+  // be outdated.
   if (ruling.step == ChangeStep::done && !facts.is_confirmed) {
     return delay_change("the other members have not confirmed this replica's member list");
   }

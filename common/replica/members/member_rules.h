@@ -1,4 +1,5 @@
-// The rules for add, remove and raise, and their messages. Phases 3, 4 and 5 use the same ones.
+// The rules for adding and removing a member and for raising the feature level, with their
+// messages. Phases 3, 4 and 5 share these rules.
 //
 // The rules say what the next member list is, or why there is none. Each protocol commits that list
 // with its own algorithm, and asks again until the ruling is `done`.
@@ -17,11 +18,11 @@
 
 namespace kv {
 
-/// What nodes have said since a change was requested. Earlier announcements may come from a process
-/// that has ended.
+/// The announcements that nodes have made since a change was requested. Earlier announcements don't
+/// count, because they may come from a process that has ended.
 struct ChangeReplies {
-  std::optional<Announcement> applicant;  // the waiting disk with the number that is to be added
-  std::vector<Announcement> members;      // for a raise; with this replica
+  std::optional<Announcement> applicant;  // from the waiting disk of the node to be added
+  std::vector<Announcement> members;      // for a raise; includes this replica
 
   static void fields(auto& self, auto& visit) {
     visit("applicant", self.applicant);
@@ -30,20 +31,22 @@ struct ChangeReplies {
 };
 
 struct ChangeFacts {
-  DisksOfCluster list;           // the latest one
-  std::vector<NodeId> learners;  // its members without a vote
+  DisksOfCluster list;           // the latest member list
+  std::vector<NodeId> learners;  // the members of `list` that have no vote
   ChangeReplies replies;
-  bool answers = false;         // the listed disk of the change's node has answered lately …
-  bool answered_since = false;  // … and after the request
+  bool answers = false;         // the listed disk of the change's node has answered recently
+  bool answered_since = false;  // that disk has answered since the change was requested
   bool is_confirmed = true;     // false: another replica may have committed a later list
   std::size_t members_max = 0;
-  bool has_log = true;  // false: a listed disk that waits can't catch up, and needs a new copy
+  /// False if the protocol has no log. A listed disk that waits then can't catch up, and needs a
+  /// new copy of the data.
+  bool has_log = true;
 };
 
 enum class ChangeStep : std::uint8_t {
   done,
-  refuse,   // for good: bad_request
-  wait,     // ask again
+  refuse,   // final: the answer is bad_request
+  wait,     // call rule_on() again later
   admit,    // the applicant becomes a member
   replace,  // the applicant takes the place of a silent member
   promote,  // a learner gets its vote
@@ -54,25 +57,26 @@ enum class ChangeStep : std::uint8_t {
 
 struct Ruling {
   ChangeStep step = ChangeStep::done;
-  std::string why;      // refuse, wait
-  DisksOfCluster next;  // from admit on; still with the old version
+  std::string why;      // set for `refuse` and `wait`
+  DisksOfCluster next;  // set for `admit` and the later steps; its version is still the old one
 
-  /// The answer, if the change has ended.
+  /// Returns the status for the answer if the change has ended, and nothing otherwise.
   std::optional<Status> status() const;
   bool admits() const { return step == ChangeStep::admit || step == ChangeStep::replace; }
 };
 
 /// Returns why the change is invalid in any cluster, or null if it is well-formed.
 const char* refusal_of_form(const MemberChange& change);
-/// The verb must not be about leadership: see moves_leadership().
+/// Returns the next step of a change. The change must not be about leadership: see
+/// moves_leadership().
 Ruling rule_on(const MemberChange& change, const ChangeFacts& facts);
 
-// These make the texts for the protocols' own reasons to wait.
+// The reasons that the protocols themselves give when a change waits or fails.
 
 inline constexpr const char* another_change_runs = wording_of<FailureReason::another_change_runs>;
 inline constexpr const char* change_not_committed = "the change is not committed yet";
 inline constexpr const char* no_future_majority = "no majority of the future members answers";
-/// "node 3".
+/// Returns a text such as "node 3".
 std::string node_text(NodeId node);
 std::string why_not_caught_up(NodeId node);
 std::string why_no_successor(NodeId node);
@@ -82,7 +86,7 @@ inline constexpr const char* successor_is_silent =
     "it has not answered lately, so it can't take over";
 inline constexpr const char* leader_hands_over = wording_of<FailureReason::leader_hands_over>;
 inline constexpr const char* too_few_voters_stay = "too few voters stay to elect another leader";
-/// `leader` is another node, or 0.
+/// `leader` is the other node that leads, or 0 if there is no leader.
 std::string why_not_leading(NodeId leader);
 std::string why_unsupported(NodeId node, FeatureLevel supported, FeatureLevel needed);
 

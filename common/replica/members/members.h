@@ -1,9 +1,9 @@
 // Interface of a Replica whose cluster can change its members while it runs.
 //
-// A change is requested like a command: it goes through the protocol's log and is answered when it
-// is done. Repeating it does no harm. After `unavailable` (not executed) or `unknown`, repeat it at
-// the same or another replica; if it was already done, the answer is ok. `bad_request` is a final
-// refusal with its reason.
+// A change is requested like a command: it goes through the protocol's log, and is answered when it
+// is done. Repeating a change does no harm. After `unavailable` (not executed) or `unknown`, repeat
+// the change at the same or another replica. If it was already done, the answer is ok.
+// `bad_request` is a final refusal, and comes with the reason.
 //
 // A node joins with an empty disk. One `add` does everything: the node first becomes a learner,
 // catches up, and then gets its vote. A removed node can't return with its old disk. It needs an
@@ -25,7 +25,7 @@
 namespace kv {
 
 enum class MemberStanding : std::uint8_t {
-  joining,  // no member yet; others accept its messages, so that it can become one
+  joining,  // not a member yet; the others accept its messages so that it can join
   learner,  // receives everything and has no vote
   voter,
   leaving,  // still votes until the running change is done
@@ -49,7 +49,7 @@ constexpr std::string_view name_of(MemberStanding standing) {
 
 struct Member {
   NodeId node;
-  std::string address;  // HOST:PORT of its RPC; empty: the flags of the others have it
+  std::string address;  // the RPC address as HOST:PORT; if empty, the peers' flags have it
   MemberStanding standing = MemberStanding::voter;
 
   bool operator==(const Member&) const = default;
@@ -63,12 +63,13 @@ struct Member {
 struct MemberList {
   NodeId leader;  // the leader, as far as this replica knows; 0: none
   std::vector<Member> members;
-  /// What this replica tells others about its disk. For the host; operators don't see it.
+  /// The description of its disk that this replica sends to its peers. Only the host uses it, and
+  /// operators don't see it.
   Introduction introduction;
   /// The nodes that this replica is adding now, at the addresses that the operator gave. They are
-  /// in `members` too. Also for the host only.
+  /// in `members` too. Only the host uses this field.
   std::vector<Member> invited;
-  /// As Members::feature_level().
+  /// The same value as Members::feature_level().
   FeatureLevel feature_level = first_feature_level;
 
   /// True if this replica's program is too old for the cluster. Then it serves nobody.
@@ -85,31 +86,33 @@ struct MemberList {
 enum class MemberVerb : std::uint8_t {
   add,       // add a node at an address: done when it has its vote
   remove,    // remove a node: done when the others work without it; a leader first hands over
-  transfer,  // transfer leadership to a node: done when it leads
-  raise,     // raise the cluster's feature level: done when that is committed
-  /// This replica is about to stop. It refuses transfers to itself from now on, and a leader hands
-  /// over to a voter that stays. Done when it does not lead. Only its own server asks for this.
+  transfer,  // transfer leadership to a node: done when that node leads
+  raise,     // raise the cluster's feature level: done when the new level is committed
+  /// This replica is about to stop. From now on it refuses transfers of leadership to itself. If it
+  /// leads, it hands over to a voter that stays. The change is done when the replica does not lead.
+  /// Only the replica's own server requests this change.
   resign,
 };
 constexpr MemberVerb last_of(MemberVerb) {
   return MemberVerb::resign;
 }
-/// True if the change is about who leads, and leaves the member list as it is.
+/// True if the change is about leadership, and leaves the member list unchanged.
 constexpr bool moves_leadership(MemberVerb verb) {
   return verb == MemberVerb::transfer || verb == MemberVerb::resign;
 }
 
-/// A leader that has found no successor by then gives up, and its replica stops without one.
+/// A resigning leader that has found no successor within this time gives up, and stops without one.
 inline constexpr Duration resign_timeout = std::chrono::seconds{1};
 
 struct MemberChange {
   MemberVerb verb = MemberVerb::add;
   NodeId node;
-  std::string address;  // add: HOST:PORT of its RPC, as the other members reach it
-  /// Only for phase 3, where a minority can remove silent members by force. The nodes that the
-  /// caller knows to be dead: only they are forced out. Nothing: all silent members are dead.
+  std::string address;  // for `add`: the node's RPC address as HOST:PORT, as the members reach it
+  /// The nodes that the caller knows to be dead. This is only for phase 3, where a minority can
+  /// remove silent members by force: only the nodes named here are forced out. If the field is not
+  /// set, all silent members count as dead.
   std::optional<std::vector<NodeId>> dead;
-  FeatureLevel feature_level = 0;  // raise: the new level
+  FeatureLevel feature_level = 0;  // for `raise`: the new level
 
   bool operator==(const MemberChange&) const = default;
   static void fields(auto& self, auto& visit) {
@@ -121,31 +124,32 @@ struct MemberChange {
   }
 };
 
-/// Call it under the same rules as the Replica.
+/// The threading rules of the Replica apply.
 class Members {
  public:
   virtual ~Members() = default;
 
-  /// True if members can change at all. If not, nothing else here is called. A wrapper asks the
-  /// Replica that it wraps.
+  /// True if the members can change at all. If false, the host calls no other function of this
+  /// interface. A wrapper forwards the question to the Replica that it wraps.
   virtual bool may_change() const { return true; }
 
-  /// The replicas that this one talks to, by number; it includes itself if it is a member. Other
-  /// replicas are neither sent to nor heard. So a member that leaves stays in the list until it
-  /// knows.
+  /// Returns the replicas that this one talks to, sorted by node. The list includes this replica if
+  /// it is a member. No messages go to, or are accepted from, replicas outside the list. So a
+  /// member that is being removed stays in the list until it has learned of its removal.
   virtual MemberList members() const = 0;
-  /// This number changes whenever members() changes, except for the leader. Then the host updates
-  /// its connections and tells the peers.
+  /// Returns a number that changes whenever members() changes, unless only the leader has changed.
+  /// The host then updates its connections and informs the peers.
   virtual std::uint64_t members_version() const = 0;
-  /// The feature level in force, as far as this replica has committed it. If the cluster is beyond
-  /// what this program supports, it is that higher level.
+  /// Returns the feature level that this replica has committed. If the cluster's level is higher
+  /// than this program supports, the result is that higher level.
   virtual FeatureLevel feature_level() const { return members().feature_level; }
-  /// True if the replica still waits for its first member list, which may bring a higher level. The
-  /// host holds commands until then, so that the first ones have that level too.
+  /// True if the replica still waits for its first member list, which may bring a higher feature
+  /// level. The host holds commands back until then, so that the first commands get that level too.
   virtual bool awaits_feature_level() const { return false; }
 
-  /// The Replica answers `id` once: in a later step, and at the latest when the host's timeout
-  /// ends. `aborted` means that it failed, or that it needs an operator. Programs don't retry it.
+  /// Begins a change of members. The Replica answers `id` exactly once, in a later step, and at the
+  /// latest when the host's timeout ends. `aborted` means that the change failed or needs an
+  /// operator, so programs don't retry it.
   virtual void change_members(Instant now, RequestId id, const MemberChange& change,
                               Effects& out) = 0;
 };

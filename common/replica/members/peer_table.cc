@@ -47,7 +47,7 @@ void PeerTable::meet(const MemberList& members) {
   learn(own_.list);
 }
 
-/// 0: not known.
+/// Returns the ID of this replica's cluster, or 0 if it is not known.
 std::uint64_t PeerTable::cluster() const {
   return own_.list.cluster != 0 ? own_.list.cluster : joins_.value_or(0);
 }
@@ -64,14 +64,16 @@ bool PeerTable::awaits_invitation() const {
                              [&](const auto& each) { return has_id(each.second.process); });
 }
 
-/// The first cluster wins, because some of its data may be here already.
+/// Binds a waiting disk to a cluster. The first cluster wins, because some of its data may be on
+/// this disk already.
 void PeerTable::join(std::uint64_t cluster) {
   if (own_.standing == DiskStanding::waiting && this->cluster() == 0) {
     joins_ = cluster;
   }
 }
 
-/// Lists are committed, so any process of the cluster may bring one.
+/// Adopts `list` if it is newer. Introductions carry only committed lists, so a list from any
+/// process of the cluster can be trusted.
 void PeerTable::learn(const DisksOfCluster& list) {
   if (list.cluster == 0) {
     return;
@@ -85,7 +87,8 @@ void PeerTable::learn(const DisksOfCluster& list) {
   }
 }
 
-/// 0: the list does not have the node, or does not know its disk.
+/// Returns the node's disk in the newest list. Returns 0 if the list lacks the node, or does not
+/// know its disk.
 std::uint64_t PeerTable::listed_disk(NodeId node) const {
   const DiskOfMember* const member = newest_.cluster == cluster() ? newest_.find(node) : nullptr;
   return member == nullptr ? 0 : member->disk;
@@ -97,14 +100,15 @@ bool PeerTable::is_listed(const Process& process) const {
          (its.list.cluster == 0 || its.list.cluster == cluster());
 }
 
-/// Only before the first list: this replica has noted another disk as the first one of that node.
+/// True if this replica has no member list yet, and has recorded a different disk as the first disk
+/// of that process's node.
 bool PeerTable::has_met_another_disk(const Process& process) const {
   const DiskOfMember* const met = own_.list.find(process.node);
   return own_.list.cluster == 0 && met != nullptr && met->disk != 0 &&
          met->disk != process.introduction.disk;
 }
 
-// --- who is refused ------------------------------------------------------------------------------
+// --- refusals ------------------------------------------------------------------------------------
 
 const char* PeerTable::refusal_of_cluster(const Process& process) const {
   if (own_.list.cluster == 0 && cluster() != 0 && process.introduction.list.cluster != cluster() &&
@@ -138,7 +142,8 @@ const char* PeerTable::refusal_of_link(const Process& callee) const {
   if (invited_.contains(callee.node)) {
     return invites(callee.node, callee.address) ? nullptr : not_the_invited_disk;
   }
-  // The link must not stay here if the listed disk may be at its next address.
+  // Refuse an unlisted disk if the node has more addresses, because the listed disk may be at the
+  // next one.
   const bool tries_next = listed_disk(callee.node) != 0 && addresses_of(callee.node).size() > 1;
   return tries_next || reaches_listed_disk(callee.node) ? not_the_listed_disk : nullptr;
 }
@@ -165,8 +170,9 @@ const char* PeerTable::refusal_of_caller(const Process& caller) const {
   return members_.contains(caller.node) || is_guest || is_waiting ? nullptr : no_peer;
 }
 
-/// A refused process may still bring a newer list, or show that this disk must wait. But the
-/// replica must not take it for the disk that it should add.
+/// Decides whether the replica gets the introduction of a refused process. That introduction may
+/// still bring a newer list, or show that this disk must wait. But the replica must not mistake the
+/// process for the disk that it is adding.
 PeerTable::Verdict PeerTable::verdict(const Process& process, const char* refusal) const {
   if (refusal == nullptr) {
     return {};
@@ -316,8 +322,9 @@ bool PeerTable::uses_only_links() const {
 
 // --- addresses -----------------------------------------------------------------------------------
 
-/// Two processes have the same disk if one runs on a copy. The later connection wins, so that their
-/// polls do not move the link back and forth.
+/// Stores the address that a listed disk announces. Two processes have the same disk ID if one runs
+/// on a copy of the other's directory. The later connection wins, so that their polls do not move
+/// the link back and forth.
 void PeerTable::store_address(Connection connection, const Process& caller) {
   if (!is_listed(caller) || caller.address.empty()) {
     return;
@@ -355,7 +362,8 @@ std::vector<std::string> PeerTable::addresses_of(NodeId node) const {
   }
   add(address_in(flags_, node));
   if (addresses.empty() && invited_.contains(node)) {
-    // The operator gave no address, and nobody has one. Only the new node can tell it.
+    // The operator gave no address, and no list or flag has one. So use the address that the new
+    // node announced itself.
     for (const auto& [connection, caller] : callers_) {
       add(caller.process.node == node ? caller.process.address : std::string{});
     }

@@ -1,7 +1,9 @@
-// The change of the members that operators wait for at this replica. There is one at a time.
+// Tracks the change of members that operators are waiting for at this replica. There is at most one
+// change at a time.
 //
-// It takes their requests, asks the nodes that the change depends on, and gives the answers.
-// Except for ask(), invited() and version(), call it only while there is a change.
+// The class collects the operators' requests, decides when to query the nodes that the change
+// depends on, and answers the requests. Functions other than ask(), invited() and version() may be
+// called only while there is a change.
 #pragma once
 
 #include <cstddef>
@@ -24,32 +26,32 @@ class PendingChange {
 
   explicit operator bool() const { return state_.has_value(); }
 
-  /// Answers at once if the change is malformed, or if another one waits. A request for the same
-  /// change shares its answer, and `resign` ends the one that waits. Returns true if this change is
-  /// new.
+  /// Adds a request for a change. Returns true if the change is new. The request is answered at
+  /// once if the change is malformed, or if a different change is pending. Requests for the same
+  /// change share one answer. `resign` ends any other pending change.
   bool ask(Instant now, Duration timeout, RequestId id, const MemberChange& change,
            std::vector<Answer>& answers);
 
   const MemberChange& what() const { return state_->what; }
   Instant since() const { return state_->since; }
   bool is_late(Instant now) const { return now >= state_->until; }
-  /// The protocol has proposed something. From now on the change may take effect.
+  /// Call it when the protocol has proposed the change. From then on, the change may take effect.
   void begin() { state_->has_begun = true; }
   bool has_begun() const { return state_ && state_->has_begun; }
 
-  /// The nodes that get DiskIdentity::question() now.
+  /// Returns the nodes to which DiskIdentity::question() must be sent now.
   std::vector<NodeId> take_questions(Instant now, const DiskIdentity& identity);
   ChangeReplies replies(Instant now, const DiskIdentity& identity) const;
 
-  /// The answer while the change is neither done nor refused.
+  /// Returns the status for an answer while the change is neither done nor refused.
   Status undecided() const { return has_begun() ? Status::unknown : Status::unavailable; }
-  /// Answers the waiting requests. The change stays.
+  /// Answers the waiting requests, but keeps the change pending.
   void answer(Status status, const std::string& why, std::vector<Answer>& answers);
   void end(Status status, const std::string& why, std::vector<Answer>& answers);
 
-  /// The node that is being added, if any: see MemberList.
+  /// Returns the node that is being added, if any: see MemberList::invited.
   std::vector<Member> invited() const;
-  /// This number rises whenever a change comes or ends.
+  /// Returns a number that rises whenever a change begins or ends.
   std::uint64_t version() const { return version_; }
 
  private:

@@ -1,8 +1,9 @@
-// The earlier starts of a disk. They show whether the disk is an older copy of itself.
+// The history of a disk's starts, which shows whether a disk is an outdated copy.
 //
-// Each start of a disk has a number and a random ID, and the other replicas remember the last one.
-// A disk that forgot nothing has that start in its history. A copy does not, however often it was
-// started: its later starts have other IDs.
+// Each start of a disk has a number and a random ID, and the other replicas remember the last start
+// that they saw. A disk that has lost nothing has that start in its history. An older copy does
+// not, however often it was started, because its later starts have other IDs. In this example,
+// digits are the numbers and letters are the IDs:
 //
 //   the disk   1a 2b 3c          a replica that knows 3c …
 //   its copy   1a 2b 3x 4y 5z    … refuses 5z
@@ -15,12 +16,15 @@
 
 namespace kv {
 
-/// Numbers rise with each start of the same disk; `id` is random.
+/// One start of a replica on a disk. `number` rises with each start on the same disk, and `id` is
+/// random.
 struct DiskStart {
   std::uint64_t disk = 0;
   std::uint64_t number = 0;
   std::uint64_t id = 0;
-  std::uint64_t mark = 0;  // rises while this run writes, so a copy from within it has a lower one
+  /// Rises while the replica writes during this run. So a copy that was taken during the run has a
+  /// lower mark.
+  std::uint64_t mark = 0;
 
   bool operator==(const DiskStart&) const = default;
   static void fields(auto& self, auto& visit) {
@@ -31,14 +35,16 @@ struct DiskStart {
   }
 };
 
-/// All starts that it is given must be of one disk.
+/// All starts that are passed to one history must belong to the same disk.
 class StartHistory {
  public:
-  /// A full history takes no more starts. It keeps the oldest ones, where a copy began to differ.
+  /// A full history ignores further starts. It keeps the oldest ones, because those show where a
+  /// copy began to differ.
   static constexpr std::size_t starts_max = 256;
   static constexpr std::size_t starts_before_trim = 16;
 
-  /// Adds the run that has ended. Number 0 means that there was none.
+  /// Adds the start of the run that has just ended. A start with number 0 means that there was no
+  /// earlier run.
   void add(const DiskStart& last) {
     if (last.number != 0 && earlier_.size() < starts_max) {
       earlier_.push_back({.number = last.number, .id = last.id, .mark = last.mark});
@@ -55,8 +61,8 @@ class StartHistory {
     return is_long;
   }
 
-  /// True if the disk that now runs as `current` has all that it had at `known`. A start outside
-  /// the history is judged by its number.
+  /// True if the disk that now runs as `current` still has everything that it had at `known`. If
+  /// `known` lies outside the range of the history, only its number is compared.
   bool includes(const DiskStart& known, const DiskStart& current) const {
     const auto covers = [&known](const DiskStart& start) {
       return start.number == known.number && start.id == known.id && start.mark >= known.mark;

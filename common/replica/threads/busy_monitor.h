@@ -1,5 +1,5 @@
-// The thread `busy`. During a long turn, it tells the peers that the replica lives: see
-// common/replica/loop/busy_time.h.
+// Runs the thread `busy`. During a long turn, this thread signals to the peers that the replica is
+// alive: see common/replica/loop/busy_time.h.
 #pragma once
 
 #include <condition_variable>
@@ -16,7 +16,7 @@ class BusyMonitor {
  public:
   /// `threaded` is the Replica if it has threads, or null. Both arguments must live until stop().
   void start(PeerTransport& transport, Threaded* threaded);
-  /// Call it before the destructor. It does nothing if the thread does not run.
+  /// Call stop() before the destructor. It does nothing if the thread is not running.
   void stop();
 
   /// Measure each turn with this meter.

@@ -16,17 +16,18 @@ namespace kv::host {
 
 class DiskThreads final : public storage::DiskDriver {
  public:
-  /// The functions are called on the jobs' threads: see DiskDriver.
+  /// The callbacks run on the jobs' threads: see DiskDriver.
   struct Options {
-    Duration retry{};  // after a step found no space
+    Duration retry{};  // the pause after a step that found no space
     std::function<void()> on_progress;
-    std::function<void()> on_rest;  // optional: instead of on_progress, when all is durable
+    std::function<void()> on_rest;  // if set, called instead of on_progress when all is durable
     std::function<void(const std::string&)> fatal;
   };
 
   explicit DiskThreads(Options options) : options_(std::move(options)) {}
 
-  /// The thread takes steps after the first wake(), until one has `ended`. Then call join().
+  /// Starts a thread for `job`. After the first wake(), the thread calls `step` repeatedly until it
+  /// returns `ended`. Then call join().
   void start(storage::DiskJob job, const char* name, std::function<storage::DiskStep()> step);
   /// Does nothing if the job has no thread.
   void join(storage::DiskJob job);

@@ -11,8 +11,9 @@ namespace {
 
 constexpr Duration totals_interval = std::chrono::seconds{1};
 
-/// At level debug, this bit in a message's number marks a query for a client's read. Without it the
-/// leader can't tell that query from a health probe's. The logs don't show the bit.
+/// At level debug, this bit in a message's number marks a query for a client's read. Without the
+/// bit, the leader could not distinguish that query from the query for a health probe. The logs
+/// don't show the bit.
 constexpr std::uint64_t clients_read = std::uint64_t{1} << 63;
 
 }  // namespace
@@ -165,7 +166,8 @@ void HostMetrics::on_effects(const Effects& effects) {
   if (effects.records.empty() || !std::exchange(write_awaits_records_, false)) {
     return;
   }
-  if (durable_seen_ >= write_records_end_) {  // the syncs since then served no write
+  // If all earlier writes are durable, the syncs since then served no write and must not count.
+  if (durable_seen_ >= write_records_end_) {
     count_syncs();
     durable_seen_ = journal_->durable_records();
     syncs_seen_ = journal_->syncs();
@@ -173,15 +175,17 @@ void HostMetrics::on_effects(const Effects& effects) {
   write_records_end_ = journal_->next_record() + effects.records.size();
 }
 
-/// A message to this replica itself does not pass on_sends(). The sync for which it has waited must
-/// still stand in the log before its effects.
+/// Logs pending syncs after each call of the Replica. A message from the replica to itself bypasses
+/// on_sends(), but the sync for which it waited must still appear in the log before the message's
+/// effects.
 void HostMetrics::on_call() {
   if (writer_.wants(Level::debug) && durable_seen_ < write_records_end_) {
     count_syncs();
   }
 }
 
-/// Counts and logs the journal's new syncs. Call it before anything that waited for them leaves.
+/// Counts and logs the journal's new syncs. Call it before a message or answer that waited for
+/// those syncs is sent.
 void HostMetrics::count_syncs() {
   const bool are_for_writes = durable_seen_ < write_records_end_;
   if (!journal_syncs_ || (!are_for_writes && !writer_.wants(Level::debug))) {

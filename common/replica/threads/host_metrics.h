@@ -16,7 +16,7 @@
 
 namespace kv::host {
 
-/// Any thread may read counts(). Only the worker (see ReplicaInbox) calls the rest.
+/// Any thread may read counts(). Only the worker (see ReplicaInbox) may call the other functions.
 class HostMetrics {
  public:
   /// Both arguments must outlive this object.
@@ -38,10 +38,11 @@ class HostMetrics {
 
   /// Counts messages that will leave with the numbers from `first_msg` on.
   void on_sends(std::span<const Send> sends, std::uint64_t first_msg);
-  /// Returns the bits that the numbers of the messages since the last call must carry.
+  /// Returns the bits to set in the numbers of the messages that were counted since the last call.
+  /// The bits mark a query for a client's read.
   std::uint64_t take_message_mark();
 
-  // See HostDriver for these.
+  // The following functions correspond to the hooks of HostDriver.
   void on_call();
   void on_message(const PeerMessage& message);
   void on_request(const WaitingRequest& request);
@@ -66,7 +67,7 @@ class HostMetrics {
   std::uint64_t activity_logged_ = 0;
   bool has_sent_clients_read_ = false;
   bool write_awaits_records_ = false;    // a write has arrived since the last records
-  std::uint64_t write_records_end_ = 0;  // the records of writes end here
+  std::uint64_t write_records_end_ = 0;  // the number of the first record after the last write's
   std::uint64_t durable_seen_ = 0;
   std::uint64_t syncs_seen_ = 0;
 };

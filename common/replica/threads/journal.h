@@ -31,23 +31,25 @@ class Journal final : public storage::Journal {
     /// When this many bytes wait, space() is `wait`. The limit is soft: append() never refuses.
     std::size_t queue_bytes_max = 16 * 1024 * 1024;
     Sync sync = Sync::always;
-    /// How often to retry after space or descriptors ran out.
+    /// The pause before another attempt, after disk space or file descriptors ran out.
     Duration full_retry = std::chrono::seconds{1};
     /// The names, or prefixes of names, of files that exist only if there was a journal.
     std::vector<std::string> companions;
-    /// Called on the journal's threads when durable_records() or space() may have changed. It must
-    /// not call the journal.
+    /// Called on the journal's threads when durable_records() or space() may have changed. The
+    /// callback must not call the journal.
     std::function<void()> on_progress = [] {};
     /// If set, the writer's thread calls this instead of on_progress when all records are durable.
-    /// It may call append() and the queries, so the caller can continue without a thread switch.
+    /// The callback may call append() and the journal's queries, so the caller can continue without
+    /// a thread switch.
     std::function<void()> on_rest;
     /// Called at most once, on any of the journal's threads. If it returns, nothing further
     /// becomes durable.
     std::function<void(const std::string&)> fatal = die_of_disk;
   };
 
-  /// Locks the directory and finds the journal, or creates one. It fails if another process has the
-  /// directory, the journal is damaged, or only its companions are there.
+  /// Locks the directory, and opens the journal in it or creates one. Fails if another process has
+  /// locked the directory, if the journal is damaged, or if Options::companions exist without a
+  /// journal.
   static Result<std::unique_ptr<Journal>> open(Disk& disk, Options options);
   static std::unique_ptr<Journal> open(Disk& disk, Options options, std::string& why);
 

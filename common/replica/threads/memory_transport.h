@@ -13,7 +13,8 @@
 
 namespace kv::host {
 
-/// Shared by the transports of one process. Thread-safe; must outlive its transports.
+/// The network that the transports of one process share. It is thread-safe, and must outlive its
+/// transports.
 class MemoryNetwork {
  public:
   MemoryNetwork() = default;

@@ -18,8 +18,8 @@ namespace kv::host {
 
 class PeerTransport {
  public:
-  /// Receives messages that arrived together. May run on several of the transport's threads at
-  /// once.
+  /// Receives messages that arrived together. The callback may run on several of the transport's
+  /// threads at once.
   using OnMessages = std::function<void(std::vector<PeerMessage>& messages)>;
 
   PeerTransport() = default;
@@ -35,29 +35,30 @@ class PeerTransport {
   /// message is dropped. Call it from one thread.
   virtual void send(std::vector<Send>& sends, std::uint64_t first_msg) = 0;
 
-  /// Sets the replicas that the transport talks to. It also accepts other replicas of the same
-  /// cluster that introduce themselves. Call it from the thread that sends.
+  /// Sets the replicas that the transport talks to. The transport also accepts other replicas of
+  /// the same cluster that connect to it. Call it from the thread that sends.
   ///
-  /// When a connection between two replicas begins, each gets the other's introduction as a message
-  /// (common/replica/members/introduction.h). common/replica/members/peer_table.h decides what else
-  /// passes. A transport whose replicas never change need not do this.
+  /// When two replicas connect, each gets the other's introduction as a message
+  /// (common/replica/members/introduction.h). common/replica/members/peer_table.h decides which
+  /// further messages pass. A transport whose replicas never change need not implement this.
   virtual void meet(const MemberList& /*members*/) {}
 
   /// True if a message sent now will probably arrive. Any thread may call it.
   virtual bool connected(NodeId peer) const = 0;
 
-  /// True if on_messages may run the Replica, and therefore send, on the thread that calls it.
+  /// True if on_messages may use the calling thread to run the Replica, and therefore to call
+  /// send().
   virtual bool lends_threads() const { return false; }
 
   /// True if the replicas at both ends understand wire::LinkSignal.
   virtual bool carries_link_signals() const { return false; }
 
-  /// Tells all peers that this replica has worked on one turn for `length`: see
-  /// common/replica/loop/busy_time.h. Call it from one thread, also during send() or meet(), and
-  /// only if carries_link_signals().
+  /// Signals to all peers that this replica has worked on one turn for `length`: see
+  /// common/replica/loop/busy_time.h. Call it only if carries_link_signals(), and always from the
+  /// same thread. The call may overlap with send() or meet().
   virtual void send_busy(Duration /*length*/) {}
 
-  /// After it returns, on_messages is not called any more.
+  /// After stop() returns, on_messages is never called again.
   virtual void stop() = 0;
 };
 

@@ -33,7 +33,7 @@ class PublishedState {
     const MutexLock lock{mutex_};
     return ailments_;
   }
-  /// Takes the lock only for a change.
+  /// Takes the lock only if the value has changed.
   void set_ailments(const Ailments& ailments) QUINTET_LOCKS_UNCHECKED {
     if (ailments != ailments_) {
       const MutexLock lock{mutex_};

@@ -15,7 +15,7 @@ namespace kv::host {
 
 struct ReplicaCounts {
   static constexpr std::size_t statuses = static_cast<std::size_t>(last_of(Status{})) + 1;
-  /// Nodes with lower numbers are counted separately.
+  /// Nodes whose numbers are below this limit have their own counters.
   static constexpr std::uint32_t nodes_max = 64;
 
   struct Peer {
@@ -25,17 +25,17 @@ struct ReplicaCounts {
     Counter bytes_received;
   };
 
-  Counter requests;                       // accepted
-  std::atomic<std::uint64_t> refused{0};  // refused; any thread writes it
-  std::array<Counter, statuses> answers;  // to accepted requests
-  Counter pings;                          // of the accepted requests; changes of members count too
+  Counter requests;                       // requests that were accepted
+  std::atomic<std::uint64_t> refused{0};  // requests that were refused; any thread writes it
+  std::array<Counter, statuses> answers;  // answers to accepted requests, by status
+  Counter pings;                          // accepted pings and changes of members
   Counter records;
   Counter record_bytes;
   Counter snapshots;
   Counter messages_dropped;  // peers' messages that exceeded the inbox's byte limit
   std::array<Peer, nodes_max> peers;
 
-  // Clients' writes, and the part of the sent messages, bytes and syncs that writes have caused.
+  // The number of clients' writes, and the messages, bytes and syncs that those writes have caused.
   Counter write_requests;
   Counter write_messages;
   Counter write_bytes;
@@ -43,17 +43,17 @@ struct ReplicaCounts {
 
   // The current state.
   Counter requests_open;     // accepted and not answered
-  Counter requests_waiting;  // of these, not yet passed to the Replica
+  Counter requests_waiting;  // open requests that the Replica has not received yet
   Counter batches_withheld;  // turns whose sends and answers wait for their records
 
-  Counter writes_overloaded;  // writes that waited in vain, because the cluster was overloaded
+  Counter writes_overloaded;  // writes refused because the cluster was overloaded
 
-  /// Entry 0 is for all nodes from nodes_max on.
+  /// Returns the counters of `node`. All nodes from nodes_max on share entry 0.
   Peer& peer(NodeId node) { return peers[node.value < nodes_max ? node.value : 0]; }
   std::uint64_t answered() const;
   /// Sums a counter over all peers.
   std::uint64_t sum(Counter Peer::*of) const;
-  /// This count rises with every event that makes a line of totals worthwhile.
+  /// Returns a number that rises with every event after which the totals should be logged again.
   std::uint64_t activity() const;
 };
 

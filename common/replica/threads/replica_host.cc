@@ -216,7 +216,7 @@ void ReplicaHost::Driver::stop() {
   }
   inbox_.stop();
   if (is_in_callback()) {
-    return;  // the threads can't end before the callback has
+    return;  // the threads can't end until the callback has returned
   }
   const bool was_running = thread_.joinable();
   if (was_running) {
@@ -275,7 +275,8 @@ void ReplicaHost::Driver::add(const RoleControl::Request& request) {
   inbox_.request_turn();
 }
 
-/// During the program's own call, which gets what `done` throws.
+/// Answers a request at once, inside the caller's own call. So the caller gets any exception that
+/// `done` throws.
 void ReplicaHost::Driver::refuse(const Done& done, const Reply& reply) {
   if (done) {
     done(reply);

@@ -1,15 +1,15 @@
 // Runs a Replica on real threads, disks and sockets. The front door uses it as its Service.
 //
-// It drives a HostCore, which works in turns: iterations of its main loop. One thread at a time
-// runs a turn. A thread that brings requests, peers' messages or a finished sync runs the turn
+// The host drives a HostCore, which works in turns: iterations of its main loop. One thread at a
+// time runs a turn. A thread that brings requests, peers' messages or a finished sync runs the turn
 // itself, unless another thread is already working. The host's own thread runs the turns that
 // timers cause, and those that may take long.
 //
 // The host refuses a command at once if it can't accept it, and gives the reason. It answers every
-// accepted command within the request timeout, Options::patience. Under overload, a write can wait
-// for that time, and then get it anew in the protocol. A command that times out gets
-// `unknown` if the Replica has received it, and `unavailable` otherwise. During an Outage, requests
-// fail at once, with `unknown` if the Replica ever received that write.
+// accepted command within the request timeout, Options::patience. Under overload, a write can first
+// wait that long in the queue, and then gets a new timeout in the protocol. A command that times
+// out gets `unknown` if the Replica has received it, and `unavailable` otherwise. During an Outage,
+// requests fail at once; a write gets `unknown` if the Replica ever received it.
 // common/replica/loop/host_core.h describes what happens when the disk is full.
 #pragma once
 
@@ -40,20 +40,23 @@
 
 namespace kv::host {
 
-/// A number that shows the state of a Replica.
+/// A metric that shows a part of a Replica's state.
 struct ReplicaGauge {
   std::string name;  // for example `in_doubt`
   std::string help;
   std::function<double(const Replica&)> read;  // called on the protocol's thread
-  /// True: read after each step, so `read` must be cheap. False: read once a second.
+  /// If true, the host calls `read` after each turn, so `read` must be cheap. Otherwise the host
+  /// calls it once a second.
   bool always_fresh = false;
 };
 
-/// Call start() and stop() from one thread. All other calls: from any thread.
+/// Call start() and stop() from one thread. Any thread may call the other functions.
 ///
-/// A `done` may be empty. If it throws during a turn, the text goes to standard error. If a
-/// function of the Options throws, the host calls `fatal`. The Replica must not throw. Durations
-/// count from 0 to 100 years. A callback must not destroy the host, as exit() does with a global.
+/// A `done` callback may be empty. If it throws during a turn, the exception's text goes to
+/// standard error. If a function in the Options throws, the host calls `fatal`. The Replica must
+/// not throw. A callback must not destroy the host; note that exit() destroys a global host.
+/// Durations are limited to the range from 0 to 100 years.
+///
 /// In a forked child, requests end as `bad_request`, healthy() is false, and the log drops all
 /// lines. The child may stop and destroy the host and the log. It must not call the other getters.
 class ReplicaHost : public Service {
@@ -70,7 +73,7 @@ class ReplicaHost : public Service {
     Duration drain_patience = std::chrono::seconds{5};  // the timeout of stop()
     std::size_t requests_max = 64 * 1024;               // requests accepted and not answered
     std::size_t request_bytes_max = 128 * 1024 * 1024;  // bytes that wait for the Replica
-    /// The same limit for peers' messages. The host drops the excess.
+    /// The bytes of peers' messages that may wait for the Replica. The host drops the excess.
     std::size_t message_bytes_max = 64 * 1024 * 1024;
     std::uint64_t snapshot_every_bytes = 256 * 1024 * 1024;  // bytes of journal between snapshots
     Duration snapshot_retry = std::chrono::seconds{10};      // the pause if the disk was full
@@ -78,41 +81,43 @@ class ReplicaHost : public Service {
     Duration snapshot_ask_again = std::chrono::milliseconds{100};
     /// The interval of warnings while the Replica can't begin a snapshot.
     Duration snapshot_late = std::chrono::seconds{10};
-    Duration full_retry = std::chrono::seconds{1};  // how often to retry on a full disk
+    Duration full_retry = std::chrono::seconds{1};  // the retry interval on a full disk
     std::vector<ReplicaGauge> gauges;
     /// Returns whether the protocol expects a write to succeed, for example because it has a
     /// leader. The host calls it during a turn. If it is empty, the Replica always serves.
     std::function<bool(const Replica&)> serving;
-    /// These say which roles of the Replica (kv::Roles) crash and restart, and how often. `all`
-    /// means all of `roles`. A restarted role knows only what was durable.
+    /// `failures` says which roles of the Replica (kv::Roles) crash and restart, and how often. The
+    /// name `all` stands for all of `roles`. A restarted role knows only the state that was
+    /// durable.
     std::vector<RoleFailure> failures;
     std::vector<std::string> roles;
     std::uint64_t failure_seed = 1;
-    /// The host calls this when the disk fails. The default ends the process. If it returns or is
-    /// empty, the host stops at once and answers all requests.
+    /// The host calls this when the disk fails. The default ends the process. If the function
+    /// returns or is empty, the host stops at once and answers all requests.
     std::function<void(const std::string&)> fatal = die_of_disk;
-    /// The host calls this during a turn: while requests wait and `serving` is false, and when a
-    /// request fails. If it is empty, there is never an outage.
+    /// Returns the current outage, if any. The host calls this during a turn: while requests wait
+    /// and `serving` is false, and when a request fails. If the function is empty, there is never
+    /// an outage.
     std::function<Outage(const MemberList&)> outage;
     Duration outage_ask_again = std::chrono::milliseconds{50};  // the interval of those calls
-    /// The host calls this during a turn, before it delivers commands. If it is empty, commands get
-    /// this machine's clock and no memory limit.
+    /// Returns the stamp for the commands of a turn. The host calls this before it delivers them.
+    /// If the function is empty, commands get this machine's time and no memory limit.
     std::function<Stamp()> stamp{};
     /// The host calls this at the start, and during a turn in which the members have changed.
     std::function<void(const MemberList&)> on_members{};
     /// For this long after the start, `outage` may not know of an outage yet. Meanwhile writes wait
-    /// until it reports one or `serving` is true. The Replica has not received them, so they can
-    /// still fail as `unavailable`.
+    /// until `outage` reports one or `serving` is true. The Replica has not received these writes,
+    /// so they can still fail as `unavailable`.
     Duration outage_known_after{};
     std::uint64_t history_bytes = history_bytes_default;  // the size of feed(), which is never null
-    /// Set it if the Replica answers reads by Store::read() and passes on Reply::view. Scripts then
-    /// read its store directly.
+    /// Set this if the Replica answers reads with Store::read() and passes on Reply::view. Scripts
+    /// then read the Replica's store directly.
     bool gives_views = false;
-    /// If set, snapshots and disk space follow the size of the state, and `snapshot_every_bytes`
-    /// does not count. See Replica::footprint().
+    /// If set, snapshots and disk space follow the size of the state, and `snapshot_every_bytes` is
+    /// ignored. See Replica::footprint().
     std::optional<SnapshotRule> snapshot_rule{};
-    /// A relative `directory` on a SystemDisk keeps its meaning after chdir(). If this is false,
-    /// the host uses it as it is given, also in messages.
+    /// If true, a relative `directory` on a SystemDisk is resolved at the start, so a later chdir()
+    /// does not affect it. If false, the host uses `directory` as given, also in messages.
     bool anchors_directory = true;
   };
 
@@ -131,21 +136,23 @@ class ReplicaHost : public Service {
 
   /// Calls `done` on the thread that runs the turn, or during this call if it refuses the command.
   void submit(const Command& command, Done done) override = 0;
-  /// Like submit(), but it wakes no thread. begin() then runs the turn on the calling thread,
-  /// unless another thread is working.
+  /// Like submit(), but gather() wakes no thread. A later begin() runs the turn on the calling
+  /// thread, unless another thread is working.
   void gather(const Command& command, Done done) override = 0;
   void begin() override = 0;
 
-  /// Submits a read of a key that clients hardly use. stop() does not wait for its answer, and
-  /// refuses it instead.
+  /// Submits a health probe: a read of a key that clients are unlikely to use. stop() does not wait
+  /// for a probe's answer, but refuses the probe.
   virtual void probe(Done done) = 0;
 
   /// Answers like submit(), or with bad_request if the Replica does not implement kv::Members. The
   /// host passes the new members to the transport.
   virtual void change_members(const MemberChange& change, Done done) = 0;
-  /// The list is at most about a second old. It is empty if the Replica has no kv::Members.
+  /// Returns the member list, which is at most about a second old. The list is empty if the Replica
+  /// does not implement kv::Members.
   virtual MemberList members() const = 0;
-  /// As Members::feature_level(). It copies the list, so ask only for commands that need a level.
+  /// Returns Members::feature_level(). This copies the member list, so call it only for commands
+  /// that need a certain level.
   FeatureLevel feature_level() const { return members().feature_level; }
 
   /// Kills one of Options::roles, or `all` that still run. The role stays down until
@@ -153,10 +160,11 @@ class ReplicaHost : public Service {
   /// answers bad_request if the Replica has no such role, or if the role was killed already.
   virtual void kill_role(const std::string& role, Done done) = 0;
   /// Undoes kill_role(), and is answered in the same way. The role starts when its records are
-  /// durable and no failure keeps it down.
+  /// durable, unless an injected failure still keeps it down.
   virtual void restart_role(const std::string& role, Done done) = 0;
-  /// Lets one of Options::roles fail once, as Options::failures would: it restarts after `down`.
-  /// The host answers bad_request if there is no such role, or until the last such failure is over.
+  /// Makes one of Options::roles fail once, as Options::failures would: the role restarts after
+  /// `down`. The host answers bad_request if there is no such role, or if the previous failure of
+  /// this kind is not over.
   virtual void fail_role(const std::string& role, Duration down, Done done) = 0;
   struct RoleState {
     std::string name;
@@ -166,20 +174,20 @@ class ReplicaHost : public Service {
   /// Returns the state of each of Options::roles.
   virtual std::vector<RoleState> roles() const = 0;
 
-  /// Accepts nothing more, answers what was accepted, and waits until all records are durable.
-  /// After Options::drain_patience, the remaining requests time out. In a callback it does not
-  /// wait.
+  /// Stops accepting requests, answers the accepted ones, and waits until all records are durable.
+  /// After Options::drain_patience, the remaining requests time out. When a callback calls stop(),
+  /// the call does not wait.
   virtual void stop() = 0;
 
   /// Returns the counts since the start. The log has them too, once a second (`event=totals`).
   virtual const ReplicaCounts& counts() const = 0;
-  virtual std::uint64_t syncs() const = 0;  // of the journal
+  virtual std::uint64_t syncs() const = 0;  // the number of the journal's syncs
   virtual const SyncTimes& sync_times() const = 0;
   struct DiskState {
     std::string why_no_space;  // empty if the disk has space
     std::uint64_t durable_records = 0;
     bool records_wait = false;
-    std::uint64_t segment_syncs = 0;  // records have waited for these too
+    std::uint64_t segment_syncs = 0;  // syncs for new segments, which also make records wait
   };
   virtual DiskState disk_state() const = 0;
   virtual Ailments ailments() const = 0;

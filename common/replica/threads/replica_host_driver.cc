@@ -14,12 +14,12 @@
 namespace kv::host {
 namespace {
 
-/// A borrowed thread (one of the front door, the transport, the journal or a role) has other work.
-/// So it runs at most this many turns in a row.
+/// A *borrowed* thread belongs to the front door, the transport, the journal or a role, and has
+/// other work to do. So it runs at most this many turns in a row.
 constexpr int borrowed_turns_max = 4;
 
-/// More long turns may follow a long turn. So for this time the host's own thread runs all turns,
-/// and the other threads stay free to read their sockets and write the journal.
+/// After a long turn, the host's own thread runs all turns for this time, because more long turns
+/// may follow. The other threads then stay free to read their sockets and write the journal.
 constexpr Duration own_turns_for = std::chrono::seconds{1};
 
 /// Other threads see gauges and members that are at most this old.
@@ -27,14 +27,14 @@ constexpr Duration refresh_interval = std::chrono::seconds{1};
 
 thread_local const ReplicaHost* host_in_callback = nullptr;
 
-/// Runs code of the program. If that throws, `on_throw` gets the reason.
+/// Runs a callback of the embedding program. If the callback throws, `on_throw` gets the reason.
 void run_callback(const ReplicaHost& host, const auto& callback, const auto& on_throw) {
   const ReplicaHost* const outer = std::exchange(host_in_callback, &host);
   try {
     callback();
   } catch (const std::bad_alloc&) {
     host_in_callback = outer;
-    throw;  // a server without memory ends
+    throw;  // running out of memory must end the server
   } catch (...) {
     on_throw(why_callback_failed());
   }
@@ -47,7 +47,7 @@ void warn_program(const std::string& why) {
 
 }  // namespace
 
-// --- the program's code --------------------------------------------------------------------------
+// --- callbacks of the embedding program ----------------------------------------------------------
 
 void ReplicaHost::Driver::call(const Done& done, const Reply& reply) const {
   if (done) {
@@ -56,7 +56,8 @@ void ReplicaHost::Driver::call(const Done& done, const Reply& reply) const {
   }
 }
 
-/// The host can't go on without the hook's result.
+/// Calls a function from the Options. If it throws, the host fails, because the host can't continue
+/// without the result.
 template <typename Hook>
 void ReplicaHost::Driver::call_hook(const Hook& hook) {
   run_callback(*this, hook, [this](const std::string& why) {
@@ -89,7 +90,8 @@ void ReplicaHost::Driver::serve_role_requests() {
   roles_.serve_requests(*core_, std::bind_front(&Driver::call, this));
 }
 
-/// The thread that received `messages` calls this. It runs the turn unless another thread works.
+/// The thread that received `messages` calls this. That thread runs the turn, unless another thread
+/// is running one.
 void ReplicaHost::Driver::on_messages(std::vector<PeerMessage>& messages) {
   if (!borrows_threads_.load(std::memory_order_relaxed)) [[unlikely]] {
     return messages.empty() ? inbox_.request_turn() : inbox_.add(messages);
@@ -129,7 +131,8 @@ void ReplicaHost::Driver::run_borrowed_turns() {
   }
 }
 
-/// Wraps HostCore::turn() with what only a real server has: request IDs, the transport, metrics.
+/// Wraps HostCore::turn() with the parts that only a real server has: request IDs, the transport
+/// and metrics.
 void ReplicaHost::Driver::turn(HostCore::Pace pace) {
   const Instant began = run_now();
   const WorkMeter::Turn metered{busy_monitor_.meter(), began};
@@ -163,7 +166,7 @@ Instant ReplicaHost::Driver::due() const {
                                             : std::min({core_->due(), failure, metrics_.due()});
 }
 
-/// True if the host may stop now. After a failure of the disk it waits for nothing.
+/// True if the host may stop now. After a disk failure, the host does not wait for open requests.
 bool ReplicaHost::Driver::is_done() const {
   const auto only_probes_wait = [this] {
     return core_->requests_open() <= probes_open_ && core_->batches_withheld() == 0;
@@ -171,7 +174,7 @@ bool ReplicaHost::Driver::is_done() const {
   return core_->drained() || (core_->stopping() && (has_failed_ || only_probes_wait()));
 }
 
-// --- what the core asks for ----------------------------------------------------------------------
+// --- the HostDriver interface --------------------------------------------------------------------
 
 void ReplicaHost::Driver::send(std::vector<Send>& sends) {
   metrics_.on_sends(sends, next_msg_);
@@ -180,7 +183,8 @@ void ReplicaHost::Driver::send(std::vector<Send>& sends) {
   sends.clear();
 }
 
-/// All messages of a turn for one peer share a write, whether they waited for the disk or not.
+/// Passes the turn's messages to the transport together. So all messages for one peer share a
+/// socket write, whether they waited for the disk or not.
 void ReplicaHost::Driver::flush_sends() {
   if (!outgoing_.empty()) {
     transport_.send(outgoing_, (next_msg_ - outgoing_.size()) | metrics_.take_message_mark());

@@ -1,5 +1,5 @@
-// The inside of a ReplicaHost: the real driver of a HostCore. replica_host.cc starts and stops it,
-// and replica_host_driver.cc runs its turns.
+// The implementation of ReplicaHost, which drives a HostCore with real threads, disks and sockets.
+// replica_host.cc starts and stops it, and replica_host_driver.cc runs its turns.
 #pragma once
 
 #include <atomic>
@@ -30,7 +30,8 @@ class ReplicaHost::Driver final : public ReplicaHost, private HostDriver {
  public:
   Driver(std::unique_ptr<Replica> replica, PeerTransport& transport, Log& log, Options options);
   ~Driver() override;
-  /// Skips the destructor in a forked child, where the members would wait for missing threads.
+  /// Skips the destructor in a forked child. The members' destructors would wait there for threads
+  /// that exist only in the parent.
   static void operator delete(Driver* driver, std::destroying_delete_t);
 
   Result<> prepare_failures() { return roles_.plan_failures(*replica_); }
@@ -101,7 +102,7 @@ class ReplicaHost::Driver final : public ReplicaHost, private HostDriver {
   void add(WaitingRequest request, ReplicaInbox::Wake wake);
   void add(const RoleControl::Request& request);
 
-  // The program's code
+  // Calls of the embedding program's callbacks
   static void refuse(const Done& done, const Reply& reply);
   bool refuse_if_forked(const Done& done) const;
   void call(const Done& done, const Reply& reply) const;

@@ -50,7 +50,7 @@ bool ReplicaInbox::add_and_try_begin_work(std::vector<PeerMessage>& messages, Ba
 bool ReplicaInbox::try_begin_work(Batch& batch) {
   const MutexLock lock{mutex_};
   if (working_ || !has_work_locked()) {
-    return false;  // the worker checks again at the end
+    return false;  // a worker checks for input again in end_work()
   }
   begin_work_locked(batch);
   return true;
@@ -80,9 +80,9 @@ bool ReplicaInbox::stopping() const {
   return queue_.stopping();
 }
 
-/// Wakes the host's own thread, unless there is a worker: that one checks for input when it ends.
-/// It unlocks first, because a thread that wakes on this core runs at once and would only block on
-/// the lock.
+/// Wakes the host's own thread, unless there is a worker, which checks for input in end_work()
+/// anyway. The lock is released first, because a thread that wakes on this core runs at once and
+/// would only block on the lock.
 void ReplicaInbox::wake_host_thread(MutexLock& lock) QUINTET_LOCKS_UNCHECKED {
   if (asleep_ && !working_) {
     asleep_ = false;  // the next caller need not wake it again

@@ -26,10 +26,11 @@ class ReplicaInbox {
 
   enum class Wake : bool { now, later };
 
-  /// Returns null if it accepts the request. Otherwise it returns why, and leaves `request` alone.
-  /// With Wake::later, the request waits until the caller calls try_begin_work().
+  /// Returns null if the inbox accepts the request. Otherwise returns the reason, and leaves
+  /// `request` unchanged. With Wake::later, the request waits until the caller calls
+  /// try_begin_work().
   const char* add(WaitingRequest& request, Wake wake);
-  /// See InputQueue::join(). With Wake::now it wakes the worker.
+  /// See InputQueue::join(). With Wake::now, a successful join wakes the host's own thread.
   bool join(const Command& command, Requester& requester, Wake wake);
   void allow_groups(bool allows);
   /// Adds the messages under one lock, and drops those that exceed the byte limit.
@@ -39,7 +40,8 @@ class ReplicaInbox {
   /// Adds `messages`, or requests a turn if there are none. If it returns true, the caller has
   /// become the worker: `batch` has the input, and the caller must call end_work() after the turn.
   bool add_and_try_begin_work(std::vector<PeerMessage>& messages, Batch& batch);
-  /// If input waits and there is no worker, the caller becomes the worker, and it returns true.
+  /// If input waits and there is no worker, makes the caller the worker, fills `batch` and returns
+  /// true.
   bool try_begin_work(Batch& batch);
   void stop();
   bool stopping() const;
@@ -47,8 +49,9 @@ class ReplicaInbox {
   /// Blocks until input waits or a turn is due, and there is no worker. Then the caller is the
   /// worker, and `batch` has the input.
   void wait_for_work(Batch& batch);
-  /// Gives up the worker's role, and sets the time of the next turn. But if `batch` is not null and
-  /// there is more work already, it fills `batch` and returns true: the caller stays the worker.
+  /// Ends the caller's time as the worker, and sets when the next turn is due. But if `batch` is
+  /// not null and more work is waiting, the caller stays the worker: the function fills `batch` and
+  /// returns true.
   bool end_work(Instant due, Batch* batch);
   /// See InputQueue::release_budget().
   void release_budget(const InputUsed& used);
@@ -75,9 +78,9 @@ class ReplicaInbox {
   std::condition_variable wakes_;
   InputQueue queue_ QUINTET_GUARDED_BY(mutex_);
   bool turn_requested_ QUINTET_GUARDED_BY(mutex_) = false;
-  /// True while there is a worker. The host's own thread is the first one.
+  /// True while there is a worker. The host's own thread is the first worker.
   bool working_ QUINTET_GUARDED_BY(mutex_) = true;
-  /// These say whether the host's own thread sleeps, and until when at most.
+  /// Whether the host's own thread sleeps, and the latest time at which it wakes.
   bool asleep_ QUINTET_GUARDED_BY(mutex_) = false;
   Instant asleep_until_ QUINTET_GUARDED_BY(mutex_) = never;
   Instant due_ QUINTET_GUARDED_BY(mutex_) = never;

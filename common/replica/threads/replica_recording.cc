@@ -188,7 +188,7 @@ void write_outcome(std::uint64_t outcome, const RecordingSink& sink) {
   sink(bytes);
 }
 
-/// For calls with effects.
+/// Records and makes a call that has effects.
 template <typename Perform>
 void recorded(const RecordedCall& call, const RecordingSink& sink, Effects& out, Perform perform) {
   write_entry(call, sink);
@@ -197,7 +197,7 @@ void recorded(const RecordedCall& call, const RecordingSink& sink, Effects& out,
   write_outcome(outcome_of(out, mark), sink);
 }
 
-/// For calls without effects.
+/// Records and makes a call that has no effects.
 template <typename Perform>
 void recorded(const RecordedCall& call, const RecordingSink& sink, Perform perform) {
   write_entry(call, sink);

@@ -1,9 +1,10 @@
 // Records every call of a Replica, and replays the recording with another Replica. So a failure can
 // be repeated step by step in a debugger.
 //
-// A Replica is told everything, so the sequence of its calls is complete information. Each call is
-// written before it is made, followed by a checksum of its effects. If a call ends the process, it
-// is the last in the recording. A replay reports the first call with other effects.
+// A Replica gets all its input through calls, including the time, so the sequence of calls
+// determines its behaviour. Each call is written before it is made, and a checksum of its effects
+// is written afterwards. If a call ends the process, it is the last one in the recording. A replay
+// reports the first call whose effects differ.
 #pragma once
 
 #include <cstdint>
@@ -31,11 +32,11 @@ struct RecordingHead {
 
   std::string format{current};
   std::string program;                 // for example "phase4_server"
-  std::vector<std::string> arguments;  // its command line
+  std::vector<std::string> arguments;  // the program's command line
   NodeId self;
   std::vector<NodeId> nodes;
   std::uint64_t seed = 0;
-  std::uint32_t note_level = 0;  // of Level
+  std::uint32_t note_level = 0;  // a value of kv::Level
   std::string address;
   FeatureLevel feature_level_max = newest_feature_level;
 
@@ -58,8 +59,8 @@ using RecordingSink = std::function<void(ByteView piece)>;
 
 void write_head(const RecordingHead& head, const RecordingSink& sink);
 
-/// Records each call and passes it on to another Replica. Queries (wake_at, plays …) change nothing
-/// and are not recorded.
+/// Records each call and passes it on to another Replica. Queries, such as wake_at() and plays(),
+/// change nothing and are not recorded.
 class RecordingReplica final : public Replica, public Roles, public Members, public Audited {
  public:
   RecordingReplica(std::unique_ptr<Replica> inner, RecordingSink sink);
@@ -109,31 +110,31 @@ class RecordingReplica final : public Replica, public Roles, public Members, pub
 
  private:
   std::unique_ptr<Replica> inner_;
-  Roles* roles_;      // the same object, if it has roles …
-  Members* members_;  // … or members …
-  Audited* audited_;  // … or digests
+  Roles* roles_;      // inner_, or null if it does not implement Roles
+  Members* members_;  // inner_, or null if it does not implement Members
+  Audited* audited_;  // inner_, or null if it does not implement Audited
   RecordingSink sink_;
 };
 
 struct ReplayOptions {
-  std::string until;  // an operation ID: stop after its request; empty: play everything
+  std::string until;  // stop after the request with this operation ID; if empty, replay all
   std::function<void()> before_last = [] {};  // called before the last call
   std::function<void(Instant now, const LogEvent&)> on_note = [](Instant, const LogEvent&) {};
 };
 
 struct ReplayOutcome {
   std::uint64_t calls = 0;
-  bool reached = false;    // `until`
+  bool reached = false;    // the replay has reached ReplayOptions::until
   bool cut_short = false;  // the recording ends inside a call: the process died there
-  std::string divergence;  // the first call with other effects; empty: none
+  std::string divergence;  // names the first call whose effects differ; empty if none does
 };
 
-/// Removes the head from the front of `recording`. Nothing if there is none, or of an unknown
-/// version.
+/// Removes the head from the front of `recording`, and returns it. Returns nothing if there is no
+/// head, or if its format version is unknown.
 std::optional<RecordingHead> read_head(ByteView& recording);
 
-/// Makes every call of `recording` (without its head) on `replica`, which must be new. Stops at the
-/// first call with other effects.
+/// Replays every call of `recording` (without its head) on `replica`, which must be new. Stops at
+/// the first call whose effects differ from the recorded ones.
 ReplayOutcome replay(ByteView recording, Replica& replica, const ReplayOptions& options);
 
 }  // namespace kv::host

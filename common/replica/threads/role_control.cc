@@ -160,7 +160,8 @@ Result<> RoleControl::begin_single_failure(HostCore& core, const std::string& ro
   return {};
 }
 
-/// Returns the roles that the request changes. Fails if there are none.
+/// Marks the requested roles as killed or as restarted, and returns those whose state has changed.
+/// Fails if there are none.
 Result<std::vector<std::string>> RoleControl::mark_roles(const Request& request) {
   const bool all = request.role == RoleFailures::all_roles;
   std::vector<std::string> changed;

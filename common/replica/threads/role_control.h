@@ -1,4 +1,4 @@
-// Ends and restarts single roles of a Replica: at random by --fail, and at an operator's request.
+// Kills and restarts single roles of a Replica: at random for --fail, and at an operator's request.
 #pragma once
 
 #include <atomic>
@@ -16,14 +16,14 @@
 
 namespace kv::host {
 
-/// Any thread may call add(), has_requests() and states(). Only the host's own thread may pass the
-/// core, because a borrowed thread may belong to the role that must stop.
+/// Any thread may call add(), has_requests() and states(). Only the host's own thread may call the
+/// functions that take a HostCore, because a borrowed thread may belong to the role that must stop.
 class RoleControl {
  public:
   struct Request {
     std::string role;
-    bool kills = false;              // false: it restarts the role
-    std::optional<Duration> down{};  // of ReplicaHost::fail_role()
+    bool kills = false;              // if false, the request restarts the role
+    std::optional<Duration> down{};  // set by ReplicaHost::fail_role()
     Service::Done done;
   };
   using Answer = std::function<void(const Service::Done&, const Reply&)>;
@@ -37,8 +37,8 @@ class RoleControl {
   /// Returns when inject_failures() is due. Only the worker calls it.
   Instant failures_due() const;
 
-  /// Returns null if it accepts the request, or else why not. Call serve_requests() once more after
-  /// the inbox has stopped, so that every accepted request gets an answer.
+  /// Returns null if the request is accepted, and the reason otherwise. Call serve_requests() once
+  /// more after the inbox has stopped, so that every accepted request gets an answer.
   const char* add(const Request& request);
   bool has_requests() const { return has_requests_; }
   void serve_requests(HostCore& core, const Answer& answer);
@@ -63,7 +63,7 @@ class RoleControl {
   std::atomic<bool> has_requests_{false};
   std::optional<RoleFailures> failures_;
   std::optional<RoleFailures::Event> next_failure_;
-  std::optional<RoleFailures::Event> single_failure_end_;  // of ReplicaHost::fail_role()
+  std::optional<RoleFailures::Event> single_failure_end_;  // set by ReplicaHost::fail_role()
 };
 
 }  // namespace kv::host

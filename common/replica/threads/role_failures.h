@@ -13,16 +13,17 @@
 
 namespace kv::host {
 
-/// Draws exponential times with the means of --fail. The same seed gives the same schedule.
+/// Draws the times up and down from exponential distributions with the means that --fail gives. The
+/// same seed gives the same schedule.
 class RoleFailures {
  public:
-  /// As the name of a role: each of them.
+  /// The role name that stands for all roles.
   static constexpr std::string_view all_roles = "all";
 
   struct Event {
     Instant at;
     std::string role;
-    bool dies = false;  // false: it restarts
+    bool dies = false;  // if false, the role restarts
 
     bool operator==(const Event&) const = default;
   };
@@ -31,7 +32,8 @@ class RoleFailures {
   /// change the others' times.
   RoleFailures(const std::vector<RoleFailure>& failures, std::uint64_t seed, Instant start);
 
-  /// The next event, in order; there is always one. Nothing if there are no failures.
+  /// Returns the next event in time order. The schedule never ends, so the result is empty only if
+  /// no failures were given.
   std::optional<Event> next();
 
  private:

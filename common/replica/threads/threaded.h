@@ -8,23 +8,25 @@
 
 namespace kv::host {
 
-/// Call it under the same rules as the Replica.
+/// The threading rules of the Replica apply.
 class Threaded {
  public:
   virtual ~Threaded() = default;
 
-  /// Call it before start(). The Replica's threads call `on_news` when tick() has new effects. They
-  /// hold no lock then, and `on_news` may call the Replica on that thread.
+  /// Sets a callback, which the Replica's threads call when tick() has new effects to return. Call
+  /// this before start(). The threads hold no lock during the callback, and `on_news` may call the
+  /// Replica.
   virtual void tell_news(std::function<void()> on_news) = 0;
-  // Only the host's thread `busy` calls the next two, also during other calls.
+  // Only the host's thread `busy` calls the next two functions, possibly while another call runs.
 
-  /// The host has worked on one turn for `length`, so the Replica's threads get no messages.
+  /// Reports that the host has worked on one turn for `length`, so the Replica's threads are
+  /// getting no messages.
   virtual void see_busy_host(Duration /*length*/) {}
   /// Returns how long one of the Replica's threads has been executing commands. Returns 0 if none
   /// is busy, or if the busy one hangs: see WorkMeter.
   virtual Duration look_at_threads(Instant /*now*/) { return {}; }
 
-  /// After it returns, none of its threads runs.
+  /// After this call returns, none of the Replica's threads runs.
   virtual void stop_threads() = 0;
 };
 

@@ -170,13 +170,14 @@ constexpr Row rows[] = {
 
 }  // namespace
 
-BOOST_AUTO_TEST_CASE(each_request_of_the_table_gets_its_action_and_reason) {
+BOOST_AUTO_TEST_CASE(
+    decide_admission_gives_the_expected_action_and_reason_for_each_sample_request) {
   for (const Row& row : rows) {
     BOOST_TEST((decide_admission(row.request, row.host) == row.expected), row.what);
   }
 }
 
-BOOST_AUTO_TEST_CASE(the_table_has_every_reason) {
+BOOST_AUTO_TEST_CASE(the_sample_requests_cover_every_admission_reason) {
   std::set<Reason> reasons;
   for (const Row& row : rows) {
     reasons.insert(row.expected.reason);

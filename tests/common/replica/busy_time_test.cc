@@ -16,7 +16,8 @@ using Senders = std::vector<std::uint32_t>;
 
 constexpr Instant turn_began = Instant{} + 1h;
 
-/// Ends a turn of one second, and returns in whose names the replica gets signals.
+/// Ends a turn of one second, and returns the senders of the busy signals that the replica then
+/// gets.
 Senders signalled(LocalBusySignals& signals, std::uint64_t durable_records, bool records_wait) {
   signals.end_turn(1s);
   BOOST_TEST(signals.are_due());
@@ -31,7 +32,7 @@ Senders signalled(LocalBusySignals& signals, std::uint64_t durable_records, bool
 
 }  // namespace
 
-BOOST_AUTO_TEST_CASE(a_turn_is_free_then_busy_then_hung) {
+BOOST_AUTO_TEST_CASE(the_meter_reports_a_lengthening_turn_as_free_then_busy_then_hung) {
   WorkMeter meter;
   BOOST_TEST((meter.read(turn_began).state == State::free));
   {
@@ -45,7 +46,7 @@ BOOST_AUTO_TEST_CASE(a_turn_is_free_then_busy_then_hung) {
   BOOST_TEST((meter.read(turn_began + 2 * hang_after).state == State::free));
 }
 
-BOOST_AUTO_TEST_CASE(a_turn_that_begins_commands_does_not_hang) {
+BOOST_AUTO_TEST_CASE(a_long_turn_does_not_count_as_hung_while_it_keeps_beginning_commands) {
   WorkMeter meter;
   const WorkMeter::Turn turn{meter, turn_began};
   Instant now = turn_began;
@@ -56,13 +57,13 @@ BOOST_AUTO_TEST_CASE(a_turn_that_begins_commands_does_not_hang) {
   BOOST_TEST((meter.read(now + hang_after).state == State::hung));
 }
 
-BOOST_AUTO_TEST_CASE(a_short_turn_needs_no_excuse) {
+BOOST_AUTO_TEST_CASE(a_short_turn_causes_no_busy_signal) {
   LocalBusySignals signals{{1}};
   signals.end_turn(busy_after - 1us);
   BOOST_TEST(!signals.are_due());
 }
 
-BOOST_AUTO_TEST_CASE(long_turns_hide_no_silent_peer) {
+BOOST_AUTO_TEST_CASE(after_a_long_turn_only_peers_that_sent_a_message_count_as_alive) {
   LocalBusySignals signals{{1}};
   signals.on_message({.from = {2}, .bytes = "a"});
   signals.on_message({.from = {3}, .bytes = "b"});
@@ -75,7 +76,7 @@ BOOST_AUTO_TEST_CASE(long_turns_hide_no_silent_peer) {
   BOOST_TEST(signalled(signals, 0, false) == Senders{1});
 }
 
-BOOST_AUTO_TEST_CASE(long_turns_hide_no_hung_disk) {
+BOOST_AUTO_TEST_CASE(after_a_long_turn_a_disk_without_progress_does_not_count_as_alive) {
   LocalBusySignals signals{{1}};
   BOOST_TEST(signalled(signals, 5, true) == Senders{1});
   BOOST_TEST(signalled(signals, 5, true).empty());

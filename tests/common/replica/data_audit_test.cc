@@ -14,7 +14,7 @@ constexpr std::uint64_t audited_cluster = 77;
 constexpr DataDigest ours{.index = 9, .checksum = 1};
 constexpr DataDigest theirs{.index = 9, .checksum = 2};
 
-/// Node 1 of five voters. Each disk has its node's number.
+/// Node 1 in a cluster of five voters. Each disk's ID is the number of its node.
 struct AuditedNode {
   AuditedNode() {
     members.feature_level = members.introduction.feature_level_max = third_feature_level;
@@ -42,7 +42,9 @@ struct AuditedNode {
 
 }  // namespace
 
-BOOST_FIXTURE_TEST_CASE(only_a_majority_of_all_voters_at_one_index_marks_a_replica, AuditedNode) {
+BOOST_FIXTURE_TEST_CASE(
+    a_replica_is_damaged_only_if_a_majority_of_voters_has_another_digest_at_one_index,
+    AuditedNode) {
   hear(2, theirs);
   hear(3, theirs);
   hear(4, {.index = 8, .checksum = 2});
@@ -53,7 +55,8 @@ BOOST_FIXTURE_TEST_CASE(only_a_majority_of_all_voters_at_one_index_marks_a_repli
   BOOST_TEST(audit.marks().is_damaged);
 }
 
-BOOST_FIXTURE_TEST_CASE(learners_and_foreign_disks_have_no_say, AuditedNode) {
+BOOST_FIXTURE_TEST_CASE(reports_from_learners_unlisted_disks_and_other_clusters_are_ignored,
+                        AuditedNode) {
   members.members[1].standing = MemberStanding::learner;
   audit.meet(members);
   hear(2, theirs);
@@ -65,7 +68,8 @@ BOOST_FIXTURE_TEST_CASE(learners_and_foreign_disks_have_no_say, AuditedNode) {
   BOOST_TEST(is(DataVerdict::sound));
 }
 
-BOOST_FIXTURE_TEST_CASE(a_dispute_outlasts_silence_and_older_agreement, AuditedNode) {
+BOOST_FIXTURE_TEST_CASE(a_dispute_ends_only_when_a_majority_agrees_at_the_disputed_index,
+                        AuditedNode) {
   hear(2, theirs);
   BOOST_TEST((is(DataVerdict::disputed) && audit.holds_requests()));
   now += DataAudit::report_valid_for;
@@ -88,7 +92,8 @@ BOOST_FIXTURE_TEST_CASE(a_dispute_ends_when_the_other_disk_is_replaced, AuditedN
   BOOST_TEST(is(DataVerdict::sound));
 }
 
-BOOST_FIXTURE_TEST_CASE(a_voter_passes_on_the_majority_that_it_has_counted, AuditedNode) {
+BOOST_FIXTURE_TEST_CASE(a_majority_that_another_voter_reports_can_mark_this_replica_as_damaged,
+                        AuditedNode) {
   audit.on_report(now, {2}, {.cluster = audited_cluster, .disk = 2, .majority = theirs});
   BOOST_TEST(is(DataVerdict::damaged));
 }
@@ -99,7 +104,7 @@ BOOST_FIXTURE_TEST_CASE(nothing_is_compared_below_feature_level_3, AuditedNode) 
   BOOST_TEST((!audit.is_active() && audit.due() == never));
 }
 
-BOOST_AUTO_TEST_CASE(marks_are_read_back_and_other_files_are_none) {
+BOOST_AUTO_TEST_CASE(stored_marks_are_read_back_and_files_with_similar_names_are_ignored) {
   sim::Disk files;
   sim::MountedDisk disk{files};
   BOOST_TEST(!disk.make_directory("d"));
@@ -114,7 +119,8 @@ BOOST_AUTO_TEST_CASE(marks_are_read_back_and_other_files_are_none) {
   }
 }
 
-BOOST_AUTO_TEST_CASE(ladders_share_a_digest_about_as_old_as_their_distance) {
+BOOST_AUTO_TEST_CASE(
+    two_digest_ladders_share_a_digest_whose_age_is_below_four_times_their_distance) {
   for (const std::uint64_t distance : {1U, 15U, 17U, 100U, 5000U}) {
     DigestLadder behind;
     DigestLadder ahead;

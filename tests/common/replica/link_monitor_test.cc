@@ -13,7 +13,7 @@ Instant at_ms(int ms) {
   return Instant{} + std::chrono::milliseconds{ms};
 }
 
-/// A long message has left at 0 ms.
+/// A link on which a long message was sent at 0 ms.
 struct MonitoredLink {
   bool may_repeat(int ms) {
     return monitor.may_repeat(at_ms(ms), peer, at_ms(0), long_message_bytes, sends);
@@ -36,32 +36,32 @@ BOOST_FIXTURE_TEST_CASE(a_short_message_is_repeated_without_a_probe, MonitoredLi
   BOOST_TEST(sends.empty());
 }
 
-BOOST_FIXTURE_TEST_CASE(a_long_message_is_repeated_when_it_has_passed_and_no_answer_came,
-                        MonitoredLink) {
+BOOST_FIXTURE_TEST_CASE(
+    a_long_message_is_repeated_only_after_probes_show_that_its_answer_is_overdue, MonitoredLink) {
   BOOST_TEST(!may_repeat(100'000));
   echo(100'001);
   BOOST_TEST(monitor.has_passed(at_ms(100'001), peer, at_ms(0), sends));
   BOOST_TEST(!may_repeat(100'030));
-  echo(100'031);  // too early: the peer may still be working on it
+  echo(100'031);  // too early: the peer may still be working on the long message
   BOOST_TEST(!may_repeat(100'060));
   echo(100'061);
   BOOST_TEST(may_repeat(100'061));
 }
 
-BOOST_FIXTURE_TEST_CASE(questions_in_quick_succession_share_a_probe, MonitoredLink) {
+BOOST_FIXTURE_TEST_CASE(two_checks_within_the_probe_interval_send_only_one_probe, MonitoredLink) {
   BOOST_TEST(!may_repeat(100));
   BOOST_TEST(!may_repeat(101));
   BOOST_TEST(sends.size() == 1U);
 }
 
-BOOST_FIXTURE_TEST_CASE(an_echo_for_an_earlier_process_with_a_later_clock_is_ignored,
-                        MonitoredLink) {
+BOOST_FIXTURE_TEST_CASE(an_echo_with_a_later_time_than_the_last_probe_is_ignored, MonitoredLink) {
   BOOST_TEST(!may_repeat(100));
   monitor.hear(at_ms(101), peer, {LinkEvent::echo, at_ms(5000)});
   BOOST_TEST(!monitor.has_passed(at_ms(102), peer, at_ms(0), sends));
 }
 
-BOOST_FIXTURE_TEST_CASE(only_moving_bytes_count_as_a_transfer_and_only_for_a_while, MonitoredLink) {
+BOOST_FIXTURE_TEST_CASE(
+    a_transfer_is_reported_for_one_window_after_bytes_moved_but_not_after_a_probe, MonitoredLink) {
   constexpr std::chrono::milliseconds window{50};
   monitor.hear(at_ms(0), peer, {.event = LinkEvent::probe});
   BOOST_TEST(!monitor.transfers(at_ms(0), peer, window));

@@ -30,7 +30,7 @@ void send(host::PeerTransport& from, NodeId to, const Bytes& message) {
 
 BOOST_AUTO_TEST_SUITE(host_memory_transport)
 
-BOOST_AUTO_TEST_CASE(a_message_arrives_whole_with_its_senders_name) {
+BOOST_AUTO_TEST_CASE(a_message_arrives_unchanged_and_names_its_sender) {
   host::MemoryNetwork network;
   Heard heard;
   const auto one = network.join({1});
@@ -44,7 +44,7 @@ BOOST_AUTO_TEST_CASE(a_message_arrives_whole_with_its_senders_name) {
   BOOST_TEST((heard.messages[0] == std::pair{NodeId{1}, Bytes("a\0b", 3)}));
 }
 
-BOOST_AUTO_TEST_CASE(what_leaves_together_arrives_together_with_its_numbers) {
+BOOST_AUTO_TEST_CASE(messages_that_are_sent_together_arrive_together_with_their_numbers) {
   host::MemoryNetwork network;
   Heard heard;
   const auto one = network.join({1});
@@ -58,7 +58,7 @@ BOOST_AUTO_TEST_CASE(what_leaves_together_arrives_together_with_its_numbers) {
   BOOST_TEST((heard.numbers == std::vector<std::uint64_t>{40, 42}));
 }
 
-BOOST_AUTO_TEST_CASE(a_cut_link_loses_one_direction_until_it_heals) {
+BOOST_AUTO_TEST_CASE(a_cut_link_drops_the_messages_of_one_direction_until_it_is_healed) {
   host::MemoryNetwork network;
   Heard first;
   Heard second;
@@ -77,7 +77,7 @@ BOOST_AUTO_TEST_CASE(a_cut_link_loses_one_direction_until_it_heals) {
   BOOST_TEST(second.messages.size() == 1U);
 }
 
-BOOST_AUTO_TEST_CASE(who_has_stopped_hears_nothing_and_harms_nobody) {
+BOOST_AUTO_TEST_CASE(messages_to_a_stopped_or_unknown_node_are_dropped) {
   host::MemoryNetwork network;
   Heard heard;
   const auto one = network.join({1});

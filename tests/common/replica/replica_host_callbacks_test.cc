@@ -1,4 +1,5 @@
-// A ReplicaHost in a program that passes odd callbacks, durations and paths, or forks.
+// Tests a ReplicaHost in a program that forks, or that passes unusual callbacks, durations and
+// paths.
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -29,7 +30,7 @@ struct HostOfProgram {
 
 BOOST_FIXTURE_TEST_SUITE(replica_host_callbacks, HostOfProgram)
 
-BOOST_AUTO_TEST_CASE(a_done_may_be_empty_or_throw) {
+BOOST_AUTO_TEST_CASE(a_completion_callback_may_be_empty_or_throw) {
   BOOST_REQUIRE(start());
   running.host->submit(put("a", "1"), {});
   running.host->submit(put("b", "2"), [](const Reply&) { throw std::logic_error{"on purpose"}; });
@@ -42,7 +43,7 @@ BOOST_AUTO_TEST_CASE(a_done_may_be_empty_or_throw) {
   BOOST_CHECK_NO_THROW(running.host->submit(get("a"), {}));
 }
 
-BOOST_AUTO_TEST_CASE(a_done_may_stop_the_host) {
+BOOST_AUTO_TEST_CASE(a_completion_callback_may_stop_the_host) {
   BOOST_REQUIRE(start());
   std::atomic<bool> has_returned = false;
   running.host->submit(put("a", "1"), [&](const Reply&) {
@@ -53,7 +54,7 @@ BOOST_AUTO_TEST_CASE(a_done_may_stop_the_host) {
   BOOST_TEST((running.ask(get("a")).status == Status::unavailable));
 }
 
-BOOST_AUTO_TEST_CASE(a_hook_that_throws_fails_the_host) {
+BOOST_AUTO_TEST_CASE(the_host_fails_when_a_function_in_its_options_throws) {
   options.serving = [](const Replica&) -> bool { throw std::logic_error{"on purpose"}; };
   BOOST_REQUIRE(start());
   running.host->stop();
@@ -66,7 +67,7 @@ BOOST_AUTO_TEST_CASE(a_hook_that_throws_fails_the_host) {
   BOOST_TEST(eventually([&] { return again.ask(get("a")).status == Status::unavailable; }));
 }
 
-BOOST_AUTO_TEST_CASE(the_longest_timeouts_let_nothing_time_out) {
+BOOST_AUTO_TEST_CASE(a_write_succeeds_when_all_timeouts_are_the_maximum_duration) {
   options.patience = options.drain_patience = options.full_retry = Duration::max();
   BOOST_REQUIRE(start());
   std::future<Reply> reply = running.submit(put("a", "1"));
@@ -74,7 +75,7 @@ BOOST_AUTO_TEST_CASE(the_longest_timeouts_let_nothing_time_out) {
   BOOST_TEST((reply.get().status == Status::ok));
 }
 
-BOOST_AUTO_TEST_CASE(start_names_what_is_missing) {
+BOOST_AUTO_TEST_CASE(start_fails_with_a_message_that_names_the_invalid_option) {
   BOOST_TEST(!running.start(nullptr, options));
   BOOST_TEST(running.why == "the replica is null");
   options.failures = {{.role = "all"}};
@@ -88,7 +89,7 @@ BOOST_AUTO_TEST_CASE(start_names_what_is_missing) {
   BOOST_TEST(running.why.starts_with("self: "));
 }
 
-BOOST_AUTO_TEST_CASE(a_relative_directory_stays_where_it_was_at_the_start) {
+BOOST_AUTO_TEST_CASE(a_relative_data_directory_still_works_after_the_working_directory_changes) {
   std::string folder = (std::filesystem::temp_directory_path() / "quintet-host-XXXXXX").string();
   BOOST_REQUIRE(mkdtemp(folder.data()) != nullptr);
   const std::filesystem::path home = std::filesystem::current_path();
@@ -106,7 +107,8 @@ BOOST_AUTO_TEST_CASE(a_relative_directory_stays_where_it_was_at_the_start) {
   std::filesystem::remove_all(folder);
 }
 
-BOOST_AUTO_TEST_CASE(a_forked_child_is_refused_and_may_destroy_its_copies) {
+BOOST_AUTO_TEST_CASE(
+    a_forked_child_gets_its_requests_refused_and_may_destroy_the_host_and_the_log) {
   BOOST_REQUIRE(start());
   BOOST_TEST((running.ask(put("a", "1")).status == Status::ok));
   const pid_t child = ::fork();

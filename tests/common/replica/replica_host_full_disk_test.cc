@@ -1,4 +1,4 @@
-// A replica's host while the disk has no space.
+// Tests a replica's host on a full disk.
 #include <atomic>
 #include <future>
 #include <memory>
@@ -15,7 +15,7 @@ using std::chrono::milliseconds;
 
 BOOST_AUTO_TEST_SUITE(host_replica_host_full_disk)
 
-BOOST_AUTO_TEST_CASE(a_full_disk_refuses_writes_serves_reads_and_recovers) {
+BOOST_AUTO_TEST_CASE(on_a_full_disk_the_host_serves_reads_and_refuses_writes_until_space_returns) {
   MemoryDisk disk;
   disk.set_space(2 * 64 * 1024 + 1000);
   Running running{disk};
@@ -36,7 +36,8 @@ BOOST_AUTO_TEST_CASE(a_full_disk_refuses_writes_serves_reads_and_recovers) {
   BOOST_TEST(running.fatal == "");
 }
 
-BOOST_AUTO_TEST_CASE(the_replica_is_told_once_when_the_disk_is_full_and_once_when_it_has_room) {
+BOOST_AUTO_TEST_CASE(
+    the_replica_is_told_once_when_the_disk_is_full_and_once_when_it_has_space_again) {
   MemoryDisk disk;
   disk.set_space(2 * 64 * 1024 + 1000);
   Running running{disk};
@@ -63,7 +64,8 @@ BOOST_AUTO_TEST_CASE(the_replica_is_told_once_when_the_disk_is_full_and_once_whe
   BOOST_TEST((told == std::vector<bool>{false, true}));
 }
 
-BOOST_AUTO_TEST_CASE(when_peers_have_used_up_the_reserve_reads_are_refused_too_and_at_once) {
+BOOST_AUTO_TEST_CASE(
+    reads_are_refused_at_once_when_messages_from_peers_have_used_up_the_disk_reserve) {
   MemoryDisk disk;
   disk.set_space(2 * 64 * 1024 + 1000);
   Running running{disk};
@@ -77,14 +79,14 @@ BOOST_AUTO_TEST_CASE(when_peers_have_used_up_the_reserve_reads_are_refused_too_a
     out.answers.push_back({id, {}});
   };
   auto options = running.options();
-  options.patience = std::chrono::hours{1};  // a request that waits for it would wait too long
+  options.patience = std::chrono::hours{1};  // so a prompt refusal can't come from the timeout
   BOOST_REQUIRE(running.start(std::move(replica), std::move(options)));
   std::vector<Send> sends;
   for (int i = 0; i < 400; ++i) {
     sends.push_back({.to = {1}, .message = Bytes(900, 'm')});
   }
   peer->send(sends, sends.size());
-  std::vector<std::future<Reply>> taken;  // before the disk was full
+  std::vector<std::future<Reply>> taken;  // reads that were accepted before the disk was full
   Reply reply;
   while (reply.status == Status::ok) {
     auto asked = running.submit(get("k"));

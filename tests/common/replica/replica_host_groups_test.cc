@@ -1,4 +1,5 @@
-// What a protocol may ask of its host: groups, and answers that don't wait for the journal.
+// Tests two features that a protocol may request from its host: groups of commands, and answers
+// that don't wait for the journal.
 #include <atomic>
 #include <future>
 #include <memory>
@@ -14,7 +15,7 @@
 namespace kv {
 namespace {
 
-/// Executes each request at once, and remembers how many commands it had.
+/// A Replica that executes each request at once, and records how many commands the request had.
 class GroupingReplica : public ScriptedReplica, public Members {
  public:
   explicit GroupingReplica(FeatureLevel level) : level_(level) {}
@@ -44,7 +45,7 @@ class GroupingReplica : public ScriptedReplica, public Members {
 
   std::promise<void> is_held;
   std::promise<void> goes_on;
-  std::string requests;  // read it after their answers
+  std::string requests;  // read this only after the requests are answered
   bool refuses_groups = false;
 
  private:
@@ -63,7 +64,8 @@ struct GroupingHost {
     running.ask({.verb = Verb::ping});  // after its first turn, the host knows the level
   }
 
-  /// They arrive while the host is in a turn.
+  /// Submits the commands while the host is held in a turn, so that they wait together. Returns
+  /// their replies.
   std::vector<Reply> ask_together(const std::vector<Command>& commands) {
     const auto held = running.submit(get("hold"));
     replica->is_held.get_future().wait();
@@ -98,7 +100,7 @@ Command swap_of(const std::string& expected, const std::string& value) {
 
 BOOST_AUTO_TEST_SUITE(host_groups)
 
-BOOST_AUTO_TEST_CASE(commands_that_wait_together_are_one_request_and_each_gets_its_own_reply) {
+BOOST_AUTO_TEST_CASE(commands_that_wait_together_form_one_group_and_each_gets_its_own_reply) {
   GroupingHost host;
   const auto replies =
       host.ask_together({put("k", "1"), get("k"), swap_of("0", "2"), get("x"), swap_of("1", "3")});
@@ -109,7 +111,7 @@ BOOST_AUTO_TEST_CASE(commands_that_wait_together_are_one_request_and_each_gets_i
   BOOST_TEST(host.running.host->counts().write_requests.read() == 3U);
 }
 
-BOOST_AUTO_TEST_CASE(no_write_overtakes_one_that_is_too_long_for_a_group) {
+BOOST_AUTO_TEST_CASE(no_write_overtakes_an_earlier_write_that_is_too_long_for_a_group) {
   GroupingHost host;
   host.ask_together({put("k", "1"), put("k", std::string(grouped_command_bytes_max, 'v')),
                      put("k", "3"), put("j", "4")});
@@ -117,14 +119,14 @@ BOOST_AUTO_TEST_CASE(no_write_overtakes_one_that_is_too_long_for_a_group) {
   BOOST_TEST(host.running.ask(get("k")).value == "3");
 }
 
-BOOST_AUTO_TEST_CASE(a_cluster_at_the_first_level_gets_no_group_not_even_from_a_program) {
+BOOST_AUTO_TEST_CASE(at_feature_level_1_the_host_forms_no_groups_and_refuses_a_submitted_group) {
   GroupingHost host{first_feature_level};
   const auto replies = host.ask_together({put("k", "1"), put("j", "2"), begin_group(put("i", ""))});
   BOOST_TEST(host.replica->requests == "put1 put1 ");
   BOOST_TEST((replies[2].status == Status::bad_request));
 }
 
-BOOST_AUTO_TEST_CASE(the_failure_of_a_group_is_that_of_each_command) {
+BOOST_AUTO_TEST_CASE(when_a_group_fails_each_of_its_commands_gets_that_failure) {
   GroupingHost host;
   host.replica->refuses_groups = true;
   for (const Reply& reply : host.ask_together({put("k", "1"), put("j", "2")})) {
@@ -139,7 +141,7 @@ BOOST_AUTO_TEST_CASE(each_command_of_a_group_counts_against_the_limit_of_request
   BOOST_TEST((replies[8].status == Status::ok && replies[9].status == Status::unavailable));
 }
 
-BOOST_AUTO_TEST_CASE(only_the_read_that_has_met_an_expired_item_comes_again) {
+BOOST_AUTO_TEST_CASE(of_a_group_of_reads_only_the_one_that_finds_an_expired_item_is_resubmitted) {
   GroupingHost host;
   Command mortal = put("old", "1");
   mortal.lives_ms = 10;
@@ -151,7 +153,7 @@ BOOST_AUTO_TEST_CASE(only_the_read_that_has_met_an_expired_item_comes_again) {
   BOOST_TEST((replies[0].status == Status::not_found && replies[1].value == "2"));
 }
 
-BOOST_AUTO_TEST_CASE(without_the_time_a_group_is_taken_apart) {
+BOOST_AUTO_TEST_CASE(a_group_is_split_while_the_cluster_time_is_unknown) {
   GroupingHost host;
   host.running.ask(put("k", "1"));
   host.now_ms = Stamp::time_unknown;
@@ -160,7 +162,7 @@ BOOST_AUTO_TEST_CASE(without_the_time_a_group_is_taken_apart) {
   BOOST_TEST((replies[0].status == Status::ok && replies[1].status == Status::ok));
 }
 
-BOOST_AUTO_TEST_CASE(a_retry_goes_alone_so_that_the_protocol_recognises_the_next_one) {
+BOOST_AUTO_TEST_CASE(a_group_that_contains_a_retry_is_split_into_single_commands) {
   GroupingHost host;
   Command first = put("k", "1");
   first.origin = {.client = "c", .sequence = 1};
@@ -172,7 +174,7 @@ BOOST_AUTO_TEST_CASE(a_retry_goes_alone_so_that_the_protocol_recognises_the_next
   BOOST_TEST(host.running.ask(get("k")).value == "2");
 }
 
-BOOST_AUTO_TEST_CASE(a_protocol_that_asks_for_it_answers_while_its_own_disk_works) {
+BOOST_AUTO_TEST_CASE(a_protocol_whose_answers_need_no_records_answers_before_the_local_sync) {
   GroupingHost host;
   host.disk.hold_syncs();
   BOOST_TEST((host.running.ask(put("k", "1")).status == Status::ok));

@@ -7,7 +7,7 @@
 namespace kv::host {
 namespace {
 
-/// An inbox whose protocol thread has ended.
+/// An inbox that has no worker at first.
 struct World {
   World() { end_work(); }
 
@@ -28,7 +28,7 @@ struct World {
 
 BOOST_AUTO_TEST_SUITE(host_replica_host_inbox)
 
-BOOST_AUTO_TEST_CASE(a_change_of_the_members_gets_in_when_clients_have_taken_all_places) {
+BOOST_AUTO_TEST_CASE(a_change_of_members_is_accepted_even_when_clients_have_filled_the_inbox) {
   World world;
   for (int i = 0; i < 10; ++i) {
     world.gather("k");
@@ -49,12 +49,13 @@ BOOST_AUTO_TEST_CASE(the_thread_that_begins_work_gets_all_gathered_requests_in_o
   BOOST_TEST(world.batch.requests[1].command.key == "b");
 }
 
-BOOST_AUTO_TEST_CASE(nobody_begins_with_nothing) {
+BOOST_AUTO_TEST_CASE(no_thread_becomes_the_worker_while_the_inbox_is_empty) {
   World world;
   BOOST_TEST(!world.inbox.try_begin_work(world.batch));
 }
 
-BOOST_AUTO_TEST_CASE(one_works_at_a_time_and_finds_at_its_end_what_others_gathered) {
+BOOST_AUTO_TEST_CASE(
+    there_is_one_worker_at_a_time_and_it_takes_over_requests_that_arrive_meanwhile) {
   World world;
   world.gather("a");
   BOOST_REQUIRE(world.inbox.try_begin_work(world.batch));
@@ -67,7 +68,8 @@ BOOST_AUTO_TEST_CASE(one_works_at_a_time_and_finds_at_its_end_what_others_gather
   BOOST_TEST(!world.end_work(&world.batch));
 }
 
-BOOST_AUTO_TEST_CASE(a_message_takes_along_what_was_gathered) {
+BOOST_AUTO_TEST_CASE(
+    the_batch_for_a_peers_message_includes_the_requests_that_were_gathered_before) {
   World world;
   world.gather("a");
   std::vector<PeerMessage> messages;
@@ -77,7 +79,7 @@ BOOST_AUTO_TEST_CASE(a_message_takes_along_what_was_gathered) {
   BOOST_TEST(world.batch.messages.size() == 1U);
 }
 
-BOOST_AUTO_TEST_CASE(the_worker_goes_on_with_what_is_due_already) {
+BOOST_AUTO_TEST_CASE(the_worker_may_continue_if_the_next_turn_is_already_due) {
   World world;
   world.gather("a");
   BOOST_REQUIRE(world.inbox.try_begin_work(world.batch));

@@ -1,4 +1,4 @@
-// What the host refuses before its replica sees it.
+// Tests the commands that the host refuses before its Replica sees them.
 #include <boost/test/unit_test.hpp>
 
 #include "tests/common/replica/running_host.h"

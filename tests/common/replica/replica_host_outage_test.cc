@@ -1,4 +1,4 @@
-// What a host answers while too many replicas are missing, and before the first member list.
+// Tests the host's answers while too many replicas are missing, and before the first member list.
 #include <atomic>
 #include <semaphore>
 
@@ -9,7 +9,7 @@
 namespace kv {
 namespace {
 
-/// Its Replica answers pings, aborts deletes, and keeps all other requests for ever.
+/// A host whose Replica answers pings, aborts deletes, and never answers any other request.
 struct HostInOutage {
   explicit HostInOutage(bool refuses) {
     auto replica = std::make_unique<ScriptedReplica>();
@@ -46,7 +46,8 @@ Reply missing_three(Status status) {
   return {.status = status, .why = "3 is missing"};
 }
 
-/// A ping ends the founding. It answers with the level of the stamp.
+/// A Replica that waits for its first member list until it gets a ping. Each answer holds the keys
+/// of all requests so far, followed by the feature level of the command's stamp.
 class FoundingReplica : public ScriptedReplica, public Members {
  public:
   void request(Instant, RequestId id, const Command& command, Effects& out) override {
@@ -63,14 +64,15 @@ class FoundingReplica : public ScriptedReplica, public Members {
 
  private:
   bool is_founded_ = false;
-  std::string keys_;  // of all requests so far
+  std::string keys_;  // the keys of all requests so far
 };
 
 }  // namespace
 
 BOOST_AUTO_TEST_SUITE(host_replica_host_outage)
 
-BOOST_AUTO_TEST_CASE(new_requests_are_refused_and_never_reach_the_replica) {
+BOOST_AUTO_TEST_CASE(
+    during_an_outage_new_reads_and_writes_are_refused_and_never_reach_the_replica) {
   HostInOutage world{true};
   world.missing = true;
   BOOST_TEST((world.running.ask(get("k")) == missing_three(Status::unavailable)));
@@ -80,7 +82,8 @@ BOOST_AUTO_TEST_CASE(new_requests_are_refused_and_never_reach_the_replica) {
   BOOST_TEST((world.running.ask({.verb = Verb::ping}).status == Status::ok));
 }
 
-BOOST_AUTO_TEST_CASE(a_write_that_the_replica_had_is_unknown_and_so_is_its_retry) {
+BOOST_AUTO_TEST_CASE(
+    during_an_outage_a_write_that_the_replica_received_and_its_retry_end_as_unknown) {
   HostInOutage world{true};
   auto read = world.running.submit(get("k"));
   auto write = world.running.submit(numbered_put(7));
@@ -102,7 +105,7 @@ BOOST_AUTO_TEST_CASE(the_first_request_after_the_outage_reaches_the_replica) {
   BOOST_TEST(world.running.ask(erase).why == "the key is busy");
 }
 
-BOOST_AUTO_TEST_CASE(a_replica_that_answers_itself_has_the_reason_added_to_its_refusals) {
+BOOST_AUTO_TEST_CASE(an_outage_that_refuses_nothing_adds_its_reason_to_the_replicas_own_refusals) {
   HostInOutage world{false};
   world.missing = true;
   const Reply reply = world.running.ask({.verb = Verb::erase, .key = "k"});
@@ -110,7 +113,8 @@ BOOST_AUTO_TEST_CASE(a_replica_that_answers_itself_has_the_reason_added_to_its_r
   BOOST_TEST((reply.status == Status::unavailable));
 }
 
-BOOST_AUTO_TEST_CASE(early_commands_keep_their_order_and_get_the_level_of_the_first_list) {
+BOOST_AUTO_TEST_CASE(
+    commands_before_the_first_member_list_keep_their_order_and_get_its_feature_level) {
   MemoryDisk disk;
   Running running{disk};
   auto options = running.options();
@@ -124,7 +128,7 @@ BOOST_AUTO_TEST_CASE(early_commands_keep_their_order_and_get_the_level_of_the_fi
   BOOST_TEST(read.get().value == "ab2");
 }
 
-BOOST_AUTO_TEST_CASE(an_early_command_is_certainly_not_done_when_its_time_is_over) {
+BOOST_AUTO_TEST_CASE(a_command_that_times_out_before_the_first_member_list_is_unavailable) {
   MemoryDisk disk;
   Running running{disk};
   auto options = running.options();
@@ -135,7 +139,7 @@ BOOST_AUTO_TEST_CASE(an_early_command_is_certainly_not_done_when_its_time_is_ove
   BOOST_TEST(reply.why == "the founders have not agreed yet");
 }
 
-BOOST_AUTO_TEST_CASE(an_outage_refuses_early_commands_at_once) {
+BOOST_AUTO_TEST_CASE(an_outage_refuses_the_commands_that_wait_for_the_first_member_list) {
   MemoryDisk disk;
   Running running{disk};
   auto options = running.options();

@@ -35,7 +35,7 @@ Reply ask_until_alive(Running& running, const Command& command) {
 
 BOOST_AUTO_TEST_SUITE(host_replica_host_roles)
 
-BOOST_AUTO_TEST_CASE(a_role_that_dies_again_and_again_keeps_what_was_acknowledged) {
+BOOST_AUTO_TEST_CASE(a_role_that_crashes_repeatedly_keeps_all_acknowledged_writes) {
   MemoryDisk disk;
   Running running{disk};
   auto options = failing(running, "all", milliseconds{2}, milliseconds{1});
@@ -76,17 +76,19 @@ BOOST_AUTO_TEST_CASE(a_role_restarts_only_after_all_records_are_durable) {
   const auto& records = running.host->counts().records;
   BOOST_REQUIRE(eventually([&] {
     const auto written = running.submit(put("k", "v"));
-    // An answer says that the role was down just then.
+    // If the write is answered although syncs are held, the role was down. Then try again.
     return eventually([&] { return records.read() > 0 || ready(written); }) && records.read() > 0;
   }));
   const int restarts = role.restarts;
   BOOST_REQUIRE(eventually([&] { return role.deaths != restarts; }));
   BOOST_TEST(role.restarts == restarts);
   disk.release_syncs();
-  BOOST_TEST(ask_until_alive(running, get("k")).value == "v");  // so it read the record
+  // The value proves that the restarted role has read the record.
+  BOOST_TEST(ask_until_alive(running, get("k")).value == "v");
 }
 
-BOOST_AUTO_TEST_CASE(roles_that_the_replica_lacks_cannot_fail) {
+BOOST_AUTO_TEST_CASE(
+    the_host_does_not_start_if_a_planned_failure_names_a_role_that_the_replica_lacks) {
   MemoryDisk disk;
   Running running{disk};
   BOOST_TEST(!running.start(std::make_unique<OneRole>(),

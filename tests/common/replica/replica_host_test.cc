@@ -49,7 +49,7 @@ void check_values(Running& running, const std::vector<std::string>& values) {
   }
 }
 
-/// Its members never change.
+/// A Replica that implements Members, with a member list that never changes.
 class ReplicaWithMembers : public ScriptedReplica, public Members {
  public:
   MemberList members() const override {
@@ -59,7 +59,7 @@ class ReplicaWithMembers : public ScriptedReplica, public Members {
   void change_members(Instant, RequestId, const MemberChange&, Effects&) override {}
 };
 
-/// Remembers what it knew about its replica when connections could begin.
+/// A transport that records which introduction it had when start() was called.
 class TransportThatIntroduces : public host::PeerTransport {
  public:
   void start(OnMessages) override { introduced_with = introduction; }
@@ -76,7 +76,7 @@ class TransportThatIntroduces : public host::PeerTransport {
 
 BOOST_AUTO_TEST_SUITE(host_replica_host)
 
-// Otherwise the first connection would accept replicas of another cluster.
+// Without the cluster's ID, the first connection would accept replicas of another cluster.
 BOOST_AUTO_TEST_CASE(the_transport_knows_the_replicas_cluster_before_it_connects) {
   MemoryDisk disk;
   Running running{disk};
@@ -87,7 +87,7 @@ BOOST_AUTO_TEST_CASE(the_transport_knows_the_replicas_cluster_before_it_connects
   BOOST_TEST(transport.introduced_with->list.cluster == 5U);
 }
 
-BOOST_AUTO_TEST_CASE(a_command_is_carried_out_and_answered) {
+BOOST_AUTO_TEST_CASE(a_command_is_executed_and_answered) {
   MemoryDisk disk;
   Running running{disk};
   BOOST_REQUIRE(running.start());
@@ -97,7 +97,7 @@ BOOST_AUTO_TEST_CASE(a_command_is_carried_out_and_answered) {
   BOOST_TEST(running.host->healthy());
 }
 
-BOOST_AUTO_TEST_CASE(no_answer_leaves_before_its_record_is_durable_nor_one_that_shows_it) {
+BOOST_AUTO_TEST_CASE(a_write_and_the_reads_after_it_are_answered_only_once_its_record_is_durable) {
   MemoryDisk disk;
   Running running{disk};
   const auto peer = running.network.join({2});
@@ -118,7 +118,7 @@ BOOST_AUTO_TEST_CASE(no_answer_leaves_before_its_record_is_durable_nor_one_that_
   const auto seen = running.submit(get("k"));
   steps.acquire();
   const auto after = running.submit(get("k"));
-  steps.acquire();  // so the two turns before have ended, with everything that they sent
+  steps.acquire();  // now the two earlier turns have ended, and sent all that they could
   BOOST_TEST(!ready(written));
   BOOST_TEST(!ready(seen));
   disk.release_syncs();
@@ -127,7 +127,7 @@ BOOST_AUTO_TEST_CASE(no_answer_leaves_before_its_record_is_durable_nor_one_that_
   BOOST_TEST(ready(seen));
 }
 
-BOOST_AUTO_TEST_CASE(what_was_acknowledged_survives_a_kill_and_a_loss_of_power_at_any_time) {
+BOOST_AUTO_TEST_CASE(acknowledged_writes_survive_a_kill_or_a_power_loss_at_any_time) {
   Random random{4};
   auto disk = std::make_unique<MemoryDisk>();
   std::vector<std::string> acknowledged;
@@ -163,7 +163,7 @@ BOOST_AUTO_TEST_CASE(what_was_acknowledged_survives_a_kill_and_a_loss_of_power_a
   BOOST_TEST(acknowledged.size() > 100U);
 }
 
-BOOST_AUTO_TEST_CASE(beside_its_snapshots_a_replica_without_a_journal_does_not_start) {
+BOOST_AUTO_TEST_CASE(a_replica_that_has_snapshots_but_no_journal_refuses_to_start) {
   MemoryDisk disk;
   write_until_truncated(disk);
   const auto snapshots = names_with(disk, "snapshot-");
@@ -177,7 +177,7 @@ BOOST_AUTO_TEST_CASE(beside_its_snapshots_a_replica_without_a_journal_does_not_s
   BOOST_TEST(names_with(disk, "snapshot-") == snapshots);
 }
 
-BOOST_AUTO_TEST_CASE(a_snapshot_that_finds_no_descriptor_is_taken_later) {
+BOOST_AUTO_TEST_CASE(a_snapshot_that_fails_for_lack_of_file_descriptors_is_taken_later) {
   MemoryDisk disk;
   Running running{disk};
   auto options = running.options();
@@ -196,7 +196,7 @@ BOOST_AUTO_TEST_CASE(a_snapshot_that_finds_no_descriptor_is_taken_later) {
   BOOST_TEST(running.fatal == "");
 }
 
-BOOST_AUTO_TEST_CASE(a_stop_answers_all_that_was_taken_in_and_refuses_what_comes_later) {
+BOOST_AUTO_TEST_CASE(stop_answers_all_accepted_requests_and_later_ones_are_refused) {
   MemoryDisk disk;
   Running running{disk};
   BOOST_REQUIRE(running.start());
@@ -223,7 +223,7 @@ BOOST_AUTO_TEST_CASE(a_request_that_the_replica_never_answers_is_unknown_when_it
   BOOST_TEST((running.ask(put("k", "v")).status == Status::unknown));
 }
 
-BOOST_AUTO_TEST_CASE(an_answer_after_the_end_of_timeout_is_not_heard) {
+BOOST_AUTO_TEST_CASE(an_answer_from_the_replica_after_the_timeout_is_ignored) {
   MemoryDisk disk;
   Running running{disk};
   auto replica = std::make_unique<ScriptedReplica>();
@@ -241,11 +241,13 @@ BOOST_AUTO_TEST_CASE(an_answer_after_the_end_of_timeout_is_not_heard) {
   options.patience = std::chrono::milliseconds{20};
   BOOST_REQUIRE(running.start(std::move(replica), std::move(options)));
   BOOST_TEST((running.ask(put("k", "v")).status == Status::unknown));
-  const Reply second = running.ask(get("k"));  // its promise would throw if set twice
+  // A second answer to the first request would throw, because its promise is already set.
+  const Reply second = running.ask(get("k"));
   BOOST_TEST((second.status == Status::ok || second.status == Status::unknown));
 }
 
-BOOST_AUTO_TEST_CASE(more_than_may_wait_is_refused_at_once_with_the_reason) {
+BOOST_AUTO_TEST_CASE(
+    a_request_beyond_the_limit_of_open_requests_is_refused_at_once_with_the_reason) {
   MemoryDisk disk;
   Running running{disk};
   auto options = running.options();
@@ -266,7 +268,7 @@ BOOST_AUTO_TEST_CASE(more_than_may_wait_is_refused_at_once_with_the_reason) {
   }
 }
 
-BOOST_AUTO_TEST_CASE(what_need_not_wait_for_the_disk_is_sent_before_it_and_the_rest_after) {
+BOOST_AUTO_TEST_CASE(only_messages_that_need_no_records_are_sent_before_the_sync) {
   MemoryDisk disk;
   Running running{disk};
   const auto peer = running.network.join({2});
@@ -299,7 +301,7 @@ BOOST_AUTO_TEST_CASE(what_need_not_wait_for_the_disk_is_sent_before_it_and_the_r
   reply.wait();
 }
 
-BOOST_AUTO_TEST_CASE(a_peers_message_reaches_the_replica_and_its_answer_the_peer) {
+BOOST_AUTO_TEST_CASE(a_peers_message_reaches_the_replica_and_the_replicas_answer_reaches_the_peer) {
   MemoryDisk disk;
   Running running{disk};
   const auto peer = running.network.join({2});
@@ -315,7 +317,7 @@ BOOST_AUTO_TEST_CASE(a_peers_message_reaches_the_replica_and_its_answer_the_peer
   BOOST_TEST(heard.get_future().get() == "there and back");
 }
 
-BOOST_AUTO_TEST_CASE(a_tick_comes_when_the_replica_wants_it) {
+BOOST_AUTO_TEST_CASE(the_host_ticks_the_replica_at_the_time_that_the_replica_asks_for) {
   MemoryDisk disk;
   Running running{disk};
   auto replica = std::make_unique<ScriptedReplica>();
@@ -330,7 +332,7 @@ BOOST_AUTO_TEST_CASE(a_tick_comes_when_the_replica_wants_it) {
   ticked.get_future().wait();
 }
 
-BOOST_AUTO_TEST_CASE(a_crowd_shares_a_sync) {
+BOOST_AUTO_TEST_CASE(concurrent_writes_share_syncs) {
   MemoryDisk disk;
   Running running{disk};
   BOOST_REQUIRE(running.start());
@@ -345,12 +347,13 @@ BOOST_AUTO_TEST_CASE(a_crowd_shares_a_sync) {
   for (auto& reply : replies) {
     reply.wait();
   }
-  // At most these: before the hold took effect, the one that is held, and after it; and the spare
-  // segment's own.
+  // The writes need only a few syncs: those before the hold took effect, the held one, those after
+  // it, and those of the spare segment.
   BOOST_TEST(disk.syncs() - before < 50U);
 }
 
-BOOST_AUTO_TEST_CASE(snapshots_let_the_journal_lose_its_beginning_and_a_restart_begins_there) {
+BOOST_AUTO_TEST_CASE(
+    a_replica_restarts_from_its_snapshot_after_the_start_of_its_journal_was_freed) {
   MemoryDisk disk;
   const auto values = write_until_truncated(disk);
   Running again{disk};
@@ -358,7 +361,7 @@ BOOST_AUTO_TEST_CASE(snapshots_let_the_journal_lose_its_beginning_and_a_restart_
   check_values(again, values);
 }
 
-BOOST_AUTO_TEST_CASE(a_damaged_newest_snapshot_costs_nothing_but_time_and_two_are_refused) {
+BOOST_AUTO_TEST_CASE(a_replica_recovers_from_one_damaged_snapshot_but_refuses_to_start_with_two) {
   MemoryDisk disk;
   const auto values = write_until_truncated(disk);
   const auto names = names_with(disk, "snapshot-");
@@ -372,7 +375,7 @@ BOOST_AUTO_TEST_CASE(a_damaged_newest_snapshot_costs_nothing_but_time_and_two_ar
   {
     Running again{disk};
     BOOST_REQUIRE_MESSAGE(again.start(), again.why);
-    BOOST_TEST(again.why == "");  // callers take any text for a failure
+    BOOST_TEST(again.why == "");  // callers treat any text in `why` as a failure
     check_values(again, values);
   }
   damage(names[0]);
@@ -385,7 +388,8 @@ BOOST_AUTO_TEST_CASE(after_a_failed_sync_nothing_is_acknowledged) {
   MemoryDisk disk;
   Running running{disk};
   auto options = running.options();
-  options.patience = options.drain_patience = std::chrono::hours{1};  // no timeout may answer
+  // Make the timeouts so long that no answer can come from them.
+  options.patience = options.drain_patience = std::chrono::hours{1};
   BOOST_REQUIRE(running.start(std::make_unique<sim::JournalingReplica>(), std::move(options)));
   running.ask(put("k", "v"));
   disk.fail_next_sync();
@@ -395,24 +399,26 @@ BOOST_AUTO_TEST_CASE(after_a_failed_sync_nothing_is_acknowledged) {
   BOOST_TEST(running.fatal.starts_with("journal: cannot "));
 }
 
-BOOST_AUTO_TEST_CASE(what_is_gathered_is_carried_out_when_it_is_begun) {
+BOOST_AUTO_TEST_CASE(gathered_commands_are_executed_after_begin_is_called) {
   MemoryDisk disk;
   Running running{disk};
   BOOST_REQUIRE(running.start());
   std::promise<Reply> last;
   std::latch unanswered{1000};
-  for (int round = 0; round < 1000; ++round) {  // on whichever thread works just then
+  for (int round = 0; round < 1000; ++round) {  // each turn runs on whichever thread is the worker
     running.host->gather(put("k", std::to_string(round)),
                          [&](const Reply&) { unanswered.count_down(); });
     running.host->begin();
   }
-  unanswered.wait();  // a read may pass writes that wait for the next segment: see Service::Order
+  // Wait for the writes, because a read may overtake writes that wait for the next segment: see
+  // Service::Order.
+  unanswered.wait();
   running.host->gather(get("k"), [&](const Reply& reply) { last.set_value(reply); });
   running.host->begin();
   BOOST_TEST(last.get_future().get().value == "999");
 }
 
-BOOST_AUTO_TEST_CASE(a_command_may_be_submitted_from_within_an_answer) {
+BOOST_AUTO_TEST_CASE(a_completion_callback_may_submit_another_command) {
   MemoryDisk disk;
   Running running{disk};
   BOOST_REQUIRE(running.start());
@@ -423,11 +429,11 @@ BOOST_AUTO_TEST_CASE(a_command_may_be_submitted_from_within_an_answer) {
   BOOST_TEST(second.get_future().get().value == "v");
 }
 
-BOOST_AUTO_TEST_CASE(a_message_to_itself_comes_back_when_its_records_are_durable) {
+BOOST_AUTO_TEST_CASE(a_replicas_message_to_itself_is_delivered_after_its_records_are_durable) {
   MemoryDisk disk;
   Running running{disk};
   const auto peer = running.network.join({2});
-  running.network.cut({1}, {1});  // the network plays no part
+  running.network.cut({1}, {1});  // the message must not need the network
   std::promise<void> record_given;
   peer->start([&](auto&) { record_given.set_value(); });
   auto replica = std::make_unique<ScriptedReplica>();
@@ -453,7 +459,7 @@ BOOST_AUTO_TEST_CASE(a_message_to_itself_comes_back_when_its_records_are_durable
   BOOST_TEST(came_back);
 }
 
-BOOST_AUTO_TEST_CASE(messages_to_itself_come_in_order_and_need_no_record) {
+BOOST_AUTO_TEST_CASE(a_replicas_messages_to_itself_arrive_in_order_even_if_it_writes_no_record) {
   MemoryDisk disk;
   Running running{disk};
   auto replica = std::make_unique<ScriptedReplica>();
@@ -473,7 +479,7 @@ BOOST_AUTO_TEST_CASE(messages_to_itself_come_in_order_and_need_no_record) {
   BOOST_TEST(running.ask(put("k", "v")).value == "abc");
 }
 
-BOOST_AUTO_TEST_CASE(a_turn_gives_messages_then_requests_then_a_tick_and_makes_one_batch_of_them) {
+BOOST_AUTO_TEST_CASE(a_turn_delivers_messages_then_requests_then_a_tick_and_batches_their_effects) {
   MemoryDisk disk;
   Running running{disk};
   const auto peer = running.network.join({2});
@@ -512,7 +518,7 @@ BOOST_AUTO_TEST_CASE(a_turn_gives_messages_then_requests_then_a_tick_and_makes_o
   BOOST_REQUIRE(ready(second));
 }
 
-BOOST_AUTO_TEST_CASE(a_replica_that_says_not_now_is_asked_again_and_told_of_when_it_is_late) {
+BOOST_AUTO_TEST_CASE(a_replica_that_defers_a_snapshot_is_asked_again_and_the_delay_is_logged) {
   MemoryDisk disk;
   Running running{disk};
   const std::string path =
@@ -538,7 +544,7 @@ BOOST_AUTO_TEST_CASE(a_replica_that_says_not_now_is_asked_again_and_told_of_when
   options.snapshot_ask_again = options.snapshot_late = std::chrono::milliseconds{1};
   BOOST_REQUIRE(running.start(std::move(replica), std::move(options)));
   running.ask(put("k", "v"));
-  agreed.get_future().wait();  // nothing else arrives meanwhile
+  agreed.get_future().wait();  // the host must ask again without any new input
   running.host.reset();
   running.log->close();
   std::ifstream file{path};
@@ -547,7 +553,7 @@ BOOST_AUTO_TEST_CASE(a_replica_that_says_not_now_is_asked_again_and_told_of_when
   std::filesystem::remove(path);
 }
 
-BOOST_AUTO_TEST_CASE(what_it_did_is_counted_and_told_once_at_the_end) {
+BOOST_AUTO_TEST_CASE(the_host_counts_its_work_and_logs_the_totals_when_it_stops) {
   MemoryDisk disk;
   Running running{disk};
   const auto peer = running.network.join({2});

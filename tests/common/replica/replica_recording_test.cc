@@ -1,5 +1,5 @@
-// The recorded input of a replica, given to another one, has the same output to the byte: for every
-// protocol, with crashes, dead roles and snapshots.
+// Tests that replaying a replica's recorded input on a new replica gives exactly the same output.
+// The tests cover every protocol, with crashes, dead roles and snapshots.
 #include "common/replica/threads/replica_recording.h"
 
 #include <functional>
@@ -28,13 +28,13 @@ Make made_of(Options options) {
   };
 }
 
-/// One run of a replica.
+/// The recording of one run of a replica.
 struct Recorded {
   RecordingHead head;
   std::shared_ptr<Bytes> bytes = std::make_shared<Bytes>();
 };
 
-/// A protocol whose replicas are recorded. Nothing else is checked.
+/// A simulated protocol that records its replicas, and checks no invariants.
 class RecordedProtocol final : public sim::Protocol {
  public:
   explicit RecordedProtocol(Make make) : make_(std::move(make)) {}
@@ -106,36 +106,38 @@ const Make raft = made_of<raft::RaftReplica>(raft::RaftReplicaOptions{});
 
 BOOST_AUTO_TEST_SUITE(host_replica_recording)
 
-BOOST_AUTO_TEST_CASE(every_boot_of_two_phase_commit_replays_to_the_byte) {
+BOOST_AUTO_TEST_CASE(
+    every_recorded_run_of_a_two_phase_commit_replica_replays_with_the_same_effects) {
   every_boot_replays(made_of<two_phase::TwoPhaseReplica>(two_phase::TwoPhaseOptions{}),
                      "participant");
 }
 
-BOOST_AUTO_TEST_CASE(every_boot_of_paxos_replays_to_the_byte) {
+BOOST_AUTO_TEST_CASE(every_recorded_run_of_a_paxos_replica_replays_with_the_same_effects) {
   every_boot_replays(made_of<paxos::PaxosReplica>(paxos::PaxosOptions{}), "acceptor");
 }
 
-BOOST_AUTO_TEST_CASE(every_boot_of_raft_replays_to_the_byte) {
+BOOST_AUTO_TEST_CASE(every_recorded_run_of_a_raft_replica_replays_with_the_same_effects) {
   every_boot_replays(raft, "raft");
 }
 
-BOOST_AUTO_TEST_CASE(another_replica_than_was_recorded_is_found_out) {
+BOOST_AUTO_TEST_CASE(a_replay_on_a_replica_with_another_seed_reports_a_divergence) {
   const Recorded boot = run(raft, "").at(0);
   const ReplayOutcome outcome = replay_of(boot, raft, /*other_seed=*/1);
   BOOST_TEST(outcome.divergence.find("is answered otherwise") != std::string::npos);
 }
 
-BOOST_AUTO_TEST_CASE(a_recording_that_ends_within_a_call_makes_that_call_last) {
+BOOST_AUTO_TEST_CASE(
+    a_recording_that_ends_inside_a_call_is_replayed_up_to_and_including_that_call) {
   Recorded boot = run(raft, "").at(0);
   const std::uint64_t all = replay_of(boot, raft).calls;
-  boot.bytes->resize(boot.bytes->size() - 8);  // the outcome of the last call
+  boot.bytes->resize(boot.bytes->size() - 8);  // cut off the checksum of the last call's effects
   const ReplayOutcome outcome = replay_of(boot, raft);
   BOOST_TEST(outcome.calls == all);
   BOOST_TEST(outcome.cut_short);
   BOOST_TEST(outcome.divergence == "");
 }
 
-BOOST_AUTO_TEST_CASE(a_replay_stops_at_the_operation_that_is_named) {
+BOOST_AUTO_TEST_CASE(a_replay_stops_at_the_requested_operation) {
   const Recorded boot = run(raft, "").at(0);
   std::string op;
   ReplayOptions options;
@@ -149,14 +151,14 @@ BOOST_AUTO_TEST_CASE(a_replay_stops_at_the_operation_that_is_named) {
   bool told = false;
   const ReplayOutcome outcome =
       replay_of(boot, raft, 0, {.until = op, .before_last = [&told] { told = true; }});
-  if (outcome.reached) {  // asked here, or at another replica
+  if (outcome.reached) {  // the operation may have gone to another replica instead
     BOOST_TEST(told);
     BOOST_TEST(outcome.calls < all);
   }
   BOOST_TEST(!replay_of(boot, raft, 0, {.until = "nobody.1"}).reached);
 }
 
-BOOST_AUTO_TEST_CASE(what_is_no_recording_has_no_head) {
+BOOST_AUTO_TEST_CASE(read_head_rejects_bytes_that_are_not_a_recording) {
   for (const std::string_view text : {"", "x", "\x05hello", "{\"client\":7}"}) {
     ByteView bytes = text;
     BOOST_TEST(!read_head(bytes).has_value());

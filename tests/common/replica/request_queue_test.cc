@@ -23,7 +23,7 @@ Command put(const std::string& key) {
   return {.verb = Verb::put, .key = key};
 }
 
-/// One such write fills the window.
+/// Returns a write that is long enough to fill the window by itself.
 Command long_put(const std::string& key) {
   return {.verb = Verb::put, .key = key, .value = Bytes(window_bytes, 'v')};
 }
@@ -37,7 +37,7 @@ Command get(const std::string& key) {
   return {.verb = Verb::get, .key = key};
 }
 
-/// A queue with its open requests and a clock.
+/// A RequestQueue with its OpenRequests and a manual clock.
 struct World final : HostDriver {
   void reserve(const std::string& key, std::uint64_t holder, std::uint64_t lives_ms) {
     std::vector<ChangeBatch> batches{{.turns = {{key, holder, lives_ms}}}};
@@ -76,13 +76,14 @@ struct World final : HostDriver {
     serve();
     return queue.size() > waiting;
   }
-  /// Returns a write that fills the window.
+  /// Delivers a write that fills the window, and returns its ID.
   RequestId fill_window() {
     const RequestId id = add(numbered(long_put("l"), 7));
     BOOST_TEST(serve() == "l");
     return id;
   }
-  /// Lets a short write succeed now, so that the window shows overload and no stall.
+  /// Lets a delivered write succeed now. A full window then counts as overload, and not as a
+  /// stalled protocol.
   void succeed_once(RequestId delivered) {
     serve();
     open.answer(delivered, {});
@@ -110,7 +111,8 @@ struct World final : HostDriver {
 
 }  // namespace
 
-BOOST_AUTO_TEST_CASE(reads_pass_waiting_writes_and_writes_keep_their_order_across_reasons) {
+BOOST_AUTO_TEST_CASE(
+    reads_overtake_waiting_writes_but_writes_keep_their_order_whatever_they_wait_for) {
   World world;
   world.reserve("a", 1, 1000);
   BOOST_TEST(world.holds(put("a")));
@@ -128,7 +130,7 @@ BOOST_AUTO_TEST_CASE(reads_pass_waiting_writes_and_writes_keep_their_order_acros
   BOOST_TEST(world.queue.empty());
 }
 
-BOOST_AUTO_TEST_CASE(a_full_turn_leaves_the_rest_for_a_turn_that_is_due_at_once) {
+BOOST_AUTO_TEST_CASE(requests_beyond_the_limit_of_one_turn_make_the_next_turn_due_at_once) {
   World world;
   for (const char* const key : {"a", "b", "c", "d", "e"}) {
     world.add(put(key));
@@ -174,7 +176,7 @@ BOOST_AUTO_TEST_CASE(a_long_write_does_not_overtake_short_ones_that_wait_for_the
   BOOST_TEST(world.serve() == "ef");
 }
 
-BOOST_AUTO_TEST_CASE(only_a_write_that_has_waited_for_capacity_gets_its_time_anew) {
+BOOST_AUTO_TEST_CASE(only_a_write_that_has_waited_for_capacity_gets_a_new_timeout_on_delivery) {
   World world;
   const RequestId first = world.fill_window();
   const RequestId waited = world.add(long_put("a"));
@@ -194,7 +196,7 @@ BOOST_AUTO_TEST_CASE(only_a_write_that_has_waited_for_capacity_gets_its_time_ane
   BOOST_TEST((world.replies.at(waited).status == Status::unknown));
 }
 
-BOOST_AUTO_TEST_CASE(a_write_that_waits_in_vain_is_not_executed_unless_it_is_a_retry) {
+BOOST_AUTO_TEST_CASE(a_write_refused_for_overload_is_unavailable_but_a_retry_is_unknown) {
   World world;
   const RequestId short_write = world.add(put("s"));
   world.serve();
@@ -216,7 +218,7 @@ BOOST_AUTO_TEST_CASE(a_write_that_waits_in_vain_is_not_executed_unless_it_is_a_r
   BOOST_TEST((world.due() == submitted + WriteWindow::short_wait));
 }
 
-BOOST_AUTO_TEST_CASE(among_a_thousand_clients_hardly_a_new_one_is_taken_for_a_retry) {
+BOOST_AUTO_TEST_CASE(fewer_than_five_of_a_thousand_new_clients_are_mistaken_for_retrying_ones) {
   DeliveredWrites delivered;
   const auto first_of = [](int client) {
     return Origin{.client = "c" + std::to_string(client), .sequence = 1};
@@ -248,7 +250,7 @@ BOOST_AUTO_TEST_CASE(each_write_of_a_refused_group_gets_its_own_status) {
   BOOST_TEST((world.replies.at({11}).status == Status::unavailable));
 }
 
-BOOST_AUTO_TEST_CASE(a_protocol_that_completes_nothing_is_not_called_overloaded) {
+BOOST_AUTO_TEST_CASE(a_refusal_does_not_count_as_overload_while_no_write_succeeds) {
   World world;
   world.fill_window();
   const RequestId write = world.add(long_put("a"));
@@ -259,7 +261,7 @@ BOOST_AUTO_TEST_CASE(a_protocol_that_completes_nothing_is_not_called_overloaded)
   BOOST_TEST((world.open.window().wait_max() == timeout));
 }
 
-BOOST_AUTO_TEST_CASE(the_start_ends_when_a_waiting_write_has_used_half_of_its_time) {
+BOOST_AUTO_TEST_CASE(the_startup_wait_ends_when_a_waiting_write_has_used_half_of_its_timeout) {
   World world;
   world.queue.start_until(world.time + timeout);
   world.host.is_starting = true;
@@ -269,7 +271,8 @@ BOOST_AUTO_TEST_CASE(the_start_ends_when_a_waiting_write_has_used_half_of_its_ti
   BOOST_TEST(!world.queue.is_starting(world.due()));
 }
 
-BOOST_AUTO_TEST_CASE(writes_wait_behind_a_write_without_the_time_but_its_resubmission_does_not) {
+BOOST_AUTO_TEST_CASE(
+    later_writes_wait_until_a_write_without_the_cluster_time_is_resubmitted_and_answered) {
   World world;
   world.host.knows_time = false;
   const RequestId first = world.add(put("a"));
@@ -286,7 +289,7 @@ BOOST_AUTO_TEST_CASE(writes_wait_behind_a_write_without_the_time_but_its_resubmi
   BOOST_TEST(world.serve() == "b");
 }
 
-BOOST_AUTO_TEST_CASE(no_plain_write_overtakes_one_that_waits_for_a_reserved_key) {
+BOOST_AUTO_TEST_CASE(only_reads_and_script_commits_overtake_a_write_that_waits_for_a_reserved_key) {
   World world;
   world.reserve("a", 1, 1000);
   BOOST_TEST(!world.holds(put("b")));
@@ -301,7 +304,7 @@ BOOST_AUTO_TEST_CASE(no_plain_write_overtakes_one_that_waits_for_a_reserved_key)
 }
 
 BOOST_AUTO_TEST_CASE(
-    a_reservation_holds_batches_of_its_keys_and_one_of_all_keys_holds_every_write) {
+    a_reserved_key_blocks_batches_with_that_key_and_reserving_all_keys_blocks_every_write) {
   World world;
   world.reserve("a", 1, 1000);
   BOOST_TEST(world.holds({.verb = Verb::batch, .writes = {{.key = "b"}, {.key = "a"}}}));
@@ -315,7 +318,8 @@ BOOST_AUTO_TEST_CASE(
   BOOST_TEST(sweeping.holds({.verb = Verb::expire, .writes = {{.key = "b"}}}));
 }
 
-BOOST_AUTO_TEST_CASE(a_write_waits_only_for_the_reservation_that_it_found_and_not_for_ever) {
+BOOST_AUTO_TEST_CASE(
+    a_write_waits_only_for_a_reservation_that_began_before_it_and_for_a_limited_time) {
   World world;
   world.reserve("a", 1, 1000);
   BOOST_TEST(world.holds(put("a")));

@@ -14,7 +14,7 @@ using host::RoleFailures;
 
 BOOST_AUTO_TEST_SUITE(host_role_failures)
 
-BOOST_AUTO_TEST_CASE(roles_die_and_return_at_the_same_times_for_the_same_seed) {
+BOOST_AUTO_TEST_CASE(the_same_seed_gives_the_same_times_of_crashes_and_restarts) {
   const std::vector<RoleFailure> both = {
       {.role = "acceptor", .up = std::chrono::seconds{5}, .down = std::chrono::seconds{1}},
       {.role = "learner", .up = std::chrono::seconds{2}, .down = std::chrono::seconds{2}}};
@@ -37,7 +37,7 @@ BOOST_AUTO_TEST_CASE(roles_die_and_return_at_the_same_times_for_the_same_seed) {
   }
 }
 
-BOOST_AUTO_TEST_CASE(the_means_are_those_that_were_asked_for) {
+BOOST_AUTO_TEST_CASE(the_mean_times_up_and_down_match_the_configured_ones) {
   RoleFailures failures{
       {{.role = "all", .up = std::chrono::seconds{5}, .down = std::chrono::seconds{1}}},
       1,
@@ -56,7 +56,7 @@ BOOST_AUTO_TEST_CASE(the_means_are_those_that_were_asked_for) {
               down / 5000 < std::chrono::milliseconds{1040}));
 }
 
-BOOST_AUTO_TEST_CASE(no_failures_no_events) {
+BOOST_AUTO_TEST_CASE(a_schedule_without_failures_has_no_events) {
   BOOST_TEST(!RoleFailures({}, 1, Instant{}).next().has_value());
 }
 

@@ -1,4 +1,5 @@
-// A ReplicaHost with everything that it needs, and a Replica that does what a test says.
+// Test fixtures: a ReplicaHost with its disk, network and log, and a Replica that a test can
+// script.
 #pragma once
 
 #include <atomic>
@@ -18,7 +19,7 @@ namespace kv {
 using host::MemoryDisk;
 using host::ReplicaHost;
 
-/// A Replica that does what a test says.
+/// A Replica that forwards its calls to callbacks that the test sets.
 class ScriptedReplica : public Replica {
  public:
   std::function<void(RequestId, const Command&, Effects&)> on_request =
@@ -54,7 +55,7 @@ inline Command get(const std::string& key) {
   return {.verb = Verb::get, .key = key};
 }
 
-/// A host with everything that it needs.
+/// A ReplicaHost with an in-memory disk and network, and a log that is discarded.
 struct Running {
   MemoryDisk& disk;
   host::MemoryNetwork network;

@@ -28,7 +28,8 @@ struct WatchedSyncs {
 
 }  // namespace
 
-BOOST_FIXTURE_TEST_CASE(a_running_sync_is_a_delay_until_it_hangs, WatchedSyncs) {
+BOOST_FIXTURE_TEST_CASE(a_running_sync_is_reported_as_a_delay_until_it_counts_as_hung,
+                        WatchedSyncs) {
   pass(100ms, true);
   BOOST_TEST(!disks.take_news_for_replica());
   pass(900ms, true);
@@ -39,7 +40,8 @@ BOOST_FIXTURE_TEST_CASE(a_running_sync_is_a_delay_until_it_hangs, WatchedSyncs) 
   BOOST_TEST((disks.delay() == 0s && disks.due() == never));
 }
 
-BOOST_FIXTURE_TEST_CASE(one_slow_sync_is_soon_forgotten_and_two_make_a_slow_disk, WatchedSyncs) {
+BOOST_FIXTURE_TEST_CASE(one_slow_sync_is_soon_forgotten_but_two_set_the_usual_sync_time,
+                        WatchedSyncs) {
   sync(300ms);
   BOOST_TEST((disks.delay() == 300ms && disks.usual_sync() == 0s));
   pass(2s, false);
@@ -48,13 +50,14 @@ BOOST_FIXTURE_TEST_CASE(one_slow_sync_is_soon_forgotten_and_two_make_a_slow_disk
   BOOST_TEST((disks.usual_sync() == 300ms));
 }
 
-BOOST_FIXTURE_TEST_CASE(a_pause_of_the_process_is_no_slow_sync, WatchedSyncs) {
+BOOST_FIXTURE_TEST_CASE(a_pause_of_the_process_does_not_count_as_a_slow_sync, WatchedSyncs) {
   disks.look(now, 0, true);
   disks.look(now + 1s, 1, false);
   BOOST_TEST((disks.delay() == 0s));
 }
 
-BOOST_FIXTURE_TEST_CASE(a_peers_delay_is_bounded_and_not_passed_on_and_expires, WatchedSyncs) {
+BOOST_FIXTURE_TEST_CASE(a_delay_that_a_peer_reports_is_capped_is_not_forwarded_and_expires,
+                        WatchedSyncs) {
   disks.on_report(now, {2}, 1h);
   pass(1s, false);
   BOOST_TEST((disks.delay() == SlowDisks::delay_max && !disks.take_news_for_peers()));

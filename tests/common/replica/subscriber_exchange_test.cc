@@ -51,7 +51,7 @@ class Exchanges {
                     Flying{from, to, std::move(bytes)});
   }
 
-  /// Returns how many milliseconds an answer at this node waits for the peers.
+  /// Runs until the peers have this node's counts, and returns how many milliseconds that took.
   int confirm(std::uint32_t node) {
     const SubscriberCounts::Wait wait{(*this)[node], [] {}};
     int ms = 0;
@@ -83,7 +83,7 @@ class Exchanges {
   std::set<std::uint32_t> frozen;
   std::set<std::pair<std::uint32_t, std::uint32_t>> cuts;
   Random random{1};
-  double loss = 0;  // as many are repeated
+  double loss = 0;  // the chance that a message is lost, and also that it is duplicated
   Duration delay_max = 1ms;
   std::size_t sent = 0;
   std::size_t sent_bytes = 0;
@@ -118,7 +118,7 @@ class Exchanges {
 
 }  // namespace
 
-BOOST_AUTO_TEST_CASE(all_peers_have_a_change_after_one_round_trip) {
+BOOST_AUTO_TEST_CASE(all_peers_know_a_changed_subscriber_count_after_one_round_trip) {
   Exchanges all;
   all.add(1, "c");
   all.add(2, "c");
@@ -147,7 +147,7 @@ BOOST_AUTO_TEST_CASE(without_subscribers_nothing_is_sent) {
   BOOST_TEST(all.confirm(1) == 3);
 }
 
-BOOST_AUTO_TEST_CASE(the_first_feature_level_sends_nothing_and_waits_for_nobody) {
+BOOST_AUTO_TEST_CASE(at_feature_level_1_no_counts_are_sent_and_no_subscription_waits_for_peers) {
   Exchanges all{first_feature_level};
   all.add(1, "c");
   BOOST_TEST(all.confirm(1) == 1);
@@ -159,7 +159,7 @@ BOOST_AUTO_TEST_CASE(the_first_feature_level_sends_nothing_and_waits_for_nobody)
   BOOST_TEST(all[2].subscribers("c") == 1U);
 }
 
-BOOST_AUTO_TEST_CASE(a_frozen_peer_delays_one_answer_stops_counting_and_returns) {
+BOOST_AUTO_TEST_CASE(a_frozen_peer_delays_one_subscription_and_its_counts_expire_until_it_resumes) {
   Exchanges all;
   all.add(3, "c");
   all.add(1, "gone");
@@ -179,7 +179,7 @@ BOOST_AUTO_TEST_CASE(a_frozen_peer_delays_one_answer_stops_counting_and_returns)
   }
 }
 
-BOOST_AUTO_TEST_CASE(a_busy_peer_keeps_its_subscribers) {
+BOOST_AUTO_TEST_CASE(the_counts_of_a_peer_that_sends_busy_signals_do_not_expire) {
   Exchanges all;
   all.add(3, "c");
   all.confirm(3);
@@ -192,7 +192,7 @@ BOOST_AUTO_TEST_CASE(a_busy_peer_keeps_its_subscribers) {
   BOOST_TEST(all[2].subscribers("c") == 0U);
 }
 
-BOOST_AUTO_TEST_CASE(a_third_replica_bridges_a_cut_link) {
+BOOST_AUTO_TEST_CASE(a_third_replica_relays_the_counts_around_a_cut_link) {
   for (const bool is_one_way : {false, true}) {
     Exchanges all;
     all.cuts = {{2, 1}, is_one_way ? std::pair{2U, 1U} : std::pair{1U, 2U}};
@@ -206,7 +206,7 @@ BOOST_AUTO_TEST_CASE(a_third_replica_bridges_a_cut_link) {
   }
 }
 
-BOOST_AUTO_TEST_CASE(a_restarted_peer_learns_the_counts_and_loses_its_own_at_once) {
+BOOST_AUTO_TEST_CASE(a_restarted_peer_learns_the_counts_and_its_old_counts_are_dropped_at_once) {
   Exchanges all;
   all.add(1, "c");
   all.add(3, "old");
@@ -219,7 +219,7 @@ BOOST_AUTO_TEST_CASE(a_restarted_peer_learns_the_counts_and_loses_its_own_at_onc
   BOOST_TEST(all[1].subscribers("old") + all[2].subscribers("old") == 0U);
 }
 
-BOOST_AUTO_TEST_CASE(a_removed_peer_stops_counting_and_an_added_one_learns) {
+BOOST_AUTO_TEST_CASE(the_counts_of_a_removed_peer_are_dropped_and_an_added_peer_learns_the_counts) {
   Exchanges all;
   all.add(1, "c");
   all.add(3, "c");
@@ -235,7 +235,7 @@ BOOST_AUTO_TEST_CASE(a_removed_peer_stops_counting_and_an_added_one_learns) {
   BOOST_TEST(all[3].subscribers("c") == 1U);
 }
 
-BOOST_AUTO_TEST_CASE(a_change_costs_the_same_beside_many_channels) {
+BOOST_AUTO_TEST_CASE(one_change_sends_few_bytes_even_with_ten_thousand_channels) {
   constexpr std::size_t channels = 10'000;
   Exchanges all;
   for (std::size_t i = 0; i < channels; ++i) {
@@ -250,7 +250,7 @@ BOOST_AUTO_TEST_CASE(a_change_costs_the_same_beside_many_channels) {
   BOOST_TEST(all.sent_bytes < 200U);
 }
 
-BOOST_AUTO_TEST_CASE(names_that_came_and_went_take_no_room_although_a_peer_is_dead) {
+BOOST_AUTO_TEST_CASE(unsubscribed_channels_free_their_memory_even_while_a_peer_is_dead) {
   Exchanges all;
   all.add(1, "c");
   all.confirm(1);
@@ -265,7 +265,7 @@ BOOST_AUTO_TEST_CASE(names_that_came_and_went_take_no_room_although_a_peer_is_de
   BOOST_TEST(all[1].has_room(SubscriberCounts::own_bytes_max));
 }
 
-BOOST_AUTO_TEST_CASE(the_counts_are_right_after_losses_repeats_delays_and_restarts) {
+BOOST_AUTO_TEST_CASE(the_counts_are_right_after_lost_duplicated_and_delayed_messages_and_restarts) {
   for (std::uint64_t seed = 1; seed <= 6; ++seed) {
     Exchanges all;
     all.random = Random{seed};

@@ -28,7 +28,8 @@ MessagePurpose purpose_of_answer(Traffic& traffic, std::uint64_t index) {
 
 }  // namespace
 
-BOOST_AUTO_TEST_CASE(an_answer_is_for_what_it_answers_and_its_repetition_is_idle) {
+BOOST_AUTO_TEST_CASE(
+    an_answer_has_the_purpose_of_the_message_it_answers_and_a_repeated_answer_is_idle) {
   Traffic traffic;
   traffic.receive(near_peer, {"append_entries", MessagePurpose::control}, false);
   BOOST_TEST((purpose_of_answer(traffic, 1) == MessagePurpose::control));
@@ -38,7 +39,7 @@ BOOST_AUTO_TEST_CASE(an_answer_is_for_what_it_answers_and_its_repetition_is_idle
   BOOST_TEST((purpose_of_answer(traffic, 2) == MessagePurpose::idle));
 }
 
-BOOST_AUTO_TEST_CASE(the_grant_for_a_probe_does_not_end_a_later_read_of_a_client) {
+BOOST_AUTO_TEST_CASE(the_grant_for_a_health_probe_is_not_mistaken_for_the_grant_of_a_clients_read) {
   const auto numbered = [](MessageLabel label, std::uint64_t read) {
     label.confirms = read;
     return label;
@@ -52,7 +53,7 @@ BOOST_AUTO_TEST_CASE(the_grant_for_a_probe_does_not_end_a_later_read_of_a_client
   BOOST_TEST(traffic.send(far_peer, a_heartbeat).is_idle);
 }
 
-BOOST_AUTO_TEST_CASE(a_follower_marks_its_query_only_while_a_client_waits) {
+BOOST_AUTO_TEST_CASE(a_followers_read_query_is_marked_as_a_clients_only_while_a_client_waits) {
   Traffic traffic;
   BOOST_TEST(traffic.send(near_peer, a_query).is_idle);
   traffic.begin_read({7});
@@ -63,7 +64,7 @@ BOOST_AUTO_TEST_CASE(a_follower_marks_its_query_only_while_a_client_waits) {
   BOOST_TEST(!traffic.send(near_peer, a_query).asks_for_client);
 }
 
-BOOST_AUTO_TEST_CASE(a_leader_shows_the_round_of_a_clients_read_with_its_late_replies) {
+BOOST_AUTO_TEST_CASE(a_leader_logs_the_heartbeat_round_of_a_clients_read_including_late_replies) {
   const auto of_round = [](std::uint64_t round) {
     return MessageLabel{.name = "heartbeat", .purpose = MessagePurpose::idle, .round = round};
   };
@@ -83,7 +84,7 @@ BOOST_AUTO_TEST_CASE(a_leader_shows_the_round_of_a_clients_read_with_its_late_re
   BOOST_TEST(traffic.receive(far_peer, of_round(10), false).is_idle);
 }
 
-BOOST_AUTO_TEST_CASE(a_read_that_is_never_granted_does_not_keep_heartbeats_in_the_log) {
+BOOST_AUTO_TEST_CASE(heartbeats_count_as_idle_again_after_a_read_has_timed_out_without_a_grant) {
   Traffic traffic;
   traffic.receive(near_peer, a_query, true);
   traffic.end_turn(Instant{});
@@ -92,7 +93,7 @@ BOOST_AUTO_TEST_CASE(a_read_that_is_never_granted_does_not_keep_heartbeats_in_th
   BOOST_TEST(traffic.send(far_peer, a_heartbeat).is_idle);
 }
 
-BOOST_AUTO_TEST_CASE(any_bytes_of_a_peer_give_one_line_with_a_name) {
+BOOST_AUTO_TEST_CASE(random_bytes_from_a_peer_are_logged_as_one_line_with_a_message_name) {
   const std::vector<NodeId> nodes{{1}, near_peer, far_peer};
   std::vector<std::unique_ptr<Replica>> replicas;
   replicas.push_back(

@@ -19,11 +19,11 @@ WaitingRequest put_of(std::size_t bytes) {
   return {.command = {.verb = Verb::put, .value = Bytes(bytes, 'v')}};
 }
 
-/// Its least window takes ten long writes.
+/// A WriteWindow whose smallest size holds ten long writes.
 struct World {
   World() { pass({}); }
   void pass(Duration time) { window.advance(now += time, slow_write); }
-  /// Returns how many writes of this length enter.
+  /// Adds writes of this length until the window is full, and returns their number.
   std::size_t fill(std::size_t bytes = long_bytes) {
     const WaitingRequest write = put_of(bytes);
     const std::size_t before = entries.size();
@@ -38,7 +38,8 @@ struct World {
       window.leave(entry, have_succeeded);
     }
   }
-  /// Returns how many writes enter after a few rounds of this length.
+  /// Fills the window three times with writes that each take `length`. Returns how many writes fit
+  /// after that.
   std::size_t fill_after_rounds(Duration length) {
     for (int round = 0; round < 3; ++round) {
       fill();
@@ -73,7 +74,7 @@ BOOST_AUTO_TEST_CASE(slow_writes_let_the_window_grow_only_if_slow_disks_explain_
   BOOST_TEST(slow.fill_after_rounds(milliseconds{1200}) > 40U);
 }
 
-BOOST_AUTO_TEST_CASE(after_a_refusal_waits_are_short_for_a_while_and_a_success_counts_once) {
+BOOST_AUTO_TEST_CASE(after_a_refusal_writes_wait_briefly_and_the_window_does_not_grow_for_a_while) {
   World world;
   BOOST_TEST((world.window.wait_max() == seconds{5}));
   world.window.begin_short_waits();
@@ -85,7 +86,7 @@ BOOST_AUTO_TEST_CASE(after_a_refusal_waits_are_short_for_a_while_and_a_success_c
   BOOST_TEST((world.window.wait_max() == seconds{5}));
 }
 
-BOOST_AUTO_TEST_CASE(thousands_of_short_writes_enter_beside_long_ones) {
+BOOST_AUTO_TEST_CASE(thousands_of_short_writes_still_fit_when_long_writes_have_filled_the_window) {
   World world;
   world.fill();
   BOOST_TEST(world.fill(16) > 20'000U);

@@ -1,4 +1,4 @@
-// Stores what a DataAudit has found, so that a restart forgets nothing.
+// Stores the findings of a DataAudit on the disk, so that they survive a restart.
 //
 // Each mark is an empty file in the data directory: `damaged`, or `disputed-NODE-DISK-INDEX` with
 // decimal numbers. So a mark is never torn, and fits on a full volume.
@@ -14,11 +14,11 @@
 
 namespace kv::host {
 
-/// This replica's data differs from that on a voter's disk.
+/// Records that this replica's data differs from the data on one voter's disk.
 struct Difference {
   NodeId peer;
   std::uint64_t disk = 0;
-  std::uint64_t index = 0;  // only digests from here on can decide it
+  std::uint64_t index = 0;  // only digests at this index or later can settle the difference
 
   bool operator==(const Difference&) const = default;
 };
@@ -31,7 +31,8 @@ struct AuditMarks {
 };
 
 Result<AuditMarks> read_marks(storage::Disk& disk, const std::string& directory);
-/// Replaces the stored marks, and waits for the disk. A damaged replica keeps its earlier ones.
+/// Replaces the stored marks, and waits for the disk. If the replica is damaged, its earlier marks
+/// of disputes stay.
 Result<> store_marks(storage::Disk& disk, const std::string& directory, const AuditMarks& marks);
 
 }  // namespace kv::host

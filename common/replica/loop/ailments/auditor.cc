@@ -32,8 +32,9 @@ void Auditor::on_report(Instant now, NodeId from, wire::DigestReport report) {
 }
 
 void Auditor::advance(Instant now, Effects& out) {
-  // A contradicted replica differs from the majority, but may be right. A mark would hide its
-  // reason, and `quintet backup` would refuse its directory.
+  // Stop the audit if the protocol has halted because a peer contradicted it. Such a replica
+  // differs from the majority, but may be the one that is right. Marking it as damaged would hide
+  // the real reason, and `quintet backup` would refuse its directory.
   if (audit_ && audited_->has_halted() && !distrusts_data()) {
     audit_.reset();
   }

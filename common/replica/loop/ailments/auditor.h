@@ -1,5 +1,6 @@
-// Runs the comparison of digests for a host. DataAudit has the rules. This class gives it the
-// Replica's digests, stores its marks on the disk, and tells the Replica the verdict.
+// Runs the comparison of digests for a host. DataAudit has the rules. This class passes the
+// Replica's digests to the DataAudit, stores the marks on the disk, and gives the verdict to the
+// Replica.
 //
 // The auditor does nothing for a Replica that is not Audited, or whose members are fixed. The
 // verdict is then always `sound`. Use it from one thread at a time.
@@ -19,8 +20,8 @@ namespace kv::host {
 class Auditor {
  public:
   struct Options {
-    storage::Disk* disk = nullptr;  // null: nothing is compared. It must outlive the auditor
-    std::string directory{};        // for the marks
+    storage::Disk* disk = nullptr;  // if null, nothing is compared; must outlive the auditor
+    std::string directory{};        // where the marks are stored
     Duration interval = audit_interval;
   };
 
@@ -37,7 +38,7 @@ class Auditor {
   void advance(Instant now, Effects& out);
   Instant due() const { return audit_ ? audit_->due() : never; }
 
-  // See DataAudit for these.
+  // DataAudit documents the following functions.
   DataVerdict verdict() const { return audit_ ? audit_->verdict() : DataVerdict::sound; }
   bool distrusts_data() const { return verdict() >= DataVerdict::disputed; }
   bool holds_requests() const { return audit_ && audit_->holds_requests(); }
@@ -50,7 +51,7 @@ class Auditor {
   HostDriver& driver_;
   const Options& options_;
   std::optional<DataAudit> audit_;
-  std::optional<DataVerdict> told_verdict_;  // the Replica has it
+  std::optional<DataVerdict> told_verdict_;  // the verdict that the Replica last received
   AuditMarks stored_marks_;
   bool marks_have_failed_ = false;
 };

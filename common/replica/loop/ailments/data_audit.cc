@@ -12,7 +12,8 @@
 namespace kv::host {
 namespace {
 
-/// After a new verdict, reports go this many times as often, until the grace has passed.
+/// After a new verdict, reports are sent this many times as often, until DataAudit::grace has
+/// passed.
 constexpr int audit_haste = 10;
 
 std::optional<std::uint64_t> checksum_at(std::uint64_t index, const wire::DigestReport& report) {
@@ -113,7 +114,8 @@ void DataAudit::compare(Instant now, const std::vector<DataDigest>& own, Effects
   compares_at_ = reports_at_;
 }
 
-/// Begins or ends the difference with one voter. The newest digest that both have counts.
+/// Begins or ends the difference with one voter, by comparing the newest digest that both replicas
+/// have.
 void DataAudit::compare_with(NodeId node, Voter& voter, const std::vector<DataDigest>& own,
                              Effects& out) {
   const wire::DigestReport& report = voter.report;
@@ -147,7 +149,8 @@ std::optional<std::uint64_t> DataAudit::majority_at(const DataDigest& own) const
   return std::nullopt;
 }
 
-/// Another voter may reach a majority that this replica does not.
+/// Returns the checksum for which another voter has counted a majority at `index`. That voter may
+/// reach replicas that this one cannot reach.
 std::optional<std::uint64_t> DataAudit::reported_majority_at(std::uint64_t index) const {
   for (const auto& [node, voter] : voters_) {
     if (const auto& counted = voter.report.majority; counted && counted->index == index) {

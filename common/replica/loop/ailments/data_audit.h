@@ -4,13 +4,13 @@
 //
 // 1. A replica is damaged if a majority of all voters has another digest at one index.
 // 2. A replica that differs from a voter is disputed, until a majority shares its digest at that
-//    index or a later one. So a tie marks nobody.
-// 3. A difference ends when the two agree again, as after a restart that replays the journal. It
-//    also ends when the other one is damaged, removed or replaced.
-// 4. After a start, a replica is unconfirmed until a majority shares its digest. That majority may
-//    need its snapshot first, so the wait has a limit.
+//    index or a later one. So in a tie, no replica is marked as damaged.
+// 3. A difference ends when the two replicas agree again, for example after a restart that replays
+//    the journal. It also ends when the other replica is damaged, removed or replaced.
+// 4. After a start, a replica is unconfirmed until a majority shares its digest. The peers may
+//    first need a snapshot from this very replica, so this state ends after unconfirmed_max.
 //
-// The class does no I/O, and is told the time. Use it from one thread.
+// The class does no I/O and reads no clock. Use it from one thread.
 #pragma once
 
 #include <chrono>
@@ -34,8 +34,8 @@ inline constexpr Duration audit_interval = std::chrono::milliseconds{250};
 
 class DataAudit {
  public:
-  /// A majority usually decides within a round trip. So a dispute's requests wait for this time,
-  /// before they are refused and the dispute is stored.
+  /// When a dispute begins, requests wait for this time, because a majority usually decides within
+  /// a round trip. Only then are the requests refused and the dispute stored.
   static constexpr Duration grace = std::chrono::seconds{1};
   static constexpr Duration unconfirmed_max = std::chrono::seconds{2};
   static constexpr Duration report_valid_for = std::chrono::seconds{2};
@@ -47,16 +47,18 @@ class DataAudit {
   void on_suspicion(const Suspicion& suspicion);
   /// Returns when compare() is due.
   Instant due() const { return is_active_ ? compares_at_ : never; }
-  /// Applies the rules to this replica's digests. Adds log lines, and the reports that are due.
+  /// Applies the rules to this replica's digests. Adds log lines, and the reports that are due, to
+  /// `out`.
   void compare(Instant now, const std::vector<DataDigest>& own, Effects& out);
 
   /// True for a member of a cluster at feature level 3 or above.
   bool is_active() const { return is_active_; }
   DataVerdict verdict() const { return verdict_; }
   bool holds_requests() const { return verdict_ == DataVerdict::disputed && refusal_.empty(); }
-  /// Says why the replica serves nobody, and what helps. It is empty otherwise.
+  /// Returns why the replica serves nobody, and what the operator can do. Empty if the replica may
+  /// serve.
   const std::string& refusal() const { return refusal_; }
-  /// What the disk must remember.
+  /// Returns the marks that must be stored on the disk.
   const AuditMarks& marks() const { return marks_; }
 
  private:
@@ -65,7 +67,7 @@ class DataAudit {
     wire::DigestReport report{};
     Instant reported_at{};
     std::optional<std::uint64_t> differs_at{};
-    bool is_outvoted = false;  // a majority has confirmed this replica since then
+    bool is_outvoted = false;  // a majority has confirmed this replica at or after `differs_at`
   };
 
   std::optional<std::uint64_t> majority_at(const DataDigest& own) const;
@@ -83,7 +85,7 @@ class DataAudit {
   bool votes_ = false;
   std::uint64_t cluster_ = 0;
   std::uint64_t disk_ = 0;
-  std::vector<NodeId> peers_;       // learners too
+  std::vector<NodeId> peers_;       // all other members, including learners
   std::map<NodeId, Voter> voters_;  // without this replica
   std::optional<DataDigest> majority_;
   std::uint64_t suspicions_ = 0;

@@ -13,17 +13,20 @@
 
 namespace kv::wire {
 
-/// The first byte of a link signal, and a number that is no event. So protocols lose no tag.
+/// The tag is the first byte of a link signal, followed by a value that no LinkEvent has. So this
+/// message uses up none of the protocols' own tags.
 inline constexpr ByteView digest_report_tag = "\xfe\x7e";
 inline constexpr std::size_t reported_digests_max = 64;
 
 struct DigestReport {
   std::uint64_t cluster = 0;
-  std::uint64_t disk = 0;  // the sender's
+  std::uint64_t disk = 0;  // the sender's disk ID
   bool is_damaged = false;
-  bool asks = false;                          // the sender differs from some voter
-  std::optional<std::uint64_t> differs_at{};  // it differs from the receiver, at this index
-  std::optional<DataDigest> majority{};       // the newest one for which it has counted a majority
+  bool asks = false;  // the sender's data differs from some voter's
+  /// The index at which the sender differs from the receiver.
+  std::optional<std::uint64_t> differs_at{};
+  /// The newest digest for which the sender counted a majority.
+  std::optional<DataDigest> majority{};
   std::vector<DataDigest> digests{};
 
   bool operator==(const DigestReport&) const = default;

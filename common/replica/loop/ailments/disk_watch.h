@@ -20,13 +20,14 @@ class DiskWatch {
   DiskWatch(Replica& replica, storage::Journal& journal, HostDriver& driver)
       : replica_(replica), journal_(journal), driver_(driver) {}
 
-  /// Tells the Replica and the log when the disk becomes full, and when it has space again.
+  /// Notifies the Replica and writes a log line when the disk becomes full, and when it has space
+  /// again.
   void update(const VolumeNeed& need);
   /// Warns when the volume becomes too small, and again when the need has grown by a quarter.
   void warn_of_small_volume(const VolumeNeed& need);
-  /// Returns true if the disk should be reported as working, although records have waited for it
-  /// since `since`. That is the case after each of the syncs that a new segment needs. If
-  /// `snapshots_free_space`, it is also the case while the records wait for a snapshot.
+  /// Returns true if the host should signal now that the disk still works, although records have
+  /// waited for it since `since`. A signal is due after each of the syncs that a new segment needs.
+  /// If `snapshots_free_space` is true, signals are also due while the records wait for a snapshot.
   bool take_sign_of_life(Instant now, Instant since, bool snapshots_free_space);
 
   // The state at the last update().

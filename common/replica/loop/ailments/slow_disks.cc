@@ -7,15 +7,17 @@ namespace kv::host {
 namespace {
 
 constexpr Duration sync_look_interval = SlowDisks::fast_sync_max / 2;
-/// Messages get lost, and roles restart.
+/// A delay is announced again after this time, because messages get lost and roles restart.
 constexpr Duration delay_repeats_after = std::chrono::milliseconds{500};
-/// A slow sync counts for so many times its length. That covers an election.
+/// A slow sync is remembered for this many times its own duration, which is long enough for an
+/// election.
 constexpr int slow_sync_lives = 6;
 
 }  // namespace
 
 void SlowDisks::look(Instant now, std::uint64_t progress, bool records_wait) {
-  // A longer gap was a long turn, or a pause of the process. The disk is not to blame for that.
+  // Count at most fast_sync_max since the last call. A longer gap was a long turn or a pause of the
+  // process, and says nothing about the disk.
   const Duration passed = std::min(now - std::exchange(looked_at_, now), fast_sync_max);
   waited_ += std::exchange(records_wait_, records_wait) ? passed : Duration{};
   if (now >= recent_.valid_until) {

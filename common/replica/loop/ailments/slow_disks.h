@@ -1,10 +1,11 @@
 // Measures how long syncs take, so that timeouts allow for slow disks and still notice a hung one.
 //
-// A disk's *delay* is the length of its running sync, or of a recent slow one. It is 0 for a fast
-// disk, and for one that hangs. The host reports it to the peers from feature level 3 on. It gives
-// the Replica the longest delay of all disks, as wire::LinkSignal::slow_disks().
+// A disk's *delay* is the duration of its running sync, or of a recent slow sync. The delay is 0
+// for a fast disk, and also for a disk that hangs. From feature level 3 on, the host reports the
+// local delay to the peers. The host passes the longest delay of all disks to the Replica, as
+// wire::LinkSignal::slow_disks().
 //
-// The class does no I/O, and is told the time. Use it from one thread.
+// The class does no I/O and reads no clock. Use it from one thread.
 #pragma once
 
 #include <array>
@@ -22,18 +23,18 @@ class SlowDisks {
  public:
   /// The default timeouts allow for syncs up to this length.
   static constexpr Duration fast_sync_max = std::chrono::milliseconds{100};
-  /// A sync hangs after this time, and twice the usual one.
+  /// A sync counts as hung after this time plus twice the disk's usual sync time.
   static constexpr Duration sync_hangs_after = std::chrono::milliseconds{1500};
-  /// With longer syncs, requests time out anyway.
+  /// The longest delay that is reported. With longer syncs, requests time out anyway.
   static constexpr Duration delay_max = std::chrono::milliseconds{2500};
 
-  /// Call it in each turn. `progress` changes with each sync.
+  /// Call it in each turn. `progress` is any number that changes with each completed sync.
   void look(Instant now, std::uint64_t progress, bool records_wait);
   void on_report(Instant now, NodeId from, Duration delay);
-  /// Returns when the next look is due.
+  /// Returns when the next call of look() is due.
   Instant due() const;
 
-  // Call these after look(). They return a delay if it has changed, or must be repeated.
+  // Call these after look(). Each returns a delay if that delay has changed, or must be sent again.
   std::optional<Duration> take_news_for_peers() { return peers_.take(looked_at_, own_delay()); }
   std::optional<Duration> take_news_for_replica() { return replica_.take(looked_at_, delay()); }
 
@@ -61,8 +62,8 @@ class SlowDisks {
   Instant looked_at_{};
   std::uint64_t progress_ = 0;
   bool records_wait_ = false;
-  Duration waited_{};                     // for the running sync
-  std::array<Duration, 3> last_syncs_{};  // 0 stands for a fast one
+  Duration waited_{};                     // how long the running sync has taken so far
+  std::array<Duration, 3> last_syncs_{};  // 0 stands for a fast sync
   Duration usual_sync_{};
   Sample recent_;
   std::map<NodeId, Sample> reported_;

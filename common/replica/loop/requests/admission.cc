@@ -16,7 +16,8 @@ bool needs_disk(const RequestFacts& request) {
   return request.kind == Kind::write || request.kind == Kind::member_change;
 }
 
-/// Requests don't wait for a state in which the host refuses them anyway.
+/// Returns why the request must wait, or `none`. A request that the host will refuse anyway does
+/// not wait.
 Reason reason_to_wait(const RequestFacts& request, const HostFacts& host) {
   // With no space at all, every request is refused.
   if (host.is_paused && host.space != Space::none) {
@@ -26,7 +27,8 @@ Reason reason_to_wait(const RequestFacts& request, const HostFacts& host) {
   if (request.is_resubmitted) {
     return Reason::none;
   }
-  // The host can't know of an outage yet. A write that it keeps can still fail as `unavailable`.
+  // Just after its start, the host can't know of an outage yet. It holds writes back, so that it
+  // can still refuse them as `unavailable`.
   if (host.is_starting && request.kind == Kind::write) {
     return Reason::host_is_starting;
   }
@@ -34,7 +36,8 @@ Reason reason_to_wait(const RequestFacts& request, const HostFacts& host) {
   if (host.awaits_founders && is_command(request) && !host.is_in_outage) {
     return Reason::founders_have_not_agreed;
   }
-  // The journal waits for its next segment, or a snapshot must come first. Reads pass meanwhile.
+  // Writes wait while the journal needs its next segment, or while a snapshot must free space.
+  // Reads continue.
   const bool is_held = host.space == Space::free && host.disk_holds_writes && !host.is_in_outage;
   if (needs_disk(request) && (host.space == Space::wait || is_held)) {
     return Reason::disk_is_behind;
@@ -45,8 +48,8 @@ Reason reason_to_wait(const RequestFacts& request, const HostFacts& host) {
   if (host.turn_is_full) {
     return Reason::turn_is_full;
   }
-  // A write enters the protocol only while the protocol keeps up. Changes of members pass, because
-  // they may end the overload.
+  // A write enters the protocol only while the protocol keeps up. Changes of members are exempt,
+  // because they may end the overload.
   const bool is_refused = host.space != Space::free || host.is_in_outage;
   if (request.kind == Kind::write && request.window_is_full && !is_refused) {
     return Reason::window_is_full;
@@ -68,12 +71,13 @@ Reason reason_to_split(const RequestFacts& group, const HostFacts& host) {
   if (group.kind == Kind::write && host.may_block_writes) {
     return Reason::key_is_blocked;
   }
-  // A retry goes alone. The protocol then lets further retries wait for it, outside the log.
+  // A retry is delivered alone. The protocol can then let further retries wait for its outcome,
+  // without adding them to the log.
   return group.has_retry ? Reason::group_has_retry : Reason::none;
 }
 
 Reason reason_to_refuse(const RequestFacts& request, const HostFacts& host) {
-  // The protocol would only return the request again.
+  // Without the cluster's time, the protocol would only hand the request back again.
   if (request.is_resubmitted && !host.knows_time) {
     return Reason::time_is_unknown;
   }
@@ -81,8 +85,8 @@ Reason reason_to_refuse(const RequestFacts& request, const HostFacts& host) {
   if (host.space == Space::none || (host.space == Space::full && needs_disk(request))) {
     return Reason::disk_is_full;
   }
-  // Nobody waits for a read after its deadline. A late write still runs, so that a host with a
-  // very short timeout executes writes at all.
+  // A read that has timed out is refused, because no client waits for it. A write that has timed
+  // out still runs. Otherwise a host with a very short timeout would execute no writes at all.
   if (request.is_late && !needs_disk(request)) {
     return Reason::time_is_over;
   }

@@ -19,12 +19,12 @@ struct RequestFacts {
 
   Kind kind = Kind::read;
   bool is_group = false;
-  bool is_answered = false;      // it has timed out, or the host stops
-  bool is_late = false;          // its time is over in this turn
-  bool has_waited_long = false;  // for WriteWindow::wait_max()
-  bool is_resubmitted = false;   // the protocol has returned it for lack of the cluster's time
+  bool is_answered = false;      // the request has timed out, or the host is stopping
+  bool is_late = false;          // the request times out in this turn
+  bool has_waited_long = false;  // the request has waited for WriteWindow::wait_max()
+  bool is_resubmitted = false;   // the protocol handed it back for lack of the cluster's time
   bool has_retry = false;        // this group repeats a write that the protocol has received
-  bool window_is_full = false;   // for this write, or for an earlier one: see WriteWindow
+  bool window_is_full = false;   // the WriteWindow is full for this write or an earlier one
   bool is_blocked = false;       // this write must let a script or an earlier write go first
 };
 
@@ -43,7 +43,8 @@ struct HostFacts {
 
 struct Admission {
   enum class Action : std::uint8_t { deliver, wait, split, refuse };
-  /// A request whose time ends while it waits is refused with the reason of its wait.
+  /// Why a request is not delivered. A request that times out while it waits is refused with the
+  /// reason for which it waited.
   enum class Reason : std::uint8_t {
     none,
 
@@ -60,7 +61,8 @@ struct Admission {
     groups_are_not_taken,
     group_has_retry,
 
-    // Reasons to refuse. The first one also splits a group, and so does `key_is_blocked`.
+    // Reasons to refuse. `time_is_unknown` is also a reason to split a group, like `key_is_blocked`
+    // above.
     time_is_unknown,
     outage,
     disk_is_full,
@@ -77,8 +79,8 @@ constexpr Admission::Reason last_of(Admission::Reason) {
   return Admission::Reason::time_is_over;
 }
 
-/// True if a write waits for this reason because the cluster has more work than it can do. Such a
-/// write waits for WriteWindow::wait_max(), and gets a new timeout when it is delivered.
+/// True if this wait means that the cluster has more work than it can do. Such a write waits for at
+/// most WriteWindow::wait_max(), and gets a new timeout when it is delivered.
 constexpr bool awaits_capacity(RequestFacts::Kind kind, Admission::Reason reason) {
   return kind == RequestFacts::Kind::write && (reason == Admission::Reason::disk_is_behind ||
                                                reason == Admission::Reason::window_is_full);

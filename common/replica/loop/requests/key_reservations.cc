@@ -36,8 +36,9 @@ Instant KeyReservations::free_at(const WaitingRequest& write) const {
       until = std::max(until, reservation->second.until);
     }
   };
-  wait_for({});                              // a reservation of the empty key covers all keys
-  if (write.command.verb == Verb::expire) {  // it advances the store's time
+  wait_for({});  // a reservation of the empty key covers all keys
+  // An `expire` only advances the store's time, so it does not wait for single keys.
+  if (write.command.verb == Verb::expire) {
     return std::min(until, write.submitted + wait_max);
   }
   if (write.command.verb != Verb::batch) {

@@ -1,9 +1,10 @@
 // Remembers which keys scripts have reserved. A script that keeps meeting conflicts reserves its
-// keys: it "has its turn" (common/kv/program.h). That is unrelated to a host's turn.
+// keys. common/kv/program.h calls such a reservation a "turn", which is unrelated to a turn of the
+// host's loop.
 //
-// The store refuses a younger program, and the front door sends that program again. The store can't
-// refuse a put in the same way, because a later put of the same pipeline could overtake it. So puts
-// wait in the RequestQueue until the reservation ends.
+// The store refuses a younger program that touches a reserved key, and the front door sends that
+// program again. The store can't refuse a put in the same way, because a later put of the same
+// pipeline could overtake it. So puts wait in the RequestQueue until the reservation ends.
 //
 // This class only decides when a write begins, so it is not part of the replicated state. If it
 // misses a reservation, the script needs another attempt, and nothing else happens.

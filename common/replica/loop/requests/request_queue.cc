@@ -38,8 +38,9 @@ void RequestQueue::add(WaitingRequest&& request) {
   lanes_[arrived].push_back(std::move(request));
 }
 
-/// A command that had no time only needs a new stamp. A read that found an expired item becomes a
-/// write, which erases the item before the client learns that it is gone.
+/// A command whose stamp had no time only needs a new stamp. Any other command here is a read that
+/// found an expired item. It becomes a write, which erases the item before the client learns that
+/// the item is gone.
 void RequestQueue::resubmit(RequestId id, Command&& command, Instant now) {
   if (command.stamp.now_ms != Stamp::time_unknown) {
     command.verb = command.verb == Verb::get ? Verb::expire : Verb::update;
@@ -166,7 +167,8 @@ WaitingRequest RequestQueue::take_first(Lane lane) {
   WaitingRequest request = std::move(lanes_[lane].front());
   lanes_[lane].pop_front();
   commands_ -= commands_in(request.command);
-  released_bytes_ += lane == resubmitted ? 0 : request.bytes();  // those were released before
+  // The bytes of a resubmitted request were released at its first delivery.
+  released_bytes_ += lane == resubmitted ? 0 : request.bytes();
   return request;
 }
 

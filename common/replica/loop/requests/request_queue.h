@@ -33,43 +33,47 @@ class RequestQueue {
     std::size_t turn_requests_max = 0;
     std::size_t turn_bytes_max = 0;
   };
-  /// Delivers or refuses a request that leaves the queue. It may move the command out.
+  /// A callback that delivers or refuses a request as it leaves the queue. The callback may move
+  /// the command out of the request.
   using OnLeave = std::function<void(WaitingRequest&, Admission)>;
 
   /// `open` must outlive the queue.
   RequestQueue(OpenRequests& open, const Options& options) : open_(open), options_(options) {}
 
-  /// Opens the request, and appends it.
+  /// Registers the request with OpenRequests, and appends it to the queue.
   void add(WaitingRequest&& request);
-  /// Takes a command that the protocol has returned because it needs the cluster's time.
+  /// Queues a command again that the protocol has handed back because it needs the cluster's time.
   void resubmit(RequestId id, Command&& command, Instant now);
 
-  /// Passes on each request that need not wait, in order. The queue knows the facts
-  /// `may_block_writes` and `turn_is_full` itself.
+  /// Calls `on_leave`, in order, for each request that need not wait. The queue itself fills in
+  /// `host.may_block_writes` and `host.turn_is_full`.
   void serve(Instant now, HostFacts host, const OnLeave& on_leave);
   /// Returns when serve() has work if the facts stay as they are. That time may be in the past.
   Instant due(Instant now, HostFacts host) const;
 
-  /// Sets when the host stops holding writes after its start. A waiting write can bring that time
-  /// forward, so that the protocol has at least half of the write's timeout.
+  /// Sets the end of the startup phase, in which the host holds writes back. A waiting write can
+  /// move that end forward, so that at least half of the write's timeout is left for the protocol.
   void start_until(Instant end) { starts_until_ = end; }
   bool is_starting(Instant now) const { return now < starts_until_; }
   /// See KeyReservations::take_from().
   void take_reservations(std::vector<ChangeBatch>& batches, Instant now) {
     reservations_.take_from(batches, now);
   }
-  /// If `request` is a plain write, later ones wait until it is answered. Call it for a write whose
-  /// stamp lacks the time: the store may return that write, and no later one must overtake it.
+  /// If `request` is a write other than a script's commit, later writes wait until it is answered.
+  /// Call it for a write whose stamp lacks the time: the store may hand that write back, and no
+  /// later write must overtake it.
   void block_writes_behind(const WaitingRequest& request);
 
   bool empty() const { return commands_ == 0; }
   /// Returns the number of waiting requests. Each command of a group counts as one.
   std::size_t size() const { return commands_; }
-  /// Returns the bytes that have left since the last call: see InputUsed::request_bytes.
+  /// Returns the bytes of the requests that have left the queue since the last call: see
+  /// InputUsed::request_bytes.
   std::size_t take_released_bytes() { return std::exchange(released_bytes_, 0); }
 
  private:
-  /// In the order of service. A request only moves to a lane that is served earlier.
+  /// The lanes, in the order in which they are served. A request only moves to a lane that is
+  /// served earlier.
   enum Lane : std::uint8_t {
     resubmitted,
     blocked,

@@ -8,8 +8,9 @@
 namespace kv::host {
 namespace {
 
-/// About what a command takes in the journal besides its key and value. WaitingRequest::bytes()
-/// counts the much larger Command, with which few short commands would fill the window.
+/// The approximate size of a command in the journal, without its key and value.
+/// WaitingRequest::bytes() counts the much larger sizeof(Command) instead. With that size, a few
+/// short commands would fill the window.
 constexpr std::size_t command_overhead_bytes = 32;
 static_assert(command_overhead_bytes <= sizeof(Command));
 
@@ -30,8 +31,8 @@ void WriteWindow::advance(Instant now, Duration slow_write) {
   }
 }
 
-/// Short writes have more space. Many pipelines of them can share one sync, and a single one need
-/// not wait until a long write ends.
+/// Short writes may exceed the window by `bytes_least_`. So many pipelines of short writes can
+/// share one sync, and a single short write need not wait until a long write ends.
 bool WriteWindow::is_full_for(const WaitingRequest& write) const {
   const std::size_t bytes_max = std::max(bytes_least_, succeeded_bytes_);
   return in_flight_bytes_ >= bytes_max + (is_short(write) ? bytes_least_ : 0);
@@ -59,8 +60,9 @@ void WriteWindow::leave(const Entry& entry, bool has_succeeded) {
   succeeded_at_ = now_;
 }
 
-/// Until the first refusal, a write that took less than the horizon counts up to twice. A sudden
-/// load then gets its window after a few rounds.
+/// Returns how many bytes a successful write adds to the window. Unless a write was refused
+/// recently, a write that took less than the horizon counts up to twice its size. So the window
+/// grows to fit a sudden load within a few rounds.
 std::size_t WriteWindow::weight_of_success(const Entry& entry) const {
   const Duration took = std::max(now_ - entry.since, horizon_ / 2);
   if (has_short_waits() || took >= horizon_ || took == Duration{}) {

@@ -1,11 +1,13 @@
-// Limits the writes that a host has in its protocol, so that each of them ends in time.
+// Limits the writes that a host has in flight in its protocol, so that each write ends before its
+// timeout.
 //
-// Queues are limited in bytes, and deadlines in seconds. Without this limit, an overloaded protocol
-// executes every write just after its client has given up. So the bytes in flight may not exceed
-// the bytes that succeeded within the *horizon*. By Little's law, a write then stays in the
-// protocol for about one horizon. While writes take less time than that, the window grows.
+// Queues are limited in bytes, but deadlines are in seconds. Without this window, an overloaded
+// protocol would execute every write just after its client has given up. So the bytes in flight may
+// not exceed the bytes that succeeded within the last 1 to 2 s, the *horizon*. By Little's law, a
+// write then stays in the protocol for about one horizon. While writes take less time than that,
+// the window grows.
 //
-// The class does no I/O, and is told the time. Use it from one thread.
+// The class does no I/O and reads no clock. Use it from one thread.
 #pragma once
 
 #include <chrono>
@@ -21,10 +23,11 @@ class WriteWindow {
  public:
   static constexpr std::size_t bytes_least_default = std::size_t{1024} * 1024;
   static constexpr Duration horizon_least = std::chrono::seconds{1};
-  /// The protocols give a write up after about 4 s, and a new segment can take half of that.
+  /// The horizon's upper limit. The protocols abandon a write after about 4 s, and creating a new
+  /// segment can take half of that time.
   static constexpr Duration horizon_max = std::chrono::seconds{2};
-  /// After a refusal, writes wait only this long. The queue then drains, so the cluster takes new
-  /// writes soon after the load has ended.
+  /// After a write was refused for overload, writes wait only this long. The queue then drains, so
+  /// the cluster accepts new writes soon after the load has ended.
   static constexpr Duration short_wait = std::chrono::milliseconds{500};
   static constexpr Duration short_waits_last = std::chrono::seconds{5};
 
@@ -34,12 +37,13 @@ class WriteWindow {
     Instant since{};
   };
 
-  /// `timeout` is that of a request. The window is never full below `bytes_least`.
+  /// `timeout` is the timeout of a request. The window is never full while fewer than `bytes_least`
+  /// bytes are in flight.
   WriteWindow(Duration timeout, std::size_t bytes_least)
       : timeout_(timeout), bytes_least_(bytes_least) {}
 
   /// Call it at the beginning of each turn. `slow_write` is how long a single write may take
-  /// because disks are slow. The horizon must outlast that, or the window could not grow.
+  /// because disks are slow. The horizon must be longer than that, or the window could not grow.
   void advance(Instant now, Duration slow_write);
 
   /// True if `write` must wait.
@@ -50,12 +54,12 @@ class WriteWindow {
   /// Returns how long a write may wait, from its submission on.
   Duration wait_max() const;
   void begin_short_waits() { short_waits_until_ = now_ + short_waits_last; }
-  /// True if no write has succeeded for a whole timeout. Writes then wait for another reason than
-  /// overload, such as an election.
+  /// True if no write has succeeded for a whole timeout. The cause of the waiting is then not
+  /// overload, but for example an election.
   bool is_stalled() const { return succeeded_at_ < now_ - timeout_; }
 
  private:
-  /// The successes of a short time.
+  /// The bytes that succeeded within one short interval.
   struct Successes {
     Instant since;
     std::size_t bytes = 0;
@@ -69,8 +73,8 @@ class WriteWindow {
   Instant now_{};
   Duration horizon_ = horizon_least;
   std::size_t in_flight_bytes_ = 0;
-  std::deque<Successes> successes_;  // within the horizon
-  std::size_t succeeded_bytes_ = 0;  // their sum
+  std::deque<Successes> successes_;  // the intervals within the horizon
+  std::size_t succeeded_bytes_ = 0;  // the sum of `successes_`
   Instant succeeded_at_ = Instant::min();
   Instant short_waits_until_{};
 };

@@ -30,11 +30,11 @@ struct World {
 
 }  // namespace
 
-BOOST_AUTO_TEST_CASE(a_minority_of_wrong_clocks_changes_nothing) {
+BOOST_AUTO_TEST_CASE(a_minority_of_wrong_clocks_does_not_change_the_cluster_time) {
   for (const Duration wrong : {Duration{48h}, Duration{-48h}}) {
     World world{5};
     for (std::uint32_t node = 1; node <= 7; ++node) {
-      world.hear(node, node >= 4 ? wrong : Duration{});  // 6 and 7 are no members
+      world.hear(node, node >= 4 ? wrong : Duration{});  // 6 and 7 are not members
     }
     BOOST_TEST(world.is_right());
   }
@@ -49,7 +49,7 @@ BOOST_AUTO_TEST_CASE(without_a_majority_of_fresh_reports_the_time_is_unknown) {
   BOOST_TEST(world.clock.stamp(world.now).now_ms == Stamp::time_unknown);
 }
 
-BOOST_AUTO_TEST_CASE(a_silent_member_decides_between_two_that_disagree) {
+BOOST_AUTO_TEST_CASE(the_last_report_of_a_silent_member_breaks_the_tie_between_two_clocks) {
   for (const Duration wrong : {Duration{48h}, Duration{-48h}}) {
     World world{3};
     world.hear(1, {});
@@ -60,7 +60,7 @@ BOOST_AUTO_TEST_CASE(a_silent_member_decides_between_two_that_disagree) {
   }
 }
 
-BOOST_AUTO_TEST_CASE(a_late_report_does_not_set_the_time_back) {
+BOOST_AUTO_TEST_CASE(a_delayed_report_does_not_set_the_cluster_time_back) {
   World world{1};
   world.hear(1, {});
   world.now += 500ms;
@@ -68,7 +68,7 @@ BOOST_AUTO_TEST_CASE(a_late_report_does_not_set_the_time_back) {
   BOOST_TEST(world.is_right());
 }
 
-BOOST_AUTO_TEST_CASE(the_lowest_memory_limit_counts) {
+BOOST_AUTO_TEST_CASE(the_stamp_has_the_lowest_memory_limit_that_any_member_has_set) {
   World world{3};
   world.hear(1, {}, 0);
   world.hear(2, {}, 100);

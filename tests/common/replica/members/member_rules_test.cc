@@ -21,9 +21,10 @@ MemberChange raise(FeatureLevel level) {
   return {.verb = MemberVerb::raise, .feature_level = level};
 }
 
-/// Nodes 1 and 3 on disks 10 and 30, at level 2.
+/// The facts for a ruling. The cluster is at feature level 2, and has nodes 1 and 3 on disks 10 and
+/// 30.
 struct Known {
-  std::uint64_t applicant = 0;  // its disk
+  std::uint64_t applicant = 0;  // the applicant's disk; 0 if there is no applicant
   FeatureLevel applicant_level = 2;
   bool answers = false;
   bool answered_since = false;
@@ -33,7 +34,7 @@ struct Known {
   bool has_log = true;
 };
 
-/// The step, then the reason or the next list.
+/// Returns the ruling as text: the step, followed by the reason or the next member list.
 std::string ruled(const MemberChange& change, const Known& known) {
   ChangeFacts facts{.list = {.members = {{{1}, 10, "a"}, {{3}, 30, "c"}}, .feature_level = 2},
                     .learners = known.learners,
@@ -72,7 +73,7 @@ void check_cases(const std::vector<RuleCase>& cases) {
 
 }  // namespace
 
-BOOST_AUTO_TEST_CASE(an_add_admits_replaces_promotes_or_moves_as_the_table_says) {
+BOOST_AUTO_TEST_CASE(an_add_admits_replaces_promotes_or_moves_a_node_depending_on_its_state) {
   check_cases({
       {add(2), {}, "wait: node 2 does not answer: start it on an empty disk, with --join"},
       {add(2, "b"), {.applicant = 20}, "admit 1=10a 2=20b 3=30c level 2"},
@@ -103,7 +104,7 @@ BOOST_AUTO_TEST_CASE(an_add_admits_replaces_promotes_or_moves_as_the_table_says)
   });
 }
 
-BOOST_AUTO_TEST_CASE(a_removal_leaves_a_voter) {
+BOOST_AUTO_TEST_CASE(a_removal_is_refused_only_if_it_would_leave_no_voter) {
   check_cases({
       {remove(2), {}, "done"},
       {remove(1), {}, "remove 3=30c level 2"},
@@ -112,7 +113,7 @@ BOOST_AUTO_TEST_CASE(a_removal_leaves_a_voter) {
   });
 }
 
-BOOST_AUTO_TEST_CASE(a_raise_needs_the_word_of_every_listed_disk) {
+BOOST_AUTO_TEST_CASE(the_feature_level_rises_only_after_every_listed_disk_has_announced_support) {
   const char* const unheard =
       "wait: node 3 has not said that it supports feature level 3: start it, or remove it";
   check_cases({
@@ -128,7 +129,7 @@ BOOST_AUTO_TEST_CASE(a_raise_needs_the_word_of_every_listed_disk) {
   });
 }
 
-BOOST_AUTO_TEST_CASE(a_malformed_or_second_change_is_answered_at_once) {
+BOOST_AUTO_TEST_CASE(a_change_is_refused_at_once_if_it_is_malformed_or_another_one_is_pending) {
   PendingChange pending;
   std::vector<Answer> answers;
   for (const MemberChange& change : {add(0), remove(0), raise(0), add(2, std::string(257, 'a'))}) {
@@ -140,7 +141,7 @@ BOOST_AUTO_TEST_CASE(a_malformed_or_second_change_is_answered_at_once) {
   BOOST_TEST(answers.back().reply.why == another_change_runs);
 }
 
-BOOST_AUTO_TEST_CASE(requests_for_one_change_share_its_answer_up_to_a_limit) {
+BOOST_AUTO_TEST_CASE(a_limited_number_of_requests_for_the_same_change_share_one_answer) {
   PendingChange pending;
   std::vector<Answer> answers;
   for (std::uint64_t id = 0; id <= PendingChange::askers_max; ++id) {
@@ -155,22 +156,23 @@ BOOST_AUTO_TEST_CASE(requests_for_one_change_share_its_answer_up_to_a_limit) {
   BOOST_TEST(pending.invited().empty());
 }
 
-BOOST_AUTO_TEST_CASE(an_applicant_has_caught_up_with_all_that_was_here_at_its_previous_report) {
+BOOST_AUTO_TEST_CASE(
+    an_applicant_has_caught_up_when_it_has_what_this_replica_had_at_its_previous_report) {
   Announcements applicants;
   const auto caught_up = [&](std::uint64_t disk, std::uint64_t there, std::uint64_t here) {
     applicants.hear({.node = {9}, .disk = disk});
     applicants.see_progress({9}, disk, there, here);
     return applicants.of({}, {9})->caught_up;
   };
-  BOOST_TEST(!caught_up(5, 0, 0));  // heard for the first time: its speed is unknown
+  BOOST_TEST(!caught_up(5, 0, 0));  // the first report says nothing about the applicant's speed
   BOOST_TEST(caught_up(5, 0, 900));
   BOOST_TEST(!caught_up(5, 899, 2000));
   BOOST_TEST(caught_up(5, 2000, 3000));
-  BOOST_TEST(!caught_up(6, 4000, 4000));  // on another disk
+  BOOST_TEST(!caught_up(6, 4000, 4000));  // another disk starts from the beginning
   BOOST_TEST(applicants.of(Instant{Announcements::timeout}, {9}) == nullptr);
 }
 
-BOOST_AUTO_TEST_CASE(the_applicant_that_was_silent_longest_makes_room_for_a_new_one) {
+BOOST_AUTO_TEST_CASE(a_full_table_forgets_the_applicant_that_has_been_silent_longest) {
   Announcements applicants;
   for (std::uint32_t node = 1; node <= Announcements::nodes_max + 1; ++node) {
     applicants.hear({.node = {node}, .disk = node, .heard = Instant{seconds{node}}});

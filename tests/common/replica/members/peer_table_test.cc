@@ -15,7 +15,7 @@ namespace {
 
 using Texts = std::vector<std::string>;
 
-// In cluster 7, disk 33 has replaced disk 30 as node 3. Cluster 8 has the same numbers.
+// In cluster 7, disk 33 has replaced disk 30 as node 3. Cluster 8 has the same node numbers.
 DisksOfCluster old_list() {
   return {.cluster = 7, .version = 1, .members = {{{1}, 10, ""}, {{2}, 20, ""}, {{3}, 30, ""}}};
 }
@@ -41,13 +41,13 @@ MemberList members_of(const Introduction& own) {
   return members;
 }
 
-/// A table, and the calls that a transport makes.
+/// A PeerTable, with functions that call it as a transport would.
 struct TableOfNode {
   explicit TableOfNode(NodeId self = {1}, const Introduction& own = member_on(10, new_list()))
       : table(self, {}) {
     table.meet(members_of(own));
   }
-  /// A hello and the first poll. 0: refused.
+  /// Sends a hello and the first poll. Returns the connection, or 0 if the caller is refused.
   PeerTable::Connection call(NodeId node, const Introduction& its, const std::string& address,
                              bool invites = false) {
     ++connections;
@@ -76,7 +76,8 @@ BOOST_FIXTURE_TEST_CASE(only_the_listed_disk_changes_the_address_of_its_node, Ta
   BOOST_TEST(table.dials()[{3}] == (Texts{"moved", "new", "flag"}));
 }
 
-BOOST_AUTO_TEST_CASE(before_the_first_list_a_member_is_heard_only_on_the_disk_that_was_met) {
+BOOST_AUTO_TEST_CASE(
+    before_the_first_member_list_a_member_is_accepted_only_on_the_disk_met_earlier) {
   const DisksOfCluster met{.members = {{{1}, 0, ""}, {{3}, 30, ""}}};
   TableOfNode one{{1}, member_on(10, met)};
   BOOST_TEST(one.call({3}, member_on(83, {}), "foreign") == 0U);
@@ -85,7 +86,8 @@ BOOST_AUTO_TEST_CASE(before_the_first_list_a_member_is_heard_only_on_the_disk_th
   BOOST_TEST(one.call({3}, waiting_on(99), "empty") != 0U);
 }
 
-BOOST_AUTO_TEST_CASE(a_restored_founder_stops_hearing_a_cluster_when_it_meets_another_restore) {
+BOOST_AUTO_TEST_CASE(
+    a_restored_founder_refuses_a_cluster_that_knows_another_disk_for_a_node_it_has_met) {
   const auto founder_that_met = [](std::uint64_t disk_of_three) {
     return member_on(10, {.members = {{{1}, 0, ""}, {{2}, 20, ""}, {{3}, disk_of_three, ""}}});
   };
@@ -97,7 +99,8 @@ BOOST_AUTO_TEST_CASE(a_restored_founder_stops_hearing_a_cluster_when_it_meets_an
   BOOST_TEST(one.table.hears(two, {2}));
   one.table.meet(members_of(founder_that_met(31)));
   BOOST_TEST(!one.table.hears(two, {2}));
-  BOOST_TEST(one.call({2}, member_on(20, old_list()), "two") != 0U);  // that list has its disk
+  // Node 2 is accepted again once its list has this founder's disk.
+  BOOST_TEST(one.call({2}, member_on(20, old_list()), "two") != 0U);
 }
 
 BOOST_AUTO_TEST_CASE(the_address_of_a_disk_is_dropped_when_the_disk_is_replaced) {
@@ -108,7 +111,7 @@ BOOST_AUTO_TEST_CASE(the_address_of_a_disk_is_dropped_when_the_disk_is_replaced)
   BOOST_TEST(one.table.dials()[{3}] == Texts{"new"});
 }
 
-BOOST_FIXTURE_TEST_CASE(another_disk_is_heard_only_while_the_listed_one_is_not_reached,
+BOOST_FIXTURE_TEST_CASE(an_unlisted_disk_is_accepted_only_while_the_listed_disk_is_unreachable,
                         TableOfNode) {
   const auto old = call({3}, member_on(30, old_list()), "old");
   BOOST_TEST(table.hears(old, {3}));
@@ -118,14 +121,15 @@ BOOST_FIXTURE_TEST_CASE(another_disk_is_heard_only_while_the_listed_one_is_not_r
   BOOST_TEST(!table.on_hello(now, 9, {3}, waiting_on(99), "empty").introduces);
 }
 
-BOOST_FIXTURE_TEST_CASE(a_link_does_not_stay_at_another_disk_if_it_has_more_addresses,
+BOOST_FIXTURE_TEST_CASE(a_link_to_an_unlisted_disk_is_refused_if_the_node_has_more_addresses_to_try,
                         TableOfNode) {
   BOOST_TEST(dial({3}, waiting_on(99), "new"));
   table.know({{{3}, "old"}});
   BOOST_TEST(!dial({3}, member_on(30, old_list()), "old"));
 }
 
-BOOST_AUTO_TEST_CASE(a_replica_that_missed_a_change_prefers_the_new_disk_to_its_link) {
+BOOST_AUTO_TEST_CASE(
+    a_replica_that_missed_a_replacement_sends_to_the_new_disk_and_not_over_its_old_link) {
   TableOfNode one{{1}, member_on(10, old_list())};
   BOOST_TEST(one.dial({3}, member_on(30, old_list()), "old"));
   BOOST_TEST(one.table.uses_only_links());
@@ -134,8 +138,7 @@ BOOST_AUTO_TEST_CASE(a_replica_that_missed_a_change_prefers_the_new_disk_to_its_
   BOOST_TEST(!one.table.uses_link({3}));
 }
 
-BOOST_FIXTURE_TEST_CASE(an_unknown_member_is_answered_over_its_connection_while_it_polls,
-                        TableOfNode) {
+BOOST_FIXTURE_TEST_CASE(an_unknown_member_has_a_return_path_until_it_stops_polling, TableOfNode) {
   const auto four = call({4}, member_on(40, old_list()), "four");
   BOOST_TEST((table.return_path({4}) == four));
   BOOST_TEST(!table.hears(four, {2}));
@@ -144,12 +147,13 @@ BOOST_FIXTURE_TEST_CASE(an_unknown_member_is_answered_over_its_connection_while_
   BOOST_TEST(table.uses_only_links());
 }
 
-BOOST_FIXTURE_TEST_CASE(a_founder_must_be_dialled, TableOfNode) {
+BOOST_FIXTURE_TEST_CASE(a_founding_disk_gets_no_return_path, TableOfNode) {
   BOOST_TEST(call({2}, {.disk = 20, .standing = DiskStanding::founding}, "two") != 0U);
   BOOST_TEST(!table.return_path({2}));
 }
 
-BOOST_AUTO_TEST_CASE(a_founders_second_disk_is_answered_at_any_address_before_there_is_a_list) {
+BOOST_AUTO_TEST_CASE(
+    before_the_first_member_list_only_the_second_disk_of_a_founder_gets_a_return_path) {
   TableOfNode one{{1}, member_on(10, {.members = {{{2}, 20, ""}, {{3}, 30, ""}}})};
   BOOST_TEST(one.call({2}, {.disk = 20, .standing = DiskStanding::founding}, "moved") != 0U);
   BOOST_TEST(!one.table.return_path({2}));
@@ -157,7 +161,8 @@ BOOST_AUTO_TEST_CASE(a_founders_second_disk_is_answered_at_any_address_before_th
   BOOST_TEST((one.table.return_path({3}) == second));
 }
 
-BOOST_FIXTURE_TEST_CASE(an_add_takes_only_the_disk_at_the_operators_address, TableOfNode) {
+BOOST_FIXTURE_TEST_CASE(an_add_invites_only_the_disk_at_the_address_that_the_operator_gave,
+                        TableOfNode) {
   MemberList members = members_of(member_on(10, new_list()));
   members.invited = {{.node = {3}, .address = "given"}};
   table.meet(members);
@@ -171,7 +176,8 @@ BOOST_FIXTURE_TEST_CASE(an_add_takes_only_the_disk_at_the_operators_address, Tab
   BOOST_TEST(table.uses_only_links());
 }
 
-BOOST_FIXTURE_TEST_CASE(an_add_without_an_address_takes_that_of_the_new_node, TableOfNode) {
+BOOST_FIXTURE_TEST_CASE(an_add_without_an_address_uses_the_address_that_the_new_node_announces,
+                        TableOfNode) {
   MemberList members = members_of(member_on(10, new_list()));
   members.members.push_back({.node = {4}});
   members.invited = {{.node = {4}}};
@@ -194,7 +200,8 @@ BOOST_AUTO_TEST_CASE(a_new_node_belongs_to_the_first_cluster_that_invites_or_lis
   }
 }
 
-BOOST_AUTO_TEST_CASE(an_invitation_before_the_first_list_lets_no_other_cluster_in) {
+BOOST_AUTO_TEST_CASE(
+    an_invitation_without_a_cluster_id_does_not_open_a_new_node_to_other_clusters) {
   for (const bool dials : {false, true}) {
     TableOfNode three{{3}, waiting_on(33)};
     three.call({1}, member_on(10, {}), "one", true);
@@ -208,7 +215,7 @@ BOOST_AUTO_TEST_CASE(an_invitation_before_the_first_list_lets_no_other_cluster_i
   }
 }
 
-BOOST_FIXTURE_TEST_CASE(the_caller_that_was_silent_longest_makes_room, TableOfNode) {
+BOOST_FIXTURE_TEST_CASE(a_full_table_forgets_the_caller_that_has_been_silent_longest, TableOfNode) {
   const auto first = call({2}, member_on(20, new_list()), "two");
   for (std::size_t i = 0; i < PeerTable::callers_max; ++i) {
     now += Duration{1};
@@ -221,8 +228,8 @@ BOOST_FIXTURE_TEST_CASE(the_caller_that_was_silent_longest_makes_room, TableOfNo
 
 namespace {
 
-/// Processes call one replica and answer its links in a random order. Three of them claim number 3,
-/// and a second cluster has the same numbers.
+/// Six processes call one replica and answer its links in a random order. Several of them claim to
+/// be node 3, and two belong to a second cluster with the same node numbers.
 struct CrowdedNetwork : TableOfNode {
   struct Other {
     NodeId node;
@@ -254,7 +261,8 @@ struct CrowdedNetwork : TableOfNode {
     }
   }
 
-  /// An accepted caller can be answered, and a listed one gets its node's messages itself.
+  /// Polls on a connection. Checks that messages can reach the node of an accepted caller, and that
+  /// the messages for a listed disk's node go to that disk only.
   void poll(PeerTable::Connection connection) {
     if (!callers.contains(connection)) {
       return;
@@ -280,7 +288,7 @@ struct CrowdedNetwork : TableOfNode {
     return path ? callers.at(*path) : table.uses_link(node) ? links.at(node) : nullptr;
   }
 
-  /// The processes with which more than introductions can pass.
+  /// Returns the processes that may exchange messages other than introductions with the replica.
   std::set<const Other*> partners() const {
     std::set<const Other*> all{receiver_of({2}), receiver_of({3})};
     all.erase(nullptr);
@@ -309,7 +317,8 @@ constexpr int crowded_steps = 60;
 
 }  // namespace
 
-BOOST_AUTO_TEST_CASE(no_order_of_calls_leads_a_member_to_another_disk_or_cluster) {
+BOOST_AUTO_TEST_CASE(
+    in_any_order_of_calls_a_member_talks_only_to_its_cluster_and_dials_only_listed_disks) {
   for (std::uint64_t seed = 1; seed <= crowded_seeds; ++seed) {
     BOOST_TEST_INFO_SCOPE("seed " << seed);
     CrowdedNetwork network{seed, member_on(10, new_list())};
@@ -325,7 +334,8 @@ BOOST_AUTO_TEST_CASE(no_order_of_calls_leads_a_member_to_another_disk_or_cluster
   }
 }
 
-BOOST_AUTO_TEST_CASE(no_order_of_calls_lets_a_new_node_talk_to_two_clusters_or_uninvited) {
+BOOST_AUTO_TEST_CASE(
+    in_any_order_of_calls_a_new_node_talks_to_at_most_one_cluster_and_only_if_invited) {
   for (std::uint64_t seed = 1; seed <= crowded_seeds; ++seed) {
     BOOST_TEST_INFO_SCOPE("seed " << seed);
     CrowdedNetwork network{seed, waiting_on(11)};
@@ -340,7 +350,8 @@ BOOST_AUTO_TEST_CASE(no_order_of_calls_lets_a_new_node_talk_to_two_clusters_or_u
   }
 }
 
-BOOST_AUTO_TEST_CASE(a_replica_that_has_left_its_listed_address_dials_what_its_flags_say) {
+BOOST_AUTO_TEST_CASE(
+    a_replica_that_has_moved_prefers_the_addresses_in_its_flags_to_the_member_list) {
   DisksOfCluster list = new_list();
   list.members[0].address = "listed";
   TableOfNode one{{1}, member_on(10, list)};
@@ -352,20 +363,21 @@ BOOST_AUTO_TEST_CASE(a_replica_that_has_left_its_listed_address_dials_what_its_f
   BOOST_TEST((one.table.dials().at({3}) == Texts{"new"}));
 }
 
-BOOST_FIXTURE_TEST_CASE(a_refusal_counts_a_few_times_and_only_where_the_last_link_led,
-                        TableOfNode) {
+BOOST_FIXTURE_TEST_CASE(
+    a_closed_port_is_reported_a_few_times_and_only_at_the_address_of_the_lost_link, TableOfNode) {
   BOOST_TEST(!table.on_refused({3}, "new"));
   BOOST_REQUIRE(dial({3}, member_on(33, new_list()), "new"));
   table.on_link_lost({3});
   BOOST_TEST(!table.on_refused({3}, "flag"));
   for (int told = 0; told < PeerTable::refusals_told_max; ++told) {
     BOOST_TEST(table.on_refused({3}, "new"));
-    table.on_link_lost({3});  // as after every attempt that fails
+    table.on_link_lost({3});  // the transport calls this after every failed attempt
   }
   BOOST_TEST(!table.on_refused({3}, "new"));
 }
 
-BOOST_FIXTURE_TEST_CASE(a_node_with_a_return_path_lives_whatever_its_port_does, TableOfNode) {
+BOOST_FIXTURE_TEST_CASE(a_closed_port_is_not_reported_while_the_node_has_a_return_path,
+                        TableOfNode) {
   BOOST_REQUIRE(dial({3}, member_on(33, new_list()), "new"));
   table.on_link_lost({3});
   BOOST_REQUIRE(call({3}, member_on(33, new_list()), "new") != 0U);
