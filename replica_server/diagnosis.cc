@@ -17,7 +17,7 @@ namespace {
 
 /// Only a refusal that lasts this long is reported, because nodes are refused briefly whenever
 /// members change.
-constexpr Duration refusal_told_after = std::chrono::milliseconds{500};
+constexpr Duration refusal_reported_after = std::chrono::milliseconds{500};
 /// For this time after a pause, input proves nothing about a peer, because it may have waited in
 /// the sockets during the pause.
 constexpr Duration old_input_read_within = std::chrono::milliseconds{100};
@@ -47,9 +47,9 @@ std::string why_program_is_too_old(const MemberList& members) {
 /// The voters that can't work with this replica, by reason.
 struct Absences {
   std::size_t voters = 0;
-  std::vector<NodeId> missing;  // voters that do not answer
-  std::vector<NodeId> astray;   // voters that answer, but have never called this replica
-  std::vector<NodeId> empty;    // voters that answer, but began on an empty directory with --join
+  std::vector<NodeId> missing;      // voters that do not answer
+  std::vector<NodeId> not_calling;  // voters that answer, but have never called this replica
+  std::vector<NodeId> empty;  // voters that answer, but began on an empty directory with --join
   bool flags_suspected = false;
   bool network_suspected = false;  // a missing voter may be running behind a cut or slow link
 };
@@ -80,20 +80,21 @@ Absences absences_of(const ReplicaSetup& setup, const MemberList& members,
       found.network_suspected = found.network_suspected || may_be_cut_off(*link);
     } else if (link->connected_since <= now - setup.silence_max &&
                !contacts.calls.contains(member.node)) {
-      found.astray.push_back(member.node);
+      found.not_calling.push_back(member.node);
     } else if (const auto call = contacts.calls.find(member.node);
                call != contacts.calls.end() && call->second.has_empty_disk) {
       found.empty.push_back(member.node);
     }
   }
   std::ranges::sort(found.missing);
-  std::ranges::sort(found.astray);
+  std::ranges::sort(found.not_calling);
   std::ranges::sort(found.empty);
   return found;
 }
 
-std::string why_astray(const ReplicaSetup& setup, const std::vector<NodeId>& astray) {
-  const std::string what = replicas_do_not(astray, "reach this one");
+std::string why_peers_do_not_call(const ReplicaSetup& setup,
+                                  const std::vector<NodeId>& not_calling) {
+  const std::string what = replicas_do_not(not_calling, "reach this one");
   if (!setup.address.empty()) {
     return fmt::format(
         "{}: its entry in --peers is {}, but it has --rpc {}. Start it with --rpc {}", what,
@@ -125,7 +126,7 @@ std::size_t replicas_needed(Quorum quorum, std::size_t voters, bool founding) {
 
 std::string why_too_few(Quorum quorum, const Absences& absent, std::size_t needed) {
   const std::string remedy = absent.flags_suspected
-                                 ? ". One refuses this replica: its standard error says why"
+                                 ? ". One of them refuses this replica: its standard error says why"
                              : absent.network_suspected ? ", unless the network is cut or slow"
                                                         : "";
   if (quorum == Quorum::all) {
@@ -193,7 +194,8 @@ void advise_on_peers(const ReplicaSetup& setup, const PeerContacts& contacts, In
     const std::string subject = replicas_text({node});
     const auto link = std::ranges::find(contacts.links, node, &PeerContact::node);
     const bool mutual = link != contacts.links.end() && link->fault == LinkFault::refused;
-    if (!mutual && !call.refusal.empty() && call.at - call.refused_since >= refusal_told_after &&
+    if (!mutual && !call.refusal.empty() &&
+        call.at - call.refused_since >= refusal_reported_after &&
         now - call.at < setup.silence_max) {
       lines[node] = {subject, call.refusal,
                      "this replica refuses a call: " + explained(call.refusal)};
@@ -361,15 +363,15 @@ host::Outage outage_of(const ReplicaSetup& setup, const MemberList& members,
   // Peers can answer a member over the member's own connections. But they must be able to dial a
   // founder (peer_table.h), so while founding, peers that never call don't count.
   if (absent.voters == 0 ||
-      present - (founding ? absent.astray.size() + absent.empty.size() : 0) >= needed) {
+      present - (founding ? absent.not_calling.size() + absent.empty.size() : 0) >= needed) {
     return {};
   }
   // Once a 2PC cluster is founded, a replica serves reads alone, as long as half of all members
   // grant it a lease.
   const bool gets_lease = 2 * present >= absent.voters;
-  return {.why = present < needed        ? why_too_few(setup.quorum, absent, needed)
-                 : absent.astray.empty() ? why_founders_are_empty(setup, absent.empty)
-                                         : why_astray(setup, absent.astray),
+  return {.why = present < needed             ? why_too_few(setup.quorum, absent, needed)
+                 : absent.not_calling.empty() ? why_founders_are_empty(setup, absent.empty)
+                                              : why_peers_do_not_call(setup, absent.not_calling),
           .refuses = setup.quorum == Quorum::majority || founding || !gets_lease};
 }
 
@@ -391,8 +393,9 @@ std::vector<Advice> advice_for(const ReplicaSetup& setup, const MemberList& memb
   advise_on_peers(setup, contacts, now, all);
   all.push_back(advice_for_disk(setup, members, contacts, now));
   const Absences absent = absences_of(setup, members, contacts, now);
-  const std::string not_called =
-      absent.astray.empty() || disk_waits(members) ? "" : why_astray(setup, absent.astray);
+  const std::string not_called = absent.not_calling.empty() || disk_waits(members)
+                                     ? ""
+                                     : why_peers_do_not_call(setup, absent.not_calling);
   if (!not_called.empty()) {
     all.push_back({"callers", not_called, not_called});
   }

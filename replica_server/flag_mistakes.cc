@@ -8,24 +8,25 @@
 namespace kv::rpc {
 namespace {
 
-bool names_loopback(const host::Endpoint& place) {
-  return place.host == "localhost" || place.host == "::1" || place.host.starts_with("127.");
+bool names_loopback(const host::Endpoint& endpoint) {
+  return endpoint.host == "localhost" || endpoint.host == "::1" ||
+         endpoint.host.starts_with("127.");
 }
 
-bool names_wildcard(const host::Endpoint& place) {
-  return place.host == "0.0.0.0" || place.host == "::";
+bool names_wildcard(const host::Endpoint& endpoint) {
+  return endpoint.host == "0.0.0.0" || endpoint.host == "::";
 }
 
-bool is_numeric(const host::Endpoint& place) {
+bool is_numeric(const host::Endpoint& endpoint) {
   in6_addr address{};
-  return ::inet_pton(AF_INET, place.host.c_str(), &address) == 1 ||
-         ::inet_pton(AF_INET6, place.host.c_str(), &address) == 1;
+  return ::inet_pton(AF_INET, endpoint.host.c_str(), &address) == 1 ||
+         ::inet_pton(AF_INET6, endpoint.host.c_str(), &address) == 1;
 }
 
 /// Whether a call from this machine to `called` certainly arrives at `listens`.
 bool leads_to(const host::Endpoint& called, const host::Endpoint& listens) {
-  const auto host_of = [](const host::Endpoint& place) {
-    return place.host == "localhost" ? "127.0.0.1" : place.host;
+  const auto host_of = [](const host::Endpoint& endpoint) {
+    return endpoint.host == "localhost" ? "127.0.0.1" : endpoint.host;
   };
   return !listens.off && called.port == listens.port &&
          (host_of(called) == host_of(listens) ||

@@ -10,7 +10,8 @@ void serve_members(Dispatcher& dispatcher, host::ReplicaHost& host, Callers call
                                 std::function<void(const Reply&)> answer) {
                           if (change.verb == MemberVerb::resign) {
                             return answer({.status = Status::bad_request,
-                                           .why = "a replica resigns only when it is stopped"});
+                                           .why = "resign can't be requested over RPC: a replica "
+                                                  "resigns by itself when it is stopped"});
                           }
                           host.change_members(change, std::move(answer));
                         });

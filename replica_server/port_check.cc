@@ -30,14 +30,14 @@ Result<> check_ports(const host::ServerFlags& server, RpcServer& rpc) {
     note_failure("--rpc", Error{std::move(why)});
   }
   std::vector<host::Descriptor> held;  // kept open, so that two flags with one port fail here
-  for (const auto& [name, place] : {std::pair{"tcp", server.tcp},
-                                    {"http", server.http},
-                                    {"resp", server.resp},
-                                    {"memcache", server.memcache}}) {
-    if (place.off) {
+  for (const auto& [name, endpoint] : {std::pair{"tcp", server.tcp},
+                                       {"http", server.http},
+                                       {"resp", server.resp},
+                                       {"memcache", server.memcache}}) {
+    if (endpoint.off) {
       continue;
     }
-    if (auto socket = sockets::listen_tcp(place, name)) {
+    if (auto socket = sockets::listen_tcp(endpoint, name)) {
       held.push_back(std::move(*socket));
     } else {
       note_failure(std::string{"--"} + name, socket.error());
@@ -69,12 +69,12 @@ Result<> check_exposure(const host::ServerFlags& server,
     return opened;
   }
   using enum sockets::Protocol;
-  for (const auto& [protocol, place] :
+  for (const auto& [protocol, endpoint] :
        {std::pair{line, server.tcp}, {resp, server.resp}, {memcache, server.memcache}}) {
-    if (place.off) {
+    if (endpoint.off) {
       continue;
     }
-    const auto bound = sockets::listen_tcp_all(place, flag_of(protocol));
+    const auto bound = sockets::listen_tcp_all(endpoint, flag_of(protocol));
     if (!bound) {
       return bound.error();
     }

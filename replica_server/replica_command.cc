@@ -66,7 +66,7 @@ int exit_with(const ReplicaProgram& program, const Error& error) {
 int run_replica_server(const ReplicaProgram& program, int argc, char** argv) {
   host::exit_when_resources_lack(program.name);
   ReplicaFlags settings;
-  ReplayFlags again;
+  ReplayFlags replay;
   host::Flags flags{program.name, program.purpose};
   declare(flags, program, settings);
   flags.topic("Cluster and disk");
@@ -74,19 +74,20 @@ int run_replica_server(const ReplicaProgram& program, int argc, char** argv) {
                    "once for each founder of a new cluster: prepares its --data and ends. Then "
                    "start it with --join");
   flags.topic("Debugging");
-  flags.add("--replay", again.file, "for quintet replay: replays this recording instead of serving",
-            "FILE");
-  flags.add("--until", again.until, "with --replay: the last request to replay", "OP");
-  flags.add_switch("--trap", again.trap, "with --replay: stop in the debugger before that request");
+  flags.add("--replay", replay.file,
+            "for quintet replay: replays this recording instead of serving", "FILE");
+  flags.add("--until", replay.until, "with --replay: the last request to replay", "OP");
+  flags.add_switch("--trap", replay.trap,
+                   "with --replay: stop in the debugger before that request");
   if (const auto exit_code = flags.parse(argc, argv)) {
     return *exit_code;
   }
   if (settings.server.reload_pid != 0) {
     return host::request_reload(program.name, settings.server.reload_pid);
   }
-  if (!again.file.empty()) {
-    again.syncs = settings.server.sync != "never";
-    return replay_recording(program, again);
+  if (!replay.file.empty()) {
+    replay.syncs = settings.server.sync != "never";
+    return replay_recording(program, replay);
   }
   if (settings.founds) {
     const Result<> founded = found(settings.server);

@@ -5,18 +5,20 @@
 #include <algorithm>
 
 #include "common/core/joined.h"
+#include "common/core/result.h"
 #include "common/os/disk/directory_owner.h"
 #include "replica_server/flag_mistakes.h"
 
 namespace kv::rpc {
 namespace {
 
-std::string why_no_role(const ReplicaProgram& program, const ReplicaFlags& flags) {
+Result<> check_failing_roles(const ReplicaProgram& program, const ReplicaFlags& flags) {
   for (const host::RoleFailure& failure : flags.server.failures) {
     if (failure.role != "all" &&
         std::ranges::find(program.roles, failure.role) == program.roles.end()) {
-      return fmt::format("--fail: {} has no role {}, but {}{}all", program.name, failure.role,
-                         joined(program.roles, ", "), program.roles.empty() ? "" : ", ");
+      return Error{fmt::format("--fail: {} has no role {}; choose from {}{}all", program.name,
+                               failure.role, joined(program.roles, ", "),
+                               program.roles.empty() ? "" : ", ")};
     }
   }
   return {};
@@ -40,9 +42,9 @@ void declare_snapshots(host::Flags& flags, ReplicaFlags& target) {
       "--snapshot-every", "BYTES", "auto", read,
       "bytes of journal between two snapshots; auto follows the store's size and the free space");
   flags.finally([&]() -> std::string {
-    return target.snapshot_every.value == 0
-               ? "--snapshot-every: 0 would be a snapshot after each record; say 1MiB, 256MiB …"
-               : "";
+    return target.snapshot_every.value == 0 ? "--snapshot-every: 0 would take a snapshot after "
+                                              "each record; give a size such as 256MiB, or auto"
+                                            : "";
   });
 }
 
@@ -91,7 +93,10 @@ void declare(host::Flags& flags, const ReplicaProgram& program, ReplicaFlags& ta
   flags.topic("Protocol");
   program.add_flags(flags);
   flags.topic({});
-  flags.finally([&] { return why_no_role(program, target); });
+  flags.finally([&]() -> std::string {
+    const Result<> roles = check_failing_roles(program, target);
+    return roles ? "" : roles.error().message;
+  });
   flags.finally([&] { return why_another_node(target.server); });
   flags.finally([&]() -> std::string {
     const host::ServerFlags& server = target.server;

@@ -122,7 +122,9 @@ int replay_recording(const ReplicaProgram& program, const ReplayFlags& flags) {
   ByteView recording = *bytes;
   const auto head = host::read_head(recording);
   if (!head || head->program != program.name) {
-    return fail(program, flags.file + (head ? " is of " + head->program : " is no recording"));
+    return fail(program, flags.file + (head ? " was recorded by " + head->program +
+                                                  ", and only that program can replay it"
+                                            : " is no recording that this version can replay"));
   }
   const auto replica = program.make({.self = head->self,
                                      .nodes = head->nodes,

@@ -48,10 +48,10 @@ namespace {
 using wire::LogFields;
 
 constexpr std::size_t descriptors_for_files = 2;  // the next segment and a snapshot
-constexpr std::size_t descriptors_a_peer = 2;     // a connection in each direction
+constexpr std::size_t descriptors_per_peer = 2;   // a connection in each direction
 
 /// Returns the flags that must be the same at all replicas, which peers compare in their hellos.
-std::string alike(const ReplicaProgram& program) {
+std::string flags_that_must_match(const ReplicaProgram& program) {
   const std::string choices = program.choices();
   const std::string manners = program.manners();
   return choices + (choices.empty() || manners.empty() ? "" : " ") + manners;
@@ -354,7 +354,7 @@ RpcPeerTransport::Options ReplicaServer::Parts::transport_options(std::uint64_t 
   return {.self = server.node,
           .cluster = flags.cluster,
           .founders = joins() ? std::vector<NodeId>{} : founders,
-          .choices = alike(program),
+          .choices = flags_that_must_match(program),
           .routes = server.routes,
           .address = address_of(server, *rpc),
           .secret = credentials->peer_secret(),
@@ -400,7 +400,7 @@ Result<> ReplicaServer::Parts::open_replica() {
            .add("sync", server.sync)
            .add("data", server.data)
            .add("seed", seed)
-           .add("choices", without_dashes(alike(program))));
+           .add("choices", without_dashes(flags_that_must_match(program))));
   transport =
       std::make_unique<RpcPeerTransport>(transport_options(chance.next()), dispatcher, notice());
   transport->know(server.peers);
@@ -565,7 +565,7 @@ Result<> ReplicaServer::Parts::open_doors() {
     return opened.error();
   }
   door = std::move(*opened);
-  const std::size_t to_come = descriptors_for_files + descriptors_a_peer * peers_now().size();
+  const std::size_t to_come = descriptors_for_files + descriptors_per_peer * peers_now().size();
   if (Result<> descriptors = host::ensure_descriptors(to_come); !descriptors) {
     return descriptors;
   }

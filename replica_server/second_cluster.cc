@@ -65,9 +65,9 @@ bool SecondClusterGuard::is_listed_at(const Introduction& own, NodeId node,
     return address == last->second.address;
   }
   const std::string& text = own.list.find(node)->address;
-  host::Endpoint place;
-  return !text.empty() && host::read_endpoint(text, place).empty() &&
-         address == host::to_text(place);
+  host::Endpoint endpoint;
+  return !text.empty() && host::read_endpoint(text, endpoint).empty() &&
+         address == host::to_text(endpoint);
 }
 
 void SecondClusterGuard::persist() {

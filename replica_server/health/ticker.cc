@@ -9,7 +9,7 @@ namespace kv::rpc {
 void Ticker::start(const char* thread_name, Duration pause, std::function<void()> tick) {
   thread_ = std::thread{[this, thread_name, pause, tick = std::move(tick)] {
     host::name_this_thread(thread_name);
-    while (rest(pause)) {
+    while (sleep_unless_stopping(pause)) {
       tick();
     }
   }};
@@ -29,7 +29,7 @@ bool Ticker::stop() {
 }
 
 /// Sleeps for `pause`. Returns false if the ticker is stopping.
-bool Ticker::rest(Duration pause) {
+bool Ticker::sleep_unless_stopping(Duration pause) {
   MutexLock lock{mutex_};
   return !woken_.wait_for(lock, pause, [this]() QUINTET_REQUIRES(mutex_) { return stopping_; });
 }

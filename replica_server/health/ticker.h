@@ -25,7 +25,7 @@ class Ticker {
   bool stop();
 
  private:
-  bool rest(Duration pause);
+  bool sleep_unless_stopping(Duration pause);
 
   Mutex mutex_;
   std::condition_variable woken_;

@@ -15,7 +15,8 @@
 namespace kv::rpc {
 namespace {
 
-constexpr const char* frames_refused = "messages are damaged, or not from and to these replicas";
+constexpr const char* frames_refused =
+    "a batch of messages is damaged, or names the wrong sender or receiver";
 
 /// Returns the address in a canonical form, because the table compares addresses as text. Returns
 /// an empty string if `text` is not an address.
@@ -234,11 +235,11 @@ void PeerIntake::on_link_lost(NodeId node) {
 
 void PeerIntake::on_resp(NodeId node, const Introduction& introduction, const RespReport& report) {
   const WriteLock lock{table_mutex_};
-  note_resp(node, introduction, report, report.takes_writes);
+  record_resp(node, introduction, report, report.takes_writes);
 }
 
-void PeerIntake::note_resp(NodeId node, const Introduction& introduction,
-                           const std::optional<RespReport>& report, bool takes_writes) {
+void PeerIntake::record_resp(NodeId node, const Introduction& introduction,
+                             const std::optional<RespReport>& report, bool takes_writes) {
   const std::uint64_t cluster = table_.own().list.cluster;
   const std::uint64_t its = introduction.list.cluster;
   // Ignore a process without a cluster if a member with the same number has just reported from
@@ -278,7 +279,7 @@ void PeerIntake::hear(NodeId from, const Introduction& introduction) {
 void PeerIntake::hear_returned(NodeId from, ByteView frames) {
   std::vector<host::PeerMessage> messages;
   if (!take_frames(frames, messages) || (!messages.empty() && messages.front().from != from)) {
-    note_refusal(frames_refused);
+    log_refusal(frames_refused);
     return;
   }
   if (uses_link(from)) {
@@ -327,12 +328,12 @@ CallResult PeerIntake::on_hello(const CallContext& context, ByteView body) {
       options_.hooks.on_listed) {
     options_.hooks.on_listed(own(), hello->introduction.list);
   }
-  const std::string mismatch = trusted ? mismatch_of(*hello) : lacks_secret;
+  const Result<> matches = trusted ? check_hello(*hello) : Result<>{Error{lacks_secret}};
   PeerWelcome welcome{
       .node = options_.self, .commands = commands_version, .versions = peer_versions};
-  if (!mismatch.empty()) {
-    welcome.refusal = who + mismatch;
-    note_call(*hello, welcome.refusal);
+  if (!matches) {
+    welcome.refusal = who + matches.error().message;
+    record_hello(*hello, welcome.refusal);
     const CallResult error =
         refuse(trusted ? Code::failed_precondition : Code::unauthenticated, welcome.refusal);
     // Version 0.1.0 treats every welcome as an acceptance, so an old caller gets an error instead.
@@ -352,9 +353,9 @@ CallResult PeerIntake::on_hello(const CallContext& context, ByteView body) {
   }
   if (verdict.refusal != nullptr) {
     welcome.refusal = with_remedy(verdict.refusal);
-    note_refusal(who + ": " + welcome.refusal);
+    log_refusal(who + ": " + welcome.refusal);
   }
-  note_call(*hello, welcome.refusal.empty() ? "" : who + ": " + welcome.refusal);
+  record_hello(*hello, welcome.refusal.empty() ? "" : who + ": " + welcome.refusal);
   welcome.introduction = own();
   if (!options_.secret.empty()) {
     welcome.proof = prove_secret(options_.current_secret(), hello->nonce, welcome_purpose);
@@ -362,47 +363,49 @@ CallResult PeerIntake::on_hello(const CallContext& context, ByteView body) {
   return {.body = wire::encode(welcome)};
 }
 
-/// Returns how the caller's flags differ and what to do, or an empty string if they match. The text
-/// continues a sentence that begins with "node N".
-std::string PeerIntake::mismatch_of(const PeerHello& hello) const {
+/// Fails if the caller's version or flags don't match this replica's. The error says what differs
+/// and what to do. It continues a sentence that begins with "node N".
+Result<> PeerIntake::check_hello(const PeerHello& hello) const {
   const std::uint32_t self = options_.self.value;
   if (const std::string versions = refusal_of_versions(hello.versions); !versions.empty()) {
-    return " runs " + versions;
+    return Error{" runs " + versions};
   }
   if (hello.phase != 0 && options_.phase != 0 && hello.phase != options_.phase) {
-    return fmt::format(
+    return Error{fmt::format(
         " is a phase{}_server, node {} a phase{}_server: start the same program for all --peers",
-        hello.phase, self, options_.phase);
+        hello.phase, self, options_.phase)};
   }
   if (hello.cluster != options_.cluster) {
-    return fmt::format(" is of cluster {}, this is {}: give all replicas the same --cluster",
-                       hello.cluster, options_.cluster);
+    return Error{fmt::format(" is of cluster {}, this is {}: give all replicas the same --cluster",
+                             hello.cluster, options_.cluster)};
   }
   if (hello.to != options_.self) {
-    return fmt::format(
+    return Error{fmt::format(
         " looks for node {}, this is node {}: correct the caller's --peers or --routes, or the "
         "--node at that address",
-        hello.to.value, self);
+        hello.to.value, self)};
   }
   const Introduction introduction = own();
   if (std::string backups = mismatch_of_backups(
           {hello.from, !hello.founders.empty(), hello.restored_from, hello.introduction},
           {options_.self, !options_.founders.empty(), options_.restored_from, introduction});
       !backups.empty()) {
-    return backups;
+    return Error{std::move(backups)};
   }
   const std::uint64_t cluster = introduction.list.cluster;
   const bool same_cluster = cluster != 0 && cluster == hello.introduction.list.cluster;
   if (!same_cluster && !hello.founders.empty() && !options_.founders.empty() &&
       hello.founders != options_.founders) {
-    return mismatch_of_founders(hello.founders, options_.self, options_.founders,
-                                !options_.restored_from.empty());
+    return Error{mismatch_of_founders(hello.founders, options_.self, options_.founders,
+                                      !options_.restored_from.empty())};
   }
   if (!hello.choices.empty() && !options_.choices.empty() && hello.choices != options_.choices) {
-    return difference_of(hello.choices, options_.choices);
+    return Error{difference_of(hello.choices, options_.choices)};
   }
-  const std::string commands = refusal_of_commands(hello.commands);
-  return commands.empty() ? "" : " runs " + commands;
+  if (const std::string commands = refusal_of_commands(hello.commands); !commands.empty()) {
+    return Error{" runs " + commands};
+  }
+  return {};
 }
 
 std::string PeerIntake::difference_of(const std::string& theirs, const std::string& ours) const {
@@ -410,7 +413,7 @@ std::string PeerIntake::difference_of(const std::string& theirs, const std::stri
                      options_.self.value, ours);
 }
 
-void PeerIntake::note_call(const PeerHello& hello, const std::string& refusal) {
+void PeerIntake::record_hello(const PeerHello& hello, const std::string& refusal) {
   const Instant now = host::run_now();
   const WriteLock lock{table_mutex_};
   if (calls_.size() >= PeerTable::callers_max) {
@@ -465,8 +468,8 @@ void PeerIntake::on_poll(const CallContext& context, ByteView body, Dispatcher::
     // A replica with an empty disk accepts callers of any cluster. So it takes reports only from
     // its own cluster here, and otherwise only from the addresses that it dials.
     if (is_heard && poll->introduction.list.cluster == own.list.cluster) {
-      note_resp(poll->from, poll->introduction, poll->resp,
-                poll->resp ? poll->resp->takes_writes : poll->trouble == PeerTrouble::none);
+      record_resp(poll->from, poll->introduction, poll->resp,
+                  poll->resp ? poll->resp->takes_writes : poll->trouble == PeerTrouble::none);
     }
   }
   if (refusal != nullptr) {
@@ -488,7 +491,8 @@ void PeerIntake::on_poll(const CallContext& context, ByteView body, Dispatcher::
 
 CallResult PeerIntake::on_batch(const CallContext& context, ByteView body) {
   if (!options_.secret.empty() && !context.trusted) {
-    return refuse(Code::unauthenticated, "a stranger does not know this cluster's secret");
+    return refuse(Code::unauthenticated,
+                  "the sender of a batch of messages does not know this cluster's secret");
   }
   std::vector<host::PeerMessage> messages;
   if (!take_frames(body, messages)) {
@@ -574,13 +578,13 @@ void PeerIntake::deliver(std::vector<host::PeerMessage>& messages) {
 }
 
 CallResult PeerIntake::refuse(Code code, const std::string& why) {
-  note_refusal(why);
+  log_refusal(why);
   return failure(code, Executed::no, why);
 }
 
 /// Counts a refusal and logs it, at most once per notice_interval, because a refused peer keeps
 /// calling.
-void PeerIntake::note_refusal(const std::string& why) {
+void PeerIntake::log_refusal(const std::string& why) {
   ++refused_;
   const Instant now = host::run_now();
   Instant due = next_notice_;

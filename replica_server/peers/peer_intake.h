@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "common/core/mutex.h"
+#include "common/core/result.h"
 #include "common/replica/members/peer_table.h"
 #include "common/replica/threads/peer_transport.h"
 #include "common/wire/link_signal.h"
@@ -100,14 +101,14 @@ class PeerIntake {
   void deliver_signal(NodeId from, wire::LinkEvent event);
   bool take_frames(ByteView body, std::vector<host::PeerMessage>& messages) const;
   void deliver(std::vector<host::PeerMessage>& messages);
-  void note_resp(NodeId node, const Introduction& introduction,
-                 const std::optional<RespReport>& report, bool takes_writes)
+  void record_resp(NodeId node, const Introduction& introduction,
+                   const std::optional<RespReport>& report, bool takes_writes)
       QUINTET_REQUIRES(table_mutex_);
   void after_change() QUINTET_REQUIRES(table_mutex_);
   CallResult refuse(Code code, const std::string& why);
-  void note_refusal(const std::string& why);
-  void note_call(const PeerHello& hello, const std::string& refusal);
-  std::string mismatch_of(const PeerHello& hello) const;
+  void log_refusal(const std::string& why);
+  void record_hello(const PeerHello& hello, const std::string& refusal);
+  Result<> check_hello(const PeerHello& hello) const;
   std::string difference_of(const std::string& theirs, const std::string& ours) const;
 
   const PeerOptions options_;

@@ -121,7 +121,7 @@ void PeerLink::on_dialed(Result<Dialer::Connected> dialed) {
   state_ = State::greeting;
   progress_ = {};
   arm(host::run_now() +
-      options_.hello_patience * (1 << std::min(hellos_in_vain_++, welcome_doublings_max)));
+      options_.hello_patience * (1 << std::min(failed_handshakes_++, welcome_doublings_max)));
   {
     const MutexLock lock{mutex_};
     greeting_since_ = host::run_now();
@@ -140,7 +140,7 @@ void PeerLink::fail(const std::string& why) {
   error_code ignored;  // the socket is closed even after an error
   {
     const MutexLock lock{mutex_};
-    note_failure_locked(why);
+    record_failure_locked(why);
     ++generation_;
     ready_ = false;
     if (stream_ && !waits_until_writable_ && stream_->held_bytes() == 0) {
@@ -159,7 +159,7 @@ void PeerLink::fail(const std::string& why) {
   if (closing_) {
     return;
   }
-  if (was_up || !std::exchange(told_, true)) {
+  if (was_up || !std::exchange(has_logged_unreachable_, true)) {
     notice_(Level::warn, wire::LogFields{}
                              .add("event", was_up ? "peer_lost" : "peer_unreachable")
                              .add("peer", peer_.node.value)
@@ -174,7 +174,7 @@ void PeerLink::fail(const std::string& why) {
   arm(host::run_now() + back_off_.next(random_));
 }
 
-void PeerLink::note_failure_locked(const std::string& why) {
+void PeerLink::record_failure_locked(const std::string& why) {
   const Instant silent_since = state_ == State::up ? contact_.heard : greeting_since_;
   greeting_since_ = contact_.connected_since = never;
   contact_.address = host::to_text(place());
@@ -238,21 +238,21 @@ void PeerLink::on_timer() {
     case State::connecting:
       return;  // the dialer has the timeout
     case State::greeting:
-      fail("it accepts connections, but gives no welcome in time");
+      fail("the peer accepts connections, but does not answer the hello in time");
       return;
     case State::up:
-      look_after(host::run_now());
+      check_live_connection(host::run_now());
       return;
   }
 }
 
 /// Checks that a connected peer is alive and that sent data is acknowledged. Also sends the poll or
 /// ping that is due.
-void PeerLink::look_after(Instant now) {
+void PeerLink::check_live_connection(Instant now) {
   progress_.look(socket_.native_handle(), now);
   const bool is_stalled = intake_.is_stalled(now, peer_.node);
   if (!is_stalled && progress_.unacknowledged() >= options_.unacknowledged_max) {
-    fail("nothing that was sent is acknowledged");
+    fail("the peer's machine has not acknowledged the sent data in time");
     return;
   }
   Instant next = never;
@@ -323,9 +323,9 @@ void PeerLink::on_input(std::size_t count) {
   if (welcome) {
     state_ = State::up;
     attempts_when_up_ = attempts_;
-    told_ = false;
+    has_logged_unreachable_ = false;
     back_off_.reset();
-    hellos_in_vain_ = 0;
+    failed_handshakes_ = 0;
     ++connects_;
     notice_(Level::info, wire::LogFields{}
                              .add("event", "peer_connected")
@@ -334,7 +334,7 @@ void PeerLink::on_input(std::size_t count) {
                              .text());
     arm(host::run_now() + std::min(options_.keep_alive.silence_max, poll_interval));
   }
-  hand_over();
+  deliver_to_intake();
   if (end_if_failed(generation)) {
     read();
   }
@@ -342,18 +342,18 @@ void PeerLink::on_input(std::size_t count) {
 
 /// Passes the received input to the PeerIntake. The lock is not held during those calls, because
 /// the replica may answer at once through this link.
-void PeerLink::hand_over() {
-  std::optional<Introduction> met;
+void PeerLink::deliver_to_intake() {
+  std::optional<Introduction> introduction;
   std::vector<Bytes> returned;
   std::optional<wire::LinkEvent> transfer;
   {
     const MutexLock lock{mutex_};
-    met = std::exchange(met_, std::nullopt);
+    introduction = std::exchange(peer_introduction_, std::nullopt);
     transfer = transfer_locked();
     returned.swap(returned_);
   }
-  if (met) {
-    intake_.hear(peer_.node, *met);
+  if (introduction) {
+    intake_.hear(peer_.node, *introduction);
   }
   for (const Bytes& frames : returned) {
     intake_.hear_returned(peer_.node, frames);
@@ -463,7 +463,7 @@ void PeerLink::hear_welcome_locked(const CallResult& result) {
       intake_.on_resp(peer_.node, welcome->introduction, *welcome->resp);
     }
     if (verdict.introduces) {
-      met_ = welcome->introduction;
+      peer_introduction_ = welcome->introduction;
     }
     failed_ = welcome->refusal.empty() && verdict.refusal != nullptr ? with_remedy(verdict.refusal)
                                                                      : welcome->refusal;

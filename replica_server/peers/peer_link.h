@@ -69,15 +69,15 @@ class PeerLink : public std::enable_shared_from_this<PeerLink> {
   void read();
   void on_input(std::size_t count);
   void on_timer();
-  void hand_over();
+  void deliver_to_intake();
   const host::Endpoint& place() const { return peer_.at[place_ % peer_.at.size()]; }
-  void look_after(Instant now);
+  void check_live_connection(Instant now);
   void fail(const std::string& why);
   bool end_if_failed(std::uint64_t generation);
   void arm(Instant due);
   void await_writable(std::uint64_t generation);
 
-  void note_failure_locked(const std::string& why) QUINTET_REQUIRES(mutex_);
+  void record_failure_locked(const std::string& why) QUINTET_REQUIRES(mutex_);
   void say_hello_locked() QUINTET_REQUIRES(mutex_);
   void hear_welcome_locked(const CallResult& result) QUINTET_REQUIRES(mutex_);
   void poll_locked() QUINTET_REQUIRES(mutex_);
@@ -106,10 +106,10 @@ class PeerLink : public std::enable_shared_from_this<PeerLink> {
   std::size_t place_ = 0;     // the index of the current address in peer_.at
   std::size_t attempts_ = 0;  // failed attempts at the IP addresses of the current host name
   std::size_t attempts_when_up_ = 0;
-  std::size_t hellos_in_vain_ = 0;  // connections in a row that failed before they were ready
+  std::size_t failed_handshakes_ = 0;  // connections in a row that failed before they were ready
   host::SendProgress progress_;
   bool closing_ = false;
-  bool told_ = false;  // the log already says that the peer is unreachable
+  bool has_logged_unreachable_ = false;  // the log already says that the peer is unreachable
   std::array<char, 4096> input_;
 
   mutable Mutex mutex_;
@@ -124,9 +124,9 @@ class PeerLink : public std::enable_shared_from_this<PeerLink> {
   bool greeted_ QUINTET_GUARDED_BY(mutex_) = false;  // peer.hello was sent
   Bytes nonce_ QUINTET_GUARDED_BY(mutex_);           // the nonce in that hello
   std::string failed_ QUINTET_GUARDED_BY(mutex_);    // empty, or why the connection must close
-  /// The peer's introduction, kept until hand_over() delivers it.
-  std::optional<Introduction> met_ QUINTET_GUARDED_BY(mutex_);
-  /// The frames from the answers to polls, kept until hand_over() delivers them.
+  /// The peer's introduction, kept until deliver_to_intake() delivers it.
+  std::optional<Introduction> peer_introduction_ QUINTET_GUARDED_BY(mutex_);
+  /// The frames from the answers to polls, kept until deliver_to_intake() delivers them.
   std::vector<Bytes> returned_ QUINTET_GUARDED_BY(mutex_);
   Instant poll_at_ QUINTET_GUARDED_BY(mutex_) = never;
   /// The earliest time for the next call of PeerIntake::hear_transfer().

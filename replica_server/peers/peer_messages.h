@@ -148,7 +148,7 @@ inline std::string refusal_of_commands(std::uint32_t others) {
   return others == commands_version
              ? ""
              : std::string{others < commands_version ? "an older" : "a newer"} +
-                   " version that would store some commands otherwise: stop "
+                   " version that would store some commands differently: stop "
                    "all replicas, then start all with the same version";
 }
 

@@ -36,9 +36,10 @@ Result<std::string> judge_other_peers(const host::ServerFlags& flags, const Firs
   const bool is_alone = std::ranges::all_of(
       members.members, [&flags](const Member& member) { return member.node == flags.node; });
   if (flags.rpc.off && !is_alone) {
-    return Error{flags.data +
-                 " is of a cluster with other members: give this replica an address, with --peers "
-                 "and --rpc"};
+    return Error{
+        flags.data +
+        " belongs to a cluster with other members: give this replica an address, with --peers "
+        "and --rpc"};
   }
   const std::vector<NodeId> strangers = strangers_in(flags, first.founders, members);
   // A replica that is the only member can't have missed an `add` while it was down.

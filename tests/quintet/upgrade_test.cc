@@ -401,7 +401,7 @@ BOOST_AUTO_TEST_CASE(the_same_request_gets_the_same_answer_in_every_phase) {
     cluster.pass(milliseconds{1});
     BOOST_TEST(ask(MemberVerb::add, 0) == "bad_request nodes are numbered from 1");
     BOOST_TEST(ask(MemberVerb::add, 4, std::string(300, 'a')) ==
-               "bad_request the address is too long");
+               "bad_request the address is too long: it may have at most 256 bytes");
     BOOST_TEST(ask(MemberVerb::add, 4) ==
                "unavailable node 4 does not answer: start it on an empty disk, with --join");
     BOOST_TEST(ask(MemberVerb::remove, 4) == "ok ");

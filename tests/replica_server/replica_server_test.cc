@@ -239,7 +239,7 @@ BOOST_AUTO_TEST_CASE(wrong_flags_are_refused_with_a_message_that_says_what_is_al
   program.roles = {"participant", "coordinator"};
   BOOST_TEST(parse(program, {"--fail", "participant=5s:1s,all=9s:1s"}) == "");
   BOOST_TEST(parse(program, {"--fail", "acceptor=5s:1s"}) ==
-             "2 test_server: --fail: test_server has no role acceptor, but participant, "
+             "2 test_server: --fail: test_server has no role acceptor; choose from participant, "
              "coordinator, all (see --help)\n");
   BOOST_TEST(parse(program, {"--node", "3", "--peers", "1=a:1,2=b:2"}) ==
              "2 test_server: --peers: does not name --node 3: add 3=HOST:PORT, or give this "

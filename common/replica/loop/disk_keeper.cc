@@ -24,7 +24,7 @@ DiskKeeper::DiskKeeper(const SnapshotRule& rule, NodeId self, Replica& replica,
                        SnapshotTaker& taker)
     : rule_(rule), self_(self), replica_(replica), journal_(journal), files_(files), taker_(taker) {
   decision_.journal = {.quota_bytes = 0, .space_comes = true};
-  pass_plan_on();
+  send_plan_to_journal();
 }
 
 Bytes DiskKeeper::advance(Instant now, Host host) {
@@ -32,7 +32,7 @@ Bytes DiskKeeper::advance(Instant now, Host host) {
   if (!taker_.idle()) {
     follow_taker();
     pace_journal();
-    give_way(host);
+    end_task_if_in_the_way(host);
   } else if (taker_was_busy_) {
     end_task();
   }
@@ -51,17 +51,17 @@ Bytes DiskKeeper::advance(Instant now, Host host) {
     taker_.want(false);
   }
   if (!has_new_files && (usage_version_ != version || host_ != host || is_outdated)) {
-    if (const auto usage = journal_.usage(newest().record)) {
+    if (const auto usage = journal_.usage(newest_snapshot().record)) {
       is_measuring_ = false;
       host_ = host;
-      record = review(now, *usage);
+      record = make_decision(now, *usage);
     }
   }
   usage_version_ = version;
   if (has_new_files || (now >= measures_at_ && !is_measuring_)) {
     journal_.measure();
     is_measuring_ = true;
-    measures_at_ = now + pause();
+    measures_at_ = now + measure_interval();
   }
   return record;
 }
@@ -83,7 +83,7 @@ void DiskKeeper::suspend() {
   exceeds_quota_ = false;
   usage_version_.reset();  // so advance() measures first
   journal_.pause_after(UINT64_MAX);
-  pass_plan_on();
+  send_plan_to_journal();
 }
 
 /// A quota counts as too small only if the disk keeps refusing space. The size of the quota is then
@@ -99,7 +99,7 @@ VolumeNeed DiskKeeper::need() const {
   return {decision_.needed_bytes, missing_in(is_quota ? held_bytes_ : volume_bytes_)};
 }
 
-Duration DiskKeeper::pause() const {
+Duration DiskKeeper::measure_interval() const {
   return rule_.idle_after / measurements_until_idle;
 }
 
@@ -129,7 +129,7 @@ bool DiskKeeper::admit(Instant now, ByteView message) {
   const bool passes = !begins && now >= admits_one_at_;
   if (passes || begins) {
     const bool has_shrunk = bytes < std::exchange(bytes_at_last_pass_, bytes);
-    drop_interval_ = 2 * (begins || has_shrunk ? pause() : drop_interval_);
+    drop_interval_ = 2 * (begins || has_shrunk ? measure_interval() : drop_interval_);
     admits_one_at_ = now + drop_interval_;
   }
   return passes;
@@ -156,11 +156,11 @@ void DiskKeeper::watch_space(Instant now) {
   gives_up_at_ = journal_.lacks_space() ? std::min(gives_up_at_, now + space_awaited_max) : never;
   if (const bool gives_up = now >= gives_up_at_;
       std::exchange(has_given_up_, gives_up) != gives_up) {
-    pass_plan_on();
+    send_plan_to_journal();
   }
 }
 
-void DiskKeeper::pass_plan_on() {
+void DiskKeeper::send_plan_to_journal() {
   storage::JournalPlan plan = decision_.journal;
   plan.space_comes = plan.space_comes && !has_given_up_;
   journal_.follow(plan);
@@ -184,7 +184,7 @@ void DiskKeeper::follow_taker() {
   plan.quota_bytes = decision_.step_quota_bytes > 0 ? decision_.step_quota_bytes : plan.quota_bytes;
   decision_.holds_writes = false;
   plan.urgent_records = takes_snapshot_ ? taker_.record() : 0;
-  pass_plan_on();
+  send_plan_to_journal();
 }
 
 void DiskKeeper::end_task() {
@@ -216,7 +216,7 @@ void DiskKeeper::pace_journal() {
 /// Abandons a snapshot that may have taken the space that the journal needs under a quota. The
 /// snapshot is taken again after the spare copy is removed, or after the records that it waited for
 /// are durable.
-void DiskKeeper::give_way(Host host) {
+void DiskKeeper::end_task_if_in_the_way(Host host) {
   if ((decision_.gives_way && journal_.is_refused_space()) ||
       (taker_.awaits_records() && journal_.is_stalled())) {
     taker_.abandon();
@@ -226,7 +226,7 @@ void DiskKeeper::give_way(Host host) {
   }
 }
 
-Bytes DiskKeeper::review(Instant now, const storage::JournalUsage& usage) {
+Bytes DiskKeeper::make_decision(Instant now, const storage::JournalUsage& usage) {
   state_bytes_ = footprint_.state_bytes;
   volume_bytes_ = snapshot_bytes() + usage.capacity_bytes;
   held_bytes_ = snapshot_bytes() + usage.segment_bytes;
@@ -265,7 +265,7 @@ Bytes DiskKeeper::carry_out(Instant now, const storage::JournalUsage& usage) {
   }
   plan.space_comes =
       plan.space_comes && (drops || (is_trial_due && !quota_.refuses) || host_ != Host::lacks_role);
-  pass_plan_on();
+  send_plan_to_journal();
   exceeds_quota_ = usage.segment_bytes > plan.quota_bytes;
 
   // A Replica that has deferred a snapshot may hold other work back until the snapshot is taken.
@@ -274,7 +274,7 @@ Bytes DiskKeeper::carry_out(Instant now, const storage::JournalUsage& usage) {
   const bool wants = decision_.step == Step::snapshot || (taker_.is_deferred() && !frees_space);
   taker_.want(wants && host_ == Host::ready);
   taker_.expect(footprint_.state_bytes);
-  task_bytes_ = drops || !has_footprint_ ? newest().bytes
+  task_bytes_ = drops || !has_footprint_ ? newest_snapshot().bytes
                                          : footprint_.state_bytes + footprint_.unapplied_bytes;
   if (drops) {
     taker_.drop();
@@ -287,13 +287,14 @@ Bytes DiskKeeper::carry_out(Instant now, const storage::JournalUsage& usage) {
     return {};
   }
   idle_snapshots_ = usage.awaits_record ? std::min(idle_snapshots_, 1) : idle_snapshots_;
-  return usage.awaits_record || (wants && next_record_ == newest().record) ? neutral_record()
-                                                                           : Bytes{};
+  return usage.awaits_record || (wants && next_record_ == newest_snapshot().record)
+             ? neutral_record()
+             : Bytes{};
 }
 
 DiskFacts DiskKeeper::facts(Instant now, const storage::JournalUsage& usage) const {
   const JournalGrowth growth = taker_.growth();
-  const storage::SnapshotFiles::Kept last = newest();
+  const storage::SnapshotFiles::Kept last = newest_snapshot();
   const bool has_record = next_record_ > last.record || !replica_.neutral_record().empty();
   DiskFacts facts{.node = self_,
                   .state_bytes = has_footprint_ ? footprint_.state_bytes
@@ -332,7 +333,7 @@ std::uint64_t DiskKeeper::snapshot_bytes() const {
   return bytes;
 }
 
-storage::SnapshotFiles::Kept DiskKeeper::newest() const {
+storage::SnapshotFiles::Kept DiskKeeper::newest_snapshot() const {
   return files_.kept().empty() ? storage::SnapshotFiles::Kept{} : files_.kept().front();
 }
 

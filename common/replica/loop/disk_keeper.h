@@ -60,18 +60,18 @@ class DiskKeeper {
   /// the journal. A third is needed if the first began before a long segment ended.
   static constexpr int idle_snapshots_max = 3;
 
-  Duration pause() const;
+  Duration measure_interval() const;
   void watch_replica(Instant now);
   void watch_space(Instant now);
   void follow_taker();
   void end_task();
   void pace_journal();
-  void pass_plan_on();
-  void give_way(Host host);
-  Bytes review(Instant now, const storage::JournalUsage& usage);
+  void send_plan_to_journal();
+  void end_task_if_in_the_way(Host host);
+  Bytes make_decision(Instant now, const storage::JournalUsage& usage);
   Bytes carry_out(Instant now, const storage::JournalUsage& usage);
   DiskFacts facts(Instant now, const storage::JournalUsage& usage) const;
-  storage::SnapshotFiles::Kept newest() const;
+  storage::SnapshotFiles::Kept newest_snapshot() const;
   std::uint64_t snapshot_bytes() const;
   bool is_idle(Instant now) const {
     return now - written_at_ >= staggered(rule_.idle_after, self_);

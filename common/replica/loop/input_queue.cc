@@ -11,7 +11,7 @@ namespace {
 
 /// Changes of members may exceed the limit of requests by this number. Otherwise the clients that
 /// wait for a dead member could fill the queue, and keep out the request that removes that member.
-constexpr std::size_t places_for_changes = 8;
+constexpr std::size_t extra_requests_for_changes = 8;
 constexpr std::size_t requesters_reserved = 16;
 
 void make_group(WaitingRequest& request) {
@@ -31,7 +31,7 @@ const char* InputQueue::refusal(std::size_t bytes, bool is_change) const {
   if (waiting_.stopping) {
     return "this replica is stopping";
   }
-  if (requests_open_ >= limits_.requests_max + (is_change ? places_for_changes : 0)) {
+  if (requests_open_ >= limits_.requests_max + (is_change ? extra_requests_for_changes : 0)) {
     return "too many requests wait for an answer";
   }
   if (request_bytes_ + bytes > limits_.request_bytes_max && request_bytes_ > 0 && !is_change) {
@@ -49,19 +49,19 @@ const char* InputQueue::add(WaitingRequest& request) {
   ++requests_open_;
   request_bytes_ += bytes;
   if (!request.change) {
-    last_like(request.command) = waiting_.requests.size();
+    last_request_of_kind(request.command) = waiting_.requests.size();
   }
   waiting_.requests.push_back(std::move(request));
   return nullptr;
 }
 
 bool InputQueue::join(const Command& command, Requester& requester) {
-  const std::optional<std::size_t> place = last_like(command);
+  const std::optional<std::size_t> index = last_request_of_kind(command);
   if (!allows_groups_ || !may_be_grouped(command)) {
     return false;
   }
   // Only the last read or write can take the command, so that writes keep their order.
-  if (!place || !may_join(waiting_.requests[*place].command, command)) {
+  if (!index || !may_join(waiting_.requests[*index].command, command)) {
     return false;
   }
   // If the queue is full, add() gives the reason.
@@ -69,7 +69,7 @@ bool InputQueue::join(const Command& command, Requester& requester) {
   if (refusal(bytes, false) != nullptr) {
     return false;
   }
-  WaitingRequest& last = waiting_.requests[*place];
+  WaitingRequest& last = waiting_.requests[*index];
   if (!is_group(last.command.verb)) {
     make_group(last);
   }

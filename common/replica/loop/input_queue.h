@@ -104,7 +104,7 @@ class InputQueue {
 
  private:
   const char* refusal(std::size_t bytes, bool is_change) const;
-  std::optional<std::size_t>& last_like(const Command& command) {
+  std::optional<std::size_t>& last_request_of_kind(const Command& command) {
     return changes_something(command.verb) ? last_write_ : last_read_;
   }
 

@@ -14,10 +14,10 @@ bool needs_time(const Reply& reply) {
   return reply.status == Status::aborted && reason_in(reply.why) == FailureReason::time_is_needed;
 }
 
-Command command_at(const Command& group, std::size_t place) {
+Command command_at(const Command& group, std::size_t index) {
   Command command;
   GroupReader reader{group, command};
-  for (std::size_t i = 0; i <= place; ++i) {
+  for (std::size_t i = 0; i <= index; ++i) {
     check(reader.next());
   }
   return command;
@@ -30,9 +30,9 @@ void OpenRequests::add(WaitingRequest& request) {
   if (!request.change && request.command.verb != Verb::ping) {
     kind = changes_something(request.command.verb) ? Kind::write : Kind::read;
   }
-  const auto [place, is_new] = open_.try_emplace(request.id);
+  const auto [entry, is_new] = open_.try_emplace(request.id);
   check(is_new);
-  Open& open = place->second;
+  Open& open = entry->second;
   open.done = std::move(request.done);
   open.kind = kind;
   open.requesters = std::move(request.requesters);
@@ -74,14 +74,14 @@ OpenRequests::Open& OpenRequests::open_single(const Open& group, Requester& requ
   const auto later = std::ranges::upper_bound(deadlines_, group.deadline, {},
                                               &std::pair<Instant, RequestId>::first);
   deadlines_.emplace(later, group.deadline, requester.id);
-  const auto [place, is_new] = open_.try_emplace(requester.id);
+  const auto [entry, is_new] = open_.try_emplace(requester.id);
   check(is_new);
-  place->second = {.done = std::move(requester.done),
+  entry->second = {.done = std::move(requester.done),
                    .kind = group.kind,
                    .delivered = group.delivered,
                    .began_in_outage = group.began_in_outage,
                    .deadline = group.deadline};
-  return place->second;
+  return entry->second;
 }
 
 void OpenRequests::refuse_as_late(const WaitingRequest& request) {
@@ -184,7 +184,8 @@ void OpenRequests::finish_group(Open& group, const Reply& reply) {
       send_answer(requester.id, reply, requester.done);
     } else if (!take_reply(replies, own)) {
       replies = {};
-      send_answer(requester.id, {.status = Status::unknown, .why = "its reply is damaged"},
+      send_answer(requester.id,
+                  {.status = Status::unknown, .why = "the reply to this command is damaged"},
                   requester.done);
     } else if (own.status < Status::aborted) [[likely]] {
       send_answer(requester.id, own, requester.done);

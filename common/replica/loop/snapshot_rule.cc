@@ -18,7 +18,7 @@ class DiskDecider {
   DiskDecider(const SnapshotRule& rule, const DiskFacts& facts) : rule_(rule), facts_(facts) {}
 
   DiskDecision decide() const {
-    if (is_short() && facts_.can_drop && (spare_copy_ > 0 || facts_.has_old_files)) {
+    if (is_space_short() && facts_.can_drop && (spare_copy_ > 0 || facts_.has_old_files)) {
       return task(Step::drop_snapshot, minus(next_, spare_copy_));
     }
     if (free_ < applied_ + short_segment_ || needed_ + free_ < 2 * applied_ + least_) {
@@ -27,14 +27,14 @@ class DiskDecider {
     if (facts_.lacks_role && fills_sure_share() && trial_may_help()) {
       return trial();
     }
-    if (!facts_.can_snapshot || !(is_due() || holds_too_much() || fills_its_share())) {
+    if (!facts_.can_snapshot || !(is_due() || files_are_too_large() || fills_its_share())) {
       return decision_for(Step::none);
     }
     const std::uint64_t bytes = next_ + minus(journal_.pending_bytes, journal_.last_unused_bytes);
     DiskDecision decision = task(fits(bytes) ? Step::snapshot : Step::await_space, bytes);
     decision.gives_way = spare_copy_ > 0 && facts_.can_drop;
     decision.begins_segment = fills_its_share();
-    decision.journal.ends_long_segment = holds_too_much() || fills_its_share();
+    decision.journal.ends_long_segment = files_are_too_large() || fills_its_share();
     decision.journal.urgent_records = must_await_planned_size() ? 0 : UINT64_MAX;
     return decision;
   }
@@ -43,7 +43,7 @@ class DiskDecider {
   // --- when a snapshot is due ---
 
   /// True if the disk might not hold both a snapshot from a peer and the next local snapshot.
-  bool is_short() const {
+  bool is_space_short() const {
     const std::uint64_t sure_free = minus(proven_, needed_ + spare_copy_);
     const std::uint64_t free = quota_.cautious_snapshots > 0 ? std::min(free_, sure_free) : free_;
     return quota_.refuses || free < 2 * (next_ + least_);
@@ -76,9 +76,10 @@ class DiskDecider {
 
   /// True if the files are larger than the state justifies. That happens when the state has shrunk,
   /// or when the replica is idle, because a lower limit applies then.
-  bool holds_too_much() const {
+  bool files_are_too_large() const {
     const std::uint64_t journal = facts_.is_idle ? usual_interval() : 3 * interval();
-    return !only_fills() && needed_ + spare_copy_ > 2 * applied_ + journal + 2 * segment_bytes();
+    return !is_only_filling() &&
+           needed_ + spare_copy_ > 2 * applied_ + journal + 2 * segment_bytes();
   }
 
   /// True if the journal has used up its share of the disk. The share is a third of the space that
@@ -86,7 +87,7 @@ class DiskDecider {
   /// writes that arrive meanwhile.
   bool fills_its_share() const {
     const bool is_cramped = quota_.refuses && tail_ > journal_.last_segment_bytes;
-    return tail_ > room_ / 3 || fills_sure_share() || is_cramped;
+    return tail_ > usable_ / 3 || fills_sure_share() || is_cramped;
   }
   /// True if the journal is close to `sure_share_`. The margin does not grow with the share, so on
   /// an ample disk the snapshots soon reach their usual interval.
@@ -94,7 +95,7 @@ class DiskDecider {
 
   /// True while the store is only being filled: the journal holds almost only live data, and less
   /// than 256 MiB.
-  bool only_fills() const {
+  bool is_only_filling() const {
     return journal_.is_complete &&
            journal_.written_bytes < std::min(state_ + state_ / 5, 32 * least_);
   }
@@ -102,7 +103,7 @@ class DiskDecider {
   /// True if the Replica is probably storing a snapshot from a peer, which is the usual reason to
   /// defer a local one. The peer's snapshot may be far larger than the local state, so the state's
   /// size says nothing about the space that will be needed.
-  bool awaits_peer() const { return facts_.is_deferred && !quota_.refuses_again; }
+  bool stores_peer_snapshot() const { return facts_.is_deferred && !quota_.refuses_again; }
 
   /// True if the volume is smaller than the planned size, and with more records even the planned
   /// size might not hold the next snapshot. Then no record may exceed the quota until that snapshot
@@ -118,27 +119,29 @@ class DiskDecider {
   /// Short segments are freed sooner. Long ones waste less at their ends, and need fewer syncs.
   std::uint64_t segment_bytes() const {
     const std::uint64_t ample =
-        only_fills() ? 4 * least_
-                     : std::clamp(std::min(state_ / 4, sure_share_ / 8), least_, 2 * least_);
-    return std::bit_floor(std::clamp(room_ / 8, least_ / 8, ample));
+        is_only_filling() ? 4 * least_
+                          : std::clamp(std::min(state_ / 4, sure_share_ / 8), least_, 2 * least_);
+    return std::bit_floor(std::clamp(usable_ / 8, least_ / 8, ample));
   }
 
   DiskDecision decision_for(Step step) const {
     const std::uint64_t segment = segment_bytes();
     const std::uint64_t reusable = quota_.refuses ? segment : interval() + 2 * segment;
-    const std::uint64_t sure_room = minus(proven_, facts_.newest_snapshot_bytes + next_);
+    const std::uint64_t sure_usable = minus(proven_, facts_.newest_snapshot_bytes + next_);
     const std::uint64_t quota =
-        journal_.bytes_before + (awaits_peer() ? room_ / 2 : std::min(room_ / 2, sure_share_));
-    return {.step = step,
-            .journal = {.segment_bytes = segment,
-                        .reserve_bytes = least_,
-                        .reusable_bytes_max = facts_.is_idle ? 0 : reusable - reusable % segment,
-                        .quota_bytes = std::min(quota, minus(journal_.capacity_bytes, next_)),
-                        .space_comes = !quota_.refuses_again},
-            .unapplied_bytes_max = std::max(least_, minus(std::min(room_, sure_room), state_) / 8),
-            .holds_writes = awaits_peer() && tail_ > sure_share_,
-            .needed_bytes =
-                std::max(rule_.volume_bytes_enough(state_, 0), needed_ + next_ + 2 * least_)};
+        journal_.bytes_before +
+        (stores_peer_snapshot() ? usable_ / 2 : std::min(usable_ / 2, sure_share_));
+    return {
+        .step = step,
+        .journal = {.segment_bytes = segment,
+                    .reserve_bytes = least_,
+                    .reusable_bytes_max = facts_.is_idle ? 0 : reusable - reusable % segment,
+                    .quota_bytes = std::min(quota, minus(journal_.capacity_bytes, next_)),
+                    .space_comes = !quota_.refuses_again},
+        .unapplied_bytes_max = std::max(least_, minus(std::min(usable_, sure_usable), state_) / 8),
+        .holds_writes = stores_peer_snapshot() && tail_ > sure_share_,
+        .needed_bytes =
+            std::max(rule_.volume_bytes_enough(state_, 0), needed_ + next_ + 2 * least_)};
   }
 
   /// Plans a step that needs `bytes` of the free space. While the step runs, the journal may take
@@ -151,7 +154,7 @@ class DiskDecider {
         quota_.refuses_again ? std::min(sure_rest_, minus(sure_share_, tail_)) : sure_rest_;
     const std::uint64_t rest = std::min(minus(free_, bytes), sure_rest);
     decision.step_quota_bytes = journal_.segment_bytes + rest / 2;
-    const std::uint64_t rest_before = awaits_peer() ? minus(free_, bytes) : rest;
+    const std::uint64_t rest_before = stores_peer_snapshot() ? minus(free_, bytes) : rest;
     decision.journal.quota_bytes =
         std::min(decision.journal.quota_bytes, journal_.segment_bytes + rest_before / 2);
     decision.paced_bytes = (rest + journal_.last_unused_bytes) / 3;
@@ -167,7 +170,7 @@ class DiskDecider {
     decision.gives_way = true;
     if (!quota_.refuses) {  // writes continue during the first trial
       decision.step_quota_bytes = std::min(journal_.segment_bytes + applied_ / 4 + 2 * least_,
-                                           journal_.bytes_before + room_ / 2);
+                                           journal_.bytes_before + usable_ / 2);
     }
     return decision;
   }
@@ -178,7 +181,7 @@ class DiskDecider {
     return std::min(minus(sure_reserve_ + tail_, spare_copy_), free_ / 2);
   }
   bool trial_may_help() const {
-    return sure_share_ < room_ / 2 && needed_ + spare_copy_ + trial_bytes() > proven_;
+    return sure_share_ < usable_ / 2 && needed_ + spare_copy_ + trial_bytes() > proven_;
   }
 
   /// Decides for a volume on which no snapshot fits. The journal may fill the volume, but only so
@@ -221,7 +224,7 @@ class DiskDecider {
   const std::uint64_t spare_copy_ = facts_.snapshot_bytes + journal_.segment_bytes - needed_;
   const std::uint64_t free_ = minus(journal_.capacity_bytes, journal_.segment_bytes);
   /// The part of the volume that is left beside the newest snapshot and the next one.
-  const std::uint64_t room_ = minus(tail_ + spare_copy_ + free_, next_);
+  const std::uint64_t usable_ = minus(tail_ + spare_copy_ + free_, next_);
 
   // The sizes above are derived from the reported free space. The following ones are *sure*: they
   // also hold under a quota that the reported free space does not show.

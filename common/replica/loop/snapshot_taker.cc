@@ -102,7 +102,7 @@ void SnapshotTaker::count_outcome(Instant now, const Result<>& outcome) {
   refusals_ = failed_ && storage::is_full(outcome.error().code) ? refusals_ + 1 : 0;
   if (failed_) {
     completed_bytes_ = 0;
-    not_before_ = now + (options_.is_due ? options_.retry : lengthen(snapshot_pause_));
+    not_before_ = now + (options_.is_due ? options_.retry : double_pause(snapshot_pause_));
   } else {
     snapshot_pause_ = {};
   }
@@ -159,7 +159,7 @@ void SnapshotTaker::end_drop(Instant now, const Result<>& outcome) {
     driver_.note(level, wire::LogFields{}.add("event", event).add("why", why).text());
   };
   if (!outcome) {
-    drops_from_ = now + lengthen(drop_pause_);
+    drops_from_ = now + double_pause(drop_pause_);
     return note(Level::error, "snapshot_kept", outcome.error().message);
   }
   drop_pause_ = {};
@@ -172,7 +172,7 @@ void SnapshotTaker::end_drop(Instant now, const Result<>& outcome) {
 }
 
 /// The pause doubles with each failure in a row.
-Duration SnapshotTaker::lengthen(Duration& pause) const {
+Duration SnapshotTaker::double_pause(Duration& pause) const {
   pause = std::clamp(2 * pause, options_.retry / 64, options_.retry);
   return pause;
 }

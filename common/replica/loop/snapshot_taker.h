@@ -106,7 +106,7 @@ class SnapshotTaker {
   void advance_trial();
   void count_outcome(Instant now, const Result<>& outcome);
   void end_drop(Instant now, const Result<>& outcome);
-  Duration lengthen(Duration& pause) const;
+  Duration double_pause(Duration& pause) const;
 
   Replica& replica_;
   storage::Journal& journal_;

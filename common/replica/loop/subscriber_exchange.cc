@@ -32,7 +32,7 @@ void SubscriberExchange::meet(const MemberList& members) {
 /// Advances clock_, by at most one heartbeat_interval. While a timer runs, turns come at least that
 /// often. So a longer gap was a pause or a long turn of this replica, and must not count as silence
 /// of the peers.
-void SubscriberExchange::see_time(Instant now) {
+void SubscriberExchange::advance_clock(Instant now) {
   clock_ += std::clamp(now - std::exchange(seen_at_, now), Duration{}, heartbeat_interval);
 }
 
@@ -42,7 +42,7 @@ bool SubscriberExchange::receive(Instant now, NodeId from, ByteView bytes,
                                  std::vector<Send>& sends) {
   if (!bytes.starts_with(wire::subscriber_message_tag)) {
     if (due_ != never) {
-      see_sign_of_life(now, from, bytes);
+      on_protocol_message(now, from, bytes);
     }
     return false;
   }
@@ -57,13 +57,13 @@ bool SubscriberExchange::receive(Instant now, NodeId from, ByteView bytes,
     }
     return true;
   }
-  see_time(now);
+  advance_clock(now);
   message->answers ? on_answer(*message, from) : on_update(*message, from, sends);
   due_ = now;
   return true;
 }
 
-void SubscriberExchange::see_sign_of_life(Instant now, NodeId from, ByteView bytes) {
+void SubscriberExchange::on_protocol_message(Instant now, NodeId from, ByteView bytes) {
   const std::optional<wire::LinkSignal> signal = wire::link_signal_in(bytes);
   const bool is_busy = signal && signal->busy_for() > Duration{};
   const auto found =
@@ -71,7 +71,7 @@ void SubscriberExchange::see_sign_of_life(Instant now, NodeId from, ByteView byt
   if (found == peers_.end()) {
     return;
   }
-  see_time(now);
+  advance_clock(now);
   auto& [out, in] = found->second;
   if (is_busy) {
     in.heard_at = clock_;
@@ -134,15 +134,15 @@ void SubscriberExchange::on_answer(const wire::SubscriberMessage& answer, NodeId
 }
 
 void SubscriberExchange::set_count(Incoming& in, const SubscriberCount& count) {
-  const auto [place, is_new] = in.counts.try_emplace({count.is_pattern, count.name});
+  const auto [entry, is_new] = in.counts.try_emplace({count.is_pattern, count.name});
   const std::size_t bytes = count.name.size() + SubscriberCounts::name_overhead_bytes;
   in.bytes += is_new ? bytes : 0;
   if (in.bytes <= peer_bytes_max) {
-    counts_.count_peer(count, std::exchange(place->second, count.count));
+    counts_.count_peer(count, std::exchange(entry->second, count.count));
   }
-  if (place->second == 0) {
+  if (entry->second == 0) {
     in.bytes -= bytes;
-    in.counts.erase(place);
+    in.counts.erase(entry);
   }
 }
 
@@ -164,7 +164,7 @@ void SubscriberExchange::begin_stream(Outgoing& out) {
 // --- time ----------------------------------------------------------------------------------------
 
 void SubscriberExchange::work(Instant now, std::vector<Send>& sends) {
-  see_time(now);
+  advance_clock(now);
   const std::uint64_t version = counts_.take_version();
   std::uint64_t known = version;
   std::uint64_t needed_after = version;

@@ -91,8 +91,8 @@ class SubscriberExchange {
     Incoming in;
   };
 
-  void see_time(Instant now);
-  void see_sign_of_life(Instant now, NodeId from, ByteView bytes);
+  void advance_clock(Instant now);
+  void on_protocol_message(Instant now, NodeId from, ByteView bytes);
   void on_update(const wire::SubscriberMessage& update, NodeId path, std::vector<Send>& sends);
   void on_answer(const wire::SubscriberMessage& answer, NodeId path);
   void set_count(Incoming& in, const SubscriberCount& count);

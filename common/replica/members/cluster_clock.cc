@@ -11,8 +11,8 @@ void ClusterClock::hear(NodeId node, const ClockReport& report, Instant now) {
     return;
   }
   const Duration offset = report.utc - now.time_since_epoch();
-  const auto [place, is_new] = clocks_.try_emplace(node);
-  Clock& clock = place->second;
+  const auto [entry, is_new] = clocks_.try_emplace(node);
+  Clock& clock = entry->second;
   if (is_new || offset >= clock.offset || now - clock.best_at > best_for) {
     clock.offset = offset;
     clock.best_at = now;

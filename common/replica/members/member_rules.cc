@@ -124,13 +124,16 @@ std::optional<Status> Ruling::status() const {
 }
 
 const char* refusal_of_form(const MemberChange& change) {
+  static_assert(member_address_bytes_max == 256);  // the message below names the limit
   if (change.verb == MemberVerb::raise) {
     return change.feature_level == 0 ? "feature levels are numbered from 1" : nullptr;
   }
   if (change.node.value == 0 && change.verb != MemberVerb::resign) {
     return "nodes are numbered from 1";
   }
-  return change.address.size() > member_address_bytes_max ? "the address is too long" : nullptr;
+  return change.address.size() > member_address_bytes_max
+             ? "the address is too long: it may have at most 256 bytes"
+             : nullptr;
 }
 
 Ruling rule_on(const MemberChange& change, const ChangeFacts& facts) {

@@ -20,19 +20,22 @@ constexpr std::size_t snapshot_chunks_waiting_max = 4;
 
 Result<> check_options(const ReplicaHost::Options& options) {
   if (options.self == NodeId{}) {
-    return Error{"self: the numbers of nodes begin at 1"};
+    return Error{"self: the node's number is 0, but it must be at least 1"};
   }
   if (options.snapshot_rule && !options.snapshot_rule->is_valid()) {
-    return Error{"snapshot_rule: it needs 64 KiB to 1 TiB of journal, some work, and 1 ms to idle"};
+    return Error{
+        "snapshot_rule: journal_bytes_least must be from 64 KiB to 1 TiB, work_least above 0, and "
+        "idle_after at least 1 ms"};
   }
   for (const ReplicaGauge& gauge : options.gauges) {
     if (!gauge.read) {
-      return Error{"gauges: `read` of " + gauge.name + " is empty"};
+      return Error{"gauges: the gauge " + gauge.name + " has no `read` function, but needs one"};
     }
   }
   for (const RoleFailure& failure : options.failures) {
     if (failure.up <= Duration::zero() && failure.down <= Duration::zero()) {
-      return Error{"failures: " + failure.role + " needs some time up or down"};
+      return Error{"failures: for the role " + failure.role +
+                   ", `up` or `down` must be longer than 0"};
     }
   }
   return {};
@@ -246,7 +249,8 @@ void ReplicaHost::Driver::add(const Command& command, Done done, ReplicaInbox::W
   }
   if (is_group(command.verb)) [[unlikely]] {
     return refuse(done,
-                  {.status = Status::bad_request, .why = "only a replica's host groups commands"});
+                  {.status = Status::bad_request,
+                   .why = "a group of commands can't be submitted: submit each command alone"});
   }
   Requester requester{.id = {}, .done = std::move(done)};
   if (!published_.makes_groups.load(std::memory_order_relaxed) ||
@@ -257,7 +261,9 @@ void ReplicaHost::Driver::add(const Command& command, Done done, ReplicaInbox::W
 
 void ReplicaHost::Driver::add(WaitingRequest request, ReplicaInbox::Wake wake) {
   if (bytes_of(request.command) > command_bytes_max) {
-    return refuse(request.done, {.status = Status::bad_request, .why = "the command is too long"});
+    return refuse(request.done, {.status = Status::bad_request,
+                                 .why = "the command is too long: it may have at most " +
+                                        std::to_string(command_bytes_max) + " bytes"});
   }
   if (const char* const why = inbox_.add(request, wake)) {
     metrics_.counts().refused.fetch_add(1, std::memory_order_relaxed);

@@ -341,7 +341,8 @@ ReplayOutcome replay(ByteView recording, Replica& replica, const ReplayOptions& 
     outcome.cut_short = !recorded_outcome;
     if (recorded_outcome && *recorded_outcome != answered) {
       outcome.divergence = "call " + std::to_string(outcome.calls) + ", " +
-                           std::string{name_of(call->kind)} + ", is answered otherwise";
+                           std::string{name_of(call->kind)} +
+                           ", has other effects than in the recording";
     }
   }
   return outcome;

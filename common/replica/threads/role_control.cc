@@ -10,7 +10,7 @@
 namespace kv::host {
 namespace {
 
-constexpr const char* why_roles_stay = "the replica is stopping";
+constexpr const char* why_role_request_is_refused = "the replica is stopping";
 
 }  // namespace
 
@@ -94,10 +94,10 @@ void RoleControl::count_failure(const std::string& role, bool begins) {
 const char* RoleControl::add(const Request& request) {
   const MutexLock lock{mutex_};
   if (inbox_.stopping()) {
-    return why_roles_stay;
+    return why_role_request_is_refused;
   }
   if (requests_.size() >= requests_max) {
-    return "too many changes of roles wait";
+    return "too many requests to kill or restart a role are waiting: try again later";
   }
   requests_.push_back(request);
   has_requests_ = true;
@@ -113,7 +113,7 @@ std::vector<RoleControl::Request> RoleControl::take_requests() {
 void RoleControl::serve_requests(HostCore& core, const Answer& answer) {
   for (const Request& request : take_requests()) {
     if (inbox_.stopping()) {
-      answer(request.done, {.status = Status::unavailable, .why = why_roles_stay});
+      answer(request.done, {.status = Status::unavailable, .why = why_role_request_is_refused});
     } else if (const Result<> served = serve(core, request); !served) {
       answer(request.done, {.status = Status::bad_request, .why = served.error().message});
     } else {
@@ -126,11 +126,11 @@ Result<> RoleControl::serve(HostCore& core, const Request& request) {
   const Roles* const own = core.roles();
   const auto exists = [own](const std::string& role) { return own->has_role(role); };
   if (own == nullptr || options_.roles.empty() || !std::ranges::all_of(options_.roles, exists)) {
-    return Error{"it has no roles that end alone"};
+    return Error{"this replica has no roles that can be killed separately"};
   }
   if (request.role != RoleFailures::all_roles &&
       std::ranges::count(options_.roles, request.role) == 0) {
-    return Error{"it has no such role, only " + joined(options_.roles, ", ")};
+    return Error{"this replica has no such role, only " + joined(options_.roles, ", ")};
   }
   if (request.down) {
     return begin_single_failure(core, request.role, *request.down);
@@ -153,7 +153,7 @@ Result<> RoleControl::serve(HostCore& core, const Request& request) {
 
 Result<> RoleControl::begin_single_failure(HostCore& core, const std::string& role, Duration down) {
   if (single_failure_end_) {
-    return Error{"its last failure is not over"};
+    return Error{"the previous role failure is not over: wait until that role has restarted"};
   }
   apply_failure(core, {.at = run_now(), .role = role, .dies = true});
   single_failure_end_ = {.at = run_now() + bounded(down), .role = role, .dies = false};

@@ -21,23 +21,24 @@ Duration exponential(Random& random, Duration mean) {
 RoleFailures::RoleFailures(const std::vector<RoleFailure>& failures, std::uint64_t seed,
                            Instant start) {
   for (const RoleFailure& failure : failures) {
-    Course course{.failure = failure,
-                  .random = Random{wire::checksum(failure.role, seed)},
-                  .next = {.at = start, .role = failure.role}};
-    plan(course, true);
-    courses_.push_back(std::move(course));
+    RoleSchedule schedule{.failure = failure,
+                          .random = Random{wire::checksum(failure.role, seed)},
+                          .next = {.at = start, .role = failure.role}};
+    plan(schedule, true);
+    schedules_.push_back(std::move(schedule));
   }
 }
 
-void RoleFailures::plan(Course& course, bool dies) {
-  course.next.at += exponential(course.random, dies ? course.failure.up : course.failure.down);
-  course.next.dies = dies;
+void RoleFailures::plan(RoleSchedule& schedule, bool dies) {
+  schedule.next.at +=
+      exponential(schedule.random, dies ? schedule.failure.up : schedule.failure.down);
+  schedule.next.dies = dies;
 }
 
 std::optional<RoleFailures::Event> RoleFailures::next() {
-  const auto first =
-      std::ranges::min_element(courses_, {}, [](const Course& course) { return course.next.at; });
-  if (first == courses_.end()) {
+  const auto first = std::ranges::min_element(
+      schedules_, {}, [](const RoleSchedule& schedule) { return schedule.next.at; });
+  if (first == schedules_.end()) {
     return std::nullopt;
   }
   const Event event = first->next;

@@ -37,15 +37,15 @@ class RoleFailures {
   std::optional<Event> next();
 
  private:
-  struct Course {
+  struct RoleSchedule {
     RoleFailure failure;
     Random random;
     Event next;
   };
 
-  static void plan(Course& course, bool dies);
+  static void plan(RoleSchedule& schedule, bool dies);
 
-  std::vector<Course> courses_;
+  std::vector<RoleSchedule> schedules_;
 };
 
 }  // namespace kv::host

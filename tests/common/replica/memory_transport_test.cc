@@ -7,10 +7,10 @@ namespace {
 
 struct Heard {
   std::vector<std::pair<NodeId, Bytes>> messages;
-  host::PeerTransport::OnMessages ear() {
-    return [this](std::vector<host::PeerMessage>& came) {
+  host::PeerTransport::OnMessages receiver() {
+    return [this](std::vector<host::PeerMessage>& arrived) {
       ++times;
-      for (host::PeerMessage& message : came) {
+      for (host::PeerMessage& message : arrived) {
         messages.emplace_back(message.from, std::move(message.bytes));
         numbers.push_back(message.msg);
       }
@@ -37,7 +37,7 @@ BOOST_AUTO_TEST_CASE(a_message_arrives_unchanged_and_names_its_sender) {
   const auto two = network.join({2});
   one->start([](auto&) {});
   BOOST_TEST(!one->connected({2}));
-  two->start(heard.ear());
+  two->start(heard.receiver());
   BOOST_TEST(one->connected({2}));
   send(*one, {2}, Bytes("a\0b", 3));
   BOOST_REQUIRE(heard.messages.size() == 1U);
@@ -50,7 +50,7 @@ BOOST_AUTO_TEST_CASE(messages_that_are_sent_together_arrive_together_with_their_
   const auto one = network.join({1});
   const auto two = network.join({2});
   one->start([](auto&) {});
-  two->start(heard.ear());
+  two->start(heard.receiver());
   std::vector<Send> sends{
       {.to = {2}, .message = "a"}, {.to = {3}, .message = "x"}, {.to = {2}, .message = "b"}};
   one->send(sends, 40);
@@ -64,8 +64,8 @@ BOOST_AUTO_TEST_CASE(a_cut_link_drops_the_messages_of_one_direction_until_it_is_
   Heard second;
   const auto one = network.join({1});
   const auto two = network.join({2});
-  one->start(first.ear());
-  two->start(second.ear());
+  one->start(first.receiver());
+  two->start(second.receiver());
   network.cut({1}, {2});
   send(*one, {2}, "lost");
   send(*two, {1}, "heard");
@@ -83,7 +83,7 @@ BOOST_AUTO_TEST_CASE(messages_to_a_stopped_or_unknown_node_are_dropped) {
   const auto one = network.join({1});
   const auto two = network.join({2});
   one->start([](auto&) {});
-  two->start(heard.ear());
+  two->start(heard.receiver());
   two->stop();
   send(*one, {2}, "late");
   send(*one, {9}, "to nobody");

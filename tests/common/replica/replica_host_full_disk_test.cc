@@ -48,8 +48,8 @@ BOOST_AUTO_TEST_CASE(
     out.records.push_back(command.value);
     out.answers.push_back({id, {}});
   };
-  replica->on_room = [&](bool has_room) {
-    told.push_back(has_room);
+  replica->on_space = [&](bool has_space) {
+    told.push_back(has_space);
     ++told_count;
   };
   BOOST_REQUIRE(running.start(std::move(replica), running.options()));

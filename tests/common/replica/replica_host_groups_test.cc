@@ -23,7 +23,7 @@ class GroupingReplica : public ScriptedReplica, public Members {
   void request(Instant, RequestId id, const Command& command, Effects& out) override {
     if (command.key == "hold") {
       is_held.set_value();
-      goes_on.get_future().wait();
+      resumes.get_future().wait();
     } else if (command.verb != Verb::ping) {
       requests += std::string{name_of(command.verb)} + std::to_string(commands_in(command)) + " ";
     }
@@ -44,7 +44,7 @@ class GroupingReplica : public ScriptedReplica, public Members {
   void change_members(Instant, RequestId, const MemberChange&, Effects&) override {}
 
   std::promise<void> is_held;
-  std::promise<void> goes_on;
+  std::promise<void> resumes;
   std::string requests;  // read this only after the requests are answered
   bool refuses_groups = false;
 
@@ -74,7 +74,7 @@ struct GroupingHost {
     for (const Command& command : commands) {
       futures.push_back(running.submit(command));
     }
-    replica->goes_on.set_value();
+    replica->resumes.set_value();
     std::vector<Reply> replies;
     replies.reserve(futures.size());
     for (std::future<Reply>& each : futures) {

@@ -45,7 +45,7 @@ class RecordedProtocol final : public sim::Protocol {
     for (std::uint32_t i = 1; i <= nodes; ++i) {
       boot.head.nodes.push_back({i});
     }
-    const RecordingSink sink = [bytes = boot.bytes](ByteView piece) { *bytes += piece; };
+    const RecordingSink sink = [bytes = boot.bytes](ByteView chunk) { *bytes += chunk; };
     write_head(boot.head, sink);
     return std::make_unique<RecordingReplica>(make_(self, boot.head.nodes, seed), sink);
   }
@@ -123,7 +123,7 @@ BOOST_AUTO_TEST_CASE(every_recorded_run_of_a_raft_replica_replays_with_the_same_
 BOOST_AUTO_TEST_CASE(a_replay_on_a_replica_with_another_seed_reports_a_divergence) {
   const Recorded boot = run(raft, "").at(0);
   const ReplayOutcome outcome = replay_of(boot, raft, /*other_seed=*/1);
-  BOOST_TEST(outcome.divergence.find("is answered otherwise") != std::string::npos);
+  BOOST_TEST(outcome.divergence.find("has other effects") != std::string::npos);
 }
 
 BOOST_AUTO_TEST_CASE(

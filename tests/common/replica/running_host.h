@@ -26,7 +26,7 @@ class ScriptedReplica : public Replica {
       [](RequestId, const Command&, Effects&) {};
   std::function<void(NodeId, ByteView, Effects&)> on_receive = [](NodeId, ByteView, Effects&) {};
   std::function<void(Effects&)> on_tick = [](Effects&) {};
-  std::function<void(bool)> on_room = [](bool) {};
+  std::function<void(bool)> on_space = [](bool) {};
   std::function<bool()> on_begin_snapshot = [] { return true; };
   std::atomic<Instant> wakes_at = never;
 
@@ -40,7 +40,7 @@ class ScriptedReplica : public Replica {
     on_request(id, command, out);
   }
   void tick(Instant, Effects& out) override { on_tick(out); }
-  void see_room(bool has_room) override { on_room(has_room); }
+  void see_room(bool has_space) override { on_space(has_space); }
   Instant wake_at() const override { return wakes_at; }
   bool begin_snapshot() override { return on_begin_snapshot(); }
   Bytes next_snapshot_piece() override { return {}; }

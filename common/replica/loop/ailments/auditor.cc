@@ -46,8 +46,8 @@ void Auditor::advance(Instant now, Effects& out) {
     audit_->compare(now, audited_->digests(), out);
     store(audit_->marks());
   }
-  if (told_verdict_ != verdict() && (audit_->is_active() || distrusts_data())) {
-    told_verdict_ = verdict();
+  if (delivered_verdict_ != verdict() && (audit_->is_active() || distrusts_data())) {
+    delivered_verdict_ = verdict();
     audited_->see_verdict(now, verdict(), out);
     driver_.see_call();
   }

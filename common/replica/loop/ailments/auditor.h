@@ -51,7 +51,7 @@ class Auditor {
   HostDriver& driver_;
   const Options& options_;
   std::optional<DataAudit> audit_;
-  std::optional<DataVerdict> told_verdict_;  // the verdict that the Replica last received
+  std::optional<DataVerdict> delivered_verdict_;  // the verdict that the Replica last received
   AuditMarks stored_marks_;
   bool marks_have_failed_ = false;
 };

@@ -14,7 +14,7 @@ namespace {
 
 /// After a new verdict, reports are sent this many times as often, until DataAudit::grace has
 /// passed.
-constexpr int audit_haste = 10;
+constexpr int report_speedup = 10;
 
 std::optional<std::uint64_t> checksum_at(std::uint64_t index, const wire::DigestReport& report) {
   const auto found = std::ranges::find(report.digests, index, &DataDigest::index);
@@ -108,7 +108,7 @@ void DataAudit::compare(Instant now, const std::vector<DataDigest>& own, Effects
     judge(now, out);
   }
   if (now >= reports_at_) {
-    reports_at_ = now + (now < verdict_at_ + grace ? interval_ / audit_haste : interval_);
+    reports_at_ = now + (now < verdict_at_ + grace ? interval_ / report_speedup : interval_);
     send_reports(own, out);
   }
   compares_at_ = reports_at_;

@@ -11,7 +11,7 @@ constexpr Duration sync_look_interval = SlowDisks::fast_sync_max / 2;
 constexpr Duration delay_repeats_after = std::chrono::milliseconds{500};
 /// A slow sync is remembered for this many times its own duration, which is long enough for an
 /// election.
-constexpr int slow_sync_lives = 6;
+constexpr int slow_sync_memory_factor = 6;
 
 }  // namespace
 
@@ -32,7 +32,7 @@ void SlowDisks::look(Instant now, std::uint64_t progress, bool records_wait) {
 void SlowDisks::end_sync() {
   const Duration took = waited_ > fast_sync_max ? waited_ : Duration{};
   if (!hangs() && took > recent_.length / 2) {
-    recent_ = {took, looked_at_ + slow_sync_lives * took};
+    recent_ = {took, looked_at_ + slow_sync_memory_factor * took};
   }
   last_syncs_ = {took, last_syncs_[0], last_syncs_[1]};
   const auto [shorter, longer] = std::minmax(last_syncs_[1], last_syncs_[2]);
@@ -63,7 +63,7 @@ Duration SlowDisks::delay() const {
   return longest;
 }
 
-std::optional<Duration> SlowDisks::Told::take(Instant now, Duration current) {
+std::optional<Duration> SlowDisks::LastAnnounced::take(Instant now, Duration current) {
   const Duration pause = current != delay ? sync_look_interval : delay_repeats_after;
   if (current + delay == Duration{} || now < at + pause) {
     return std::nullopt;

@@ -48,7 +48,7 @@ class SlowDisks {
     Duration length{};
     Instant valid_until{};
   };
-  struct Told {
+  struct LastAnnounced {
     Duration delay{};
     Instant at{};
 
@@ -67,8 +67,8 @@ class SlowDisks {
   Duration usual_sync_{};
   Sample recent_;
   std::map<NodeId, Sample> reported_;
-  Told peers_;
-  Told replica_;
+  LastAnnounced peers_;
+  LastAnnounced replica_;
 };
 
 }  // namespace kv::host
