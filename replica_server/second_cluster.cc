@@ -31,7 +31,7 @@ SecondClusterGuard::SecondClusterGuard(NodeId self, host::Disk& disk, std::strin
     return;  // without the file, the addresses are learned again as the members answer
   }
   std::istringstream words{line};
-  words.imbue(std::locale::classic());  // in others, a blank can separate thousands
+  words.imbue(std::locale::classic());  // other locales may join numbers at a space
   NodeId node;
   for (Answered each; words >> node.value >> each.disk >> each.address;) {
     answered_[node] = each;

@@ -18,7 +18,7 @@ std::vector<NodeId> founders_in(std::string line) {
   if (line.starts_with(founders_line_begin)) {
     std::ranges::replace(line, ',', ' ');
     std::istringstream numbers{line.substr(founders_line_begin.size())};
-    numbers.imbue(std::locale::classic());  // in others, a blank can separate thousands
+    numbers.imbue(std::locale::classic());  // other locales may join numbers at a space
     for (NodeId node; numbers >> node.value && node.value != 0;) {
       nodes.push_back(node);
     }

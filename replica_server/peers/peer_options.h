@@ -37,7 +37,7 @@ struct PeerPlaces {
 struct PeerCounts {
   std::uint64_t connects = 0;          // successful connections, summed over all peers
   std::uint64_t calls = 0;             // batches that were written, or queued behind a full socket
-  std::uint64_t messages_dropped = 0;  // because there was no connection, or its queue was full
+  std::uint64_t messages_dropped = 0;  // dropped for lack of a connection or of queue space
   std::uint64_t batches_refused = 0;   // batches that were damaged or came from unknown callers
 };
 

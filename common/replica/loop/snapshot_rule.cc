@@ -168,7 +168,7 @@ class DiskDecider {
     DiskDecision decision = decision_for(Step::try_space);
     decision.trial_bytes = trial_bytes();
     decision.gives_way = true;
-    if (!quota_.refuses) {  // writes continue during the first trial
+    if (!quota_.refuses) {  // let writes continue, unless space was refused before
       decision.step_quota_bytes = std::min(journal_.segment_bytes + applied_ / 4 + 2 * least_,
                                            journal_.bytes_before + usable_ / 2);
     }

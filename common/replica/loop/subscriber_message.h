@@ -51,7 +51,7 @@ inline Bytes encode_subscriber_message(const SubscriberMessage& message) {
   return bytes;
 }
 
-/// Nothing if `bytes` are another message, or damaged.
+/// Returns nothing if `bytes` are another kind of message, or are damaged.
 inline std::optional<SubscriberMessage> subscriber_message_in(ByteView bytes) {
   if (!bytes.starts_with(subscriber_message_tag)) {
     return std::nullopt;

@@ -79,7 +79,7 @@ class Traffic {
   bool serves_read() const { return !reads_.empty() || grants_owed_ > 0; }
 
   std::array<Peer, 64> peers_{};
-  std::set<std::uint64_t> reads_;  // the host limits its open requests
+  std::set<std::uint64_t> reads_;  // clients' open reads; the host limits their number
   std::uint32_t grants_owed_ = 0;
   Instant grants_due_ = never;
 };

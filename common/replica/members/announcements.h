@@ -22,7 +22,7 @@ struct Announcement {
   std::string address;  // the node's RPC address; empty if the node does not know it
   Instant heard{};
   bool caught_up = false;                             // see Announcements::see_progress()
-  FeatureLevel founding_level = first_feature_level;  // as in an Introduction
+  FeatureLevel founding_level = first_feature_level;  // see Introduction
 
   static void fields(auto& self, auto& visit) {
     visit("node", self.node.value);

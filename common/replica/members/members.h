@@ -26,7 +26,7 @@ namespace kv {
 
 enum class MemberStanding : std::uint8_t {
   joining,  // not a member yet; the others accept its messages so that it can join
-  learner,  // receives everything and has no vote
+  learner,  // receives all data, but has no vote
   voter,
   leaving,  // still votes until the running change is done
 };

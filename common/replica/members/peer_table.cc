@@ -294,7 +294,7 @@ bool PeerTable::needs_return_path(const Process& caller) const {
 }
 
 std::optional<PeerTable::Connection> PeerTable::return_path(NodeId node) const {
-  std::optional<Connection> latest;  // earlier connections are mostly dead
+  std::optional<Connection> latest;  // the newest is chosen, because older ones are usually dead
   for (const auto& [connection, caller] : callers_) {
     if (caller.returns && hears(connection, node) && needs_return_path(caller.process)) {
       latest = connection;

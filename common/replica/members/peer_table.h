@@ -86,7 +86,7 @@ class PeerTable {
   /// Closes the return paths that have timed out.
   void tick(Instant now);
 
-  // Links.
+  // Links: the connections that this replica opened.
 
   /// Call it whenever the process that was dialled at `address` sends its introduction.
   Verdict on_welcome(NodeId node, const std::string& address, const Introduction& introduction);

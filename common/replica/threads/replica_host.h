@@ -169,7 +169,7 @@ class ReplicaHost : public Service {
   struct RoleState {
     std::string name;
     bool is_killed = false;      // kill_role() has stopped it
-    std::uint32_t failures = 0;  // how many failures keep it down now
+    std::uint32_t failures = 0;  // how many injected failures keep the role down now
   };
   /// Returns the state of each of Options::roles.
   virtual std::vector<RoleState> roles() const = 0;

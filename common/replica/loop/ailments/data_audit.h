@@ -63,7 +63,7 @@ class DataAudit {
 
  private:
   struct Voter {
-    std::uint64_t disk = 0;  // 0: not known
+    std::uint64_t disk = 0;  // the voter's disk ID; 0 if not known
     wire::DigestReport report{};
     Instant reported_at{};
     std::optional<std::uint64_t> differs_at{};
