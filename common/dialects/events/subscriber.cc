@@ -31,6 +31,13 @@ std::vector<Topic> topics_for(ByteView text, bool is_prefix) {
   return topics;
 }
 
+/// A pattern needs the topics of its text before the first wildcard.
+std::vector<Topic> topics_of(Subscription kind, ByteView name) {
+  const std::size_t wildcard =
+      kind == Subscription::pattern ? name.find_first_of("*?[\\") : ByteView::npos;
+  return topics_for(name.substr(0, wildcard), wildcard != ByteView::npos);
+}
+
 Bytes notice_channel(ByteView family, unsigned database, ByteView name) {
   return Bytes{family}.append(std::to_string(database)).append(database_end).append(name);
 }
@@ -49,11 +56,11 @@ void for_each_message(const ChangeView& change, const NoticeChoice& choice, cons
   }
 }
 
-void confirm(Subscription kind, bool comes, std::optional<ByteView> name, std::size_t left,
+/// `verb` is "subscribe" or "unsubscribe". `left` counts the client's subscriptions afterwards.
+void confirm(Subscription kind, ByteView verb, std::optional<ByteView> name, std::size_t left,
              wire::RespWriter& out) {
   out.push(3);
-  out.bulk(std::string{kind == Subscription::pattern ? "p" : ""} + (comes ? "" : "un") +
-           "subscribe");
+  out.bulk(std::string{kind == Subscription::pattern ? "p" : ""}.append(verb));
   name ? out.bulk(*name) : out.null();
   out.integer(static_cast<std::int64_t>(left));
 }
@@ -67,7 +74,7 @@ Subscriber::Subscriber(ChangeFeed& feed, Channels& channels, std::function<void(
 Subscriber::~Subscriber() {
   for (const Subscription kind : {Subscription::channel, Subscription::pattern}) {
     for (const Bytes& name : names_of(kind)) {
-      count_topics(kind, name, false);
+      stop_listening(kind, name);
     }
   }
 }
@@ -89,10 +96,10 @@ void Subscriber::subscribe(Subscription kind, NameList names, wire::RespWriter& 
     return out.error("ERR the channels and patterns of one replica have up to 268435456 bytes");
   }
   for (const ByteView name : names) {
-    if (set_name(kind, name, true)) {
-      count_topics(kind, name, true);
+    if (add_name(kind, name)) {
+      start_listening(kind, name);
     }
-    confirm(kind, true, name, size(), out);
+    confirm(kind, "subscribe", name, size(), out);
   }
 }
 
@@ -102,54 +109,64 @@ void Subscriber::unsubscribe(Subscription kind, NameList names, wire::RespWriter
     leaving.assign(names_of(kind).begin(), names_of(kind).end());
   }
   if (leaving.empty()) {
-    confirm(kind, false, std::nullopt, size(), out);
+    confirm(kind, "unsubscribe", std::nullopt, size(), out);
   }
   for (const Bytes& name : leaving) {
-    if (set_name(kind, name, false)) {
-      count_topics(kind, name, false);
+    if (remove_name(kind, name)) {
+      stop_listening(kind, name);
     }
-    confirm(kind, false, name, size(), out);
+    confirm(kind, "unsubscribe", name, size(), out);
   }
 }
 
 void Subscriber::confirm_none(Subscription kind, NameList names, wire::RespWriter& out) {
   if (names.empty()) {
-    confirm(kind, false, std::nullopt, 0, out);
+    confirm(kind, "unsubscribe", std::nullopt, 0, out);
   }
   for (const ByteView name : names) {
-    confirm(kind, false, name, 0, out);
+    confirm(kind, "unsubscribe", name, 0, out);
   }
 }
 
-/// False if that changes nothing.
-bool Subscriber::set_name(Subscription kind, ByteView name, bool comes) {
+/// Returns false if the client has this subscription already.
+bool Subscriber::add_name(Subscription kind, ByteView name) {
   const MutexLock lock{names_mutex_};
-  return comes ? names_of(kind).emplace(name).second : names_of(kind).erase(Bytes{name}) > 0;
+  return names_of(kind).emplace(name).second;
 }
 
-/// A subscriber that is counted gets the message. So the topics come first, and go last.
-void Subscriber::count_topics(Subscription kind, ByteView name, bool comes) {
-  const std::size_t bytes = name.size() + name_overhead_bytes;
-  bytes_ = comes ? bytes_ + bytes : bytes_ - bytes;
+/// Returns false if the client has no such subscription.
+bool Subscriber::remove_name(Subscription kind, ByteView name) {
+  const MutexLock lock{names_mutex_};
+  return names_of(kind).erase(Bytes{name}) > 0;
+}
+
+/// A subscriber that PUBLISH counts must get the message, so the topics are added first.
+void Subscriber::start_listening(Subscription kind, ByteView name) {
+  bytes_ += name.size() + name_overhead_bytes;
   if (is_sentinel_subscription(kind, name)) {
-    sentinel_names_ = comes ? sentinel_names_ + 1 : sentinel_names_ - 1;
+    ++sentinel_names_;
   }
-  if (!comes) {
-    channels_.remove(kind, name);
-  }
-  const std::size_t wildcard =
-      kind == Subscription::pattern ? name.find_first_of("*?[\\") : ByteView::npos;
-  for (const Topic& topic : topics_for(name.substr(0, wildcard), wildcard != ByteView::npos)) {
-    const auto place = topics_.try_emplace({topic.name, topic.is_prefix}).first;
-    if (comes && place->second++ == 0) {
+  for (const Topic& topic : topics_of(kind, name)) {
+    if (topics_[{topic.name, topic.is_prefix}]++ == 0) {
       reader_.add_topic(topic);
-    } else if (!comes && --place->second == 0) {
-      reader_.remove_topic(topic);
-      topics_.erase(place);
     }
   }
-  if (comes) {
-    channels_.add(kind, name);
+  channels_.add(kind, name);
+}
+
+/// A subscriber that PUBLISH counts must get the message, so the topics are removed last.
+void Subscriber::stop_listening(Subscription kind, ByteView name) {
+  bytes_ -= name.size() + name_overhead_bytes;
+  if (is_sentinel_subscription(kind, name)) {
+    --sentinel_names_;
+  }
+  channels_.remove(kind, name);
+  for (const Topic& topic : topics_of(kind, name)) {
+    const auto entry = topics_.try_emplace({topic.name, topic.is_prefix}).first;
+    if (--entry->second == 0) {
+      reader_.remove_topic(topic);
+      topics_.erase(entry);
+    }
   }
 }
 

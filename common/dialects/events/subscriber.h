@@ -78,8 +78,10 @@ class Subscriber {
   const Names& names_of(Subscription kind) const {
     return kind == Subscription::channel ? names_ : patterns_;
   }
-  bool set_name(Subscription kind, ByteView name, bool comes);
-  void count_topics(Subscription kind, ByteView name, bool comes);
+  bool add_name(Subscription kind, ByteView name);
+  bool remove_name(Subscription kind, ByteView name);
+  void start_listening(Subscription kind, ByteView name);
+  void stop_listening(Subscription kind, ByteView name);
   bool needs(const ChangeView& change) const;
   void deliver(ByteView channel, ByteView message, wire::RespWriter& out, Budget& budget) const;
 

@@ -13,29 +13,39 @@ bool SubscriberCounts::has_room(std::size_t bytes) const {
   return own_bytes_ + bytes <= own_bytes_max;
 }
 
-void SubscriberCounts::count_own(Subscription kind, ByteView name, bool comes) {
+void SubscriberCounts::add(Subscription kind, ByteView name) {
+  count_own(kind, name, /*more=*/1, /*fewer=*/0);
+}
+
+void SubscriberCounts::remove(Subscription kind, ByteView name) {
+  count_own(kind, name, /*more=*/0, /*fewer=*/1);
+}
+
+void SubscriberCounts::count_own(Subscription kind, ByteView name, std::uint32_t more,
+                                 std::uint32_t fewer) {
   const bool is_pattern = kind == Subscription::pattern;
   {
     const MutexLock lock{mutex_};
-    count_total(is_pattern, name, comes ? 1 : 0, comes ? 0 : 1);
+    count_total(is_pattern, name, more, fewer);
     if (!wake_host_) {
       return;
     }
-    count_version(is_pattern, name, comes);
+    count_version(is_pattern, name, more, fewer);
   }
   if (!has_changed_.exchange(true)) {
     wake_host_();
   }
 }
 
-void SubscriberCounts::count_version(bool is_pattern, ByteView name, bool comes) {
+void SubscriberCounts::count_version(bool is_pattern, ByteView name, std::uint32_t more,
+                                     std::uint32_t fewer) {
   const auto [place, is_new] = own_.try_emplace({is_pattern, Bytes{name}});
   own_bytes_ += is_new ? name.size() + name_overhead_bytes : 0;
   Own& own = place->second;
-  check(comes || own.count > 0);
+  check(own.count >= fewer);
   by_version_.erase(own.version);
   zeros_.erase(own.version);
-  own = {.count = comes ? own.count + 1 : own.count - 1, .version = ++version_};
+  own = {.count = own.count - fewer + more, .version = ++version_};
   by_version_.emplace_hint(by_version_.end(), version_, place);
   if (own.count == 0) {
     zeros_.emplace_hint(zeros_.end(), version_, place);

@@ -57,9 +57,9 @@ class SubscriberCounts {
 
   /// Whether own_bytes_max allows so many more.
   bool has_room(std::size_t bytes) const;
-  void add(Subscription kind, ByteView name) { count_own(kind, name, true); }
+  void add(Subscription kind, ByteView name);
   /// check() that it was added.
-  void remove(Subscription kind, ByteView name) { count_own(kind, name, false); }
+  void remove(Subscription kind, ByteView name);
 
   // Of all replicas:
   std::size_t subscribers(ByteView channel) const;
@@ -93,8 +93,10 @@ class SubscriberCounts {
   using OwnCounts = std::map<std::pair<bool, Bytes>, Own>;  // true: a pattern
   using ByVersion = std::map<std::uint64_t, OwnCounts::iterator>;
 
-  void count_own(Subscription kind, ByteView name, bool comes);
-  void count_version(bool is_pattern, ByteView name, bool comes) QUINTET_REQUIRES(mutex_);
+  /// Adds `more` and subtracts `fewer` subscribers of this replica, and wakes the host.
+  void count_own(Subscription kind, ByteView name, std::uint32_t more, std::uint32_t fewer);
+  void count_version(bool is_pattern, ByteView name, std::uint32_t more, std::uint32_t fewer)
+      QUINTET_REQUIRES(mutex_);
   void count_total(bool is_pattern, ByteView name, std::size_t more, std::size_t fewer)
       QUINTET_REQUIRES(mutex_);
 
