@@ -50,7 +50,8 @@ Transaction& Transaction::expire_after(std::chrono::milliseconds time) {
 
 Transaction& Transaction::id(std::string_view client, std::uint64_t sequence) {
   if (client.empty() || client.size() > kv::origin_part_bytes_max || sequence == 0) {
-    return refuse("id: the client has 1 to 64 bytes, and the sequence begins at 1");
+    return refuse(
+        "id: the client's name must have 1 to 64 bytes, and the sequence must be at least 1");
   }
   batch_.origin = {.client = std::string{client}, .sequence = sequence};
   return *this;

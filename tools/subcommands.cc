@@ -116,7 +116,7 @@ int run_subcommand(std::initializer_list<LinkedSubcommand> linked, int argc, cha
       return run(subcommand, linked, argc - 1, argv + 1);
     }
   }
-  return wrong_use("'" + std::string{word} + "' is no subcommand");
+  return wrong_use("'" + std::string{word} + "' is not a subcommand");
 }
 
 }  // namespace kv::tools

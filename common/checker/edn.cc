@@ -31,7 +31,7 @@ Result<Edn> read_edn_string(std::string_view& text) {
     const std::size_t escape = is_escaped ? escapes.find(text[at]) : std::string_view::npos;
     string.text += escape == std::string_view::npos ? text[at] : meanings[escape];
   }
-  return Error{"a string has no end"};
+  return Error{"a string lacks its closing quote"};
 }
 
 Result<Edn> read_edn_collection(std::string_view& text, std::size_t depth, bool is_set) {

@@ -99,7 +99,7 @@ class Fields {
   void read(std::string_view name, Number& number) {
     const json::value* const found = find(name);
     if (found == nullptr || !read_whole(*found, number)) {
-      wrong(name, found == nullptr ? "is missing: a whole number"
+      wrong(name, found == nullptr ? "is missing: it must be a whole number"
                                    : "must be a whole number in its range");
     }
   }

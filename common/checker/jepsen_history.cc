@@ -258,7 +258,8 @@ Result<> JepsenReader::take_event(const Event& event) {
     return {};
   }
   if (!earlier || time < earlier.mapped().operation.call) {
-    return Error{"process " + event.process.text + " has invoked nothing before"};
+    return Error{"process " + event.process.text +
+                 " completes an operation that it has not invoked before"};
   }
   Operation& operation = earlier.mapped().operation;
   Result<> completed = complete(operation, event);
@@ -326,7 +327,8 @@ Result<> JepsenReader::complete(Operation& operation, const Event& event) {
   if (op_name(*answer) != op_name(operation) || answer->key != operation.key ||
       answer->expected != operation.expected ||
       (operation.verb != Verb::get && answer->value != operation.value)) {
-    return Error{"process " + event.process.text + " has invoked something else"};
+    return Error{"process " + event.process.text +
+                 " completes another operation than the one that it invoked"};
   }
   if (operation.verb == Verb::get && selects_parts(operation.value, answer->value)) {
     return Error{"this read has asked for parts of a collection, and a register is read whole"};

@@ -248,10 +248,11 @@ bool Console::run_line(std::string_view line) {
 std::string Console::why_no_command(std::string_view line, wire::LineRequest& request) {
   using Kind = wire::LineRequest::Kind;
   if (line.size() > input_line_bytes_max) {
-    return "the line is too long";
+    return "the line is too long: it may have at most " + std::to_string(input_line_bytes_max) +
+           " bytes";
   }
   if (line.starts_with('@')) {
-    return "an ID is not yours to choose here: each operation gets its own";
+    return "a line must not begin with @: this client gives each operation its ID";
   }
   if (const Result<> parsed = parse(line, request); !parsed) {
     return parsed.error().message;
@@ -269,7 +270,8 @@ std::string Console::why_no_command(std::string_view line, wire::LineRequest& re
                : std::string{request.why};
   }
   if (was_in_batch || request.kind != Kind::command) {
-    return "a batch is not for this prompt: MULTI and what follows it go over a plain connection";
+    return "batches do not work at this prompt: send MULTI and its lines over a plain TCP "
+           "connection";
   }
   return {};
 }

@@ -13,7 +13,7 @@ Result<> LineCodec::encode(const Command& command, Bytes& request) const {
   }
   wire::append_line_request(request, command);
   if (framing_ == Framing::datagram && request.size() > wire::datagram_bytes_max) {
-    return Error{"it is longer than a datagram: ask over TCP",
+    return Error{"the request is too long for a UDP datagram: send it over TCP",
                  std::make_error_code(std::errc::message_size)};
   }
   return {};

@@ -27,7 +27,8 @@ class Attempts {
   /// A turn for some keys does not keep them from expiring. After so many failures in such a turn,
   /// a program asks for the whole store, whose time then stands still.
   static constexpr int losses_in_turn_max = 3;
-  static constexpr const char* why_given_up = "others change the same keys all the time";
+  static constexpr const char* why_given_up =
+      "other clients kept changing the same keys: try again";
 
   const Attempt& next() const { return next_; }
   bool has_failed() const { return first_failure_.has_value(); }

@@ -86,14 +86,14 @@ std::string read_role_failure(std::string_view text, RoleFailure& failure) {
   }
   failure.role = text.substr(0, equals);
   if (std::ranges::find(role_names, failure.role) == std::end(role_names)) {
-    return in_quotes(failure.role) + " is no role";
+    return in_quotes(failure.role) + " is not one of this server's roles";
   }
   std::string why = read_duration(text.substr(equals + 1, colon - equals - 1), failure.up);
   if (why.empty()) {
     why = read_duration(text.substr(colon + 1), failure.down);
   }
   if (why.empty() && (failure.up == Duration::zero() || failure.down == Duration::zero())) {
-    why = "a mean time of 0 in " + in_quotes(text);
+    why = "both mean times in " + in_quotes(text) + " must be more than 0";
   }
   return why;
 }
@@ -106,7 +106,8 @@ std::string read_reachable(std::string_view text, Endpoint& endpoint) {
   Endpoint read;
   std::string why = read_endpoint(text, read);
   if (why.empty() && (read.off || read.port == 0)) {
-    why = in_quotes(text) + " is nothing to connect to";
+    why = in_quotes(text) +
+          " is not an address to connect to: give HOST:PORT, with a port from 1 to 65535";
   }
   if (why.empty()) {
     endpoint = std::move(read);
@@ -130,7 +131,7 @@ std::string read_peer(std::string_view text, Peer& peer) {
 std::string read_duration(std::string_view text, Duration& duration) {
   std::uint64_t us = 0;
   if (!read_with_unit(text, duration_units, us)) {
-    return in_quotes(text) + " is no duration: write 250us, 500ms, 2s, 1m or 1h";
+    return in_quotes(text) + " is not a duration: write 250us, 500ms, 2s, 1m or 1h";
   }
   if (us > duration_max_us) {
     return in_quotes(text) + " is out of range, 0 to a year";
@@ -142,7 +143,7 @@ std::string read_duration(std::string_view text, Duration& duration) {
 std::string read_bytes(std::string_view text, ByteCount& bytes) {
   return read_with_unit(text, byte_units, bytes.value)
              ? ""
-             : in_quotes(text) + " is no number of bytes: write 4096, 64KiB, 16MiB or 2GiB";
+             : in_quotes(text) + " is not a number of bytes: write 4096, 64KiB, 16MiB or 2GiB";
 }
 
 std::string read_number(std::string_view text, Range range, std::uint64_t& number) {
@@ -351,7 +352,7 @@ void Flags::add(const std::string& name, Level& target, const std::string& help)
         return std::string{};
       }
     }
-    return in_quotes(text) + " is no level: take debug, info, warn or error";
+    return in_quotes(text) + " is not a log level: use debug, info, warn or error";
   };
   add_value(name, "debug|info|warn|error", std::string{name_of(target)}, reader, help);
 }

@@ -52,7 +52,7 @@ class BackupCursor {
       return bytes.error();
     }
     if (bytes->size() < backup_preamble_bytes || !bytes->starts_with(backup_magic)) {
-      return Error{bytes->empty() ? "is empty" : "is no backup of Quintet"};
+      return Error{bytes->empty() ? "is empty" : "is not a Quintet backup"};
     }
     const auto version = get_fixed<std::uint32_t>(*bytes, backup_magic.size());
     if (version != backup_format_version) {
@@ -180,7 +180,7 @@ Result<BackupSummary> read_backup(const ReadBytes& read, const OnPiece& on_piece
   }
   const std::optional<BackupHead> head = decode<BackupHead>(first->body);
   if (first->kind != BackupKind::head || !head || head->feature_level < first_feature_level) {
-    return cursor.damaged("is no head");
+    return cursor.damaged("is not a valid backup header");
   }
   if (head->feature_level > newest_feature_level) {
     return Error{"is of feature level " + std::to_string(head->feature_level) +

@@ -133,7 +133,7 @@ Result<SegmentHeader> decode_segment_header(ByteView block) {
     return Error{"the header's checksum does not match"};
   }
   if (block.substr(8, header_magic.size()) != header_magic) {
-    return Error{"is no journal segment"};
+    return Error{"is not a journal segment"};
   }
   const auto written = get_fixed<std::uint32_t>(block, 16);
   if (written == 0 || written > version) {

@@ -90,7 +90,7 @@ bool read_chunks(Walk& walk, const Bytes& wanted_head,
     return false;
   }
   if (head != wanted_head) {
-    return walk.damaged("has another head than a snapshot of this journal and version");
+    return walk.damaged("has a header that does not match this journal and format version");
   }
   std::uint64_t chain = wire::get_fixed<std::uint64_t>(head, head_bytes - 8);
   Bytes body;

@@ -29,10 +29,13 @@ bool counts_alike(ByteView key, ByteView one, ByteView other) {
   return !head.empty() && other.starts_with(head) && parts_of(key).space == KeySpace::item;
 }
 
-constexpr const char* why_refused = "key: 1 to 4096 bytes; value: to 1048576 bytes";
-constexpr const char* why_batch_refused = "batch: to 1024 parts and 4194304 bytes";
+constexpr const char* why_refused =
+    "a key must have 1 to 4096 bytes, and a value may have at most 1048576 bytes";
+constexpr const char* why_batch_refused =
+    "the batch is too large: it may have at most 1024 conditions and writes, and 4194304 bytes";
 static_assert(key_bytes_max == 4096 && value_bytes_max == 1048576);
 static_assert(batch_parts_max == 1024 && batch_bytes_max == 4194304);
+static_assert(command_bytes_max == 5 * 1024 * 1024);
 
 /// Why no store can execute the batch, whatever it holds; null if there is no reason.
 const char* refusal_of_batch(const Command& command) {
@@ -73,7 +76,9 @@ const char* refusal_of(const Command& command) {
     case Verb::expire:
     case Verb::view:
     case Verb::update:
-      return bytes_of(command) <= command_bytes_max ? nullptr : "the command is too long";
+      return bytes_of(command) <= command_bytes_max
+                 ? nullptr
+                 : "the command is too long: it may have at most 5 MiB";
     case Verb::get:
     case Verb::erase:
       return fits(command.key, {}) ? nullptr : why_refused;

@@ -76,7 +76,8 @@ std::optional<HttpPage> refuse_header(ByteView line, const HttpLimits& limits) {
     return HttpPage{http_bad_request, "Content-Length is not a number\n"};
   }
   if (bytes > limits.body_bytes_max) {
-    return HttpPage{"413 Request Entity Too Large", "no page needs a body\n"};
+    return HttpPage{"413 Request Entity Too Large",
+                    "the request's body is too large: send the request without a body\n"};
   }
   return std::nullopt;
 }
@@ -92,7 +93,7 @@ HttpPage health_page(const HttpPages& pages) {
 
 HttpPage page_for(const HttpRequest& request, const HttpPages& pages) {
   if (request.method != "GET" && request.method != "HEAD") {
-    return {http_bad_method, "only GET and HEAD\n"};
+    return {http_bad_method, "this method is not allowed: use GET or HEAD\n"};
   }
   if ((request.path == "/metrics" && !pages.metrics) ||
       (request.path == "/status" && !pages.status)) {
@@ -110,7 +111,7 @@ HttpPage page_for(const HttpRequest& request, const HttpPages& pages) {
   if (request.path == "/livez") {
     return {http_ok, "ok\n"};
   }
-  return {"404 Not Found", "there are /metrics, /status, /healthz and /livez\n"};
+  return {"404 Not Found", "no such page: the pages are /metrics, /status, /healthz and /livez\n"};
 }
 
 Bytes format_page(const HttpRequest& request, const HttpPage& page) {
@@ -135,7 +136,7 @@ std::optional<Bytes> answer_http(ByteView input, const HttpPages& pages, const H
   ByteView rest = input.substr(0, limits.header_bytes_max);
   std::optional<ByteView> line = take_http_line(rest);
   if (line && !read_request_line(*line, request)) {
-    return format_page(request, {http_bad_request, "this is no HTTP/1 request\n"});
+    return format_page(request, {http_bad_request, "this is not an HTTP/1 request\n"});
   }
   while ((line = take_http_line(rest))) {
     if (line->empty()) {

@@ -69,8 +69,8 @@ void add_client_flags(host::Flags& flags, ClientFlags& target) {
       "--name", "NAME", "differs each time",
       [&target](std::string_view text) -> std::string {
         if (!client::is_client_name(text)) {
-          return "'" + std::string{text} + "' is no name: 1 to " +
-                 std::to_string(client::name_bytes_max) + " of A-Z a-z 0-9 _ -";
+          return "'" + std::string{text} + "' is not a valid name: it must have 1 to " +
+                 std::to_string(client::name_bytes_max) + " characters from A-Z a-z 0-9 _ -";
         }
         target.console.name = text;
         return {};

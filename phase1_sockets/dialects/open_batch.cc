@@ -14,13 +14,13 @@ std::string_view OpenBatch::add(wire::LineRequest& request) {
     return "only PUT, DELETE, IF and IFNOT are allowed between MULTI and EXEC";
   }
   if (part.lives_ms != 0) {
-    return "PUTFOR has no place between MULTI and EXEC";
+    return "PUTFOR is not allowed between MULTI and EXEC";
   }
   if (part.wants_revision) {
     return "a batch has one revision: ask for it with REV EXEC";
   }
   if (!fits(part)) {
-    return "the batch is too large: 1024 lines, 4 MiB of keys and values";
+    return "the batch is too large: it may have at most 1024 lines, and 4 MiB of keys and values";
   }
   if (has_failed_) {
     return {};  // this line is valid, but a failed batch keeps nothing

@@ -12,10 +12,11 @@
 namespace kv::rpc {
 namespace {
 
-constexpr std::string_view key_rule = "a key is 1 to 4096 bytes";
+constexpr std::string_view key_rule = "a key must have 1 to 4096 bytes";
 static_assert(key_bytes_max == 4096);
 
-constexpr std::string_view batch_rule = "batch: to 1024 parts and 4194304 bytes";
+constexpr std::string_view batch_rule =
+    "the batch is too large: it may have at most 1024 conditions and writes, and 4194304 bytes";
 static_assert(batch_parts_max == 1024 && batch_bytes_max == 4194304);
 
 /// A call leaves at most this much memory in its strings for the next call.

@@ -150,7 +150,7 @@ void ServerCore::on_request(Instant now, const Frame& frame) {
   const FrameHeader& header = frame.header;
   const bool one_way = (header.flags & frame_one_way) != 0;
   if (!one_way && (header.id == 0 || header.id >= one_way_id_least)) {
-    why_ = "the client used an id that no call may have";
+    why_ = "the client used a call ID that is 0 or reserved for one-way calls";
     return;
   }
   if (!one_way && waiting_.contains(header.id)) {

@@ -45,7 +45,9 @@ std::optional<ByteView> first_key_of(const Command& update, Bytes& buffer) {
 /// be lost, with all updates in it.
 const char* refusal_to_forward(const Command& update) {
   const char* const why = refusal_of(update);
-  return why == nullptr && bytes_of(update) > command_bytes_max ? "the update is too long" : why;
+  return why == nullptr && bytes_of(update) > command_bytes_max
+             ? "the update is too long: it may have at most 5 MiB"
+             : why;
 }
 
 }  // namespace

@@ -133,12 +133,13 @@ const char* refusal_of(const std::vector<Voter>& voters) {
   if (voters.empty()) {
     return "at least one member must remain";
   }
+  static_assert(voters_max == 32);
   if (voters.size() > voters_max) {
-    return "there are as many members as can be";
+    return "a cluster may have at most 32 members";
   }
   const bool in_order = std::ranges::is_sorted(voters, {}, &Voter::node) &&
                         std::ranges::adjacent_find(voters, {}, &Voter::node) == voters.end();
-  return in_order ? nullptr : "a node is in it twice";
+  return in_order ? nullptr : "the list of members must name each node once, in ascending order";
 }
 
 }  // namespace kv::paxos

@@ -26,8 +26,8 @@ const char* refusal_of(const MemberChange& change, const PaxosOptions& options) 
   const bool changes_acceptors = change.verb != MemberVerb::raise;
   if (options.leadership != Leadership::one ||
       (changes_acceptors && options.acceptor != AcceptorMemory::durable)) {
-    return changes_acceptors ? "members change with --acceptor durable and --leader one alone"
-                             : "the feature level rises with --leader one alone";
+    return changes_acceptors ? "changing the members needs --acceptor durable and --leader one"
+                             : "raising the feature level needs --leader one";
   }
   return nullptr;
 }

@@ -55,7 +55,7 @@ def test_nothing_is_replaced_and_a_bad_file_or_a_full_disk_leaves_nothing(box, r
 
     lose(replicas, 1)
     for content, why in ((whole[:-1], "cut off"), (whole[:5000] + b"y" + whole[5001:], "checksum"), (b"", "empty"),
-                         (whole + whole, "more bytes"), (b"garbage" * 9, "no backup"),
+                         (whole + whole, "more bytes"), (b"garbage" * 9, "not a Quintet backup"),
                          (whole[:8] + struct.pack("<I", 2) + whole[12:], "format version 2")):
         (box / "bad").write_bytes(content)
         assert why in box.quintet(*restore_words(replicas, 1, "bad"), status=1).text

@@ -40,7 +40,7 @@ def test_what_cannot_be_carried_is_named_and_the_rest_arrives(box):
     client.execute_command("FUNCTION LOAD", "#!lua name=a\nredis.register_function('one', function() return 1 end)")
     printed = copy(source, target, status=3, says=[
         "1 copied", "10 not copied", "1 key: the type is list\n  db 0: queue", "is stream",
-        "1 key: a member is longer", "a member of a sorted set: up to 65536 bytes",
+        "1 key: a member is longer", "in a sorted set it may have at most 65536 bytes",
         "2 keys: the key is longer", "1 key: the value is longer", "2 keys: a field's name or value is longer",
         "no database of that number\n  db 20: far", "functions (1)", "cached scripts (1)"])
     assert len(printed) < 2000 and target.content() == {(0, b"plain"): (b"1", -1)}

@@ -51,7 +51,7 @@ def test_a_program_refuses_an_unknown_flag(box, name):
     (5, "0", "one too many. This server is one replica of a cluster, and `make run PHASE=5`"),
     (5, "surplus", "'surplus' is one too many (see --help)"),
     (1, "surplus", "PORT: 'surplus'"),
-    (1, "off", "PORT: 'off' is no port"),
+    (1, "off", "PORT: 'off' is not a port"),
     (2, "65536", "PORT: port 65536 is out of range"),
     (1, "{address} --udp 0", "given twice: leave out this argument, or --udp"),
     (2, "--rpc 0 {address}", "given twice: leave out this argument, or --rpc"),

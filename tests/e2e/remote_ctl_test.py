@@ -139,8 +139,8 @@ def test_ctl_connects_with_a_password_if_the_cluster_has_no_secret(box, replicas
 
 @pytest.mark.parametrize("line, advice", [
     ("kill 1", "needs the processes of a local"), ("for 1s pause 1", "needs the processes"),
-    ("add 4", "say add NODE HOST:PORT"), ("remove leader", "is no node"),
-    ("add 4 0.0.0.0:{port}", "is no address at which"), ("upgrade 0", "is no feature level"),
+    ("add 4", "say add NODE HOST:PORT"), ("remove leader", "is not a node"),
+    ("add 4 0.0.0.0:{port}", "is not an address that"), ("upgrade 0", "is not a feature level"),
     ("remove 1 --json", "only for status"), ("status --force", "--force is only"),
     ("status --dir x", "don't go with"), ("status --timeout 0s", "more than 0")])
 def test_wrong_arguments_are_refused_before_any_call(box, line, advice):

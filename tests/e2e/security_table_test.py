@@ -432,4 +432,5 @@ def test_a_program_refuses_a_setting_that_it_has_no_use_for(box, flag, path):
     benches = [[quintet, "bench", "--target", f"{scheme}://{address}"] for scheme in ("udp", "memcache-udp", "echo")]
     for words in [client_words(box, "udp", address), [quintet, "ctl", "status"], *benches,
                   [quintet, "backup", "--data", "data", "saved"], [quintet, "restore", "saved", "--data", "data"]]:
-        assert re.search("there is no flag|only for|need --servers", box.run(*words, flag, path, status=2).complaint())
+        complaint = box.run(*words, flag, path, status=2).complaint()
+        assert re.search("there is no flag|only for|work only with|need --servers", complaint)

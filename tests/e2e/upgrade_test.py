@@ -86,7 +86,7 @@ def test_ctl_shows_and_raises_the_level_of_a_local_cluster(box):
         eventually(lambda: cluster.ctl("status", status=None).out, re.compile(pattern, re.M).search)
 
     status_shows(r"^feature level: 4\. All replicas support 6")
-    assert "is no feature level" in cluster.ctl("raise", "two", status=1).err
+    assert "is not a feature level" in cluster.ctl("raise", "two", status=1).err
     assert "node 1 supports only feature level 6" in cluster.ctl("raise", 7, status=1).err
     cluster.ctl("raise", 5)
     status_shows(r"^feature level: 5\. ")

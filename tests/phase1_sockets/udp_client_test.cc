@@ -226,7 +226,7 @@ BOOST_AUTO_TEST_CASE(a_request_longer_than_a_datagram_is_not_sent) {
   command.value.assign(wire::datagram_bytes_max, 'v');
   const CallResult result = client.transport.call(command, long_enough);
   BOOST_TEST((result.outcome == Outcome::not_sent));
-  BOOST_TEST(has(result.why, "longer than a datagram"));
+  BOOST_TEST(has(result.why, "too long for a UDP datagram"));
 }
 
 BOOST_AUTO_TEST_CASE(the_largest_datagrams_pass_both_ways) {

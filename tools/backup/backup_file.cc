@@ -62,7 +62,7 @@ Result<wire::BackupSummary> write_backup(const FrozenStore& store, NewFile& file
 Result<wire::BackupSummary> read_backup_file(const std::string& path, const OnPiece& on_piece) {
   std::error_code error;
   if (!std::filesystem::is_regular_file(path, error) && !error) {
-    return Error{path + " is no regular file"};  // a pipe can't be read twice, and may block
+    return Error{path + " is not a regular file"};  // a pipe can't be read twice, and may block
   }
   std::unique_ptr<host::File> file;
   error = error ? error : host::SystemDisk{}.open(path, host::Disk::Open::read, file);

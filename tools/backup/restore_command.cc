@@ -64,7 +64,7 @@ void declare(host::Flags& flags, Settings& settings) {
 /// `argc` counts the subcommand, FILE and --check.
 std::string why_wrong(const Settings& settings, int argc) {
   if (settings.only_checks) {
-    return argc > 3 ? "--check: it restores nothing, so it takes no other flag" : "";
+    return argc > 3 ? "--check only checks the file, so it takes no other flag" : "";
   }
   if (settings.phase == 0 || settings.data.empty()) {
     return "give --phase and --data of the new replica, or --check";

@@ -114,7 +114,7 @@ std::string complete_for_etcd(Settings& settings) {
     return fmt::format("--engine etcd takes no {}", settings.phase != 0 ? "--phase" : "--links");
   }
   if (plan.base_port > base_port_max) {
-    return fmt::format("--base-port: with --engine etcd at most {}", base_port_max);
+    return fmt::format("--base-port may be at most {} with --engine etcd", base_port_max);
   }
   plan.is_etcd = true;
   plan.program = plan.program.empty() ? beside_us("etcd_gateway") : plan.program;
@@ -129,7 +129,7 @@ std::string combination_error(Settings& settings) {
     return why;
   }
   if (settings.phase == 0) {
-    return "--phase is missing: say which, 1 to 5";
+    return "--phase is missing: give a number from 1 to 5";
   }
   plan.phase = static_cast<host::Phase>(settings.phase);
   if (!cluster::has_peers(plan.phase)) {

@@ -242,7 +242,8 @@ void Gateway::on_commit(Place job, const Response& response) {
   }
   if (!response.result.succeeded) {
     ++conflicts_;
-    job->failure = {.status = Status::aborted, .why = "others change the same keys all the time"};
+    job->failure = {.status = Status::aborted,
+                    .why = "other clients kept changing the same keys: try again"};
   }
   if (response.result.succeeded && job->step.take_further()) {
     return commit(job);

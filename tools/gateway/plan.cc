@@ -109,7 +109,8 @@ Step step_for_erasure(Step::Kind kind, Reply reply, ReadItems& items, const Layo
 Step step_for_unknown_revision(ReadItems& items, const Layout& layout) {
   Step step = step_for_erasure(Step::Kind::restart, {}, items, layout);
   if (step.kind == Step::Kind::restart && step.txn.then.empty()) {
-    return refusal("etcd tells the revision of a write only after it: ask in a later request");
+    return refusal(
+        "etcd reports a write's revision only after the write: ask for it in a later request");
   }
   return step;
 }

@@ -53,7 +53,7 @@ std::string read_seconds(std::string_view text, double& seconds) {
   const auto [end, failure] = std::from_chars(text.data(), text.data() + text.size(), read);
   if (failure != std::errc{} || end != text.data() + text.size() || !(read >= 0) ||
       read > seconds_max) {
-    return "'" + std::string{text} + "' is no number of seconds";
+    return "'" + std::string{text} + "' is not a number of seconds from 0 to 1000000";
   }
   seconds = read;
   return {};
@@ -68,10 +68,10 @@ std::string record_error(Settings& settings) {
   }
   settings.no_fill = true;
   if (plan.mix.dialect != Dialect::line) {
-    return "--history: only for the targets line, udp and rpc";
+    return "--history works only with the targets line, udp and rpc";
   }
   if (plan.depth != 1) {
-    return "--history: a client has one operation under way, --depth 1";
+    return "--history needs --depth 1, so that each client has one operation under way";
   }
   return plan.mix.gets_percent + plan.mix.deletes_percent + plan.mix.swaps_percent > 100
              ? "--gets, --deletes and --swaps are more than 100 together"
@@ -84,10 +84,11 @@ std::string access_error(const Settings& settings) {
   }
   const load::Target& target = settings.plan.target;
   if (target.transport == Transport::udp || target.dialect == Dialect::echo) {
-    return "--password-file and TLS: only for the targets line, rpc, resp and memcache";
+    return "--password-file and TLS work only with the targets line, rpc, resp and memcache";
   }
-  return settings.idle + settings.accepts > 0 ? "--idle and --accepts: not with a password or TLS"
-                                              : "";
+  return settings.idle + settings.accepts > 0
+             ? "--idle and --accepts do not work with a password or TLS"
+             : "";
 }
 
 std::string combination_error(Settings& settings) {
@@ -100,7 +101,7 @@ std::string combination_error(Settings& settings) {
   plan.requests_max = settings.requests_max.value_or(plan.requests_max);
   const bool line_like = plan.mix.dialect == Dialect::line || plan.mix.dialect == Dialect::echo;
   if (plan.mix.with_ids && !line_like) {
-    return "--ids: only the line protocol has them";
+    return "--ids works only with the line protocol";
   }
   if (plan.mix.transport == Transport::udp) {
     const std::size_t most = plan.mix.dialect == Dialect::memcache
@@ -112,7 +113,7 @@ std::string combination_error(Settings& settings) {
   }
   plan.mix.skew = settings.skew == "zipf" ? load::KeySkew::zipf : load::KeySkew::even;
   if (plan.mix.skew == load::KeySkew::zipf && plan.mix.keys > load::zipf_keys_max) {
-    return "--skew zipf: at most " + std::to_string(load::zipf_keys_max) + " --keys";
+    return "--skew zipf allows at most " + std::to_string(load::zipf_keys_max) + " --keys";
   }
   if (std::string wrong = record_error(settings); !wrong.empty()) {
     return wrong;
@@ -121,9 +122,9 @@ std::string combination_error(Settings& settings) {
     return "--idle and --accepts: UDP has no connections";
   }
   if (settings.idle + settings.accepts > 0 && plan.mix.transport == Transport::rpc) {
-    return "--idle and --accepts: not over RPC";
+    return "--idle and --accepts do not work with an RPC target";
   }
-  return settings.idle > 0 && settings.accepts > 0 ? "--idle or --accepts, not both" : "";
+  return settings.idle > 0 && settings.accepts > 0 ? "give --idle or --accepts, not both" : "";
 }
 
 void declare_load(host::Flags& flags, Settings& settings) {

@@ -36,7 +36,7 @@ std::string read_target(std::string_view text, Target& target) {
   const std::string_view name = text.substr(0, std::min(slashes, text.size()));
   const auto* const scheme = std::ranges::find(schemes, name, &Scheme::name);
   if (slashes == std::string_view::npos || scheme == schemes.end()) {
-    return fmt::format("want SCHEME://HOST:PORT[,HOST:PORT...], SCHEME one of {}",
+    return fmt::format("write SCHEME://HOST:PORT[,HOST:PORT...], where SCHEME is one of {}",
                        joined(transformed(schemes, &Scheme::name), ", "));
   }
   std::vector<host::Endpoint> endpoints;
@@ -46,7 +46,7 @@ std::string read_target(std::string_view text, Target& target) {
   }
   for (const host::Endpoint& endpoint : endpoints) {
     if (endpoint.off || endpoint.port == 0) {
-      return "'" + host::to_text(endpoint) + "' is no address that could be reached";
+      return "'" + host::to_text(endpoint) + "' is not an address to connect to";
     }
   }
   target = {scheme->dialect, scheme->transport, std::move(endpoints)};

@@ -148,7 +148,9 @@ Result<Command> command_of(const Message& request) {
     auto value = verb == Verb::get ? "" : request.datum(compares ? "to" : "value");
     auto expected = compares ? request.datum("from") : "";
     if (!key || !value || !expected) {
-      return Error{"a field of the request is missing"};
+      return Error{
+          "a field of the request is missing: read needs key, write needs key and value, and cas "
+          "needs key, from and to"};
     }
     return Command{.verb = verb, .key = *key, .value = *value, .expected = *expected};
   }

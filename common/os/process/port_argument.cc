@@ -15,7 +15,7 @@ std::string conflict_with(const std::string& flag) {
 
 std::string use_for_sockets(const Flags& flags, const Endpoint& port, ServerFlags& target) {
   if (target.tcp.off && target.udp.off) {
-    return "PORT: it is for TCP and UDP, and both are off";
+    return "PORT: this argument sets the port of TCP and UDP, but both are off";
   }
   for (const auto& [flag, endpoint] : {std::pair{"--tcp", &target.tcp}, {"--udp", &target.udp}}) {
     if (endpoint->off) {
@@ -47,7 +47,8 @@ void add_port_argument(Flags& flags, Phase phase, ServerFlags& target) {
   flags.add_optional(
       "PORT",
       [port](std::string_view text) {
-        return text == "off" ? "'off' is no port" : read_endpoint(text, *port);
+        return text == "off" ? "'off' is not a port: give a number from 0 to 65535"
+                             : read_endpoint(text, *port);
       },
       phase == Phase::sockets
           ? "serves TCP and UDP on this port; also HOST:PORT"

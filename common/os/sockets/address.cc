@@ -31,7 +31,7 @@ std::string read_port(std::string_view text, std::uint16_t& port) {
   const char* end = text.data() + text.size();
   const auto result = std::from_chars(text.data(), end, value);
   if (text.empty() || result.ptr != end || result.ec == std::errc::invalid_argument) {
-    return "'" + std::string{text} + "' is no port";
+    return "'" + std::string{text} + "' is not a port: give a number from 0 to 65535";
   }
   if (result.ec != std::errc{} || value > 65535) {
     return "port " + std::string{text} + " is out of range, 0 to 65535";

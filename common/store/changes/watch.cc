@@ -40,12 +40,12 @@ Watch::~Watch() {
 const char* Watch::refusal() const {
   static_assert(key_bytes_max == 4096 && watch_changes_max == 1000 && databases == 16);
   if (request_.key.size() > key_bytes_max) {
-    return "key: up to 4096 bytes";
+    return "the key is too long: it may have at most 4096 bytes";
   }
   if (request_.changes_max == 0 || request_.changes_max > watch_changes_max) {
     return "the count of changes must be 1 to 1000";
   }
-  return request_.database < databases ? nullptr : "database: 0 to 15";
+  return request_.database < databases ? nullptr : "the database number must be 0 to 15";
 }
 
 std::optional<WatchReply> Watch::poll(bool may_wait) {

@@ -26,8 +26,10 @@ std::size_t work_of_searching(std::size_t changes) {
   return work_of_a_level * static_cast<std::size_t>(std::bit_width(changes));
 }
 
+// long_values_test compares answers with this text to those of release 0.5.0.
 constexpr const char* why_key_is_long = "key: up to 4096 bytes";
-constexpr const char* why_value_is_long = "value: up to 1048576 bytes";
+constexpr const char* why_value_is_long =
+    "the value is too long: it may have at most 1048576 bytes";
 static_assert(key_bytes_max == 4096 && value_bytes_max == 1048576);
 
 /// What a changed entry counts in a budget, besides its key and value.
@@ -497,7 +499,8 @@ ByteView Workspace::page(ByteView key, std::uint32_t number) {
 std::optional<ByteView> Workspace::key_of_page(ByteView key, std::uint32_t number,
                                                ByteView content) {
   if (content.size() + head_bytes_max > entry_bytes_max) {
-    budget_->refuse("too many long fields or members of this key have met in one page");
+    budget_->refuse(
+        "too many long fields or members of this key fall into one storage page: use shorter ones");
   }
   const std::optional<ByteView> name = stored_key(key);
   return name ? std::optional{page_key(*name, number, page_key_buffer_)} : std::nullopt;

@@ -116,8 +116,8 @@ constexpr FoldedWord fold(ByteView line) {
 }
 
 constexpr std::string_view bad_key =
-    "a bad key: 1 to 250 bytes without white space or control bytes";
-constexpr std::string_view bad_value = "a bad value: to 1 MiB, without CR or LF";
+    "a bad key: it must have 1 to 250 bytes, without white space or control bytes";
+constexpr std::string_view bad_value = "a bad value: it may have at most 1 MiB, and no CR or LF";
 
 void refuse(LineRequest& request, std::string_view why) {
   request.kind = LineRequest::Kind::malformed;

@@ -277,7 +277,7 @@ BOOST_AUTO_TEST_CASE(a_wrong_line_is_explained_and_the_next_one_is_done) {
   BOOST_TEST(world.terminal.shows("not sent: PUT takes a key and a value: PUT key value\n"));
   BOOST_TEST(
       world.terminal.shows("not sent: an unknown verb: PUT, GET, DELETE, CAS, PING or EXIT\n"));
-  BOOST_TEST(world.terminal.shows("not sent: an ID is not yours to choose"));
+  BOOST_TEST(world.terminal.shows("not sent: a line must not begin with @"));
   BOOST_TEST(world.terminal.shows("not sent: the line is too long"));
   BOOST_TEST(world.events.count("event=wrong_line") == 4U);
 }

@@ -139,7 +139,8 @@ BOOST_AUTO_TEST_CASE(a_wrong_long_command_gets_its_own_error) {
   Replica replica;
   BOOST_TEST(replica.ask(repeated({"ZADD", "k", "x", "m"}, {"1", "$"}, many)) ==
              "-ERR value is not a valid float\r\n");
-  BOOST_TEST(replica.ask({"MSET", "k", Bytes(5'000'000, 'v')}).starts_with("-ERR value: up to"));
+  BOOST_TEST(
+      replica.ask({"MSET", "k", Bytes(5'000'000, 'v')}).starts_with("-ERR the value is too long"));
 }
 
 BOOST_AUTO_TEST_CASE(each_of_many_sets_counts) {

@@ -144,20 +144,21 @@ BOOST_AUTO_TEST_CASE(a_wrong_flag_is_one_line_that_says_which_and_why_and_exits_
   check_refused({"-x"}, "there is no flag -x");
   check_refused({"--thread", "3"}, "there is no flag --thread");  // no guessing of prefixes
   check_refused({"more"}, "argument 'more' is one too many");
-  check_refused({"--tcp", "localhost"}, "--tcp: 'localhost' is no port");
+  check_refused({"--tcp", "localhost"},
+                "--tcp: 'localhost' is not a port: give a number from 0 to 65535");
   check_refused({"--tcp", "localhost:65536"}, "--tcp: port 65536 is out of range, 0 to 65535");
   check_refused({"--timeout", "5"},
-                "--timeout: '5' is no duration: write 250us, 500ms, 2s, 1m or 1h");
+                "--timeout: '5' is not a duration: write 250us, 500ms, 2s, 1m or 1h");
   check_refused({"--threads", "0"}, "--threads: 0 is out of range, 1 to 64");
   check_refused({"--threads", "-1"}, "--threads: '-1' is not an integer");
   check_refused({"--threads", "2x"}, "--threads: '2x' is not an integer");
   check_refused({"--threads", "99999999999999999999"},
                 "--threads: 99999999999999999999 is out of range, 1 to 64");
   check_refused({"--log-level", "loud"},
-                "--log-level: 'loud' is no level: take debug, info, warn or error");
+                "--log-level: 'loud' is not a log level: use debug, info, warn or error");
   check_refused({"--sync", "maybe"}, "--sync: 'maybe' is none of always|never");
   check_refused({"--memory", "1GB"},
-                "--memory: '1GB' is no number of bytes: write 4096, 64KiB, 16MiB or 2GiB");
+                "--memory: '1GB' is not a number of bytes: write 4096, 64KiB, 16MiB or 2GiB");
 }
 
 BOOST_AUTO_TEST_CASE(a_flag_without_its_value_is_refused) {
@@ -264,13 +265,15 @@ BOOST_AUTO_TEST_CASE(an_endpoint_is_a_port_a_host_and_port_or_off) {
 }
 
 BOOST_AUTO_TEST_CASE(what_is_no_endpoint_is_refused_with_the_reason) {
-  BOOST_TEST(endpoint_or_reason("") == "'' is no port");
-  BOOST_TEST(endpoint_or_reason("host:") == "'' is no port");
+  BOOST_TEST(endpoint_or_reason("") == "'' is not a port: give a number from 0 to 65535");
+  BOOST_TEST(endpoint_or_reason("host:") == "'' is not a port: give a number from 0 to 65535");
   BOOST_TEST(endpoint_or_reason(":80") == "':80' has no host before the port");
   BOOST_TEST(endpoint_or_reason("[]:80") == "'[]:80' has no host before the port");
-  BOOST_TEST(endpoint_or_reason("host:http") == "'http' is no port");
-  BOOST_TEST(endpoint_or_reason("host:+80") == "'+80' is no port");
-  BOOST_TEST(endpoint_or_reason("-1") == "'-1' is no port");
+  BOOST_TEST(endpoint_or_reason("host:http") ==
+             "'http' is not a port: give a number from 0 to 65535");
+  BOOST_TEST(endpoint_or_reason("host:+80") ==
+             "'+80' is not a port: give a number from 0 to 65535");
+  BOOST_TEST(endpoint_or_reason("-1") == "'-1' is not a port: give a number from 0 to 65535");
   BOOST_TEST(endpoint_or_reason("::1:80") == "'::1:80' is ambiguous: write IPv6 as [ADDRESS]:PORT");
   BOOST_TEST(endpoint_or_reason("[::1]") == "'[::1]' should be [IPv6]:PORT");
   BOOST_TEST(endpoint_or_reason("99999999999999999999") ==

@@ -56,7 +56,8 @@ BOOST_AUTO_TEST_CASE(a_word_too_many_or_too_few_is_refused) {
   BOOST_TEST(wrong("play") == "play: say play FILE");
   BOOST_TEST(wrong("cut 1") == "cut: say cut 1 to 2");
   BOOST_TEST(wrong("status now=1") == "status: say status");
-  BOOST_TEST(wrong("for 2s status") == "status: is no fault that ends after a time");
+  BOOST_TEST(wrong("for 2s status") ==
+             "status: only a fault can follow `for`, and this verb is not a fault");
   BOOST_TEST(wrong("for ever kill 3").starts_with("for: "));
 }
 
@@ -69,12 +70,12 @@ BOOST_AUTO_TEST_CASE(a_fault_strikes_one_node_at_a_time) {
 }
 
 BOOST_AUTO_TEST_CASE(to_slow_a_link_one_says_by_how_much) {
-  BOOST_TEST(wrong("slow 1 2") == "slow: say by how much: slow 1 2 delay=20ms");
+  BOOST_TEST(wrong("slow 1 2") == "slow: the delay is missing: write slow 1 2 delay=20ms");
 }
 
 BOOST_AUTO_TEST_CASE(an_unknown_verb_is_answered_with_all_that_there_are) {
   const std::string why = wrong("foo");
-  BOOST_TEST(why.starts_with("'foo' is no verb; there are "));
+  BOOST_TEST(why.starts_with("'foo' is not a verb; the verbs are "));
   for (const char* const verb : {"add NODE", "transfer NODE", "partition", "status", "stop"}) {
     BOOST_TEST(why.find(verb) != std::string::npos, verb);
   }

@@ -166,11 +166,12 @@ BOOST_AUTO_TEST_CASE(a_truncated_file_gets_no_verdict) {
 
 BOOST_AUTO_TEST_CASE(ambiguous_input_is_refused_with_its_line_number) {
   expect_refusal(after_a_write({"1 :invoke :txn [[:r 1 nil]]"}), "line 3: f must be :read");
-  expect_refusal(after_a_write({"1 :ok :read 3"}), "line 3: process 1 has invoked nothing");
+  expect_refusal(after_a_write({"1 :ok :read 3"}),
+                 "line 3: process 1 completes an operation that it has not invoked");
   expect_refusal(after_a_write({"1 :invoke :write [1 2]"}), "line 3: some values are [key value]");
   expect_refusal(after_a_write({"1 :invoke :write nil"}), "line 3: nil means");
   expect_refusal({"1 :invoke :write [1 [nil 2]]", "1 :ok :write [1 [7 2]]"},
-                 "line 2: process 1 has invoked something else");
+                 "line 2: process 1 completes another operation than the one that it invoked");
   expect_refusal({"{:process 0 :type :invoke :f :read :time 1}", "{:process 0 :type :ok :f :read}"},
                  "line 2: some events have :time");
   expect_refusal({"{:value " + std::string(5000, '[') + std::string(5000, ']') + "}"}, "nested");

@@ -34,7 +34,8 @@ Result<std::vector<NodeId>> nodes_of(const Cluster& cluster, const std::string& 
   if (const auto node = node_of(who, cluster.size())) {
     return std::vector<NodeId>{*node};
   }
-  return Error{"'" + who + "' is no node: say 1 to " + std::to_string(cluster.size()) + ", or all"};
+  return Error{"'" + who + "' is not a node: give a number from 1 to " +
+               std::to_string(cluster.size()) + ", or all"};
 }
 
 Cluster::Done answer_to(const std::shared_ptr<ControlCall>& call) {

@@ -179,7 +179,9 @@ std::string read_ctl_timeout(std::string_view text, std::optional<Duration>& tar
     return wrong;
   }
   target = timeout;
-  return timeout > Duration{} && timeout <= ctl_timeout_max ? "" : "say more than 0, at most 24h";
+  return timeout > Duration{} && timeout <= ctl_timeout_max
+             ? ""
+             : "the time must be more than 0 and at most 24h";
 }
 
 void add_ctl_flags(host::Flags& flags, CtlFlags& ctl) {

@@ -65,8 +65,8 @@ std::string wrong_with(const std::vector<std::string>& words) {
   const bool timed = !rest.empty() && rest.front() == "for";
   if (timed) {
     Duration lasts;
-    const std::string wrong =
-        rest.size() < 2 ? "say for how long" : host::read_duration(rest[1], lasts);
+    const std::string wrong = rest.size() < 2 ? "the duration is missing, such as 2s"
+                                              : host::read_duration(rest[1], lasts);
     if (!wrong.empty()) {
       return "for: " + wrong;
     }
@@ -77,10 +77,11 @@ std::string wrong_with(const std::vector<std::string>& words) {
   }
   const auto verb = std::ranges::find(verbs, rest.front(), &CtlVerb::name);
   if (verb == std::end(verbs)) {
-    return "'" + rest.front() + "' is no verb; there are " + list_of_verbs();
+    return "'" + rest.front() + "' is not a verb; the verbs are " + list_of_verbs();
   }
   if (timed && !verb->is_fault) {
-    return std::string{verb->name} + ": is no fault that ends after a time";
+    return std::string{verb->name} +
+           ": only a fault can follow `for`, and this verb is not a fault";
   }
   rest = rest.subspan(1);
   const auto settings = static_cast<std::size_t>(std::ranges::count_if(rest, is_setting));
@@ -98,7 +99,7 @@ std::string wrong_with(const std::vector<std::string>& words) {
       verb->name == "slow" && std::ranges::none_of(rest, [](const std::string& word) {
         return word.starts_with("delay=");
       });
-  return lacks_delay ? "slow: say by how much: " + verb->usage() : "";
+  return lacks_delay ? "slow: the delay is missing: write " + verb->usage() : "";
 }
 
 }  // namespace kv::tools

@@ -49,7 +49,8 @@ Result<> MemberCommands::admit(const std::string& verb) const {
 Result<NodeId> MemberCommands::admit(const std::string& verb, const std::string& who) const {
   const auto node = node_of(who, replicas_max);
   if (!node) {
-    return Error{verb + ": '" + who + "' is no node: say 1 to " + std::to_string(replicas_max)};
+    return Error{verb + ": '" + who + "' is not a node: give a number from 1 to " +
+                 std::to_string(replicas_max)};
   }
   if (const Result<> admitted = admit(verb); !admitted) {
     return admitted.error();
@@ -172,7 +173,7 @@ void MemberCommands::raise_level(const std::string& verb, const std::string& lev
   FeatureLevel number = 0;
   const char* const last = level.data() + level.size();
   if (!level.empty() && (std::from_chars(level.data(), last, number).ptr != last || number == 0)) {
-    return done(Error{verb + ": '" + level + "' is no feature level: say 1, 2, …"});
+    return done(Error{verb + ": '" + level + "' is not a feature level: give a number, such as 2"});
   }
   if (const Result<> admitted = admit(verb); !admitted) {
     return done(admitted);

@@ -46,7 +46,9 @@ Result<std::string> read_member_address(const std::string& text) {
     return Error{std::move(wrong)};
   }
   if (endpoint.off || endpoint.port == 0 || endpoint.host == "0.0.0.0" || endpoint.host == "::") {
-    return Error{"'" + text + "' is no address at which the other members can call it"};
+    return Error{"'" + text +
+                 "' is not an address that the other members can call: give the new member's host "
+                 "and RPC port"};
   }
   return host::to_text(endpoint);
 }
@@ -59,7 +61,7 @@ Result<ChangeRequest> read_change(ChangeVerb verb, const std::vector<std::string
   }
   const std::optional<NodeId> number = cluster::node_of(words[1]);
   if (!number) {
-    return Error{fmt::format("'{}' is no {}: say 1, 2, …", words[1],
+    return Error{fmt::format("'{}' is not a {}: give a number, such as 2", words[1],
                              verb == ChangeVerb::upgrade ? "feature level" : "node")};
   }
   (verb == ChangeVerb::upgrade ? request.level : request.node.value) = number->value;
@@ -112,7 +114,7 @@ Result<std::optional<ChangeRequest>> read_remote_words(const std::vector<std::st
     return Error{is_ctl_verb(name)
                      ? name + " needs the processes of a local `quintet cluster`. With --servers " +
                            "there are " + list_of_remote_verbs()
-                     : "'" + name + "' is no verb; there are " + list_of_remote_verbs()};
+                     : "'" + name + "' is not a verb; the verbs are " + list_of_remote_verbs()};
   }
   if (words.size() - 1 < verb->least || words.size() - 1 > verb->most) {
     return Error{name + ": say " + verb->usage()};

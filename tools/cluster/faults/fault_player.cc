@@ -274,7 +274,7 @@ Result<> FaultPlayer::strike_links(const std::shared_ptr<Active>& active, NodeId
     }
   }
   if (active->links.empty()) {
-    return Error{"no link is meant"};
+    return Error{"the fault selects no link: name nodes that differ"};
   }
   for (const Link& link : active->links) {
     if (fault.kind == FaultKind::slow) {

@@ -46,7 +46,7 @@ int replay_command(int argc, const char* const* argv) {
   ByteView rest = front;
   const auto head = host::read_head(rest);
   if (!head) {
-    return fail(file + (stream.gcount() > 0 ? " is no recording" : " cannot be read"));
+    return fail(file + (stream.gcount() > 0 ? " is not a recording" : " cannot be read"));
   }
   std::vector<std::string> words{beside_us(head->program)};
   words.insert(words.end(), head->arguments.begin(), head->arguments.end());

@@ -37,7 +37,8 @@ void declare(host::Flags& flags, GatewaySettings& settings) {
   set_default_log(flags, settings);
   flags.show_first({"--etcd", "--node"});
   rpc::add_service_flags(flags, settings.service);
-  flags.refuse("--memory-max", "the limit of a gateway is etcd's --quota-backend-bytes");
+  flags.refuse("--memory-max",
+               "a gateway has no limit of its own: set etcd's --quota-backend-bytes");
   flags.refuse("--history-max", "a gateway has no watches");
   flags.refuse("--notify-keyspace-events", "a gateway has no watches and no subscriptions");
 }
@@ -56,7 +57,7 @@ std::string check_combination(const GatewaySettings& settings) {
   }
   if (settings.timeout < std::chrono::milliseconds{100} ||
       settings.timeout > std::chrono::minutes{1}) {
-    return "--timeout: 100ms to 1m";
+    return "--timeout: must be from 100ms to 1m";
   }
   return {};
 }

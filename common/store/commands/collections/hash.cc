@@ -349,7 +349,7 @@ std::optional<ByteView> Hash::draw_name() {
 bool Hash::set(ByteView name, ByteView value) {
   if (name.size() > value_bytes_max || value.size() > value_bytes_max) {
     return items_.budget().refuse(
-        "a member, a field's name and its value: up to 1048576 bytes each");
+        "a member, field name or value is too long: each may have at most 1048576 bytes");
   }
   if (items_.has_failed()) {
     return false;
@@ -364,7 +364,8 @@ bool Hash::set(ByteView name, ByteView value) {
   bytes_ += field.size();
   size_ += place.bytes == 0 ? 1 : 0;
   if (bytes_ > bytes_max) {
-    return items_.budget().refuse("a hash or a set takes up to 512 MiB");
+    return items_.budget().refuse(
+        "the hash or set would be too large: it may take at most 512 MiB");
   }
   balance();
   return place.bytes == 0;

@@ -189,14 +189,16 @@ std::uint64_t SortedSet::scan(std::uint64_t cursor, std::uint64_t count, Members
 
 void SortedSet::insert(const Member& member) {
   if (member.name.size() > name_bytes_max) {
-    budget_.refuse("a member of a sorted set: up to 65536 bytes");
+    budget_.refuse("the member is too long: in a sorted set it may have at most 65536 bytes");
     return;
   }
   budget_.spend_from_level_2(work_of_a_change + member.name.size() / name_bytes_in_work);
   tree_.insert(entry_by_score(order_of(member.score), member.name));
   tree_.insert(entry_by_name(member));
   if (tree_.bytes() > bytes_max) {
-    budget_.refuse("a sorted set takes up to 512 MiB, and has each member twice");
+    budget_.refuse(
+        "the sorted set would be too large: it may take at most 512 MiB, and each member counts "
+        "twice");
   }
 }
 

@@ -38,7 +38,9 @@ void Workspace::shorten_notices() {
 
 void Workspace::publish(ByteView channel, ByteView message) {
   if (channel.size() > key_bytes_max || message.size() > value_bytes_max) {
-    budget_->refuse("channel: up to 4096 bytes; message: up to 1048576 bytes");
+    budget_->refuse(
+        "the channel or message is too long: a channel may have at most 4096 bytes, and a message "
+        "1048576");
   }
   add_event({.kind = ChangeKind::message, .key = channel, .value = message});
 }
