@@ -1,4 +1,5 @@
-// Distinguishes a busy replica from a dead one. All protocols use the same two rules:
+// Distinguishes a busy replica from a dead one. A *turn* is one iteration of the host's loop, and a
+// replica answers no message during a turn. All protocols use the same two rules:
 //
 //  - During a long turn, another thread sends wire::LinkSignal::busy() to the peers. That thread
 //    reads a WorkMeter to detect the long turn. The signals stop when one command has run for
@@ -23,13 +24,14 @@
 
 namespace kv::host {
 
-/// A turn counts as long after this time. The signals repeat at the same interval.
+/// A turn of the host's loop counts as long after this time. The signals that tell the peers "busy,
+/// not dead" repeat at the same interval.
 inline constexpr Duration busy_after = std::chrono::milliseconds{40};
 /// A thread counts as hung if its turn begins no new command for this time.
 inline constexpr Duration hang_after = std::chrono::seconds{10};
 
-/// Shows a monitoring thread how long the current turn has lasted. The working thread only stores
-/// to atomics, and each turn may run on a different thread.
+/// Lets a monitoring thread see how long the current turn of the host's loop has lasted. The
+/// working thread only stores to atomics, and each turn may run on a different thread.
 class WorkMeter {
  public:
   /// Measures one turn on the calling thread, and counts the commands that the turn begins. See
@@ -53,8 +55,8 @@ class WorkMeter {
   enum class State : std::uint8_t { free, busy, hung };
   struct Reading {
     State state = State::free;
-    Duration length{};  // the age of the current turn; 0 between turns
-    Instant next{};     // when to read again
+    Duration length{};  // how long the current turn has lasted; 0 between turns
+    Instant next{};     // when the monitoring thread should call read() again
   };
   /// Only the monitoring thread may call this.
   Reading read(Instant now);
@@ -68,7 +70,9 @@ class WorkMeter {
   Instant progress_at_{};
 };
 
-/// Makes the signals that a replica receives after its own long turn. It is not thread-safe.
+/// Makes the busy signals that a replica receives after a long turn of its own host. They keep the
+/// replica from treating its peers or its disk as dead when it merely had no time to listen. The
+/// class is not thread-safe.
 class LocalBusySignals {
  public:
   explicit LocalBusySignals(NodeId self) : self_(self) {}
@@ -77,10 +81,10 @@ class LocalBusySignals {
   void on_message(const PeerMessage& message);
   void end_turn(Duration length) { total_ = length >= busy_after ? total_ + length : total_; }
   bool are_due() const { return total_ > Duration{}; }
-  /// Returns the signals for the long turns since the last call. There is a signal in a peer's name
-  /// only if that peer has sent a message since the last call. There is one for the local disk
-  /// unless records have waited for it without progress. So a series of long turns hides neither a
-  /// dead peer nor a hung disk.
+  /// Returns the busy signals for the long turns since the last call. A peer gets a signal in its
+  /// name only if it has sent a message since the last call. The local disk gets a signal unless
+  /// records have waited for the disk and none has become durable. So even a series of long turns
+  /// can't hide a dead peer or a hung disk.
   std::vector<PeerMessage> take(std::uint64_t durable_records, bool records_wait);
 
  private:

@@ -1,9 +1,10 @@
 // Remembers which writes with an operation ID were delivered to the protocol. The host must never
 // answer a retry of such a write with "certainly not executed".
 //
-// The table has a fixed size and never forgets a write, so it may give false positives. It keeps
-// only each client's highest sequence number. When a new client takes over a slot, the earlier
-// clients of that slot share one highest number.
+// The table has a fixed size and never forgets a write, but it may wrongly report a new write as
+// delivered. It keeps only each client's highest sequence number. When a new client takes over a
+// slot, the earlier clients of that slot are merged: only the highest of their sequence numbers is
+// kept.
 #pragma once
 
 #include <algorithm>
@@ -43,7 +44,8 @@ class DeliveredWrites {
     return !origin.client.empty() && number_of(origin) <= highest;
   }
 
-  /// True if a write with this ID was added recently. This test may give false negatives.
+  /// True if a write with this ID was added recently. The result may be false even for such a
+  /// write, because the table overwrites entries.
   bool has_recently(const Origin& origin) const {
     const std::uint64_t hash = hash_of(origin.client, origin.sequence);
     return recent_[hash % recent_slots] == hash;

@@ -9,8 +9,9 @@ namespace {
 /// The free space is measured this many times per SnapshotRule::idle_after, which is twice a second
 /// in a server. Other programs fill and free the volume too.
 constexpr int measurements_until_idle = 20;
-/// After a quota has refused space, the replica stays within that quota for this many snapshots.
-/// Then it tries again to keep a spare copy, because the quota may have grown.
+/// After a write has hit a disk quota, the replica keeps its files within that quota for this many
+/// snapshots. Then it tries again to keep the older snapshot and journal as a spare copy, because
+/// the quota may have been raised.
 constexpr int snapshots_after_refusal = 16;
 /// The disk counts as full when all writes have waited this long for space.
 constexpr Duration space_awaited_max = std::chrono::seconds{5};
@@ -81,13 +82,14 @@ void DiskKeeper::suspend() {
                            .reusable_bytes_max = storage::unlimited_bytes},
                .needed_bytes = decision_.needed_bytes};
   exceeds_quota_ = false;
-  usage_version_.reset();  // so advance() measures first
+  usage_version_.reset();  // makes the next advance() measure the disk before it decides
   journal_.pause_after(UINT64_MAX);
   send_plan_to_journal();
 }
 
-/// A quota counts as too small only if the disk keeps refusing space. The size of the quota is then
-/// about the present size of the files.
+/// The file system does not report a disk quota. So the replica assumes that a quota is too small
+/// only if writes keep failing for lack of space. The present size of its files then serves as the
+/// quota's size.
 VolumeNeed DiskKeeper::need() const {
   // Ignore a small shortfall: the file system and small files take a little of any volume.
   const auto missing_in = [this](std::uint64_t bytes) {
@@ -109,15 +111,17 @@ bool DiskKeeper::admit(Instant now, ByteView message) {
   if (!exceeds_quota_ && bytes <= decision_.unapplied_bytes_max) {
     drop_interval_ = {};
     if (taker_.is_deferred() && is_write()) {
-      deferred_write_bytes_ += wire::journal_unit_bytes + message.size();  // with batch padding
+      // The first term allows for the padding of a journal batch.
+      deferred_write_bytes_ += wire::journal_unit_bytes + message.size();
     }
     return true;
   }
   if (!is_write()) {
     return true;
   }
-  // Let a write through if the unapplied bytes have not grown. A new leader repeats entries that
-  // this replica already holds, and those make no snapshot longer.
+  // Accept the write if the size of the stored but unapplied entries has not grown. A new leader
+  // sends entries again that this replica already holds, and such entries don't make the next
+  // snapshot larger.
   const bool begins = drop_interval_ == Duration{};
   const bool has_journal_space = !exceeds_quota_ && deferred_write_bytes_ == 0;
   if (!begins && has_journal_space && bytes <= bytes_at_last_pass_) {
@@ -144,7 +148,8 @@ void DiskKeeper::watch_replica(Instant now) {
     has_footprint_ = true;
     written_at_footprint_ = journal_.bytes_written();
   }
-  // With != on the optional itself, GCC compares its unset value first, and memcheck reports that.
+  // value_or() avoids a false alarm: for != on an empty optional, GCC's code reads the
+  // uninitialized value, and Valgrind reports that.
   if (const std::uint64_t next = journal_.next_record(); next_record_.value_or(next + 1) != next) {
     next_record_ = next;
     written_at_ = now;
@@ -166,9 +171,9 @@ void DiskKeeper::send_plan_to_journal() {
   journal_.follow(plan);
 }
 
-/// Fixes the journal's plan when the taker begins a task. The plan stays the same while the
-/// snapshot files change. Only the records that the snapshot covers may exceed the plan's quota,
-/// because the snapshot can't finish without them.
+/// Sets the journal's space limits (its plan) when the SnapshotTaker begins a task. The plan stays
+/// the same while the snapshot files change. Only the records that the snapshot covers may exceed
+/// the plan's quota, because the snapshot can't finish without them.
 void DiskKeeper::follow_taker() {
   if (std::exchange(taker_was_busy_, true)) {
     return;
@@ -196,9 +201,10 @@ void DiskKeeper::end_task() {
   journal_.pause_after(UINT64_MAX);
 }
 
-/// Spreads the bytes that the journal may write over the duration of the taker's task, so that
-/// writes slow down but never stop. If the journal writes at least half as fast as this even pace,
-/// the snapshot hurries. If the journal is ahead by a quarter of its bytes, the journal pauses.
+/// While the SnapshotTaker works, the journal may write only `paced_bytes`. This function spreads
+/// those bytes evenly over the task, so that writes slow down but never stop. If the journal writes
+/// at least half as fast as the even pace, the snapshot is written at full speed. If the journal is
+/// ahead of that pace by a quarter of `paced_bytes`, it pauses.
 void DiskKeeper::pace_journal() {
   const std::optional<std::uint64_t> done = taker_.writer().bytes_done();
   if (!done) {
@@ -213,16 +219,17 @@ void DiskKeeper::pace_journal() {
   journal_.pause_after(even + decision_.paced_bytes / 4);
 }
 
-/// Abandons a snapshot that may have taken the space that the journal needs under a quota. The
-/// snapshot is taken again after the spare copy is removed, or after the records that it waited for
-/// are durable.
+/// Abandons the running snapshot if the journal can't write, because under a disk quota the
+/// snapshot may be using the space that the journal needs. The snapshot is taken again after the
+/// spare copy is removed, or after the records that it waited for are durable.
 void DiskKeeper::end_task_if_in_the_way(Host host) {
   if ((decision_.gives_way && journal_.is_refused_space()) ||
       (taker_.awaits_records() && journal_.is_stalled())) {
     taker_.abandon();
   }
   if (host != Host::lacks_role) {
-    taker_.end_trial();  // a role can't restart while the trial runs
+    // Stop the test for free space (the trial), because no role can restart while it runs.
+    taker_.end_trial();
   }
 }
 
@@ -235,7 +242,9 @@ Bytes DiskKeeper::make_decision(Instant now, const storage::JournalUsage& usage)
   quota_.proven_bytes = std::max(quota_.proven_bytes, held_bytes_);
   decision_ = decide(rule_, facts(now, usage));
   if (quota_.refuses && decision_.step == DiskDecision::Step::drop_snapshot) {
-    quota_.proven_bytes = held_bytes_;  // other programs may have taken the rest
+    // Rely only on the space that the files hold now, because other programs may have taken the
+    // rest.
+    quota_.proven_bytes = held_bytes_;
     const bool is_quota = volume_bytes_ > held_bytes_ + decision_.needed_bytes;
     quota_.cautious_snapshots = is_quota ? snapshots_after_refusal : 0;
   }
@@ -257,7 +266,8 @@ Bytes DiskKeeper::carry_out(Instant now, const storage::JournalUsage& usage) {
     plan.trims = false;
   }
   if (drops || tries || (host_ == Host::ready && !taker_.backs_off(now) && !taker_.is_deferred())) {
-    // The step begins in this turn, so its quota applies now.
+    // The decided step (a snapshot, a removal or a space test) begins in this turn, so the journal
+    // gets that step's quota now.
     plan.quota_bytes = std::max(plan.quota_bytes, decision_.step_quota_bytes);
     if (decision_.step == Step::snapshot && decision_.begins_segment) {
       journal_.end_segment();
@@ -337,8 +347,9 @@ storage::SnapshotFiles::Kept DiskKeeper::newest_snapshot() const {
   return files_.kept().empty() ? storage::SnapshotFiles::Kept{} : files_.kept().front();
 }
 
-/// Returns the Replica's neutral record. The keeper expects this record, so appending it does not
-/// count as activity: an idle replica stays idle.
+/// Returns a record that changes no state (Replica::neutral_record()), for the caller to append.
+/// The record is counted here in advance, so that watch_replica() does not mistake it for a write
+/// and an idle replica still counts as idle.
 Bytes DiskKeeper::neutral_record() {
   Bytes record = replica_.neutral_record();
   next_record_ = journal_.next_record() + (record.empty() ? 0 : 1);

@@ -18,31 +18,36 @@ namespace kv::host {
 
 class DiskKeeper {
  public:
-  /// Says whether the host allows a snapshot to begin, and if not, why.
+  /// The host's state: `ready` allows a snapshot to begin, and the other values say why none may
+  /// begin.
   enum class Host : std::uint8_t {
     ready,
     /// The host is stopping or restarting a role, so all records must become durable first.
     awaits_records,
-    lacks_role,  // a role is dead, and may stay dead for long
+    lacks_role,  // a role of the Replica has crashed, and may stay down for a long time
   };
 
   /// Construct the keeper before the journal recovers. All arguments except `rule` must outlive it.
   DiskKeeper(const SnapshotRule& rule, NodeId self, Replica& replica, storage::Journal& journal,
              storage::SnapshotFiles& files, SnapshotTaker& taker);
 
-  /// Call it once a turn, before SnapshotTaker::advance(). If it returns a record, append that
-  /// record to the journal between the two calls.
+  /// Decides whether to take a snapshot or to free space. Call it once in each turn of the host's
+  /// loop, before SnapshotTaker::advance(). If it returns a record, append that record to the
+  /// journal between the two calls.
   Bytes advance(Instant now, Host host);
-  /// Returns when advance() is due, unless the disk reports progress earlier.
+  /// Returns the time at which advance() must next be called. Call it earlier if the disk reports
+  /// progress.
   Instant due() const;
   /// Call this instead of advance() to stop managing the disk. Until the next advance(), the
   /// journal takes all the space that it needs, and keeps all its files.
   void suspend();
 
-  /// Call it after a restarted role has replayed the journal. A replay counts like new records, so
-  /// that repeated restarts lead to a snapshot.
+  /// Call it after a restarted role has replayed the journal. The replayed records count toward the
+  /// next snapshot like new records, so repeated restarts trigger a snapshot, which shortens later
+  /// replays.
   void count_replay() { ++replays_; }
-  /// True if clients' writes must wait, so that the peers' writes need not be dropped.
+  /// True if clients' writes must wait because disk space is short. The remaining space is then
+  /// left for the writes that peers send, which admit() would otherwise have to drop.
   bool holds_writes() const {
     return decision_.holds_writes || footprint_.unapplied_bytes + footprint_.waiting_bytes >
                                          decision_.unapplied_bytes_max / 2;
@@ -52,12 +57,14 @@ class DiskKeeper {
   /// That can happen while they can't be applied, or while the Replica defers that snapshot.
   bool admit(Instant now, ByteView message);
 
-  /// Returns the disk space that the replica needs. The result is 0 until the first decision.
+  /// Returns the disk space that the replica needs. The result is 0 until advance() has first
+  /// called decide().
   VolumeNeed need() const;
 
  private:
-  /// The most snapshots that are taken without a new record. With ample space, two snapshots free
-  /// the journal. A third is needed if the first began before a long segment ended.
+  /// The most snapshots in a row that are taken while no new record is written. With ample space,
+  /// the journal's old segments can be deleted after two snapshots. A third snapshot is needed if
+  /// the first began while a long segment was still being written.
   static constexpr int idle_snapshots_max = 3;
 
   Duration measure_interval() const;
@@ -85,23 +92,26 @@ class DiskKeeper {
   const storage::SnapshotFiles& files_;
   SnapshotTaker& taker_;
 
-  Footprint footprint_;  // the last one that the Replica reported
+  Footprint footprint_;  // the sizes that Replica::footprint() last reported
   bool has_footprint_ = false;
-  std::uint64_t written_at_footprint_ = 0;  // the journal's bytes_written() at that report
+  /// The journal's bytes_written() when `footprint_` was last updated.
+  std::uint64_t written_at_footprint_ = 0;
   DiskDecision decision_;
   Host host_ = Host::ready;                     // the host's state at the last decision
-  std::optional<std::uint64_t> usage_version_;  // the journal's, after the last turn
+  std::optional<std::uint64_t> usage_version_;  // the journal's usage_version() after the last turn
   bool taker_was_busy_ = false;
-  bool takes_snapshot_ = false;  // the taker's last task was a snapshot, not a drop or a trial
-  bool is_measuring_ = false;    // a Journal::measure() has begun, and no decision has used it yet
+  /// True if the SnapshotTaker's last task was a snapshot, and not drop() or begin_trial().
+  bool takes_snapshot_ = false;
+  bool is_measuring_ = false;  // a Journal::measure() has begun, and no decision has used it yet
   Instant measures_at_{};
-  // At the last decision:
+  // The sizes that the last call of make_decision() saw:
   std::uint64_t state_bytes_ = 0;
-  std::uint64_t volume_bytes_ = 0;  // all files, and the free space
-  std::uint64_t held_bytes_ = 0;    // the snapshots and segments
+  std::uint64_t volume_bytes_ = 0;  // the size of all the replica's files, plus the free space
+  std::uint64_t held_bytes_ = 0;    // the size of the snapshots and journal segments
   QuotaFacts quota_;
 
-  /// While writes wait for space: the time from which they are refused instead.
+  /// The time at which writes stop waiting for disk space and are refused. It is `never` while no
+  /// space is lacking.
   Instant gives_up_at_ = never;
   bool has_given_up_ = false;
 
@@ -111,8 +121,8 @@ class DiskKeeper {
 
   // For admit():
   bool exceeds_quota_ = false;  // the journal is over its quota, and no snapshot has begun
-  /// While writes are dropped: the pause between two writes that are let through. 0 if none is
-  /// dropped.
+  /// While admit() drops peers' writes, it still lets one write through after each such interval.
+  /// The interval is 0 while no writes are dropped.
   Duration drop_interval_{};
   std::uint64_t bytes_at_last_pass_ = 0;
   Instant admits_one_at_{};
@@ -121,11 +131,12 @@ class DiskKeeper {
   Instant written_at_{};                      // when the Replica last made a record
   int idle_snapshots_ = 0;                    // snapshots taken since `written_at_`
 
-  // Since the last snapshot began:
+  // The state's size when the last snapshot began, and counters that start at 0 at that moment:
   std::optional<std::uint64_t> state_bytes_before_;
   std::uint64_t work_ = 0;
   std::uint64_t replays_ = 0;
-  std::uint64_t deferred_write_bytes_ = 0;  // see admit()
+  /// The bytes of peers' writes that admit() has accepted while the Replica postponed a snapshot.
+  std::uint64_t deferred_write_bytes_ = 0;
 };
 
 }  // namespace kv::host

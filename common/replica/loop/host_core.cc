@@ -137,7 +137,8 @@ std::size_t HostCore::take_input(TurnInput& input) {
   }
   log_dropped(driver_, input.messages_dropped, "this replica is behind");
   if (input.has_refused_requests) {
-    open_.window().begin_short_waits();  // waiting writes must leave queue space for reads
+    // The input queue is full, so refuse waiting writes sooner to make space for reads.
+    open_.window().begin_short_waits();
   }
   std::size_t used_bytes = 0;
   for (PeerMessage& message : input.messages) {
@@ -219,7 +220,8 @@ void HostCore::serve_requests() {
   stamp.feature_level = feature_level();
   HostFacts host = facts();
   host.knows_time = stamp.now_ms != Stamp::time_unknown;
-  // Only a stamp can carry the feature level, so commands without a stamp need not wait for it.
+  // Commands wait for the founders only to learn the cluster's feature level, which goes into their
+  // stamp. If the driver provides no stamp, there is nothing to wait for.
   host.awaits_founders = host.awaits_founders && stamp.now_ms != 0;
   bool is_first = true;
   const auto on_leave = [&](WaitingRequest& request, Admission admission) {
@@ -227,11 +229,12 @@ void HostCore::serve_requests() {
       return refuse_request(request, admission.reason);
     }
     if (std::exchange(is_first, false)) {
-      log_if_slow("slow_queue", request.submitted);  // the first request has waited longest
+      // Log only the first request, which has waited longest.
+      log_if_slow("slow_queue", request.submitted);
     }
     deliver_request(request, stamp);
   };
-  waiting_.serve(now_, host, std::ref(on_leave));  // with std::ref, nothing is allocated
+  waiting_.serve(now_, host, std::ref(on_leave));  // std::ref keeps std::function from allocating
 }
 
 void HostCore::deliver_request(WaitingRequest& request, const Stamp& stamp) {
@@ -245,7 +248,8 @@ void HostCore::deliver_request(WaitingRequest& request, const Stamp& stamp) {
     driver_.see_request(request);
   }
   if (request.change) {
-    check(members_ != nullptr);  // a driver passes no change if the members are fixed
+    // If the members are fixed, the driver has already refused any request to change them.
+    check(members_ != nullptr);
     members_->change_members(now_, request.id, *request.change, effects_);
   } else {
     if (stamp.now_ms == Stamp::time_unknown && order() == Service::Order::of_writes) {
@@ -270,7 +274,8 @@ void HostCore::refuse_request(const WaitingRequest& request, Admission::Reason r
       return refuse(why_time_is_needed);
     case Admission::Reason::founders_have_not_agreed:
       return refuse("the founders have not agreed yet");
-    case Admission::Reason::time_is_over:  // the request may have its answer already
+    // If the request was answered already, this answer is ignored.
+    case Admission::Reason::time_is_over:
       return refuse(why_too_busy);
     default:  // the request timed out while it waited
       return request.has_waited_for_capacity ? open_.refuse_for_overload(request)
@@ -325,7 +330,8 @@ void HostCore::apply_effects() {
     effects_.answers.clear();
   }
 
-  // The rest waits until all records so far are durable, including those of earlier turns.
+  // The remaining messages, answers and changes wait until all records so far are durable,
+  // including those of earlier turns.
   if (!after_sync.empty() || !effects_.answers.empty() || !effects_.changes.empty()) {
     const std::uint64_t records = journal_.next_record();
     check(withheld_.empty() || withheld_.back().records <= records);  // effects leave in order
@@ -333,7 +339,7 @@ void HostCore::apply_effects() {
                          std::move(effects_.changes), now_});
   }
   effects_.clear();
-  release_durable();  // if no record is pending, nothing has to wait
+  release_durable();  // sends them at once if all records are durable already
 }
 
 /// Reports a new member list to the driver, before any message goes to a new member.
@@ -349,8 +355,8 @@ void HostCore::report_members() {
   }
 }
 
-/// A follower learns of a commit with the leader's next message. A follower with watchers therefore
-/// asks the leader to send that message at once.
+/// A follower learns of a commit with the leader's next message. If clients watch keys at this
+/// follower, it therefore asks the leader to announce each commit at once.
 void HostCore::announce_watchers() {
   if (members_ == nullptr || now_ < announces_watchers_at_ || !driver_.is_watched()) {
     return;
@@ -368,7 +374,8 @@ void HostCore::send_to_peers(const Bytes& signal) {
   }
 }
 
-/// Subscriber counts bypass the Replica and its effects.
+/// Sends the peers this replica's numbers of pub/sub subscribers. These messages go straight to the
+/// driver, and the Replica never sees them.
 void HostCore::exchange_subscribers() {
   if (!subscribers_) {
     return;
@@ -392,8 +399,8 @@ void HostCore::release_durable() {
   }
 }
 
-/// Publishes the changes before the answers, so a client that has its answer finds its change in
-/// the history.
+/// Publishes the changes before the answers, so a client that has its answer finds its write in the
+/// history of changes that watches read.
 void HostCore::release_answers(std::vector<ChangeBatch>& changes,
                                const std::vector<Answer>& answers) {
   if (!changes.empty()) {

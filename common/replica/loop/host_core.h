@@ -54,30 +54,39 @@ class HostCore {
   struct Options {
     NodeId self;
     Duration request_timeout{};
-    Duration drain_timeout{};     // how long a stop waits for the last answers
-    Duration outage_ask_again{};  // how often to check for an outage while requests wait
+    Duration drain_timeout{};  // how long a stop waits for the last answers
+    /// While requests wait, how often to check whether too many replicas are unreachable.
+    Duration outage_ask_again{};
     SnapshotTaker::Options snapshots;
-    /// The limits of one turn's input. They keep answers, timers and snapshots from starving.
+    /// The most requests and bytes that one turn delivers. Without these limits, a flood of input
+    /// could delay answers, timers and snapshots indefinitely.
     std::size_t turn_requests_max = 512;
     std::size_t turn_bytes_max = std::size_t{1024} * 1024;
     /// True if the Replica understands wire::LinkSignal. The core then signals the Replica after
     /// each long turn: see busy_time.h.
     bool link_signals = false;
-    /// The subscriber counts of this process's front door, or null if there are none. The counts
-    /// must outlive the core. Call turn() when they change.
+    /// How many clients of this process subscribe to each pub/sub channel, or null if the process
+    /// does not count subscribers. The counts must outlive the core. Call turn() when they change.
     SubscriberCounts* subscribers = nullptr;
-    std::uint64_t first_stream = 0;               // see SubscriberExchange
-    std::optional<SnapshotRule> snapshot_rule{};  // set either this or `snapshots.is_due`
-    bool watches_syncs = false;                   // see SlowDisks; it needs `link_signals`
+    /// Passed to the constructor of SubscriberExchange, which explains it.
+    std::uint64_t first_stream = 0;
+    /// Decides when to take snapshots; set either this rule or `snapshots.is_due`.
+    std::optional<SnapshotRule> snapshot_rule{};
+    /// If true, SlowDisks measures the syncs so that timeouts can allow for slow disks; this needs
+    /// `link_signals`.
+    bool watches_syncs = false;
     using Audit = Auditor::Options;
-    Audit audit{};                  // for a Replica that is Audited
-    Duration outage_known_after{};  // see ReplicaHost::Options
+    Audit audit{};  // for comparing data with the peers, if the Replica implements Audited
+    /// For at most this long after the start, writes wait until the host knows whether enough
+    /// replicas are reachable.
+    Duration outage_known_after{};
     std::size_t window_bytes_least = WriteWindow::bytes_least_default;
   };
   struct Recovery {
     std::uint64_t snapshot_record = 0;  // the first record that the snapshot does not cover
     std::uint64_t records = 0;          // the number of records after the snapshot
-    std::uint64_t torn_bytes = 0;       // bytes of a torn write, which were never acknowledged
+    /// The size of an incomplete last write that a crash left; it was never acknowledged.
+    std::uint64_t torn_bytes = 0;
   };
   /// Says whether a turn may take long. Only a turn with `any` may restart a role, because a
   /// restart reads from the disk and waits for the journal's thread.
@@ -95,17 +104,19 @@ class HostCore {
 
   /// Runs one iteration of the main loop. Moves the requests and messages out of `input`.
   InputUsed turn(TurnInput& input, Pace pace);
-  /// Returns when the next turn is due if no input arrives first. That time may be in the past.
+  /// Returns the time at which turn() must next be called if no input arrives first. That time may
+  /// be in the past.
   Instant due() const;
 
-  // These two steps are part of every turn. A driver may also call them earlier, to vary the order.
+  // release_durable() and tick_if_due() are part of every turn. A driver may also call them
+  // earlier, to vary the order.
 
   /// Sends the messages and answers whose records have become durable.
   void release_durable();
   void tick_if_due();
 
   /// Stops a role of the Replica (kv::Roles). The role restarts once every kill_role() has had its
-  /// revive_role(). It then knows only what was durable.
+  /// revive_role(). The restarted role has only the state that was on the disk.
   void kill_role(const std::string& role, bool by_chance = false);
   void revive_role(const std::string& role);
 
@@ -141,7 +152,7 @@ class HostCore {
     return !snapshots_.idle() || snapshots_.owes_snapshot() || !may_begin_snapshot() ||
            auditor_.distrusts_data();
   }
-  /// Returns how many turns have effects that wait for a sync.
+  /// Returns the number of past turns whose messages and answers still wait for a sync.
   std::size_t batches_withheld() const { return withheld_.size(); }
 
   // Names of release 0.3.0.
@@ -157,12 +168,13 @@ class HostCore {
     Instant since;
   };
   struct DownRoles {
-    std::map<std::string, int> dead;   // for each dead role, the number of kills not yet undone
-    std::vector<std::string> revived;  // roles that restart as soon as the disk is idle
-    bool pause_input = false;          // true until a revived role has restarted
+    std::map<std::string, int> dead;  // for each dead role, the number of kills not yet undone
+    /// Roles that restart once all records are durable and no snapshot is being written.
+    std::vector<std::string> revived;
+    bool pause_input = false;  // true until a revived role has restarted
   };
 
-  // host_core.cc
+  // Defined in host_core.cc:
   std::size_t take_input(TurnInput& input);
   std::size_t deliver_messages();
   void end_start();
@@ -185,7 +197,7 @@ class HostCore {
     return !stopping() && down_roles_.dead.empty() && down_roles_.revived.empty();
   }
 
-  // host_core_ailments.cc
+  // Defined in host_core_ailments.cc:
   bool take_host_message(const PeerMessage& message);
   void deliver_busy_signals();
   void signal_new_segment();
@@ -194,7 +206,7 @@ class HostCore {
   void keep_disk();
   Instant disk_work_due() const;
 
-  // host_core_recovery.cc
+  // Defined in host_core_recovery.cc:
   storage::SnapshotFiles& snapshot_files() { return snapshots_.writer().files(); }
   Result<std::uint64_t> restore_snapshot(const storage::JournalFiles::OnRecord& on_chunk);
   void forget_spare_copy(const std::string& why);
@@ -219,11 +231,12 @@ class HostCore {
   std::optional<SubscriberExchange> subscribers_;
   DownRoles down_roles_;
 
-  Instant now_{};  // the time of this turn
+  Instant now_{};  // the time at which the current turn began
   Instant stop_by_ = never;
   Instant announces_watchers_at_{};
-  std::optional<std::uint64_t> reported_members_version_;  // the version that the driver last got
-  std::deque<Bytes> own_messages_;                         // messages from the Replica to itself
+  /// The version of the member list that the driver last received.
+  std::optional<std::uint64_t> reported_members_version_;
+  std::deque<Bytes> own_messages_;  // messages from the Replica to itself
   std::deque<PeerMessage> messages_;
   Effects effects_;
   std::deque<WithheldEffects> withheld_;

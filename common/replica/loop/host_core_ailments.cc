@@ -16,8 +16,9 @@ Ailments HostCore::ailments() const {
           .volume = volume_need()};
 }
 
-/// Handles a peer's message if it is meant for the host and not for the Replica, and then returns
-/// true. Such messages need no disk, so they are handled even while the input is paused.
+/// Handles a peer's message that is meant for the host itself: digests, a disk delay or subscriber
+/// counts. Returns false for a message that is meant for the Replica. The host's messages need no
+/// disk, so they are handled even while the input is paused.
 bool HostCore::take_host_message(const PeerMessage& message) {
   if (members_ == nullptr || !message.bytes.starts_with(wire::link_signal_tag)) {
     return false;

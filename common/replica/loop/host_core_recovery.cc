@@ -32,9 +32,10 @@ Result<HostCore::Recovery> HostCore::recover() {
     driver_.see_recovered(record);
     replica_.recover(record);
   });
-  // Remove an unfinished snapshot only if the whole journal could be read. A full disk also proves
-  // that, because the journal writes only after it has read everything. The journal may then need
-  // the space of the unfinished snapshot.
+  // Remove an unfinished snapshot only if the whole journal could be read. If recovery failed
+  // because the disk is full, the journal was read completely too, because it writes only after
+  // reading everything. Removing the unfinished snapshot may then free the space that the journal
+  // needs.
   const bool is_whole = read || storage::is_full(read.error().code);
   const Result<> removed = is_whole ? snapshot_files().remove_unfinished() : Result<>{};
   if (!read || !removed) {
@@ -93,7 +94,8 @@ void HostCore::revive_role(const std::string& role) {
   }
 }
 
-/// Restarts at most one revived role. Until the disk is idle enough for that, the input pauses.
+/// Restarts at most one revived role. A restart needs all records to be durable, so the Replica
+/// gets no input until then.
 void HostCore::restart_roles(Pace pace) {
   if (!down_roles_.revived.empty() && !effects_.empty()) {
     apply_effects();  // the restarted role must find these records in the journal
@@ -119,7 +121,8 @@ void HostCore::restart_role(const std::string& role) {
   const auto recover = [&](ByteView record) { roles_->recover_role(role, record); };
   const Result<std::uint64_t> from = restore_snapshot(restore);
   if (const auto read = from ? journal_.read(*from, recover) : Result<>{from.error()}; !read) {
-    return driver_.fail(read.error().message);  // the role must not run without its promises
+    // A role that can't read its records must not run, because it could break its earlier promises.
+    return driver_.fail(read.error().message);
   }
   if (keeper_) {
     keeper_->count_replay();

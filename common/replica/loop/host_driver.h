@@ -20,7 +20,8 @@ namespace kv::host {
 
 /// Describes a state in which too many replicas are unreachable.
 struct Outage {
-  std::string why;  // names the replicas and the remedy; empty if enough replicas answer
+  /// Names the unreachable replicas and says what to do; empty if enough replicas answer.
+  std::string why;
   /// If true, the host refuses reads and writes. If false, the Replica still answers, and the host
   /// adds `why` to the Replica's refusals.
   bool refuses = false;
@@ -39,7 +40,8 @@ struct VolumeNeed {
 
 /// The current problems of a running replica: bad data, slow disks, or too little disk space.
 struct Ailments {
-  /// Why the replica serves nobody: its data is disputed or damaged. Empty if the data is trusted.
+  /// Why the replica refuses all clients: its data is disputed or damaged. Empty if the data is
+  /// trusted.
   std::string why_distrusted{};
   Duration usual_sync{};     // the usual sync time of the local disk; 0 if it is fast
   Duration disk_delay{};     // the current sync time of the slowest member; 0 if all are fast
@@ -50,12 +52,13 @@ struct Ailments {
 };
 
 enum class SnapshotEvent : std::uint8_t {
-  deferred,  // the Replica could not begin one
+  deferred,  // the Replica could not begin a snapshot now
   taken,
   damaged,  // a recovery skipped a damaged snapshot
 };
 
-/// The core calls the driver only from inside its own calls. The driver must not call back.
+/// HostCore calls the driver only while one of HostCore's own functions runs. The driver must not
+/// call HostCore from there.
 class HostDriver {
  public:
   HostDriver() = default;
@@ -64,11 +67,13 @@ class HostDriver {
   virtual ~HostDriver() = default;
 
   virtual Instant now() const = 0;
-  /// Returns the stamp for the commands of this turn. A stamp without a time leaves them unchanged.
+  /// Returns the stamp (the cluster's time and memory limit) that the host adds to this turn's
+  /// commands. If its `now_ms` is 0, the commands are not stamped.
   virtual Stamp stamp() { return {}; }
   /// Logs a line. `fields` are in logfmt.
   virtual void note(Level level, std::string_view fields) = 0;
-  /// Sends messages to peers, at best effort. The driver may move them out of `sends`.
+  /// Sends messages to peers, without a guarantee that they arrive. The driver may move them out of
+  /// `sends`.
   virtual void send(std::vector<Send>& sends) = 0;
   /// Answers a request. The core calls this exactly once for each request, and passes that
   /// request's `done`.
@@ -76,11 +81,12 @@ class HostDriver {
   /// Publishes changes to watchers, just before the answers of the same turn. The driver may move
   /// them out of `changes`.
   virtual void publish(std::vector<ChangeBatch>& /*changes*/) {}
-  /// True if a client has waited for changes since the last call.
+  /// True if a client has watched for changes of keys since the last call.
   virtual bool is_watched() { return false; }
   /// Reports a new member list. This call comes before any message to a new member.
   virtual void meet(const MemberList& /*members*/) {}
-  /// False if the Replica believes that it can serve. Then outage() only explains failed requests.
+  /// Returns false if the Replica believes that it can serve clients. The core then calls outage()
+  /// only to explain why a request has failed.
   virtual bool may_be_in_outage() const = 0;
   virtual Outage outage() = 0;
   /// The disk has failed, so the replica must stop.
@@ -88,7 +94,8 @@ class HostDriver {
 
   // --- hooks for metrics, traces and checks ---
 
-  /// The core calls each of the next four just before it delivers the argument to the Replica.
+  /// The core calls each of the next four functions just before it delivers the argument to the
+  /// Replica.
   virtual void see_recovered(ByteView /*record*/) {}
   virtual void see_message(const PeerMessage& /*message*/) {}
   virtual void see_request(const WaitingRequest& /*request*/) {}

@@ -60,11 +60,12 @@ bool InputQueue::join(const Command& command, Requester& requester) {
   if (!allows_groups_ || !may_be_grouped(command)) {
     return false;
   }
-  // Only the last read or write can take the command, so that writes keep their order.
+  // A read may join only the last waiting read, and a write only the last waiting write. So writes
+  // keep their order.
   if (!index || !may_join(waiting_.requests[*index].command, command)) {
     return false;
   }
-  // If the queue is full, add() gives the reason.
+  // If the queue is full, the caller falls back to add(), which returns the reason for the refusal.
   const std::size_t bytes = bytes_of(command);
   if (refusal(bytes, false) != nullptr) {
     return false;

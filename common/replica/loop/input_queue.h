@@ -25,7 +25,7 @@ struct PeerMessage {
   Bytes bytes;
 };
 
-/// The receiver of the reply to one command of a group.
+/// The request ID and the reply callback of one command in a group of commands.
 struct Requester {
   RequestId id;
   Service::Done done;
@@ -35,26 +35,29 @@ struct WaitingRequest {
   Command command;
   Service::Done done;
   Instant submitted;
-  std::unique_ptr<const MemberChange> change;  // if set, this replaces `command`
-  RequestId id{};                              // the driver sets it before the turn
+  /// If set, the request is a change of members, and `command` is unused.
+  std::unique_ptr<const MemberChange> change;
+  RequestId id{};  // the HostDriver assigns the ID before HostCore sees the request
 
-  // The receivers of a group's replies. A group has the `submitted` time and the ID of its first
-  // command, and no `done`.
+  // If `command` is a group of commands, this holds the ID and the reply callback of each. A group
+  // has the `submitted` time and the ID of its first command, and no `done`.
   std::vector<Requester> requesters{};
-  std::size_t grouped_bytes = 0;         // the sum of its commands' bytes before grouping
-  bool has_waited_for_capacity = false;  // see awaits_capacity() in requests/admission.h
+  /// For a group: the total size of its commands before they were grouped.
+  std::size_t grouped_bytes = 0;
+  /// True if this write had to wait because the disk or the protocol could not keep up.
+  bool has_waited_for_capacity = false;
 
   /// Returns how much the request counts against InputQueue::Limits::request_bytes_max.
   std::size_t bytes() const;
 };
 
-/// The input of one turn.
+/// The requests and messages for one turn (one iteration) of the host's loop.
 struct TurnInput {
   std::vector<WaitingRequest> requests;
   std::vector<PeerMessage> messages;
   std::uint64_t messages_dropped = 0;
   bool stopping = false;
-  /// A request has exceeded the queue's limits since the last turn.
+  /// True if the queue has refused a request since the last turn because it was full.
   bool has_refused_requests = false;
 };
 
@@ -111,7 +114,8 @@ class InputQueue {
   Limits limits_;
   bool allows_groups_ = false;
   TurnInput waiting_;
-  std::optional<std::size_t> last_read_;  // indexes into waiting_.requests
+  /// The positions of the last read and the last write in waiting_.requests.
+  std::optional<std::size_t> last_read_;
   std::optional<std::size_t> last_write_;
   std::size_t requests_open_ = 0;
   std::size_t request_bytes_ = 0;

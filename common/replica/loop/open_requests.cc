@@ -69,7 +69,8 @@ bool OpenRequests::has_retry(const Command& group) const {
   return found;
 }
 
-/// Opens a request for one command of a group. The group must have left the table.
+/// Opens a request for one command of a group. The caller must already have removed the group from
+/// `open_`.
 OpenRequests::Open& OpenRequests::open_single(const Open& group, Requester& requester) {
   const auto later = std::ranges::upper_bound(deadlines_, group.deadline, {},
                                               &std::pair<Instant, RequestId>::first);
@@ -95,14 +96,16 @@ void OpenRequests::refuse_for_overload(const WaitingRequest& write) {
   }
   const std::size_t failed_before = failed_writes_;
   refuse(write, why_overloaded);
-  failed_writes_ = failed_before;  // other writes succeed, so the replica stays healthy
+  // Don't count this refusal as a failure: other writes succeed, so the replica is healthy.
+  failed_writes_ = failed_before;
   writes_overloaded_ += commands_in(write.command);
   window_.begin_short_waits();
 }
 
 void OpenRequests::refuse(const WaitingRequest& request, const std::string& why) {
   const Origin& origin = request.command.origin;
-  // The commands of a group with operation IDs may need different answers, so refuse each alone.
+  // The commands of a group with operation IDs may need different answers, because only some may be
+  // retries of delivered writes. So refuse each command separately.
   if (is_group(request.command.verb) && !origin.client.empty()) {
     for (const WaitingRequest& single : split(request)) {
       refuse(single, why);
@@ -149,7 +152,8 @@ void OpenRequests::answer(RequestId id, const Reply& reply) {
   }
   Open& open = found->second;
   if (needs_time(reply) && open.command && open.requesters.empty()) {
-    // Another attempt of a write with an ID may still be in flight.
+    // Note whether the command may have been submitted before. If a write has an operation ID,
+    // another attempt may still be in flight, so a later failure must be reported as `unknown`.
     open.is_repeated = open.kind == Kind::read || !open.command->origin.client.empty();
     return on_return_(id, *std::exchange(open.command, std::nullopt));
   }
@@ -190,7 +194,8 @@ void OpenRequests::finish_group(Open& group, const Reply& reply) {
     } else if (own.status < Status::aborted) [[likely]] {
       send_answer(requester.id, own, requester.done);
     } else {
-      // Treat the failed command like a single one: resubmit it, or add the outage's reason.
+      // Treat the failed command like a request that was never in a group: resubmit it, or add the
+      // outage's reason.
       Open& open = open_single(group, requester);
       if (group.command) {
         open.command = command_at(*group.command, i);
@@ -222,7 +227,8 @@ std::optional<Reply> OpenRequests::with_outage_reason(const Open& request,
   if (outage.why.empty()) {
     return std::nullopt;
   }
-  // A client retries at once after `aborted`, which is useless during an outage.
+  // A client retries at once after `aborted`, which is useless during an outage. So answer
+  // `unavailable` instead.
   const bool retry_is_useless = request.began_in_outage && reply.status == Status::aborted;
   return Reply{.status = retry_is_useless ? Status::unavailable : reply.status,
                .why = reply.why + "; " + outage.why};

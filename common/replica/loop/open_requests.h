@@ -28,7 +28,8 @@ namespace kv::host {
 
 /// The reason for refusing a request that timed out before the Replica received it.
 inline constexpr const char* why_too_busy = "this replica is too busy";
-/// The reason for refusing a write that timed out while it waited for capacity.
+/// The reason for refusing a write that timed out while it waited for the disk or the protocol to
+/// catch up.
 inline constexpr const char* why_overloaded = "the cluster is overloaded";
 
 class OpenRequests {
@@ -47,17 +48,20 @@ class OpenRequests {
 
   /// Opens a request. Moves `request.done`, or the requesters of a group, out of `request`.
   void add(WaitingRequest& request);
-  /// Turns each command of a group into its own request. The group must be open.
+  /// Turns each command of a group into its own request. The group must have been added, and not
+  /// yet answered.
   std::vector<WaitingRequest> split(const WaitingRequest& group);
-  /// True if a write of the group repeats one that was delivered to the Replica recently.
+  /// True if a write in `group` is a retry of a write that was delivered to the Replica recently.
   bool has_retry(const Command& group) const;
-  /// Returns the receivers of a group's replies. The group must be open.
+  /// Returns the ID and reply callback of each command in a group. The group must have been added,
+  /// and not yet answered.
   std::span<const Requester> requesters_of(RequestId group) const {
     return open_.at(group).requesters;
   }
-  /// Call it just before the Replica receives the request, which must be open. The timeout of a
-  /// write that has waited for capacity starts again here. Otherwise, under overload, every write
-  /// would enter the protocol just before it times out.
+  /// Call it just before the Replica receives the request, which must still be unanswered. If the
+  /// request is a write that had to wait for the disk or the protocol to catch up, its timeout
+  /// starts again here. Otherwise, under overload, every write would enter the protocol just before
+  /// it times out.
   void mark_delivered(const WaitingRequest& request, Instant now);
   // The next three functions refuse an open request that still waits in the queue. A write gets
   // `unknown` if the Replica has received an earlier attempt of it, because that attempt may take
@@ -65,14 +69,15 @@ class OpenRequests {
   void refuse_in_outage(const WaitingRequest& request) { refuse(request, outage_.why); }
   void refuse_as_late(const WaitingRequest& request);
   void refuse_for_overload(const WaitingRequest& write);
-  /// Call it after the delivery. It keeps the command if the Replica may hand the request back
-  /// because it needs the cluster's time: see why_time_is_needed.
+  /// Call it after the Replica has received the request. It stores the command for a second
+  /// attempt, in case the Replica rejects it for lack of the cluster's time: see
+  /// why_time_is_needed.
   void keep_for_resubmission(RequestId id, Command&& command);
   /// Answers a request. Later answers to the same request are ignored.
   void answer(RequestId id, const Reply& reply);
 
-  /// Answers the pending request to resign, if there is one. A host that is stopping no longer
-  /// waits for a new leader.
+  /// If an operator's request that this leader resign is still open, answers it with `unknown`. A
+  /// host that is stopping no longer waits for a new leader.
   void abandon_resignation();
 
   /// During an outage, fails the open requests at once. The protocol would keep them for seconds,
@@ -83,7 +88,7 @@ class OpenRequests {
   bool refuses() const { return outage_.refuses; }
   /// Answers the requests that have timed out at `now`.
   void expire(Instant now);
-  /// Returns when expire() is due.
+  /// Returns the time at which expire() must next be called.
   Instant due() const { return deadlines_.empty() ? never : deadlines_.front().first; }
 
   /// Returns the number of open requests. Each command of a group counts as one.
@@ -95,9 +100,10 @@ class OpenRequests {
   /// Returns the window that counts the writes that are delivered and not yet answered.
   WriteWindow& window() { return window_; }
   const WriteWindow& window() const { return window_; }
-  /// Returns how many writes were refused as overload since the start.
+  /// Returns how many writes were refused since the start because the cluster was overloaded.
   std::uint64_t writes_overloaded() const { return writes_overloaded_; }
-  /// Returns how many writes in a row have failed, except by overload. A group counts as one.
+  /// Returns how many writes in a row have failed, not counting refusals for overload. A group of
+  /// writes counts as one write.
   std::size_t failed_writes() const { return failed_writes_; }
   void forget_failed_writes() { failed_writes_ = 0; }
 
@@ -115,9 +121,11 @@ class OpenRequests {
     bool began_in_outage = false;
     bool is_repeated = false;
     std::optional<Command> command{};
-    std::vector<Requester> requesters{};  // a group uses these instead of `done`
+    /// For a group of commands: a callback for each command, instead of `done`.
+    std::vector<Requester> requesters{};
     Instant deadline{};
-    WriteWindow::Entry in_window{};  // valid once the write is delivered
+    /// The write's share of `window_`, set when the Replica receives the write.
+    WriteWindow::Entry in_window{};
   };
   using Table = std::unordered_map<RequestId, Open>;
 

@@ -6,8 +6,9 @@
 namespace kv::host {
 namespace {
 
-/// Each byte of state allows this much more replay work before a snapshot is due. So writing
-/// snapshots takes a fixed share of the time, whatever the state's size.
+/// A snapshot is due when replaying the journal would take too much work. That threshold rises by
+/// this amount for each byte of state. So writing snapshots takes a fixed share of the time,
+/// whatever the state's size.
 constexpr std::uint64_t replay_work_per_byte = 3;
 
 /// Computes one DiskDecision. The sizes in the comments assume the default SnapshotRule.
@@ -59,9 +60,9 @@ class DiskDecider {
 
   std::uint64_t usual_interval() const { return std::max(least_, 2 * state_); }
 
-  /// Returns the bytes of journal between two snapshots. Each snapshot writes the unapplied entries
-  /// again, so they lengthen the interval by 16 MiB, but by at least twice and at most 8 times
-  /// their size.
+  /// Returns the bytes of journal between two snapshots. Each snapshot must also store the log
+  /// entries that are not applied yet. To make up for that cost, the interval grows by 16 MiB, but
+  /// by at least twice and at most 8 times the size of those entries.
   std::uint64_t interval() const {
     return staggered(usual_interval(), facts_.node) +
            std::clamp(2 * least_, 2 * facts_.surplus_bytes, 8 * facts_.surplus_bytes);
@@ -89,8 +90,9 @@ class DiskDecider {
     const bool is_cramped = quota_.refuses && tail_ > journal_.last_segment_bytes;
     return tail_ > usable_ / 3 || fills_sure_share() || is_cramped;
   }
-  /// True if the journal is close to `sure_share_`. The margin does not grow with the share, so on
-  /// an ample disk the snapshots soon reach their usual interval.
+  /// True if the journal is close to `sure_share_`, the size that is safe even under an unknown
+  /// disk quota. The safety margin does not grow with that size, so on an ample disk the snapshots
+  /// soon reach their usual interval.
   bool fills_sure_share() const { return tail_ + (sure_next_ + 5 * least_) / 4 > sure_share_; }
 
   /// True while the store is only being filled: the journal holds almost only live data, and less
@@ -105,9 +107,9 @@ class DiskDecider {
   /// size says nothing about the space that will be needed.
   bool stores_peer_snapshot() const { return facts_.is_deferred && !quota_.refuses_again; }
 
-  /// True if the volume is smaller than the planned size, and with more records even the planned
-  /// size might not hold the next snapshot. Then no record may exceed the quota until that snapshot
-  /// has begun.
+  /// True if the volume is smaller than the recommended size (volume_bytes_enough()), and with more
+  /// records even a volume of that size might not hold the next snapshot. Then the journal must
+  /// stay strictly within its quota until that snapshot has begun.
   bool must_await_planned_size() const {
     const std::uint64_t planned = rule_.volume_bytes_enough(state_, 0);
     return needed_ + spare_copy_ + free_ + least_ / 8 < planned &&
@@ -116,7 +118,8 @@ class DiskDecider {
 
   // --- how the space is shared ---
 
-  /// Short segments are freed sooner. Long ones waste less at their ends, and need fewer syncs.
+  /// Chooses the length of new journal segments. Short segments can be deleted sooner. Long
+  /// segments waste less space at their ends, and need fewer syncs.
   std::uint64_t segment_bytes() const {
     const std::uint64_t ample =
         is_only_filling() ? 4 * least_
@@ -148,8 +151,9 @@ class DiskDecider {
   /// half of the remaining space.
   DiskDecision task(Step step, std::uint64_t bytes) const {
     DiskDecision decision = decision_for(step);
-    // After repeated refusals, the journal must stay within its sure share. Otherwise each snapshot
-    // that a quota refuses would leave less space for the next one.
+    // After two snapshots in a row have failed for lack of space, the journal must stay within
+    // `sure_share_`, the size that is safe under a disk quota. Otherwise each failed snapshot would
+    // leave less space for the next attempt.
     const std::uint64_t sure_rest =
         quota_.refuses_again ? std::min(sure_rest_, minus(sure_share_, tail_)) : sure_rest_;
     const std::uint64_t rest = std::min(minus(free_, bytes), sure_rest);
@@ -175,8 +179,9 @@ class DiskDecider {
     return decision;
   }
 
-  /// Returns the size of a trial. A trial that succeeds doubles the journal's sure share. A trial
-  /// leaves at least half of the free space to other programs.
+  /// Returns the size of the file of zeros that a trial writes to test for free space. A trial that
+  /// succeeds doubles `sure_share_`, the size to which the journal may safely grow. A trial leaves
+  /// at least half of the free space to other programs.
   std::uint64_t trial_bytes() const {
     return std::min(minus(sure_reserve_ + tail_, spare_copy_), free_ / 2);
   }
@@ -185,7 +190,8 @@ class DiskDecider {
   }
 
   /// Decides for a volume on which no snapshot fits. The journal may fill the volume, but only so
-  /// far that a snapshot can free it once the volume has grown to the planned size.
+  /// far that a snapshot can free it once the operator has enlarged the volume to
+  /// volume_bytes_enough().
   DiskDecision without_snapshots() const {
     DiskDecision decision = decision_for(Step::none);
     storage::JournalPlan& plan = decision.journal;
@@ -219,23 +225,26 @@ class DiskDecider {
   const std::uint64_t next_ = applied_ + facts_.unapplied_bytes;
   /// The size of the journal after the newest snapshot.
   const std::uint64_t tail_ = journal_.segment_bytes - journal_.bytes_before;
-  // The volume consists of the next three parts. Spare segments count as free.
+  // The volume consists of three parts: the files that a restart needs, older files that are kept
+  // as a spare copy, and free space. Journal segments that are allocated but unused count as free.
   const std::uint64_t needed_ = facts_.newest_snapshot_bytes + tail_;
   const std::uint64_t spare_copy_ = facts_.snapshot_bytes + journal_.segment_bytes - needed_;
   const std::uint64_t free_ = minus(journal_.capacity_bytes, journal_.segment_bytes);
   /// The part of the volume that is left beside the newest snapshot and the next one.
   const std::uint64_t usable_ = minus(tail_ + spare_copy_ + free_, next_);
 
-  // The sizes above are derived from the reported free space. The following ones are *sure*: they
-  // also hold under a quota that the reported free space does not show.
+  // The sizes above are derived from the reported free space. The following sizes are called
+  // *sure*, because they are safe even under a disk quota that the reported free space does not
+  // show.
 
   const std::uint64_t sure_next_ = applied_ + facts_.missed_bytes.value_or(facts_.unapplied_bytes);
   /// The space for a snapshot from a peer and the next local one, including the unused ends of
   /// their segments.
   const std::uint64_t sure_reserve_ = 2 * sure_next_ + 6 * least_;
   const std::uint64_t proven_ = std::max(rule_.volume_bytes_enough(state_, 0), quota_.proven_bytes);
-  /// A large spare copy can serve as `sure_reserve_`, because the replica removes the copy when the
-  /// disk refuses space. The journal then needs no sure limit.
+  /// True if the spare copy (the older snapshot and journal) is large enough to replace
+  /// `sure_reserve_`. The replica can remove that copy when the disk runs out of space, so the
+  /// journal needs no limit that guards against a quota.
   const bool spare_copy_is_reserve_ = spare_copy_ > 5 * sure_next_ / 2 + 2 * least_ &&
                                       !quota_.refuses && quota_.cautious_snapshots == 0;
   const std::uint64_t sure_ = spare_copy_is_reserve_ ? storage::unlimited_bytes : proven_;

@@ -1,6 +1,6 @@
 // Decides when a snapshot is due, and how snapshots and journal share the volume, so that a
-// replica's disk use follows the size of its state. The rule is a pure function, and DiskKeeper
-// carries out its decisions.
+// replica's disk use stays proportional to the size of its state (its data). The rule is a pure
+// function, and DiskKeeper carries out its decisions.
 //
 // 1. A replica needs its newest snapshot, and the journal after it. Older files are a *spare copy*.
 // 2. When space runs short, the replica removes the spare copy: see SnapshotWriter::drop().
@@ -24,10 +24,10 @@ namespace kv::host {
 /// The defaults are those of a real server. The simulator scales them down.
 struct SnapshotRule {
   /// A snapshot is due when the journal has grown by twice the state's size, and by at least this
-  /// many bytes. All other sizes of the rule are multiples or fractions of this one.
+  /// many bytes. All other sizes of the rule are multiples or fractions of this size.
   std::uint64_t journal_bytes_least = std::uint64_t{8} * 1024 * 1024;
-  /// A snapshot is also due when a replay of the journal would take this much Footprint::work,
-  /// which is about 2 s. A larger state raises this threshold.
+  /// A snapshot is also due when a replay of the journal would take this many units of
+  /// Footprint::work. The default takes about 2 s to replay. A larger state raises this threshold.
   std::uint64_t work_least = 600'000'000;
   /// After this time without a record, the replica gives back the space that it does not need.
   Duration idle_after = std::chrono::seconds{10};
@@ -37,7 +37,7 @@ struct SnapshotRule {
            work_least > 0 && idle_after >= std::chrono::milliseconds{1};
   }
 
-  // The formulas of docs/operations/capacity.md.
+  // The next three functions implement the formulas in docs/operations/capacity.md.
 
   /// Returns the volume size on which a replica can accept writes indefinitely, if its state never
   /// exceeds `state_bytes`. `request_bytes` is the longest write. It counts because snapshots also
@@ -63,58 +63,63 @@ inline std::uint64_t minus(std::uint64_t amount, std::uint64_t less) {
   return amount - std::min(amount, less);
 }
 
-/// Makes a threshold 5 to 25 % higher, so that the replicas don't all reach it at once.
+/// Makes a threshold 5 to 25 % higher, depending on the node's number, so that the replicas don't
+/// all reach it at once.
 template <typename Amount>
 Amount staggered(Amount threshold, NodeId node) {
   return threshold + threshold / 20 * (1 + node.value % 5);
 }
 
-/// The evidence about a disk quota that a replica has gathered by writing its own files.
+/// The file system does not report a disk quota, so a replica learns about it from which of its
+/// writes succeed. This struct holds what the replica has learned.
 struct QuotaFacts {
   std::uint64_t proven_bytes = 0;  // the most space that the files have taken at one time
   bool refuses = false;            // the disk had no space for the journal or the last snapshot
   bool refuses_again = false;      // the disk had no space for the last two snapshots
-  /// For this many more snapshots, the files must stay within `proven_bytes`. A refusal of space
-  /// sets this count.
+  /// For this many more snapshots, the files must stay within `proven_bytes`. The count is set when
+  /// a write has failed for lack of space.
   int cautious_snapshots = 0;
 };
 
 /// The input of decide(). The facts are gathered while no snapshot is being written.
 struct DiskFacts {
   NodeId node;
-  std::uint64_t state_bytes = 0;      // see Footprint
-  std::uint64_t unapplied_bytes = 0;  // see Footprint
-  std::uint64_t surplus_bytes = 0;    // the size of the last snapshot minus that of its state
-  std::uint64_t replay_bytes = 0;     // the bytes of journal since the last snapshot
+  std::uint64_t state_bytes = 0;      // the size of the Replica's data: see Footprint
+  std::uint64_t unapplied_bytes = 0;  // the size of the log entries that are not applied yet
+  /// By how much the last snapshot was larger than the state that it stored.
+  std::uint64_t surplus_bytes = 0;
+  std::uint64_t replay_bytes = 0;  // the bytes of journal since the last snapshot
   std::uint64_t replay_work = 0;
   std::uint64_t snapshot_bytes = 0;  // the total size of all snapshot files
   std::uint64_t newest_snapshot_bytes = 0;
-  storage::JournalUsage journal;  // `bytes_before` refers to the newest snapshot
+  /// The journal's sizes; its `bytes_before` is the part before the newest snapshot.
+  storage::JournalUsage journal;
   QuotaFacts quota{};
-  /// Set while the role that applies entries is dead: how much the journal has grown since the role
-  /// died.
+  /// How much the journal has grown since the role that applies log entries crashed. Empty while
+  /// that role runs.
   std::optional<std::uint64_t> missed_bytes{};
   bool is_deferred = false;  // the Replica has declined to begin a snapshot for now
   bool lacks_role = false;   // no snapshot can begin until a dead role returns
   bool is_idle = false;
   bool owes_snapshot = false;  // the last snapshot failed, was deferred, or is damaged
   bool can_snapshot = true;    // a new snapshot would cover more records than the newest
-  bool can_drop = false;       // see SnapshotWriter::drop()
-  bool has_old_files = false;  // see SnapshotFiles::has_old()
+  bool can_drop = false;       // the older snapshot and journal may be removed now
+  bool has_old_files = false;  // a damaged or surplus snapshot file takes space
 };
 
 struct DiskDecision {
   enum class Step : std::uint8_t {
     none,
-    await_space,  // a snapshot is due, and fits once the journal has followed its plan
+    await_space,  // a snapshot is due, but fits only after the journal has freed space
     snapshot,
-    drop_snapshot,  // remove the spare copy
-    try_space,      // see SnapshotTaker::begin_trial()
+    drop_snapshot,  // remove the spare copy: the older snapshot and its part of the journal
+    try_space,      // write a file of zeros to test how much space there really is
   };
 
   Step step = Step::none;
   storage::JournalPlan journal;
-  /// With more unapplied bytes than this, the next snapshots might not fit on the disk.
+  /// If the stored but unapplied log entries exceed this size, the next snapshots might not fit on
+  /// the disk.
   std::uint64_t unapplied_bytes_max = UINT64_MAX;
   bool holds_writes = false;  // clients' writes must wait
   /// While the step runs, the journal's quota is `step_quota_bytes`, and the journal spreads
@@ -125,7 +130,7 @@ struct DiskDecision {
   /// before it.
   bool begins_segment = false;
   bool gives_way = false;          // abandon the step if the disk refuses space to the journal
-  std::uint64_t trial_bytes = 0;   // for `try_space`
+  std::uint64_t trial_bytes = 0;   // the size of the test file that Step::try_space writes
   std::uint64_t needed_bytes = 0;  // the volume size that is enough to accept writes indefinitely
 };
 

@@ -30,7 +30,8 @@ void SnapshotTaker::advance(Instant now, bool may_begin) {
     writer_.finish();
     stage_ = Stage::finishing;
   }
-  // Keep pulling even if the writer has failed, because the Replica must hand over all chunks.
+  // Keep taking chunks from the Replica even if the writer has failed, because the Replica must
+  // hand over all chunks.
   const auto outcome = idle() || stage_ == Stage::pulling ? std::nullopt : writer_.outcome();
   if (outcome && takes_snapshot()) {
     end(now, *outcome);
@@ -114,7 +115,8 @@ void SnapshotTaker::end(Instant now, const Result<>& outcome) {
   if (!failed_) {
     driver_.see_snapshot(SnapshotEvent::taken);
   }
-  // Under a quota, one refusal is usual: a DiskKeeper then frees space, and tries again.
+  // Under a disk quota, it is normal that one snapshot fails for lack of space: the DiskKeeper then
+  // frees space, and tries again. So that failure is not logged as an error.
   const bool is_usual = refusals_ == 1 && !options_.is_due;
   driver_.note(failed_ && !is_usual ? Level::error : Level::info,
                wire::LogFields{}
@@ -132,8 +134,8 @@ void SnapshotTaker::begin_trial(std::uint64_t bytes) {
   writer_.begin(0, bytes);
 }
 
-/// Writes the trial's next chunk. The zeros are really written, because some file systems reserve
-/// no space when only a file's length is set.
+/// Writes the next chunk of the file of zeros that tests for free space. The zeros are really
+/// written, because some file systems reserve no space when only a file's length is set.
 void SnapshotTaker::advance_trial() {
   if (completed_bytes_ >= trial_bytes_) {
     stage_ = Stage::ending_trial;

@@ -26,12 +26,13 @@ struct JournalGrowth {
 class SnapshotTaker {
  public:
   struct Options {
-    std::function<bool(const JournalGrowth&)> is_due;  // if empty, want() decides instead
+    /// Says when to take a snapshot; if empty, want() decides.
+    std::function<bool(const JournalGrowth&)> is_due;
     /// The pause after a failed snapshot. Without `is_due`, the pause starts shorter and doubles up
     /// to this length.
     Duration retry{};
     Duration ask_again{};  // the pause after the Replica could not begin a snapshot
-    Duration late{};       // the interval of warnings while the Replica can't begin one
+    Duration late{};       // how often to warn while the Replica can't begin a snapshot
   };
 
   /// All arguments except `options` must outlive this object.
@@ -44,7 +45,8 @@ class SnapshotTaker {
 
   /// Takes the snapshot's next step. Call it once a turn, after the turn's records are appended.
   void advance(Instant now, bool may_begin);
-  /// Returns when advance() is due, unless the disk reports progress earlier.
+  /// Returns the time at which advance() must next be called. Call it earlier if the disk reports
+  /// progress.
   Instant due(Instant now, bool may_begin) const;
   bool idle() const { return stage_ == Stage::idle; }
 
@@ -55,7 +57,8 @@ class SnapshotTaker {
   /// Sets how many bytes the next snapshot allocates when it begins.
   void expect(std::uint64_t bytes) { expected_bytes_ = bytes; }
   storage::SnapshotWriter& writer() { return writer_; }
-  /// See SnapshotWriter::drop(). Call it only while idle().
+  /// Frees space by removing the older snapshot and its part of the journal: see
+  /// SnapshotWriter::drop(). Call it only while idle().
   void drop();
   /// Tests whether the disk has space for `bytes`: writes a file of zeros instead of a snapshot,
   /// and removes the file again. Call it only while idle(). end_trial() stops the trial early.
@@ -65,8 +68,8 @@ class SnapshotTaker {
   void abandon() { writer_.abandon(std::make_error_code(std::errc::no_space_on_device)); }
   bool takes_snapshot() const { return stage_ >= Stage::pulling && stage_ <= Stage::finishing; }
   bool awaits_records() const { return stage_ == Stage::awaiting_records; }
-  /// The length of the file that the last snapshot or trial wrote. It is 0 after a failure or a
-  /// drop.
+  /// The length of the file that the last snapshot or trial wrote. It is 0 after a failure, and
+  /// after drop().
   std::uint64_t completed_bytes() const { return completed_bytes_; }
   bool may_drop(Instant now) const { return now >= drops_from_; }
   /// The first record that the open snapshot does not cover.
@@ -122,7 +125,7 @@ class SnapshotTaker {
   bool is_wanted_ = false;
   bool failed_ = false;
   std::uint64_t refusals_ = 0;
-  bool is_in_doubt_ = false;  // the last drop found a snapshot damaged or unreadable
+  bool is_in_doubt_ = false;  // the last drop() found a snapshot damaged or unreadable
   std::uint64_t expected_bytes_ = 0;
   std::uint64_t completed_bytes_ = 0;
   std::uint64_t trial_bytes_ = 0;
@@ -130,7 +133,8 @@ class SnapshotTaker {
   Duration drop_pause_{};
   Instant drops_from_{};
   Instant not_before_{};
-  std::optional<Instant> deferred_since_;  // each warning resets it to the current time
+  /// Since when the Replica has postponed a snapshot, or the time of the last warning about that.
+  std::optional<Instant> deferred_since_;
 };
 
 }  // namespace kv::host

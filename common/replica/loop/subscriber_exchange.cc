@@ -8,7 +8,8 @@
 
 namespace kv::host {
 
-/// The value of Send::after_records for all messages here, because the counts depend on no record.
+/// The value of Send::after_records for all messages here, because subscriber counts are never
+/// stored, and so need not wait for a sync.
 constexpr bool without_sync = false;
 
 void SubscriberExchange::meet(const MemberList& members) {
@@ -116,7 +117,7 @@ void SubscriberExchange::on_update(const wire::SubscriberMessage& update, NodeId
 void SubscriberExchange::on_answer(const wire::SubscriberMessage& answer, NodeId path) {
   auto& [out, in] = peers_.at(answer.from);
   if (in.stream < answer.first_stream) {
-    forget(in);  // rule 6: these counts came from an earlier process of the peer
+    forget(in);  // the peer has restarted, so its old subscriber counts are void
   }
   if (answer.stream != out.stream || answer.number <= out.answered) {
     return;
@@ -125,7 +126,7 @@ void SubscriberExchange::on_answer(const wire::SubscriberMessage& answer, NodeId
   out.path = path;
   out.awaited = answer.number >= out.awaited ? 0 : out.awaited;
   out.acknowledged = std::max(out.acknowledged, answer.version);
-  if (answer.version < answer.after) {  // rule 2
+  if (answer.version < answer.after) {  // the peer has lost counts, so send all of them again
     begin_stream(out);
     out.awaited = 0;
   }
@@ -146,8 +147,8 @@ void SubscriberExchange::set_count(Incoming& in, const SubscriberCount& count) {
   }
 }
 
-/// Drops a peer's counts. The stream's number stays, so that late updates of earlier streams are
-/// still ignored.
+/// Drops a peer's subscriber counts. The stream's number stays, so that late updates of earlier
+/// streams are still ignored.
 void SubscriberExchange::forget(Incoming& in) {
   for (const auto& [key, count] : in.counts) {
     counts_.count_peer({key.first, key.second, 0}, count);
@@ -191,7 +192,9 @@ Instant SubscriberExchange::serve(NodeId node, Outgoing& out, std::uint64_t vers
                                   std::vector<Send>& sends) {
   const bool is_silent = has_owed(out, silence_timeout);
   if (is_silent && out.has_counts) {
-    begin_stream(out);  // otherwise counts of zero would pile up for this peer
+    // Start afresh. Otherwise every channel that has lost its subscribers would have to be
+    // remembered until this silent peer answers.
+    begin_stream(out);
   }
   if (out.acknowledged < version && out.awaited == 0 && !is_silent) {
     wire::SubscriberMessage update = next_probe(node, out);
@@ -210,7 +213,8 @@ Instant SubscriberExchange::serve(NodeId node, Outgoing& out, std::uint64_t vers
   if (clock_ >= out.probes_at) {
     const Bytes probe = wire::encode_subscriber_message(next_probe(node, out));
     for (const auto& [path, unused] : peers_) {
-      if (path == node || path == out.path || out.asked_at != never) {  // rule 4
+      // If the peer owes an answer, also send the probe through every other peer.
+      if (path == node || path == out.path || out.asked_at != never) {
         sends.push_back({path, probe, without_sync});
       }
     }

@@ -1,6 +1,6 @@
-// Sends this replica's subscriber counts to its peers, and receives theirs. The counts are not in
-// the log or on the disk, and the protocol never sees these messages. The exchange runs from
-// feature level 2 on.
+// Tells the peers how many clients subscribe to each pub/sub channel at this replica (its
+// *counts*), and receives the peers' counts. The counts are not in the log or on the disk, and the
+// protocol never sees these messages. The exchange runs from feature level 2 on.
 //
 // 1. Each peer gets a *stream* of updates, one at a time. An update has the counts that changed
 //    after the version that the peer has acknowledged. A stream begins at version 0.
@@ -41,14 +41,15 @@ class SubscriberExchange {
   static constexpr Duration heartbeat_interval = std::chrono::milliseconds{500};
   static constexpr Duration answer_timeout = std::chrono::seconds{1};
   static constexpr Duration silence_timeout = std::chrono::seconds{3};
-  /// The size at which an update is cut off, and the most that is stored for one peer. Further
-  /// names of that peer are ignored. Both count bytes like SubscriberCounts::own_bytes_max.
+  /// An update takes no further counts once it has update_bytes_enough. At most peer_bytes_max are
+  /// stored for one peer, and further channel names of that peer are ignored. Both limits measure
+  /// bytes as SubscriberCounts::own_bytes_max does.
   static constexpr std::size_t update_bytes_enough = 256 * 1024;
   static constexpr std::size_t peer_bytes_max = 2 * SubscriberCounts::own_bytes_max;
 
   /// `counts` must outlive the exchange. `first_stream` should be higher than all stream numbers of
-  /// this node's earlier processes. Otherwise the peers count this replica's subscribers up to
-  /// silence_timeout late.
+  /// this node's earlier processes. Otherwise the peers ignore this replica's updates for up to
+  /// silence_timeout.
   SubscriberExchange(SubscriberCounts& counts, NodeId self, std::uint64_t first_stream)
       : counts_(counts), self_(self), first_stream_(first_stream), last_stream_(first_stream) {}
 
@@ -68,21 +69,22 @@ class SubscriberExchange {
   struct Outgoing {
     std::uint64_t stream = 0;
     std::uint64_t acknowledged = 0;  // the newest version that the peer has acknowledged
-    bool has_counts = false;         // counts were sent in this stream
-    /// The number of the update that awaits its answer, or 0. No further counts are sent until
-    /// then.
+    bool has_counts = false;         // true once subscriber counts were sent in this stream
+    /// The number of the update that awaits its answer, or 0. No further subscriber counts are sent
+    /// until that answer arrives.
     std::uint64_t awaited = 0;
     std::uint64_t answered = 0;  // the highest update number that was answered
-    NodeId path;                 // the peer itself, or another peer that relays
-    Instant asked_at = never;    // since when the peer has owed an answer
+    NodeId path;  // where updates are sent: to the peer itself, or to another peer that relays them
+    Instant asked_at = never;  // since when the peer has owed an answer
     Instant probes_at{};
   };
-  /// The counts that this replica has received from one peer.
+  /// The subscriber counts that this replica has received from one peer.
   struct Incoming {
     std::uint64_t stream = 0;
     std::uint64_t version = 0;
     Instant heard_at{};
-    /// The counts by name. The bool in the key is true if the name is a pattern.
+    /// The number of subscribers for each channel name. The bool in the key is true if the name is
+    /// a pattern.
     std::map<std::pair<bool, Bytes>, std::uint32_t> counts{};
     std::size_t bytes = 0;
   };
@@ -113,7 +115,8 @@ class SubscriberExchange {
   std::uint64_t last_number_ = 0;
   bool may_send_ = false;  // the feature level allows the exchange
   std::map<NodeId, Peer> peers_;
-  Instant clock_{};  // the time for all timers; it skips this replica's own pauses
+  /// The clock of all timers here; it leaves out the time in which this replica was paused or busy.
+  Instant clock_{};
   Instant seen_at_{};
   Instant due_ = never;
 };

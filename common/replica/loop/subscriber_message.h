@@ -13,22 +13,27 @@
 
 namespace kv::wire {
 
-/// The tag is the first byte of a link signal, followed by a value that no LinkEvent has. So this
-/// message uses up none of the protocols' own tags.
+/// The first two bytes of a SubscriberMessage: the byte that begins every link signal, and a byte
+/// that no LinkEvent uses. So the message can't be mistaken for one of 2PC, Paxos or Raft.
 inline constexpr ByteView subscriber_message_tag = "\xfe\x7f";
 
-/// An update, or the answer to one. An answer repeats `stream`, `number` and `after`.
+/// An update of a replica's subscriber counts, or the answer to such an update. An answer repeats
+/// `stream`, `number` and `after`.
 struct SubscriberMessage {
   NodeId from{};
   NodeId to{};  // the final receiver; any other replica relays the message
   bool answers = false;
-  std::uint64_t stream = 0;  // rises whenever the sender of updates begins at version 0 again
+  /// Identifies a series of updates; it rises whenever the sender starts again and sends all its
+  /// counts.
+  std::uint64_t stream = 0;
   std::uint64_t number = 0;  // rises with each update
   std::uint64_t after = 0;
   /// An update holds the counts that changed after version `after`, up to this version. In an
   /// answer, this is the version that the answering replica has now.
   std::uint64_t version = 0;
-  std::uint64_t first_stream = 0;  // only in an answer: the first stream of the answering process
+  /// Only in an answer: the first stream number that the answering process used, which reveals a
+  /// restart.
+  std::uint64_t first_stream = 0;
   std::vector<SubscriberCount> counts{};
 
   bool operator==(const SubscriberMessage&) const = default;

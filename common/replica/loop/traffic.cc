@@ -11,7 +11,8 @@
 namespace kv::host {
 namespace {
 
-/// Digest reports have no reply, and never serve a read.
+/// The label of the messages by which replicas compare their data. They always count as idle
+/// traffic, because they have no reply and never serve a read.
 constexpr MessageLabel digests_label{.name = "digests", .purpose = MessagePurpose::idle};
 
 std::string message_line(wire::LogFields fields, const Replica* replica, ByteView message) {

@@ -1,4 +1,5 @@
-// Classifies a replica's messages for its log and metrics: by name, and by purpose.
+// Classifies a replica's messages for its log and metrics: by name, and by purpose (whether a
+// message serves a write, a read, or no client at all). A logged message looks like this:
 //
 //   event=send msg=17 to=2 bytes=66 name=accept slot=2 ballot=2.5.1
 #pragma once
@@ -26,7 +27,8 @@ std::optional<MessageLabel> label_of_shared(ByteView message);
 std::string send_line(const Replica* replica, std::uint64_t msg, const Send& send);
 std::string receive_line(const Replica* replica, std::uint64_t msg, NodeId from, ByteView message);
 
-/// Follows one replica's messages in order, and separates idle traffic from the rest.
+/// Sees all messages of one replica in order, and decides which are *idle*: routine messages, such
+/// as heartbeats, that serve no client and are normally not logged.
 ///
 /// A leader confirms a read by a round of heartbeats, and health probes are reads too. So such
 /// messages are idle, unless a client's read waits for them. Use it from one thread at a time.
@@ -36,7 +38,8 @@ class Traffic {
   static constexpr Duration read_timeout = std::chrono::seconds{1};
 
   struct Message {
-    MessagePurpose purpose = MessagePurpose::idle;  // never `answer`
+    /// Never `answer`: an answer gets the purpose of the message that it answers.
+    MessagePurpose purpose = MessagePurpose::idle;
     bool is_idle = false;
     bool asks_for_client = false;  // the message asks the leader about a client's read
   };
@@ -52,9 +55,10 @@ class Traffic {
   void end_turn(Instant now);
 
  private:
-  /// A peer may answer several heartbeats at once, or none. So its replies are logged until one
-  /// carries the round of the last read. A new leader counts its rounds from the start again, so
-  /// that reply may never come. This limit ends the logging then.
+  /// The most heartbeat replies of one peer that are logged for a client's read. A peer may answer
+  /// several heartbeats at once, so its replies are logged until a reply carries the heartbeat
+  /// round of the last read. That reply may never come, because a new leader numbers its rounds
+  /// from the start again.
   static constexpr std::uint32_t replies_wanted_max = 64;
 
   struct Direction {
@@ -65,16 +69,20 @@ class Traffic {
   struct Peer {
     Direction out;
     Direction in;
-    bool awaits_grant = false;  // the peer waits for the grant of a client's read
-    /// The number of that read. The grant for an earlier health probe may be sent first.
+    /// True if the peer waits for this leader's permission (the grant) to answer a client's read.
+    bool awaits_grant = false;
+    /// The number of the read that the peer waits for. It is needed because the grant for an
+    /// earlier health probe may be sent first.
     std::uint64_t awaited_read = 0;
-    std::uint64_t wanted_round = 0;    // the round of the last heartbeat for a client's read
-    std::uint32_t replies_wanted = 0;  // the most replies that are still logged before that round
+    std::uint64_t wanted_round = 0;  // the round of the last heartbeat for a client's read
+    /// How many more replies may be logged while the reply to `wanted_round` is outstanding.
+    std::uint32_t replies_wanted = 0;
   };
 
   static MessagePurpose purpose_of(const MessageLabel& label, Direction& own,
                                    const Direction& other);
-  /// Nodes whose numbers differ by 64 share an entry. That only blurs the counts.
+  /// Nodes whose numbers differ by 64 share an entry. That is harmless: it only makes the metrics
+  /// less exact.
   Peer& peer(NodeId node) { return peers_[node.value % peers_.size()]; }
   bool serves_read() const { return !reads_.empty() || grants_owed_ > 0; }
 

@@ -1,5 +1,5 @@
-// Runs the thread `busy`. During a long turn, this thread signals to the peers that the replica is
-// alive: see common/replica/loop/busy_time.h.
+// Runs a thread named `busy`. While one turn of the host's loop takes long, this thread signals to
+// the peers that the replica is alive: see common/replica/loop/busy_time.h.
 #pragma once
 
 #include <condition_variable>
@@ -19,7 +19,8 @@ class BusyMonitor {
   /// Call stop() before the destructor. It does nothing if the thread is not running.
   void stop();
 
-  /// Measure each turn with this meter.
+  /// Returns the meter that the thread watches. The host must measure each turn of its loop with
+  /// this meter.
   WorkMeter& meter() { return meter_; }
 
  private:

@@ -20,7 +20,8 @@ class DiskThreads final : public storage::DiskDriver {
   struct Options {
     Duration retry{};  // the pause after a step that found no space
     std::function<void()> on_progress;
-    std::function<void()> on_rest;  // if set, called instead of on_progress when all is durable
+    /// If set, called instead of on_progress when all records are durable.
+    std::function<void()> on_rest;
     std::function<void(const std::string&)> fatal;
   };
 
@@ -49,7 +50,8 @@ class DiskThreads final : public storage::DiskDriver {
   void wait(Worker& worker, storage::DiskStep after);
 
   const Options options_;
-  Mutex mutex_;  // guards the owner's data, and Worker::woken
+  /// Guards Worker::woken, and the data of the journal or snapshot writer that uses this driver.
+  Mutex mutex_;
   std::array<Worker, storage::disk_jobs> workers_;
 };
 

@@ -16,7 +16,8 @@
 
 namespace kv::host {
 
-/// Any thread may read counts(). Only the worker (see ReplicaInbox) may call the other functions.
+/// Any thread may read counts(). Only the thread that currently runs the host's loop (the worker of
+/// ReplicaInbox) may call the other functions.
 class HostMetrics {
  public:
   /// Both arguments must outlive this object.
@@ -31,15 +32,16 @@ class HostMetrics {
   /// Counts the input of a turn, and numbers its requests.
   void begin_turn(TurnInput& input);
   void end_turn(Instant now);
-  /// Returns when end_turn() has a line to write.
+  /// Returns the time at which end_turn() must next write or flush a log line.
   Instant due() const { return std::min(flush_due_, totals_due_); }
   /// Writes the last totals and the line `event=stopped`.
   void log_stop();
 
-  /// Counts messages that will leave with the numbers from `first_msg` on.
+  /// Counts and logs outgoing messages. They are numbered consecutively, starting at `first_msg`.
   void on_sends(std::span<const Send> sends, std::uint64_t first_msg);
-  /// Returns the bits to set in the numbers of the messages that were counted since the last call.
-  /// The bits mark a query for a client's read.
+  /// Returns a flag to set in the message numbers of all messages that on_sends() has counted since
+  /// the last call. The flag says that one of them asks the leader about a client's read, and not
+  /// about a health probe. Returns 0 if none does.
   std::uint64_t take_message_mark();
 
   // The following functions correspond to the hooks of HostDriver.
@@ -66,8 +68,10 @@ class HostMetrics {
   Instant totals_due_ = never;
   std::uint64_t activity_logged_ = 0;
   bool has_sent_clients_read_ = false;
-  bool write_awaits_records_ = false;    // a write has arrived since the last records
-  std::uint64_t write_records_end_ = 0;  // the number of the first record after the last write's
+  /// True if a write has arrived and its records have not been seen yet.
+  bool write_awaits_records_ = false;
+  /// The last write is durable when this many records are durable.
+  std::uint64_t write_records_end_ = 0;
   std::uint64_t durable_seen_ = 0;
   std::uint64_t syncs_seen_ = 0;
 };

@@ -1,5 +1,5 @@
-// Runs the journal (common/storage/journal.h) on two threads. One creates segments, and the other
-// appends and syncs.
+// Runs the journal (common/storage/journal.h) on two threads. One thread creates the journal's
+// files (segments), and the other appends records and syncs them.
 #pragma once
 
 #include <cstdint>
@@ -25,15 +25,17 @@ class Journal final : public storage::Journal {
 
   struct Options {
     std::string directory;  // created if missing
-    std::uint64_t id = 1;   // the ID for a new journal; draw it at random
+    std::uint64_t id = 1;   // the ID for a new journal; choose it at random
     /// Segments grow to this length.
     std::uint64_t segment_bytes = storage::SegmentSizes::bytes_max_default;
-    /// When this many bytes wait, space() is `wait`. The limit is soft: append() never refuses.
+    /// When this many bytes wait to be written, space() returns `wait`. The limit is soft: append()
+    /// never refuses.
     std::size_t queue_bytes_max = 16 * 1024 * 1024;
     Sync sync = Sync::always;
     /// The pause before another attempt, after disk space or file descriptors ran out.
     Duration full_retry = std::chrono::seconds{1};
-    /// The names, or prefixes of names, of files that exist only if there was a journal.
+    /// The names, or prefixes of names, of files that are only ever created beside a journal. If
+    /// such a file exists without a journal, the journal was lost, and open() fails.
     std::vector<std::string> companions;
     /// Called on the journal's threads when durable_records() or space() may have changed. The
     /// callback must not call the journal.
@@ -67,8 +69,8 @@ class Journal final : public storage::Journal {
     return read(from, on_record).succeeded(why);
   }
 
-  /// Waits until everything is durable (unless the disk is full or has failed), and marks an
-  /// orderly stop.
+  /// Waits until everything is durable (unless the disk is full or has failed), and records on the
+  /// disk that the journal was closed cleanly.
   void close();
 
   /// Any thread may call this.
@@ -81,7 +83,7 @@ class Journal final : public storage::Journal {
   void on_synced() override;
 
   std::unique_ptr<DiskThreads> threads_;
-  Instant batch_began_{};  // only for the writer's thread
+  Instant batch_began_{};  // only the thread that writes records uses this
   SyncTimes sync_times_;
 };
 

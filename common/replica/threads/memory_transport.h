@@ -1,6 +1,7 @@
 // Connects replicas of one process through memory: for tests and for clusters in one process.
 //
-// Messages are framed by the codec that sockets use. Links can be cut.
+// Messages are encoded into the same frames as on sockets. A test can cut the link between two
+// replicas.
 #pragma once
 
 #include <map>

@@ -46,16 +46,16 @@ class PeerTransport {
   /// True if a message sent now will probably arrive. Any thread may call it.
   virtual bool connected(NodeId peer) const = 0;
 
-  /// True if on_messages may use the calling thread to run the Replica, and therefore to call
-  /// send().
+  /// True if the `on_messages` callback may run the Replica directly on the transport's thread. The
+  /// transport must then allow calls of send() from inside that callback.
   virtual bool lends_threads() const { return false; }
 
   /// True if the replicas at both ends understand wire::LinkSignal.
   virtual bool carries_link_signals() const { return false; }
 
-  /// Signals to all peers that this replica has worked on one turn for `length`: see
-  /// common/replica/loop/busy_time.h. Call it only if carries_link_signals(), and always from the
-  /// same thread. The call may overlap with send() or meet().
+  /// Signals to all peers that this replica is alive, but has been busy with one turn of its loop
+  /// for `length`: see common/replica/loop/busy_time.h. Call it only if carries_link_signals(), and
+  /// always from the same thread. The call may overlap with send() or meet().
   virtual void send_busy(Duration /*length*/) {}
 
   /// After stop() returns, on_messages is never called again.

@@ -1,5 +1,5 @@
-// The part of a ReplicaHost's state that any thread may read. Only the worker (see ReplicaInbox)
-// changes it, after a turn.
+// The part of a ReplicaHost's state that any thread may read. Only the *worker*, the thread that
+// currently runs the host's loop (see ReplicaInbox), changes this state, after a turn.
 #pragma once
 
 #include <atomic>

@@ -1,5 +1,5 @@
-// The counters of a ReplicaHost. The thread that runs a turn writes them, and any thread reads
-// them.
+// The counters of a ReplicaHost. The thread that currently runs the host's loop writes them, and
+// any thread reads them.
 #pragma once
 
 #include <array>
@@ -41,10 +41,11 @@ struct ReplicaCounts {
   Counter write_bytes;
   Counter write_syncs;
 
-  // The current state.
+  // The next counters show current values, which can fall as well as rise.
   Counter requests_open;     // accepted and not answered
   Counter requests_waiting;  // open requests that the Replica has not received yet
-  Counter batches_withheld;  // turns whose sends and answers wait for their records
+  /// Turns of the host's loop whose messages and answers still wait for a sync.
+  Counter batches_withheld;
 
   Counter writes_overloaded;  // writes refused because the cluster was overloaded
 
@@ -57,7 +58,8 @@ struct ReplicaCounts {
   std::uint64_t activity() const;
 };
 
-/// `event=totals requests=… answers=… messages_sent=… …`: all counts since the start.
+/// Returns the log line with all counters since the start: `event=totals requests=… answers=…
+/// messages_sent=… …`.
 std::string totals_line(const ReplicaCounts& counts, std::uint64_t syncs);
 
 }  // namespace kv::host

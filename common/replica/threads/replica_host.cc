@@ -70,7 +70,8 @@ Result<std::unique_ptr<ReplicaHost>> ReplicaHost::start(std::unique_ptr<Replica>
   }
   std::unique_ptr<Driver> driver;
   const auto started = try_start([&]() -> Result<> {
-    // With `::`, the global operator delete frees the memory if the constructor throws.
+    // `::new` bypasses the class's own operator delete, so that the global one frees the memory if
+    // the constructor throws.
     driver.reset(::new Driver{std::move(replica), transport, log, std::move(options)});
     if (auto prepared = driver->prepare_failures(); !prepared) {
       return prepared;
@@ -183,10 +184,11 @@ void ReplicaHost::Driver::start() {
   if (threaded_ != nullptr) {
     threaded_->tell_news([this] { on_progress(); });
   }
-  // Message numbers begin at the wall clock's microseconds. So they differ between runs, unless a
-  // run sends more than one message a microsecond.
+  // Message numbers begin at the wall clock's time in microseconds. So a restarted replica repeats
+  // no number, unless it had sent more than one message a microsecond.
   next_msg_ = static_cast<std::uint64_t>(wall_now().time_since_epoch().count());
-  // The core starts before the transport, because a connection begins with both clusters' IDs.
+  // The core starts before the transport, because both ends of a new connection first send their
+  // cluster's ID, which the transport gets from the core.
   core_->start();
   thread_ = std::thread{[this] {
     name_this_thread("protocol");

@@ -62,29 +62,33 @@ struct ReplicaGauge {
 class ReplicaHost : public Service {
  public:
   struct Options {
-    NodeId self{};                 // this replica's node; required
-    DirectoryClaims claims;        // see claim_directory()
+    NodeId self{};  // this replica's node; required
+    /// What claim_directory() checks and records about the directory's owner.
+    DirectoryClaims claims;
     std::string directory;         // holds the journal and the snapshots
-    std::uint64_t journal_id = 1;  // the ID for a new journal; draw it at random
+    std::uint64_t journal_id = 1;  // the ID for a new journal; choose it at random
     Journal::Sync sync = Journal::Sync::always;
     /// The journal's files grow to this length.
     std::uint64_t segment_bytes = storage::SegmentSizes::bytes_max_default;
     Duration patience = std::chrono::seconds{5};        // a request's timeout, from submit() on
     Duration drain_patience = std::chrono::seconds{5};  // the timeout of stop()
-    std::size_t requests_max = 64 * 1024;               // requests accepted and not answered
-    std::size_t request_bytes_max = 128 * 1024 * 1024;  // bytes that wait for the Replica
+    std::size_t requests_max = 64 * 1024;               // the most accepted but unanswered requests
+    /// The most bytes of requests that may wait for the Replica.
+    std::size_t request_bytes_max = 128 * 1024 * 1024;
     /// The bytes of peers' messages that may wait for the Replica. The host drops the excess.
     std::size_t message_bytes_max = 64 * 1024 * 1024;
     std::uint64_t snapshot_every_bytes = 256 * 1024 * 1024;  // bytes of journal between snapshots
-    Duration snapshot_retry = std::chrono::seconds{10};      // the pause if the disk was full
+    /// The pause before a snapshot is tried again after the disk was full.
+    Duration snapshot_retry = std::chrono::seconds{10};
     /// The pause after the Replica could not begin a snapshot.
     Duration snapshot_ask_again = std::chrono::milliseconds{100};
-    /// The interval of warnings while the Replica can't begin a snapshot.
+    /// How often the host logs a warning while the Replica can't begin a snapshot.
     Duration snapshot_late = std::chrono::seconds{10};
     Duration full_retry = std::chrono::seconds{1};  // the retry interval on a full disk
     std::vector<ReplicaGauge> gauges;
     /// Returns whether the protocol expects a write to succeed, for example because it has a
-    /// leader. The host calls it during a turn. If it is empty, the Replica always serves.
+    /// leader. The host calls it during a turn. If the function is empty, the host assumes that the
+    /// Replica can always serve.
     std::function<bool(const Replica&)> serving;
     /// `failures` says which roles of the Replica (kv::Roles) crash and restart, and how often. The
     /// name `all` stands for all of `roles`. A restarted role knows only the state that was
@@ -95,13 +99,15 @@ class ReplicaHost : public Service {
     /// The host calls this when the disk fails. The default ends the process. If the function
     /// returns or is empty, the host stops at once and answers all requests.
     std::function<void(const std::string&)> fatal = die_of_disk;
-    /// Returns the current outage, if any. The host calls this during a turn: while requests wait
-    /// and `serving` is false, and when a request fails. If the function is empty, there is never
-    /// an outage.
+    /// Returns whether too many replicas are unreachable (an outage), and which. The host calls
+    /// this during a turn: while requests wait and `serving` is false, and when a request fails. If
+    /// the function is empty, there is never an outage.
     std::function<Outage(const MemberList&)> outage;
-    Duration outage_ask_again = std::chrono::milliseconds{50};  // the interval of those calls
-    /// Returns the stamp for the commands of a turn. The host calls this before it delivers them.
-    /// If the function is empty, commands get this machine's time and no memory limit.
+    /// How often `outage` is called while requests wait.
+    Duration outage_ask_again = std::chrono::milliseconds{50};
+    /// Returns the stamp (the cluster's time and memory limit) that the host adds to commands. The
+    /// host calls this in each turn, before it delivers the commands. If the function is empty,
+    /// commands get this machine's time and no memory limit.
     std::function<Stamp()> stamp{};
     /// The host calls this at the start, and during a turn in which the members have changed.
     std::function<void(const MemberList&)> on_members{};
@@ -109,12 +115,14 @@ class ReplicaHost : public Service {
     /// until `outage` reports one or `serving` is true. The Replica has not received these writes,
     /// so they can still fail as `unavailable`.
     Duration outage_known_after{};
-    std::uint64_t history_bytes = history_bytes_default;  // the size of feed(), which is never null
+    /// How many bytes of recent changes feed() keeps for watches; feed() is never null.
+    std::uint64_t history_bytes = history_bytes_default;
     /// Set this if the Replica answers reads with Store::read() and passes on Reply::view. Scripts
     /// then read the Replica's store directly.
     bool gives_views = false;
-    /// If set, snapshots and disk space follow the size of the state, and `snapshot_every_bytes` is
-    /// ignored. See Replica::footprint().
+    /// If set, the host chooses the snapshot interval and its use of disk space according to the
+    /// size of the Replica's state, and `snapshot_every_bytes` is ignored. See
+    /// Replica::footprint().
     std::optional<SnapshotRule> snapshot_rule{};
     /// If true, a relative `directory` on a SystemDisk is resolved at the start, so a later chdir()
     /// does not affect it. If false, the host uses `directory` as given, also in messages.
@@ -134,7 +142,8 @@ class ReplicaHost : public Service {
   }
   ~ReplicaHost() override = default;  // calls stop()
 
-  /// Calls `done` on the thread that runs the turn, or during this call if it refuses the command.
+  /// Submits a command. The host calls `done` later, on the thread that runs its loop. If the host
+  /// refuses the command at once, it calls `done` before submit() returns.
   void submit(const Command& command, Done done) override = 0;
   /// Like submit(), but gather() wakes no thread. A later begin() runs the turn on the calling
   /// thread, unless another thread is working.
@@ -145,8 +154,9 @@ class ReplicaHost : public Service {
   /// for a probe's answer, but refuses the probe.
   virtual void probe(Done done) = 0;
 
-  /// Answers like submit(), or with bad_request if the Replica does not implement kv::Members. The
-  /// host passes the new members to the transport.
+  /// Submits a change of the cluster's members. The host answers as for submit(), or with
+  /// bad_request if the Replica does not implement kv::Members. The host passes the new members to
+  /// the transport.
   virtual void change_members(const MemberChange& change, Done done) = 0;
   /// Returns the member list, which is at most about a second old. The list is empty if the Replica
   /// does not implement kv::Members.
@@ -155,20 +165,21 @@ class ReplicaHost : public Service {
   /// that need a certain level.
   FeatureLevel feature_level() const { return members().feature_level; }
 
-  /// Kills one of Options::roles, or `all` that still run. The role stays down until
-  /// restart_role(), regardless of Options::failures. The host answers when the role has ended. It
-  /// answers bad_request if the Replica has no such role, or if the role was killed already.
+  /// Kills one of Options::roles. The name `all` kills every role that still runs. The role stays
+  /// down until restart_role(), regardless of Options::failures. The host answers when the role has
+  /// ended. It answers bad_request if the Replica has no such role, or if the role was killed
+  /// already.
   virtual void kill_role(const std::string& role, Done done) = 0;
   /// Undoes kill_role(), and is answered in the same way. The role starts when its records are
   /// durable, unless an injected failure still keeps it down.
   virtual void restart_role(const std::string& role, Done done) = 0;
   /// Makes one of Options::roles fail once, as Options::failures would: the role restarts after
-  /// `down`. The host answers bad_request if there is no such role, or if the previous failure of
-  /// this kind is not over.
+  /// `down`. The host answers bad_request if there is no such role, or if the failure from the
+  /// previous fail_role() is not over.
   virtual void fail_role(const std::string& role, Duration down, Done done) = 0;
   struct RoleState {
     std::string name;
-    bool is_killed = false;      // kill_role() has stopped it
+    bool is_killed = false;      // kill_role() has stopped the role
     std::uint32_t failures = 0;  // how many injected failures keep the role down now
   };
   /// Returns the state of each of Options::roles.
@@ -179,7 +190,8 @@ class ReplicaHost : public Service {
   /// the call does not wait.
   virtual void stop() = 0;
 
-  /// Returns the counts since the start. The log has them too, once a second (`event=totals`).
+  /// Returns the counters of requests, messages and records since the start. The log shows them
+  /// too, once a second (`event=totals`).
   virtual const ReplicaCounts& counts() const = 0;
   virtual std::uint64_t syncs() const = 0;  // the number of the journal's syncs
   virtual const SyncTimes& sync_times() const = 0;

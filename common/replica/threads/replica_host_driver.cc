@@ -107,10 +107,11 @@ void ReplicaHost::Driver::on_progress() {
   on_messages(none);
 }
 
-/// The thread that gathered requests calls this.
+/// A thread calls this after it has queued requests with gather(). That thread runs the turn,
+/// unless another thread is running one.
 void ReplicaHost::Driver::begin() {
   if (!home_.is_this()) [[unlikely]] {
-    return;  // a turn would use the parent's journal and connections
+    return;  // in a forked child, a turn would use the parent process's journal and connections
   }
   if (!borrows_threads_.load(std::memory_order_relaxed)) [[unlikely]] {
     return inbox_.request_turn();
@@ -136,7 +137,8 @@ void ReplicaHost::Driver::run_borrowed_turns() {
 void ReplicaHost::Driver::turn(HostCore::Pace pace) {
   const Instant began = run_now();
   const WorkMeter::Turn metered{busy_monitor_.meter(), began};
-  // A borrowed thread must not stop a role, because it may be that role's own thread.
+  // Only the host's own thread (Pace::any) may stop a role. Any other thread that runs a turn might
+  // belong to that very role.
   if (pace == HostCore::Pace::any && !input_.stopping) {
     roles_.inject_failures(*core_);
   }
@@ -149,7 +151,8 @@ void ReplicaHost::Driver::turn(HostCore::Pace pace) {
   flush_sends();
   inbox_.release_budget(used);
 
-  // After a long turn, stop borrowing threads for a while.
+  // After a long turn, only the host's own thread runs turns for a while, so that the other threads
+  // stay free for their own work.
   const Instant now = run_now();
   borrows_from_ = now - began >= busy_after ? now + own_turns_for : borrows_from_;
   if (const bool borrows = now >= borrows_from_;
@@ -197,7 +200,7 @@ void ReplicaHost::Driver::answer(RequestId id, const Reply& reply, const Done& d
 }
 
 void ReplicaHost::Driver::meet(const MemberList& members) {
-  flush_sends();  // some messages may be for a member that leaves
+  flush_sends();  // send now, because some messages may be for a member that the new list removes
   published_.set_members(members);
   transport_.meet(members);
   if (options_.on_members) {

@@ -73,7 +73,7 @@ class ReplicaHost::Driver final : public ReplicaHost, private HostDriver {
   double gauge(std::size_t number) const override { return published_.gauges.at(number).load(); }
 
  private:
-  // HostDriver
+  // The implementation of the HostDriver interface.
   Instant now() const override { return run_now(); }
   Stamp stamp() override;
   void note(Level level, std::string_view fields) override { metrics_.note(level, fields); }
@@ -102,7 +102,7 @@ class ReplicaHost::Driver final : public ReplicaHost, private HostDriver {
   void add(WaitingRequest request, ReplicaInbox::Wake wake);
   void add(const RoleControl::Request& request);
 
-  // Calls of the embedding program's callbacks
+  // These functions call the callbacks of the program that uses the host.
   static void refuse(const Done& done, const Reply& reply);
   bool refuse_if_forked(const Done& done) const;
   void call(const Done& done, const Reply& reply) const;
@@ -138,15 +138,17 @@ class ReplicaHost::Driver final : public ReplicaHost, private HostDriver {
   BusyMonitor busy_monitor_;
   RoleControl roles_{options_, inbox_};
   PublishedState published_;
-  std::atomic<bool> borrows_threads_{true};  // if false, only thread_ runs turns
+  /// If true, a thread that brings input may run a turn of the host's loop itself; if false, only
+  /// thread_ runs turns.
+  std::atomic<bool> borrows_threads_{true};
   std::atomic<bool> has_failed_{false};
   std::atomic<std::size_t> probes_open_{0};
 
-  // Only the worker uses these (see ReplicaInbox).
+  // Only the thread that currently runs the host's loop (the worker of ReplicaInbox) uses these.
   HostMetrics metrics_;
   std::unique_ptr<HostCore> core_;
   TurnInput input_;
-  std::vector<Send> outgoing_;  // the messages of this turn
+  std::vector<Send> outgoing_;  // the messages that flush_sends() has yet to send
   std::uint64_t next_msg_ = 0;
   Instant borrows_from_{};
   Instant refresh_due_{};

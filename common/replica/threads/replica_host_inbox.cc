@@ -41,7 +41,7 @@ bool ReplicaInbox::add_and_try_begin_work(std::vector<PeerMessage>& messages, Ba
   add_locked(messages);
   turn_requested_ = turn_requested_ || messages.empty();
   if (working_) {
-    return false;  // the worker will find the messages
+    return false;  // the thread that is running a turn will take the messages next
   }
   begin_work_locked(batch);
   return true;
@@ -109,7 +109,9 @@ void ReplicaInbox::wait_for_work(Batch& batch) {
       break;
     }
     asleep_ = true;
-    asleep_until_ = is_due ? never : due_;  // a worker wakes this thread if necessary
+    // If a turn is due, another thread is running it, and wakes this thread afterwards if
+    // necessary.
+    asleep_until_ = is_due ? never : due_;
     if (asleep_until_ == never) {
       wakes_.wait(lock);
     } else {

@@ -30,12 +30,13 @@ class ReplicaInbox {
   /// `request` unchanged. With Wake::later, the request waits until the caller calls
   /// try_begin_work().
   const char* add(WaitingRequest& request, Wake wake);
-  /// See InputQueue::join(). With Wake::now, a successful join wakes the host's own thread.
+  /// Tries to group the command with a waiting request, like InputQueue::join(). With Wake::now, a
+  /// successful join wakes the host's own thread.
   bool join(const Command& command, Requester& requester, Wake wake);
   void allow_groups(bool allows);
   /// Adds the messages under one lock, and drops those that exceed the byte limit.
   void add(std::vector<PeerMessage>& messages);
-  /// Requests a turn although no input has arrived, for example after a sync.
+  /// Asks for a turn of the host's loop although no input has arrived, for example after a sync.
   void request_turn();
   /// Adds `messages`, or requests a turn if there are none. If it returns true, the caller has
   /// become the worker: `batch` has the input, and the caller must call end_work() after the turn.
@@ -53,7 +54,7 @@ class ReplicaInbox {
   /// not null and more work is waiting, the caller stays the worker: the function fills `batch` and
   /// returns true.
   bool end_work(Instant due, Batch* batch);
-  /// See InputQueue::release_budget().
+  /// Stops counting the input that a turn has consumed against the limits.
   void release_budget(const InputUsed& used);
 
   // Names of release 0.3.0.
@@ -78,7 +79,8 @@ class ReplicaInbox {
   std::condition_variable wakes_;
   InputQueue queue_ QUINTET_GUARDED_BY(mutex_);
   bool turn_requested_ QUINTET_GUARDED_BY(mutex_) = false;
-  /// True while there is a worker. The host's own thread is the first worker.
+  /// True while some thread is the worker, which runs the host's turns. The host's own thread is
+  /// the first worker.
   bool working_ QUINTET_GUARDED_BY(mutex_) = true;
   /// Whether the host's own thread sleeps, and the latest time at which it wakes.
   bool asleep_ QUINTET_GUARDED_BY(mutex_) = false;

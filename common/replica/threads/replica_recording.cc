@@ -44,8 +44,10 @@ constexpr std::string_view name_of(CallKind kind) {
 struct RecordedCall {
   CallKind kind = CallKind::tick;
   Instant now{};
-  std::uint64_t number = 0;  // a sender, a request's ID, a verdict, or whether there is space
-  Bytes bytes;               // a chunk, a record, a message
+  // Depending on `kind`: the sender's node, the request's ID, the DataVerdict, or 1 if the disk has
+  // space.
+  std::uint64_t number = 0;
+  Bytes bytes;  // depending on `kind`: a snapshot chunk, a record or a message
   std::string role;
   Command command;
   MemberChange change;
@@ -61,7 +63,8 @@ struct RecordedCall {
   }
 };
 
-/// The number of effects before a call, to find the new ones afterwards.
+/// Remembers how many effects there were before a call of the Replica, so that the effects that the
+/// call adds can be found afterwards.
 struct EffectsMark {
   explicit EffectsMark(const Effects& out)
       : records(out.records.size()),

@@ -54,7 +54,8 @@ struct RecordingHead {
   }
 };
 
-/// Receives the chunks of a recording, in order and without gaps.
+/// A callback that stores a recording. It receives all the recording's bytes in order, a chunk at a
+/// time.
 using RecordingSink = std::function<void(ByteView piece)>;
 
 void write_head(const RecordingHead& head, const RecordingSink& sink);
@@ -125,7 +126,7 @@ struct ReplayOptions {
 struct ReplayOutcome {
   std::uint64_t calls = 0;
   bool reached = false;    // the replay has reached ReplayOptions::until
-  bool cut_short = false;  // the recording ends inside a call: the process died there
+  bool cut_short = false;  // the recording ends inside a call, so the process died during that call
   std::string divergence;  // names the first call whose effects differ; empty if none does
 };
 

@@ -139,8 +139,8 @@ Result<> RoleControl::serve(HostCore& core, const Request& request) {
   if (!marked) {
     return marked.error();
   }
-  // The core counts the kills, so the end of a failure does not restart a role that was killed
-  // here.
+  // HostCore counts how often each role was killed. So when a random failure from --fail ends, a
+  // role that the operator has killed too stays down.
   for (const std::string& role : *marked) {
     if (request.kills) {
       core.kill_role(role);

@@ -17,13 +17,14 @@
 namespace kv::host {
 
 /// Any thread may call add(), has_requests() and states(). Only the host's own thread may call the
-/// functions that take a HostCore, because a borrowed thread may belong to the role that must stop.
+/// functions that take a HostCore, because any other thread may belong to the very role that must
+/// stop.
 class RoleControl {
  public:
   struct Request {
     std::string role;
     bool kills = false;              // if false, the request restarts the role
-    std::optional<Duration> down{};  // set by ReplicaHost::fail_role()
+    std::optional<Duration> down{};  // for ReplicaHost::fail_role(): how long the role stays down
     Service::Done done;
   };
   using Answer = std::function<void(const Service::Done&, const Reply&)>;
@@ -31,10 +32,12 @@ class RoleControl {
   /// Both arguments must outlive this object.
   RoleControl(const ReplicaHost::Options& options, const ReplicaInbox& inbox);
 
-  /// Draws the schedule of Options::failures. Fails if they name a role that `replica` lacks.
+  /// Makes the random schedule of crashes for Options::failures. Fails if those options name a role
+  /// that `replica` lacks.
   Result<> plan_failures(const Replica& replica);
   void inject_failures(HostCore& core);
-  /// Returns when inject_failures() is due. Only the worker calls it.
+  /// Returns the time at which inject_failures() must next be called. Only the thread that
+  /// currently runs the host's loop may call this.
   Instant failures_due() const;
 
   /// Returns null if the request is accepted, and the reason otherwise. Call serve_requests() once
@@ -63,7 +66,7 @@ class RoleControl {
   std::atomic<bool> has_requests_{false};
   std::optional<RoleFailures> failures_;
   std::optional<RoleFailures::Event> next_failure_;
-  std::optional<RoleFailures::Event> single_failure_end_;  // set by ReplicaHost::fail_role()
+  std::optional<RoleFailures::Event> single_failure_end_;  // the restart after a fail_role()
 };
 
 }  // namespace kv::host

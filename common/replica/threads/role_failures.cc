@@ -10,7 +10,8 @@ namespace kv::host {
 namespace {
 
 Duration exponential(Random& random, Duration mean) {
-  /// `share` is at most 37, because the random number has 53 bits.
+  /// `share` is the result as a multiple of the mean. It is at most 37, because the random number
+  /// has 53 bits.
   const double share = -std::log(1.0 - random.unit());
   const double drawn = share * static_cast<double>(bounded(mean).count());
   return bounded(Duration{static_cast<Duration::rep>(drawn)});

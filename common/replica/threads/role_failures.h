@@ -13,8 +13,8 @@
 
 namespace kv::host {
 
-/// Draws the times up and down from exponential distributions with the means that --fail gives. The
-/// same seed gives the same schedule.
+/// Chooses how long each role runs and how long it stays down at random, from exponential
+/// distributions with the means that --fail gives. The same seed gives the same schedule.
 class RoleFailures {
  public:
   /// The role name that stands for all roles.

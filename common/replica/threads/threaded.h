@@ -8,7 +8,8 @@
 
 namespace kv::host {
 
-/// The threading rules of the Replica apply.
+/// Unless noted otherwise, call these functions like those of the Replica: from one thread at a
+/// time.
 class Threaded {
  public:
   virtual ~Threaded() = default;
@@ -17,10 +18,11 @@ class Threaded {
   /// this before start(). The threads hold no lock during the callback, and `on_news` may call the
   /// Replica.
   virtual void tell_news(std::function<void()> on_news) = 0;
-  // Only the host's thread `busy` calls the next two functions, possibly while another call runs.
+  // Only the thread of the host's BusyMonitor calls the next two functions, possibly while another
+  // call runs.
 
-  /// Reports that the host has worked on one turn for `length`, so the Replica's threads are
-  /// getting no messages.
+  /// Reports that the host has been busy with one turn of its loop for `length`, so the Replica's
+  /// threads are getting no messages.
   virtual void see_busy_host(Duration /*length*/) {}
   /// Returns how long one of the Replica's threads has been executing commands. Returns 0 if none
   /// is busy, or if the busy one hangs: see WorkMeter.

@@ -16,8 +16,8 @@ using Senders = std::vector<std::uint32_t>;
 
 constexpr Instant turn_began = Instant{} + 1h;
 
-/// Ends a turn of one second, and returns the senders of the busy signals that the replica then
-/// gets.
+/// Reports that a turn of the host's loop took one second, and returns the senders of the busy
+/// signals that the replica then gets.
 Senders signalled(LocalBusySignals& signals, std::uint64_t durable_records, bool records_wait) {
   signals.end_turn(1s);
   BOOST_TEST(signals.are_due());
@@ -32,7 +32,8 @@ Senders signalled(LocalBusySignals& signals, std::uint64_t durable_records, bool
 
 }  // namespace
 
-BOOST_AUTO_TEST_CASE(the_meter_reports_a_lengthening_turn_as_free_then_busy_then_hung) {
+BOOST_AUTO_TEST_CASE(
+    as_one_turn_of_the_host_loop_drags_on_the_meter_reports_free_then_busy_then_hung) {
   WorkMeter meter;
   BOOST_TEST((meter.read(turn_began).state == State::free));
   {
@@ -46,7 +47,8 @@ BOOST_AUTO_TEST_CASE(the_meter_reports_a_lengthening_turn_as_free_then_busy_then
   BOOST_TEST((meter.read(turn_began + 2 * hang_after).state == State::free));
 }
 
-BOOST_AUTO_TEST_CASE(a_long_turn_does_not_count_as_hung_while_it_keeps_beginning_commands) {
+BOOST_AUTO_TEST_CASE(
+    a_long_turn_of_the_host_loop_does_not_count_as_hung_while_it_keeps_starting_new_commands) {
   WorkMeter meter;
   const WorkMeter::Turn turn{meter, turn_began};
   Instant now = turn_began;
@@ -57,13 +59,13 @@ BOOST_AUTO_TEST_CASE(a_long_turn_does_not_count_as_hung_while_it_keeps_beginning
   BOOST_TEST((meter.read(now + hang_after).state == State::hung));
 }
 
-BOOST_AUTO_TEST_CASE(a_short_turn_causes_no_busy_signal) {
+BOOST_AUTO_TEST_CASE(a_short_turn_of_the_host_loop_causes_no_busy_signal) {
   LocalBusySignals signals{{1}};
   signals.end_turn(busy_after - 1us);
   BOOST_TEST(!signals.are_due());
 }
 
-BOOST_AUTO_TEST_CASE(after_a_long_turn_only_peers_that_sent_a_message_count_as_alive) {
+BOOST_AUTO_TEST_CASE(after_the_host_was_busy_only_the_peers_that_sent_a_message_count_as_alive) {
   LocalBusySignals signals{{1}};
   signals.on_message({.from = {2}, .bytes = "a"});
   signals.on_message({.from = {3}, .bytes = "b"});
@@ -76,14 +78,15 @@ BOOST_AUTO_TEST_CASE(after_a_long_turn_only_peers_that_sent_a_message_count_as_a
   BOOST_TEST(signalled(signals, 0, false) == Senders{1});
 }
 
-BOOST_AUTO_TEST_CASE(after_a_long_turn_a_disk_without_progress_does_not_count_as_alive) {
+BOOST_AUTO_TEST_CASE(
+    after_the_host_was_busy_a_disk_that_synced_none_of_the_waiting_records_is_not_reported_alive) {
   LocalBusySignals signals{{1}};
   BOOST_TEST(signalled(signals, 5, true) == Senders{1});
   BOOST_TEST(signalled(signals, 5, true).empty());
   BOOST_TEST(signalled(signals, 6, true) == Senders{1});
 }
 
-BOOST_AUTO_TEST_CASE(a_busy_signal_gets_no_answer) {
+BOOST_AUTO_TEST_CASE(a_replica_sends_no_reply_when_a_peer_signals_that_it_is_busy) {
   std::vector<Send> sends;
   wire::answer_link_signal({2}, wire::LinkSignal::busy(1s), sends);
   BOOST_TEST(sends.empty());

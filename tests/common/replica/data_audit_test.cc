@@ -43,7 +43,7 @@ struct AuditedNode {
 }  // namespace
 
 BOOST_FIXTURE_TEST_CASE(
-    a_replica_is_damaged_only_if_a_majority_of_voters_has_another_digest_at_one_index,
+    a_replica_counts_as_damaged_only_if_a_majority_agrees_on_a_different_checksum_at_one_index,
     AuditedNode) {
   hear(2, theirs);
   hear(3, theirs);
@@ -55,8 +55,8 @@ BOOST_FIXTURE_TEST_CASE(
   BOOST_TEST(audit.marks().is_damaged);
 }
 
-BOOST_FIXTURE_TEST_CASE(reports_from_learners_unlisted_disks_and_other_clusters_are_ignored,
-                        AuditedNode) {
+BOOST_FIXTURE_TEST_CASE(
+    data_checksums_from_a_non_voter_an_unknown_disk_or_another_cluster_are_ignored, AuditedNode) {
   members.members[1].standing = MemberStanding::learner;
   audit.meet(members);
   hear(2, theirs);
@@ -68,8 +68,9 @@ BOOST_FIXTURE_TEST_CASE(reports_from_learners_unlisted_disks_and_other_clusters_
   BOOST_TEST(is(DataVerdict::sound));
 }
 
-BOOST_FIXTURE_TEST_CASE(a_dispute_ends_only_when_a_majority_agrees_at_the_disputed_index,
-                        AuditedNode) {
+BOOST_FIXTURE_TEST_CASE(
+    a_replica_whose_data_differed_serves_again_only_when_a_majority_agrees_with_it_at_that_index,
+    AuditedNode) {
   hear(2, theirs);
   BOOST_TEST((is(DataVerdict::disputed) && audit.holds_requests()));
   now += DataAudit::report_valid_for;
@@ -83,7 +84,8 @@ BOOST_FIXTURE_TEST_CASE(a_dispute_ends_only_when_a_majority_agrees_at_the_disput
   BOOST_TEST((is(DataVerdict::questioned) && audit.marks() == AuditMarks{}));
 }
 
-BOOST_FIXTURE_TEST_CASE(a_dispute_ends_when_the_other_disk_is_replaced, AuditedNode) {
+BOOST_FIXTURE_TEST_CASE(a_replica_trusts_its_data_again_when_the_peer_that_differed_gets_a_new_disk,
+                        AuditedNode) {
   hear(2, theirs);
   BOOST_TEST(is(DataVerdict::disputed));
   members.introduction.list.members[1].disk = 22;
@@ -92,19 +94,21 @@ BOOST_FIXTURE_TEST_CASE(a_dispute_ends_when_the_other_disk_is_replaced, AuditedN
   BOOST_TEST(is(DataVerdict::sound));
 }
 
-BOOST_FIXTURE_TEST_CASE(a_majority_that_another_voter_reports_can_mark_this_replica_as_damaged,
-                        AuditedNode) {
+BOOST_FIXTURE_TEST_CASE(
+    a_replica_counts_as_damaged_when_one_voter_reports_that_a_majority_has_different_data,
+    AuditedNode) {
   audit.on_report(now, {2}, {.cluster = audited_cluster, .disk = 2, .majority = theirs});
   BOOST_TEST(is(DataVerdict::damaged));
 }
 
-BOOST_FIXTURE_TEST_CASE(nothing_is_compared_below_feature_level_3, AuditedNode) {
+BOOST_FIXTURE_TEST_CASE(replicas_do_not_compare_their_data_below_feature_level_3, AuditedNode) {
   members.feature_level = 2;
   audit.meet(members);
   BOOST_TEST((!audit.is_active() && audit.due() == never));
 }
 
-BOOST_AUTO_TEST_CASE(stored_marks_are_read_back_and_files_with_similar_names_are_ignored) {
+BOOST_AUTO_TEST_CASE(
+    the_files_that_mark_damage_or_disputes_are_read_back_without_similarly_named_files) {
   sim::Disk files;
   sim::MountedDisk disk{files};
   BOOST_TEST(!disk.make_directory("d"));
@@ -120,7 +124,7 @@ BOOST_AUTO_TEST_CASE(stored_marks_are_read_back_and_files_with_similar_names_are
 }
 
 BOOST_AUTO_TEST_CASE(
-    two_digest_ladders_share_a_digest_whose_age_is_below_four_times_their_distance) {
+    a_replica_n_entries_behind_a_peer_shares_a_kept_checksum_with_it_less_than_4n_entries_back) {
   for (const std::uint64_t distance : {1U, 15U, 17U, 100U, 5000U}) {
     DigestLadder behind;
     DigestLadder ahead;

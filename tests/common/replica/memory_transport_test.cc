@@ -44,7 +44,8 @@ BOOST_AUTO_TEST_CASE(a_message_arrives_unchanged_and_names_its_sender) {
   BOOST_TEST((heard.messages[0] == std::pair{NodeId{1}, Bytes("a\0b", 3)}));
 }
 
-BOOST_AUTO_TEST_CASE(messages_that_are_sent_together_arrive_together_with_their_numbers) {
+BOOST_AUTO_TEST_CASE(
+    messages_that_are_sent_together_arrive_in_one_callback_and_keep_their_message_numbers) {
   host::MemoryNetwork network;
   Heard heard;
   const auto one = network.join({1});

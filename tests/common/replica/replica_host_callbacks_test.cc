@@ -107,8 +107,7 @@ BOOST_AUTO_TEST_CASE(a_relative_data_directory_still_works_after_the_working_dir
   std::filesystem::remove_all(folder);
 }
 
-BOOST_AUTO_TEST_CASE(
-    a_forked_child_gets_its_requests_refused_and_may_destroy_the_host_and_the_log) {
+BOOST_AUTO_TEST_CASE(in_a_forked_child_the_host_refuses_all_requests_but_can_be_destroyed_safely) {
   BOOST_REQUIRE(start());
   BOOST_TEST((running.ask(put("a", "1")).status == Status::ok));
   const pid_t child = ::fork();

@@ -101,7 +101,8 @@ BOOST_AUTO_TEST_CASE(
   BOOST_TEST(reply.why == "the disk is full");
   disk.set_space(UINT64_MAX);
   for (auto& each : taken) {
-    const Reply late = each.get();  // on a busy machine, a refusal can take over 5 ms too
+    // This read may be a refusal that took over 5 ms on a busy machine.
+    const Reply late = each.get();
     BOOST_TEST((late.status == Status::ok || late.why == "the disk is full"), late.why);
   }
 }

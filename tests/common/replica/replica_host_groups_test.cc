@@ -61,11 +61,11 @@ struct GroupingHost {
     options.requests_max = 10;
     options.stamp = [this] { return Stamp{.now_ms = now_ms}; };
     BOOST_REQUIRE(running.start(std::move(made), std::move(options)));
-    running.ask({.verb = Verb::ping});  // after its first turn, the host knows the level
+    running.ask({.verb = Verb::ping});  // after its first turn, the host knows the feature level
   }
 
-  /// Submits the commands while the host is held in a turn, so that they wait together. Returns
-  /// their replies.
+  /// Submits the commands while the host's loop is blocked in another request, so that they all
+  /// wait in its queue together. Returns their replies.
   std::vector<Reply> ask_together(const std::vector<Command>& commands) {
     const auto held = running.submit(get("hold"));
     replica->is_held.get_future().wait();
@@ -119,7 +119,8 @@ BOOST_AUTO_TEST_CASE(no_write_overtakes_an_earlier_write_that_is_too_long_for_a_
   BOOST_TEST(host.running.ask(get("k")).value == "3");
 }
 
-BOOST_AUTO_TEST_CASE(at_feature_level_1_the_host_forms_no_groups_and_refuses_a_submitted_group) {
+BOOST_AUTO_TEST_CASE(
+    at_feature_level_1_commands_reach_the_replica_only_singly_and_never_as_a_group) {
   GroupingHost host{first_feature_level};
   const auto replies = host.ask_together({put("k", "1"), put("j", "2"), begin_group(put("i", ""))});
   BOOST_TEST(host.replica->requests == "put1 put1 ");
@@ -134,14 +135,15 @@ BOOST_AUTO_TEST_CASE(when_a_group_fails_each_of_its_commands_gets_that_failure) 
   }
 }
 
-BOOST_AUTO_TEST_CASE(each_command_of_a_group_counts_against_the_limit_of_requests) {
+BOOST_AUTO_TEST_CASE(each_command_of_a_group_counts_against_the_limit_on_unanswered_requests) {
   GroupingHost host;
   const auto replies = host.ask_together(std::vector(12, put("k", "v")));
   BOOST_TEST(host.replica->requests == "write_group9 ");
   BOOST_TEST((replies[8].status == Status::ok && replies[9].status == Status::unavailable));
 }
 
-BOOST_AUTO_TEST_CASE(of_a_group_of_reads_only_the_one_that_finds_an_expired_item_is_resubmitted) {
+BOOST_AUTO_TEST_CASE(
+    in_a_group_of_reads_only_the_read_that_finds_an_expired_item_is_submitted_again) {
   GroupingHost host;
   Command mortal = put("old", "1");
   mortal.lives_ms = 10;
@@ -153,7 +155,7 @@ BOOST_AUTO_TEST_CASE(of_a_group_of_reads_only_the_one_that_finds_an_expired_item
   BOOST_TEST((replies[0].status == Status::not_found && replies[1].value == "2"));
 }
 
-BOOST_AUTO_TEST_CASE(a_group_is_split_while_the_cluster_time_is_unknown) {
+BOOST_AUTO_TEST_CASE(a_group_is_split_into_single_commands_while_the_cluster_time_is_unknown) {
   GroupingHost host;
   host.running.ask(put("k", "1"));
   host.now_ms = Stamp::time_unknown;
@@ -174,7 +176,8 @@ BOOST_AUTO_TEST_CASE(a_group_that_contains_a_retry_is_split_into_single_commands
   BOOST_TEST(host.running.ask(get("k")).value == "2");
 }
 
-BOOST_AUTO_TEST_CASE(a_protocol_whose_answers_need_no_records_answers_before_the_local_sync) {
+BOOST_AUTO_TEST_CASE(
+    a_write_is_answered_before_the_local_sync_if_the_protocol_says_that_answers_need_not_wait) {
   GroupingHost host;
   host.disk.hold_syncs();
   BOOST_TEST((host.running.ask(put("k", "1")).status == Status::ok));

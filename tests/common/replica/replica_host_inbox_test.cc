@@ -7,7 +7,7 @@
 namespace kv::host {
 namespace {
 
-/// An inbox that has no worker at first.
+/// An inbox in which no thread is running a turn (is the worker) at first.
 struct World {
   World() { end_work(); }
 
@@ -39,7 +39,7 @@ BOOST_AUTO_TEST_CASE(a_change_of_members_is_accepted_even_when_clients_have_fill
   BOOST_TEST(world.inbox.add(request, ReplicaInbox::Wake::later) == nullptr);
 }
 
-BOOST_AUTO_TEST_CASE(the_thread_that_begins_work_gets_all_gathered_requests_in_one_batch) {
+BOOST_AUTO_TEST_CASE(the_thread_that_begins_work_gets_all_queued_requests_in_one_batch) {
   World world;
   world.gather("a");
   world.gather("b");
@@ -49,13 +49,13 @@ BOOST_AUTO_TEST_CASE(the_thread_that_begins_work_gets_all_gathered_requests_in_o
   BOOST_TEST(world.batch.requests[1].command.key == "b");
 }
 
-BOOST_AUTO_TEST_CASE(no_thread_becomes_the_worker_while_the_inbox_is_empty) {
+BOOST_AUTO_TEST_CASE(a_thread_cannot_begin_work_while_the_inbox_is_empty) {
   World world;
   BOOST_TEST(!world.inbox.try_begin_work(world.batch));
 }
 
 BOOST_AUTO_TEST_CASE(
-    there_is_one_worker_at_a_time_and_it_takes_over_requests_that_arrive_meanwhile) {
+    a_request_that_arrives_while_one_thread_works_goes_to_that_thread_and_not_to_a_second_one) {
   World world;
   world.gather("a");
   BOOST_REQUIRE(world.inbox.try_begin_work(world.batch));
@@ -69,7 +69,7 @@ BOOST_AUTO_TEST_CASE(
 }
 
 BOOST_AUTO_TEST_CASE(
-    the_batch_for_a_peers_message_includes_the_requests_that_were_gathered_before) {
+    a_thread_that_brings_a_message_from_a_peer_also_takes_the_requests_that_were_queued_before) {
   World world;
   world.gather("a");
   std::vector<PeerMessage> messages;
@@ -79,7 +79,8 @@ BOOST_AUTO_TEST_CASE(
   BOOST_TEST(world.batch.messages.size() == 1U);
 }
 
-BOOST_AUTO_TEST_CASE(the_worker_may_continue_if_the_next_turn_is_already_due) {
+BOOST_AUTO_TEST_CASE(
+    the_thread_that_runs_the_host_loop_may_keep_running_it_if_the_next_turn_is_already_due) {
   World world;
   world.gather("a");
   BOOST_REQUIRE(world.inbox.try_begin_work(world.batch));

@@ -7,7 +7,7 @@ namespace kv {
 
 BOOST_AUTO_TEST_SUITE(host_replica_host_limits)
 
-BOOST_AUTO_TEST_CASE(a_command_that_is_too_long_for_the_peers_is_refused) {
+BOOST_AUTO_TEST_CASE(a_command_that_exceeds_the_maximum_command_size_is_refused_as_a_bad_request) {
   host::MemoryDisk disk;
   Running running{disk};
   BOOST_REQUIRE(running.start(std::make_unique<sim::JournalingReplica>(), running.options()));

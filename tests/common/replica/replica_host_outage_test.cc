@@ -72,7 +72,7 @@ class FoundingReplica : public ScriptedReplica, public Members {
 BOOST_AUTO_TEST_SUITE(host_replica_host_outage)
 
 BOOST_AUTO_TEST_CASE(
-    during_an_outage_new_reads_and_writes_are_refused_and_never_reach_the_replica) {
+    while_too_many_replicas_are_missing_the_host_refuses_requests_without_passing_them_on) {
   HostInOutage world{true};
   world.missing = true;
   BOOST_TEST((world.running.ask(get("k")) == missing_three(Status::unavailable)));
@@ -83,7 +83,7 @@ BOOST_AUTO_TEST_CASE(
 }
 
 BOOST_AUTO_TEST_CASE(
-    during_an_outage_a_write_that_the_replica_received_and_its_retry_end_as_unknown) {
+    in_an_outage_a_write_that_already_reached_the_replica_gets_status_unknown_and_so_does_a_retry) {
   HostInOutage world{true};
   auto read = world.running.submit(get("k"));
   auto write = world.running.submit(numbered_put(7));
@@ -105,7 +105,8 @@ BOOST_AUTO_TEST_CASE(the_first_request_after_the_outage_reaches_the_replica) {
   BOOST_TEST(world.running.ask(erase).why == "the key is busy");
 }
 
-BOOST_AUTO_TEST_CASE(an_outage_that_refuses_nothing_adds_its_reason_to_the_replicas_own_refusals) {
+BOOST_AUTO_TEST_CASE(
+    if_an_outage_still_lets_requests_through_the_host_appends_its_cause_to_a_failed_reply) {
   HostInOutage world{false};
   world.missing = true;
   const Reply reply = world.running.ask({.verb = Verb::erase, .key = "k"});
@@ -114,7 +115,7 @@ BOOST_AUTO_TEST_CASE(an_outage_that_refuses_nothing_adds_its_reason_to_the_repli
 }
 
 BOOST_AUTO_TEST_CASE(
-    commands_before_the_first_member_list_keep_their_order_and_get_its_feature_level) {
+    commands_sent_before_the_cluster_is_founded_run_in_order_at_the_feature_level_it_then_has) {
   MemoryDisk disk;
   Running running{disk};
   auto options = running.options();
@@ -128,7 +129,8 @@ BOOST_AUTO_TEST_CASE(
   BOOST_TEST(read.get().value == "ab2");
 }
 
-BOOST_AUTO_TEST_CASE(a_command_that_times_out_before_the_first_member_list_is_unavailable) {
+BOOST_AUTO_TEST_CASE(
+    a_command_that_times_out_before_the_cluster_is_founded_is_answered_as_unavailable) {
   MemoryDisk disk;
   Running running{disk};
   auto options = running.options();
@@ -139,7 +141,8 @@ BOOST_AUTO_TEST_CASE(a_command_that_times_out_before_the_first_member_list_is_un
   BOOST_TEST(reply.why == "the founders have not agreed yet");
 }
 
-BOOST_AUTO_TEST_CASE(an_outage_refuses_the_commands_that_wait_for_the_first_member_list) {
+BOOST_AUTO_TEST_CASE(
+    a_command_that_waits_for_the_cluster_to_be_founded_is_refused_when_an_outage_begins) {
   MemoryDisk disk;
   Running running{disk};
   auto options = running.options();

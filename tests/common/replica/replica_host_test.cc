@@ -59,7 +59,8 @@ class ReplicaWithMembers : public ScriptedReplica, public Members {
   void change_members(Instant, RequestId, const MemberChange&, Effects&) override {}
 };
 
-/// A transport that records which introduction it had when start() was called.
+/// A transport that records which Introduction (the handshake with the cluster's ID) it had been
+/// given when start() was called.
 class TransportThatIntroduces : public host::PeerTransport {
  public:
   void start(OnMessages) override { introduced_with = introduction; }
@@ -77,7 +78,7 @@ class TransportThatIntroduces : public host::PeerTransport {
 BOOST_AUTO_TEST_SUITE(host_replica_host)
 
 // Without the cluster's ID, the first connection would accept replicas of another cluster.
-BOOST_AUTO_TEST_CASE(the_transport_knows_the_replicas_cluster_before_it_connects) {
+BOOST_AUTO_TEST_CASE(the_transport_is_given_the_cluster_id_before_it_opens_any_connection) {
   MemoryDisk disk;
   Running running{disk};
   running.transport = std::make_unique<TransportThatIntroduces>();
@@ -196,7 +197,8 @@ BOOST_AUTO_TEST_CASE(a_snapshot_that_fails_for_lack_of_file_descriptors_is_taken
   BOOST_TEST(running.fatal == "");
 }
 
-BOOST_AUTO_TEST_CASE(stop_answers_all_accepted_requests_and_later_ones_are_refused) {
+BOOST_AUTO_TEST_CASE(
+    a_stopping_host_finishes_the_requests_it_has_accepted_but_refuses_new_requests) {
   MemoryDisk disk;
   Running running{disk};
   BOOST_REQUIRE(running.start());
@@ -214,7 +216,8 @@ BOOST_AUTO_TEST_CASE(stop_answers_all_accepted_requests_and_later_ones_are_refus
   BOOST_TEST(!running.host->healthy());
 }
 
-BOOST_AUTO_TEST_CASE(a_request_that_the_replica_never_answers_is_unknown_when_its_timeout_ends) {
+BOOST_AUTO_TEST_CASE(
+    a_request_that_the_replica_never_answers_gets_status_unknown_when_it_times_out) {
   MemoryDisk disk;
   Running running{disk};
   auto options = running.options();
@@ -268,7 +271,8 @@ BOOST_AUTO_TEST_CASE(
   }
 }
 
-BOOST_AUTO_TEST_CASE(only_messages_that_need_no_records_are_sent_before_the_sync) {
+BOOST_AUTO_TEST_CASE(
+    a_message_is_sent_before_the_disk_sync_only_if_it_is_marked_as_not_waiting_for_records) {
   MemoryDisk disk;
   Running running{disk};
   const auto peer = running.network.join({2});
@@ -347,13 +351,13 @@ BOOST_AUTO_TEST_CASE(concurrent_writes_share_syncs) {
   for (auto& reply : replies) {
     reply.wait();
   }
-  // The writes need only a few syncs: those before the hold took effect, the held one, those after
-  // it, and those of the spare segment.
+  // The 100 writes need far fewer than 100 syncs. Those that queue up behind the blocked sync share
+  // the next ones, and creating the next journal segment adds a few.
   BOOST_TEST(disk.syncs() - before < 50U);
 }
 
 BOOST_AUTO_TEST_CASE(
-    a_replica_restarts_from_its_snapshot_after_the_start_of_its_journal_was_freed) {
+    a_replica_restarts_from_its_snapshot_after_its_oldest_journal_segment_was_deleted) {
   MemoryDisk disk;
   const auto values = write_until_truncated(disk);
   Running again{disk};
@@ -384,7 +388,7 @@ BOOST_AUTO_TEST_CASE(a_replica_recovers_from_one_damaged_snapshot_but_refuses_to
   BOOST_TEST(refused.why.find("is needed from record 0 on") != std::string::npos);
 }
 
-BOOST_AUTO_TEST_CASE(after_a_failed_sync_nothing_is_acknowledged) {
+BOOST_AUTO_TEST_CASE(after_a_disk_sync_has_failed_no_request_succeeds) {
   MemoryDisk disk;
   Running running{disk};
   auto options = running.options();
@@ -399,13 +403,14 @@ BOOST_AUTO_TEST_CASE(after_a_failed_sync_nothing_is_acknowledged) {
   BOOST_TEST(running.fatal.starts_with("journal: cannot "));
 }
 
-BOOST_AUTO_TEST_CASE(gathered_commands_are_executed_after_begin_is_called) {
+BOOST_AUTO_TEST_CASE(commands_queued_with_gather_are_executed_once_begin_is_called) {
   MemoryDisk disk;
   Running running{disk};
   BOOST_REQUIRE(running.start());
   std::promise<Reply> last;
   std::latch unanswered{1000};
-  for (int round = 0; round < 1000; ++round) {  // each turn runs on whichever thread is the worker
+  // Many rounds, so that different threads get to run the host's loop.
+  for (int round = 0; round < 1000; ++round) {
     running.host->gather(put("k", std::to_string(round)),
                          [&](const Reply&) { unanswered.count_down(); });
     running.host->begin();
@@ -479,7 +484,8 @@ BOOST_AUTO_TEST_CASE(a_replicas_messages_to_itself_arrive_in_order_even_if_it_wr
   BOOST_TEST(running.ask(put("k", "v")).value == "abc");
 }
 
-BOOST_AUTO_TEST_CASE(a_turn_delivers_messages_then_requests_then_a_tick_and_batches_their_effects) {
+BOOST_AUTO_TEST_CASE(
+    one_turn_of_the_host_loop_delivers_first_messages_then_requests_and_then_the_timer_tick) {
   MemoryDisk disk;
   Running running{disk};
   const auto peer = running.network.join({2});
@@ -553,7 +559,7 @@ BOOST_AUTO_TEST_CASE(a_replica_that_defers_a_snapshot_is_asked_again_and_the_del
   std::filesystem::remove(path);
 }
 
-BOOST_AUTO_TEST_CASE(the_host_counts_its_work_and_logs_the_totals_when_it_stops) {
+BOOST_AUTO_TEST_CASE(a_stopping_host_logs_its_totals_of_requests_messages_records_and_syncs) {
   MemoryDisk disk;
   Running running{disk};
   const auto peer = running.network.join({2});

@@ -28,7 +28,7 @@ Make made_of(Options options) {
   };
 }
 
-/// The recording of one run of a replica.
+/// The recording of one replica from its start until it crashes or the simulation ends.
 struct Recorded {
   RecordingHead head;
   std::shared_ptr<Bytes> bytes = std::make_shared<Bytes>();
@@ -120,7 +120,7 @@ BOOST_AUTO_TEST_CASE(every_recorded_run_of_a_raft_replica_replays_with_the_same_
   every_boot_replays(raft, "raft");
 }
 
-BOOST_AUTO_TEST_CASE(a_replay_on_a_replica_with_another_seed_reports_a_divergence) {
+BOOST_AUTO_TEST_CASE(replaying_a_recording_with_a_different_seed_reports_that_the_effects_differ) {
   const Recorded boot = run(raft, "").at(0);
   const ReplayOutcome outcome = replay_of(boot, raft, /*other_seed=*/1);
   BOOST_TEST(outcome.divergence.find("has other effects") != std::string::npos);

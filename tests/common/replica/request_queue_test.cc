@@ -23,7 +23,8 @@ Command put(const std::string& key) {
   return {.verb = Verb::put, .key = key};
 }
 
-/// Returns a write that is long enough to fill the window by itself.
+/// Returns a write that is long enough to fill the WriteWindow (the limit on bytes in flight) by
+/// itself.
 Command long_put(const std::string& key) {
   return {.verb = Verb::put, .key = key, .value = Bytes(window_bytes, 'v')};
 }
@@ -51,7 +52,8 @@ struct World final : HostDriver {
     time += milliseconds{1};
     return id;
   }
-  /// Returns the keys of the delivered requests. A refused request shows as `-`.
+  /// Serves the queue once, and returns the keys of the delivered requests. A refused request shows
+  /// as `-`.
   std::string serve() {
     std::string keys;
     open.window().advance(time, {});
@@ -76,7 +78,8 @@ struct World final : HostDriver {
     serve();
     return queue.size() > waiting;
   }
-  /// Delivers a write that fills the window, and returns its ID.
+  /// Delivers a write that fills the WriteWindow, so that further long writes must wait, and
+  /// returns its ID.
   RequestId fill_window() {
     const RequestId id = add(numbered(long_put("l"), 7));
     BOOST_TEST(serve() == "l");
@@ -130,7 +133,8 @@ BOOST_AUTO_TEST_CASE(
   BOOST_TEST(world.queue.empty());
 }
 
-BOOST_AUTO_TEST_CASE(requests_beyond_the_limit_of_one_turn_make_the_next_turn_due_at_once) {
+BOOST_AUTO_TEST_CASE(
+    if_more_requests_wait_than_one_turn_of_the_host_loop_may_deliver_the_next_turn_is_due_at_once) {
   World world;
   for (const char* const key : {"a", "b", "c", "d", "e"}) {
     world.add(put(key));
@@ -141,7 +145,8 @@ BOOST_AUTO_TEST_CASE(requests_beyond_the_limit_of_one_turn_make_the_next_turn_du
   BOOST_TEST((world.due() == never));
 }
 
-BOOST_AUTO_TEST_CASE(a_request_that_times_out_in_the_queue_releases_its_bytes) {
+BOOST_AUTO_TEST_CASE(
+    a_request_that_times_out_in_the_queue_no_longer_counts_against_the_byte_limit) {
   World world;
   world.host.space = Space::wait;
   BOOST_TEST(world.holds({.verb = Verb::put, .key = "a", .value = Bytes(1000, 'v')}));
@@ -151,7 +156,8 @@ BOOST_AUTO_TEST_CASE(a_request_that_times_out_in_the_queue_releases_its_bytes) {
   BOOST_TEST(world.queue.take_released_bytes() > 1000U);
 }
 
-BOOST_AUTO_TEST_CASE(a_short_write_does_not_overtake_a_long_one_that_waits_for_the_window) {
+BOOST_AUTO_TEST_CASE(
+    a_small_write_does_not_overtake_a_large_write_that_waits_because_too_much_is_in_flight) {
   World world;
   const RequestId first = world.fill_window();
   BOOST_TEST(!world.holds(put("a")));
@@ -162,7 +168,8 @@ BOOST_AUTO_TEST_CASE(a_short_write_does_not_overtake_a_long_one_that_waits_for_t
   BOOST_TEST(world.serve() == "bc");
 }
 
-BOOST_AUTO_TEST_CASE(a_long_write_does_not_overtake_short_ones_that_wait_for_the_next_turn) {
+BOOST_AUTO_TEST_CASE(
+    a_large_write_does_not_overtake_small_writes_that_wait_for_the_next_turn_of_the_host_loop) {
   World world;
   const RequestId first = world.fill_window();
   world.host.space = Space::wait;
@@ -176,7 +183,8 @@ BOOST_AUTO_TEST_CASE(a_long_write_does_not_overtake_short_ones_that_wait_for_the
   BOOST_TEST(world.serve() == "ef");
 }
 
-BOOST_AUTO_TEST_CASE(only_a_write_that_has_waited_for_capacity_gets_a_new_timeout_on_delivery) {
+BOOST_AUTO_TEST_CASE(
+    the_timeout_of_a_write_restarts_on_delivery_only_if_the_write_had_to_wait_because_of_overload) {
   World world;
   const RequestId first = world.fill_window();
   const RequestId waited = world.add(long_put("a"));
@@ -196,7 +204,8 @@ BOOST_AUTO_TEST_CASE(only_a_write_that_has_waited_for_capacity_gets_a_new_timeou
   BOOST_TEST((world.replies.at(waited).status == Status::unknown));
 }
 
-BOOST_AUTO_TEST_CASE(a_write_refused_for_overload_is_unavailable_but_a_retry_is_unknown) {
+BOOST_AUTO_TEST_CASE(
+    overload_refuses_a_new_write_as_unavailable_but_the_retry_of_a_delivered_write_as_unknown) {
   World world;
   const RequestId short_write = world.add(put("s"));
   world.serve();
@@ -218,7 +227,8 @@ BOOST_AUTO_TEST_CASE(a_write_refused_for_overload_is_unavailable_but_a_retry_is_
   BOOST_TEST((world.due() == submitted + WriteWindow::short_wait));
 }
 
-BOOST_AUTO_TEST_CASE(fewer_than_five_of_a_thousand_new_clients_are_mistaken_for_retrying_ones) {
+BOOST_AUTO_TEST_CASE(
+    of_the_first_writes_of_a_thousand_new_clients_fewer_than_five_are_mistaken_for_retries) {
   DeliveredWrites delivered;
   const auto first_of = [](int client) {
     return Origin{.client = "c" + std::to_string(client), .sequence = 1};
@@ -250,7 +260,8 @@ BOOST_AUTO_TEST_CASE(each_write_of_a_refused_group_gets_its_own_status) {
   BOOST_TEST((world.replies.at({11}).status == Status::unavailable));
 }
 
-BOOST_AUTO_TEST_CASE(a_refusal_does_not_count_as_overload_while_no_write_succeeds) {
+BOOST_AUTO_TEST_CASE(
+    a_refused_write_is_not_blamed_on_overload_if_no_write_at_all_has_succeeded_lately) {
   World world;
   world.fill_window();
   const RequestId write = world.add(long_put("a"));
@@ -261,7 +272,8 @@ BOOST_AUTO_TEST_CASE(a_refusal_does_not_count_as_overload_while_no_write_succeed
   BOOST_TEST((world.open.window().wait_max() == timeout));
 }
 
-BOOST_AUTO_TEST_CASE(the_startup_wait_ends_when_a_waiting_write_has_used_half_of_its_timeout) {
+BOOST_AUTO_TEST_CASE(
+    a_host_that_has_just_started_holds_a_write_back_for_at_most_half_of_its_timeout) {
   World world;
   world.queue.start_until(world.time + timeout);
   world.host.is_starting = true;
@@ -272,7 +284,7 @@ BOOST_AUTO_TEST_CASE(the_startup_wait_ends_when_a_waiting_write_has_used_half_of
 }
 
 BOOST_AUTO_TEST_CASE(
-    later_writes_wait_until_a_write_without_the_cluster_time_is_resubmitted_and_answered) {
+    a_write_delivered_while_the_cluster_time_is_unknown_blocks_later_writes_until_it_is_answered) {
   World world;
   world.host.knows_time = false;
   const RequestId first = world.add(put("a"));
@@ -304,7 +316,7 @@ BOOST_AUTO_TEST_CASE(only_reads_and_script_commits_overtake_a_write_that_waits_f
 }
 
 BOOST_AUTO_TEST_CASE(
-    a_reserved_key_blocks_batches_with_that_key_and_reserving_all_keys_blocks_every_write) {
+    a_write_waits_while_a_script_has_reserved_one_of_its_keys_or_has_reserved_all_keys) {
   World world;
   world.reserve("a", 1, 1000);
   BOOST_TEST(world.holds({.verb = Verb::batch, .writes = {{.key = "b"}, {.key = "a"}}}));
@@ -319,7 +331,7 @@ BOOST_AUTO_TEST_CASE(
 }
 
 BOOST_AUTO_TEST_CASE(
-    a_write_waits_only_for_a_reservation_that_began_before_it_and_for_a_limited_time) {
+    a_write_waits_a_limited_time_and_only_for_key_reservations_made_before_it_arrived) {
   World world;
   world.reserve("a", 1, 1000);
   BOOST_TEST(world.holds(put("a")));

@@ -37,7 +37,7 @@ BOOST_AUTO_TEST_CASE(the_same_seed_gives_the_same_times_of_crashes_and_restarts)
   }
 }
 
-BOOST_AUTO_TEST_CASE(the_mean_times_up_and_down_match_the_configured_ones) {
+BOOST_AUTO_TEST_CASE(the_mean_uptime_and_downtime_of_a_failing_role_match_the_configured_means) {
   RoleFailures failures{
       {{.role = "all", .up = std::chrono::seconds{5}, .down = std::chrono::seconds{1}}},
       1,

@@ -19,7 +19,8 @@ namespace {
 
 using namespace std::chrono_literals;
 
-/// Replicas 1 to 3 in virtual time. A message takes 1 ms, or up to `delay_max`.
+/// The SubscriberExchanges of replicas 1 to 3, on a simulated network and clock. A message takes 1
+/// ms, or up to `delay_max`.
 class Exchanges {
  public:
   explicit Exchanges(FeatureLevel level = newest_feature_level) {
@@ -51,7 +52,8 @@ class Exchanges {
                     Flying{from, to, std::move(bytes)});
   }
 
-  /// Runs until the peers have this node's counts, and returns how many milliseconds that took.
+  /// Runs until the peers have this node's subscriber counts, and returns how many milliseconds
+  /// that took.
   int confirm(std::uint32_t node) {
     const SubscriberCounts::Wait wait{(*this)[node], [] {}};
     int ms = 0;
@@ -131,7 +133,7 @@ BOOST_AUTO_TEST_CASE(all_peers_know_a_changed_subscriber_count_after_one_round_t
   BOOST_TEST(all[3].subscribers("c") == 1U);
 }
 
-BOOST_AUTO_TEST_CASE(without_subscribers_nothing_is_sent) {
+BOOST_AUTO_TEST_CASE(replicas_exchange_no_subscriber_counts_while_no_client_is_subscribed) {
   Exchanges all;
   all.post(1, 2, wire::encode_introduction({}));
   all.run(1s);
@@ -147,7 +149,8 @@ BOOST_AUTO_TEST_CASE(without_subscribers_nothing_is_sent) {
   BOOST_TEST(all.confirm(1) == 3);
 }
 
-BOOST_AUTO_TEST_CASE(at_feature_level_1_no_counts_are_sent_and_no_subscription_waits_for_peers) {
+BOOST_AUTO_TEST_CASE(
+    at_feature_level_1_a_subscription_is_confirmed_without_sending_subscriber_counts_to_peers) {
   Exchanges all{first_feature_level};
   all.add(1, "c");
   BOOST_TEST(all.confirm(1) == 1);
@@ -159,7 +162,8 @@ BOOST_AUTO_TEST_CASE(at_feature_level_1_no_counts_are_sent_and_no_subscription_w
   BOOST_TEST(all[2].subscribers("c") == 1U);
 }
 
-BOOST_AUTO_TEST_CASE(a_frozen_peer_delays_one_subscription_and_its_counts_expire_until_it_resumes) {
+BOOST_AUTO_TEST_CASE(
+    after_a_timeout_a_frozen_peer_and_its_subscribers_are_left_out_until_the_peer_resumes) {
   Exchanges all;
   all.add(3, "c");
   all.add(1, "gone");
@@ -179,7 +183,8 @@ BOOST_AUTO_TEST_CASE(a_frozen_peer_delays_one_subscription_and_its_counts_expire
   }
 }
 
-BOOST_AUTO_TEST_CASE(the_counts_of_a_peer_that_sends_busy_signals_do_not_expire) {
+BOOST_AUTO_TEST_CASE(
+    the_subscribers_of_a_silent_peer_stay_counted_while_it_signals_that_it_is_only_busy) {
   Exchanges all;
   all.add(3, "c");
   all.confirm(3);
@@ -192,7 +197,8 @@ BOOST_AUTO_TEST_CASE(the_counts_of_a_peer_that_sends_busy_signals_do_not_expire)
   BOOST_TEST(all[2].subscribers("c") == 0U);
 }
 
-BOOST_AUTO_TEST_CASE(a_third_replica_relays_the_counts_around_a_cut_link) {
+BOOST_AUTO_TEST_CASE(
+    a_third_replica_relays_subscriber_counts_between_two_replicas_whose_link_is_cut) {
   for (const bool is_one_way : {false, true}) {
     Exchanges all;
     all.cuts = {{2, 1}, is_one_way ? std::pair{2U, 1U} : std::pair{1U, 2U}};
@@ -206,7 +212,8 @@ BOOST_AUTO_TEST_CASE(a_third_replica_relays_the_counts_around_a_cut_link) {
   }
 }
 
-BOOST_AUTO_TEST_CASE(a_restarted_peer_learns_the_counts_and_its_old_counts_are_dropped_at_once) {
+BOOST_AUTO_TEST_CASE(
+    the_subscriber_counts_of_all_replicas_are_correct_right_after_one_replica_restarts) {
   Exchanges all;
   all.add(1, "c");
   all.add(3, "old");
@@ -219,7 +226,8 @@ BOOST_AUTO_TEST_CASE(a_restarted_peer_learns_the_counts_and_its_old_counts_are_d
   BOOST_TEST(all[1].subscribers("old") + all[2].subscribers("old") == 0U);
 }
 
-BOOST_AUTO_TEST_CASE(the_counts_of_a_removed_peer_are_dropped_and_an_added_peer_learns_the_counts) {
+BOOST_AUTO_TEST_CASE(
+    subscriber_counts_stay_correct_when_a_replica_is_removed_from_the_cluster_and_added_again) {
   Exchanges all;
   all.add(1, "c");
   all.add(3, "c");
@@ -235,7 +243,8 @@ BOOST_AUTO_TEST_CASE(the_counts_of_a_removed_peer_are_dropped_and_an_added_peer_
   BOOST_TEST(all[3].subscribers("c") == 1U);
 }
 
-BOOST_AUTO_TEST_CASE(one_change_sends_few_bytes_even_with_ten_thousand_channels) {
+BOOST_AUTO_TEST_CASE(
+    one_unsubscription_sends_few_bytes_to_the_peers_even_with_ten_thousand_channels) {
   constexpr std::size_t channels = 10'000;
   Exchanges all;
   for (std::size_t i = 0; i < channels; ++i) {
@@ -265,7 +274,8 @@ BOOST_AUTO_TEST_CASE(unsubscribed_channels_free_their_memory_even_while_a_peer_i
   BOOST_TEST(all[1].has_room(SubscriberCounts::own_bytes_max));
 }
 
-BOOST_AUTO_TEST_CASE(the_counts_are_right_after_lost_duplicated_and_delayed_messages_and_restarts) {
+BOOST_AUTO_TEST_CASE(
+    subscriber_counts_end_up_correct_despite_restarts_and_lost_duplicated_or_delayed_messages) {
   for (std::uint64_t seed = 1; seed <= 6; ++seed) {
     Exchanges all;
     all.random = Random{seed};

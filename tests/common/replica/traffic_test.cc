@@ -29,7 +29,7 @@ MessagePurpose purpose_of_answer(Traffic& traffic, std::uint64_t index) {
 }  // namespace
 
 BOOST_AUTO_TEST_CASE(
-    an_answer_has_the_purpose_of_the_message_it_answers_and_a_repeated_answer_is_idle) {
+    a_reply_is_classified_like_the_message_it_answers_unless_it_only_repeats_the_last_reply) {
   Traffic traffic;
   traffic.receive(near_peer, {"append_entries", MessagePurpose::control}, false);
   BOOST_TEST((purpose_of_answer(traffic, 1) == MessagePurpose::control));
@@ -39,7 +39,8 @@ BOOST_AUTO_TEST_CASE(
   BOOST_TEST((purpose_of_answer(traffic, 2) == MessagePurpose::idle));
 }
 
-BOOST_AUTO_TEST_CASE(the_grant_for_a_health_probe_is_not_mistaken_for_the_grant_of_a_clients_read) {
+BOOST_AUTO_TEST_CASE(
+    a_leader_that_permits_a_health_check_read_keeps_logging_messages_for_the_waiting_client_read) {
   const auto numbered = [](MessageLabel label, std::uint64_t read) {
     label.confirms = read;
     return label;
@@ -53,7 +54,8 @@ BOOST_AUTO_TEST_CASE(the_grant_for_a_health_probe_is_not_mistaken_for_the_grant_
   BOOST_TEST(traffic.send(far_peer, a_heartbeat).is_idle);
 }
 
-BOOST_AUTO_TEST_CASE(a_followers_read_query_is_marked_as_a_clients_only_while_a_client_waits) {
+BOOST_AUTO_TEST_CASE(
+    a_read_query_to_the_leader_is_attributed_to_a_client_only_while_a_client_read_is_waiting) {
   Traffic traffic;
   BOOST_TEST(traffic.send(near_peer, a_query).is_idle);
   traffic.begin_read({7});
@@ -64,7 +66,8 @@ BOOST_AUTO_TEST_CASE(a_followers_read_query_is_marked_as_a_clients_only_while_a_
   BOOST_TEST(!traffic.send(near_peer, a_query).asks_for_client);
 }
 
-BOOST_AUTO_TEST_CASE(a_leader_logs_the_heartbeat_round_of_a_clients_read_including_late_replies) {
+BOOST_AUTO_TEST_CASE(
+    a_leader_logs_the_heartbeats_that_confirm_a_client_read_and_even_late_replies_to_them) {
   const auto of_round = [](std::uint64_t round) {
     return MessageLabel{.name = "heartbeat", .purpose = MessagePurpose::idle, .round = round};
   };
@@ -84,7 +87,8 @@ BOOST_AUTO_TEST_CASE(a_leader_logs_the_heartbeat_round_of_a_clients_read_includi
   BOOST_TEST(traffic.receive(far_peer, of_round(10), false).is_idle);
 }
 
-BOOST_AUTO_TEST_CASE(heartbeats_count_as_idle_again_after_a_read_has_timed_out_without_a_grant) {
+BOOST_AUTO_TEST_CASE(
+    heartbeats_count_as_background_traffic_again_once_an_unanswered_read_query_has_timed_out) {
   Traffic traffic;
   traffic.receive(near_peer, a_query, true);
   traffic.end_turn(Instant{});

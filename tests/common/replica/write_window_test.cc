@@ -23,7 +23,7 @@ WaitingRequest put_of(std::size_t bytes) {
 struct World {
   World() { pass({}); }
   void pass(Duration time) { window.advance(now += time, slow_write); }
-  /// Adds writes of this length until the window is full, and returns their number.
+  /// Adds writes of `bytes` each until the window is full, and returns how many it added.
   std::size_t fill(std::size_t bytes = long_bytes) {
     const WaitingRequest write = put_of(bytes);
     const std::size_t before = entries.size();
@@ -56,7 +56,8 @@ struct World {
 
 }  // namespace
 
-BOOST_AUTO_TEST_CASE(the_window_grows_while_writes_are_quick_and_shrinks_when_none_has_succeeded) {
+BOOST_AUTO_TEST_CASE(
+    the_limit_on_writes_in_flight_grows_while_writes_succeed_quickly_and_shrinks_when_they_fail) {
   World world;
   BOOST_TEST(world.fill() == 10U);
   world.answer_after(milliseconds{100});
@@ -67,14 +68,16 @@ BOOST_AUTO_TEST_CASE(the_window_grows_while_writes_are_quick_and_shrinks_when_no
   BOOST_TEST(world.fill() == 10U);
 }
 
-BOOST_AUTO_TEST_CASE(slow_writes_let_the_window_grow_only_if_slow_disks_explain_them) {
+BOOST_AUTO_TEST_CASE(
+    with_slow_writes_the_limit_on_writes_in_flight_grows_only_if_the_disks_are_known_to_be_slow) {
   BOOST_TEST(World{}.fill_after_rounds(milliseconds{1200}) == 10U);
   World slow;
   slow.slow_write = milliseconds{1200};
   BOOST_TEST(slow.fill_after_rounds(milliseconds{1200}) > 40U);
 }
 
-BOOST_AUTO_TEST_CASE(after_a_refusal_writes_wait_briefly_and_the_window_does_not_grow_for_a_while) {
+BOOST_AUTO_TEST_CASE(
+    for_a_while_after_an_overload_both_the_waiting_time_and_the_writes_in_flight_are_kept_low) {
   World world;
   BOOST_TEST((world.window.wait_max() == seconds{5}));
   world.window.begin_short_waits();
@@ -86,7 +89,8 @@ BOOST_AUTO_TEST_CASE(after_a_refusal_writes_wait_briefly_and_the_window_does_not
   BOOST_TEST((world.window.wait_max() == seconds{5}));
 }
 
-BOOST_AUTO_TEST_CASE(thousands_of_short_writes_still_fit_when_long_writes_have_filled_the_window) {
+BOOST_AUTO_TEST_CASE(
+    thousands_of_small_writes_may_still_start_when_large_writes_have_reached_the_in_flight_limit) {
   World world;
   world.fill();
   BOOST_TEST(world.fill(16) > 20'000U);

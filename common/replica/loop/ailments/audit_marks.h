@@ -1,7 +1,9 @@
-// Stores the findings of a DataAudit on the disk, so that they survive a restart.
+// Stores on the disk what the comparison of replicas' data (DataAudit) has found, so that the
+// findings survive a restart. A stored finding is called a *mark*.
 //
 // Each mark is an empty file in the data directory: `damaged`, or `disputed-NODE-DISK-INDEX` with
-// decimal numbers. So a mark is never torn, and fits on a full volume.
+// decimal numbers. The name holds all the information, so a crash can't leave half a mark, and a
+// mark fits on a full volume.
 #pragma once
 
 #include <cstdint>
@@ -18,7 +20,8 @@ namespace kv::host {
 struct Difference {
   NodeId peer;
   std::uint64_t disk = 0;
-  std::uint64_t index = 0;  // only digests at this index or later can settle the difference
+  /// The log index at which the data differed; agreement at an earlier index proves nothing.
+  std::uint64_t index = 0;
 
   bool operator==(const Difference&) const = default;
 };
@@ -31,8 +34,8 @@ struct AuditMarks {
 };
 
 Result<AuditMarks> read_marks(storage::Disk& disk, const std::string& directory);
-/// Replaces the stored marks, and waits for the disk. If the replica is damaged, its earlier marks
-/// of disputes stay.
+/// Replaces the stored marks, and returns when the change is durable. If `marks.is_damaged` is
+/// true, the existing `disputed-…` files are kept.
 Result<> store_marks(storage::Disk& disk, const std::string& directory, const AuditMarks& marks);
 
 }  // namespace kv::host

@@ -53,8 +53,9 @@ void Auditor::advance(Instant now, Effects& out) {
   }
 }
 
-/// The turn waits for the disk here, so the mark is durable before anybody learns of it. After a
-/// failure, the next comparison tries again.
+/// Writes changed marks to the disk. The call blocks until they are durable, so that no client or
+/// peer learns of a finding that a crash could erase. If the write fails, the next comparison tries
+/// again.
 void Auditor::store(const AuditMarks& marks) {
   if (marks == stored_marks_) {
     return;

@@ -1,9 +1,9 @@
-// Runs the comparison of digests for a host. DataAudit has the rules. This class passes the
-// Replica's digests to the DataAudit, stores the marks on the disk, and gives the verdict to the
-// Replica.
+// Checks that a host's data equals that of the other replicas, by comparing digests (checksums of
+// the data). DataAudit has the rules. This class passes the Replica's digests to the DataAudit,
+// stores the findings on the disk (audit_marks.h), and gives the verdict to the Replica.
 //
-// The auditor does nothing for a Replica that is not Audited, or whose members are fixed. The
-// verdict is then always `sound`. Use it from one thread at a time.
+// The auditor does nothing for a Replica that does not implement the interface Audited, or whose
+// members are fixed. The verdict is then always `sound`. Use it from one thread at a time.
 #pragma once
 
 #include <optional>
@@ -21,7 +21,7 @@ class Auditor {
  public:
   struct Options {
     storage::Disk* disk = nullptr;  // if null, nothing is compared; must outlive the auditor
-    std::string directory{};        // where the marks are stored
+    std::string directory{};  // the directory for the files that record findings (audit_marks.h)
     Duration interval = audit_interval;
   };
 
@@ -30,15 +30,17 @@ class Auditor {
       : audited_(audited), driver_(driver), options_(options) {}
   Auditor(Audited*, HostDriver&, Options&&) = delete;
 
-  /// Reads the marks of earlier runs. Call it first.
+  /// Reads the findings that were stored on the disk before this start. Call this function before
+  /// any other.
   Result<> recover(NodeId self);
   void meet(const MemberList& members);
   void on_report(Instant now, NodeId from, wire::DigestReport report);
-  /// Compares the digests if that is due. Call it in each turn.
+  /// Compares this replica's digests with its peers' if a comparison is due. Call it in each turn
+  /// of the host's loop.
   void advance(Instant now, Effects& out);
   Instant due() const { return audit_ ? audit_->due() : never; }
 
-  // DataAudit documents the following functions.
+  // The following functions forward to the DataAudit, and data_audit.h describes them.
   DataVerdict verdict() const { return audit_ ? audit_->verdict() : DataVerdict::sound; }
   bool distrusts_data() const { return verdict() >= DataVerdict::disputed; }
   bool holds_requests() const { return audit_ && audit_->holds_requests(); }

@@ -12,8 +12,8 @@
 namespace kv::host {
 namespace {
 
-/// After a new verdict, reports are sent this many times as often, until DataAudit::grace has
-/// passed.
+/// For the time DataAudit::grace after a new verdict, digests are sent more often by this factor,
+/// so that a majority can decide quickly.
 constexpr int report_speedup = 10;
 
 std::optional<std::uint64_t> checksum_at(std::uint64_t index, const wire::DigestReport& report) {
@@ -114,8 +114,8 @@ void DataAudit::compare(Instant now, const std::vector<DataDigest>& own, Effects
   compares_at_ = reports_at_;
 }
 
-/// Begins or ends the difference with one voter, by comparing the newest digest that both replicas
-/// have.
+/// Records whether this replica's data differs from one voter's, by comparing their digests at the
+/// newest index for which both have a digest.
 void DataAudit::compare_with(NodeId node, Voter& voter, const std::vector<DataDigest>& own,
                              Effects& out) {
   const wire::DigestReport& report = voter.report;
@@ -160,7 +160,8 @@ std::optional<std::uint64_t> DataAudit::reported_majority_at(std::uint64_t index
   return std::nullopt;
 }
 
-/// Applies rule 1. Returns the newest index at which a majority shares this replica's digest.
+/// Marks this replica as damaged if a majority has a different digest (rule 1 in data_audit.h).
+/// Returns the newest index at which a majority shares this replica's digest.
 std::optional<std::uint64_t> DataAudit::consult_majority(const std::vector<DataDigest>& own,
                                                          Effects& out) {
   majority_.reset();

@@ -1,14 +1,17 @@
 // Compares a replica's data with that of the other voters, and lets the majority decide.
 //
-// Replicas send each other their recent digests, also while no writes come. The rules:
+// Replicas send each other their recent digests (checksums of their data at a log index), even
+// while there are no writes. The rules:
 //
-// 1. A replica is damaged if a majority of all voters has another digest at one index.
+// 1. A replica is damaged if a majority of all voters agrees on a different digest at the same
+//    index.
 // 2. A replica that differs from a voter is disputed, until a majority shares its digest at that
 //    index or a later one. So in a tie, no replica is marked as damaged.
 // 3. A difference ends when the two replicas agree again, for example after a restart that replays
 //    the journal. It also ends when the other replica is damaged, removed or replaced.
-// 4. After a start, a replica is unconfirmed until a majority shares its digest. The peers may
-//    first need a snapshot from this very replica, so this state ends after unconfirmed_max.
+// 4. After a start, a replica is unconfirmed until a majority shares its digest. This state ends
+//    after unconfirmed_max at the latest, because the peers may need a snapshot from this replica
+//    before they can agree with it.
 //
 // The class does no I/O and reads no clock. Use it from one thread.
 #pragma once
@@ -29,13 +32,14 @@
 
 namespace kv::host {
 
-/// How often servers report their digests.
+/// How often a replica sends its digests (checksums of its data) to its peers.
 inline constexpr Duration audit_interval = std::chrono::milliseconds{250};
 
 class DataAudit {
  public:
-  /// When a dispute begins, requests wait for this time, because a majority usually decides within
-  /// a round trip. Only then are the requests refused and the dispute stored.
+  /// When this replica's data is found to differ from a voter's, requests wait for this long,
+  /// because a majority usually decides who is right within a round trip. Only then are the
+  /// requests refused and the dispute stored.
   static constexpr Duration grace = std::chrono::seconds{1};
   static constexpr Duration unconfirmed_max = std::chrono::seconds{2};
   static constexpr Duration report_valid_for = std::chrono::seconds{2};
@@ -45,20 +49,20 @@ class DataAudit {
   void meet(const MemberList& members);
   void on_report(Instant now, NodeId from, wire::DigestReport report);
   void on_suspicion(const Suspicion& suspicion);
-  /// Returns when compare() is due.
+  /// Returns the time at which compare() must next be called.
   Instant due() const { return is_active_ ? compares_at_ : never; }
-  /// Applies the rules to this replica's digests. Adds log lines, and the reports that are due, to
-  /// `out`.
+  /// Compares this replica's digests, `own`, with those that the peers reported, and updates
+  /// verdict(). Adds log lines, and the reports that are due, to `out`.
   void compare(Instant now, const std::vector<DataDigest>& own, Effects& out);
 
-  /// True for a member of a cluster at feature level 3 or above.
+  /// True if digests are compared. That requires a member of a cluster at feature level 3 or above.
   bool is_active() const { return is_active_; }
   DataVerdict verdict() const { return verdict_; }
   bool holds_requests() const { return verdict_ == DataVerdict::disputed && refusal_.empty(); }
-  /// Returns why the replica serves nobody, and what the operator can do. Empty if the replica may
-  /// serve.
+  /// Returns why the replica refuses all clients, and what the operator can do. Empty if the
+  /// replica may serve.
   const std::string& refusal() const { return refusal_; }
-  /// Returns the marks that must be stored on the disk.
+  /// Returns the findings (damage or disputes) that the caller must store on the disk.
   const AuditMarks& marks() const { return marks_; }
 
  private:
@@ -67,7 +71,9 @@ class DataAudit {
     wire::DigestReport report{};
     Instant reported_at{};
     std::optional<std::uint64_t> differs_at{};
-    bool is_outvoted = false;  // a majority has confirmed this replica at or after `differs_at`
+    /// True if a majority shares this replica's digest at or after the index `differs_at`, so the
+    /// other voter is the one that is wrong.
+    bool is_outvoted = false;
   };
 
   std::optional<std::uint64_t> majority_at(const DataDigest& own) const;
@@ -86,7 +92,7 @@ class DataAudit {
   std::uint64_t cluster_ = 0;
   std::uint64_t disk_ = 0;
   std::vector<NodeId> peers_;       // all other members, including learners
-  std::map<NodeId, Voter> voters_;  // without this replica
+  std::map<NodeId, Voter> voters_;  // all voters except this replica
   std::optional<DataDigest> majority_;
   std::uint64_t suspicions_ = 0;
 

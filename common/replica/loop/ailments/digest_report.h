@@ -13,8 +13,8 @@
 
 namespace kv::wire {
 
-/// The tag is the first byte of a link signal, followed by a value that no LinkEvent has. So this
-/// message uses up none of the protocols' own tags.
+/// The first two bytes of a digest report: the byte that begins every link signal, and a byte that
+/// no LinkEvent uses. So the report can't be mistaken for a message of 2PC, Paxos or Raft.
 inline constexpr ByteView digest_report_tag = "\xfe\x7e";
 inline constexpr std::size_t reported_digests_max = 64;
 
@@ -22,10 +22,11 @@ struct DigestReport {
   std::uint64_t cluster = 0;
   std::uint64_t disk = 0;  // the sender's disk ID
   bool is_damaged = false;
-  bool asks = false;  // the sender's data differs from some voter's
-  /// The index at which the sender differs from the receiver.
+  /// True if the sender's data differs from some voter's, so the sender needs a majority to decide.
+  bool asks = false;
+  /// The log index at which the sender's data differs from the receiver's, if it differs.
   std::optional<std::uint64_t> differs_at{};
-  /// The newest digest for which the sender counted a majority.
+  /// The sender's newest digest that a majority of the voters shares, by the sender's count.
   std::optional<DataDigest> majority{};
   std::vector<DataDigest> digests{};
 
@@ -47,7 +48,7 @@ inline Bytes encode_digest_report(const DigestReport& report) {
   return message;
 }
 
-/// Returns nothing if `message` is another message, or malformed.
+/// Decodes a digest report. Returns nothing if `message` is of another kind, or is malformed.
 inline std::optional<DigestReport> digest_report_in(ByteView message) {
   if (!message.starts_with(digest_report_tag)) {
     return std::nullopt;

@@ -1,4 +1,5 @@
-// Reads the state of the journal's disk once a turn, and logs when the disk is too small or full.
+// Checks the free space of the journal's disk in each turn of the host's loop, and logs when the
+// disk is too small or full.
 #pragma once
 
 #include <cstdint>
@@ -23,14 +24,16 @@ class DiskWatch {
   /// Notifies the Replica and writes a log line when the disk becomes full, and when it has space
   /// again.
   void update(const VolumeNeed& need);
-  /// Warns when the volume becomes too small, and again when the need has grown by a quarter.
+  /// Warns when the volume becomes too small, and again each time the needed size has grown by a
+  /// quarter.
   void warn_of_small_volume(const VolumeNeed& need);
-  /// Returns true if the host should signal now that the disk still works, although records have
-  /// waited for it since `since`. A signal is due after each of the syncs that a new segment needs.
-  /// If `snapshots_free_space` is true, signals are also due while the records wait for a snapshot.
+  /// Returns true if the host should now tell the Replica and its peers that the disk is slow but
+  /// not hung. Records have been waiting for the disk since `since`. Creating a journal segment
+  /// takes several syncs, and a signal is due after each. If `snapshots_free_space` is true,
+  /// signals are also due while the records wait for a snapshot to free space.
   bool take_sign_of_life(Instant now, Instant since, bool snapshots_free_space);
 
-  // The state at the last update().
+  // The next two functions return the journal's state as the last update() saw it.
   Space space() const { return space_; }
   bool is_backlogged() const { return is_backlogged_; }
 

@@ -7,7 +7,8 @@ namespace kv::host {
 namespace {
 
 constexpr Duration sync_look_interval = SlowDisks::fast_sync_max / 2;
-/// A delay is announced again after this time, because messages get lost and roles restart.
+/// An unchanged disk delay is announced again after this time, because messages get lost and roles
+/// restart.
 constexpr Duration delay_repeats_after = std::chrono::milliseconds{500};
 /// A slow sync is remembered for this many times its own duration, which is long enough for an
 /// election.
@@ -16,8 +17,8 @@ constexpr int slow_sync_memory_factor = 6;
 }  // namespace
 
 void SlowDisks::look(Instant now, std::uint64_t progress, bool records_wait) {
-  // Count at most fast_sync_max since the last call. A longer gap was a long turn or a pause of the
-  // process, and says nothing about the disk.
+  // Count at most fast_sync_max since the last call. A longer gap between two calls means that the
+  // host was busy or its process was paused, and says nothing about the disk.
   const Duration passed = std::min(now - std::exchange(looked_at_, now), fast_sync_max);
   waited_ += std::exchange(records_wait_, records_wait) ? passed : Duration{};
   if (now >= recent_.valid_until) {

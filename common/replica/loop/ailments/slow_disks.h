@@ -28,19 +28,23 @@ class SlowDisks {
   /// The longest delay that is reported. With longer syncs, requests time out anyway.
   static constexpr Duration delay_max = std::chrono::milliseconds{2500};
 
-  /// Call it in each turn. `progress` is any number that changes with each completed sync.
+  /// Updates the measurement. Call it in each turn of the host's loop. `progress` is any number
+  /// that changes with each completed sync.
   void look(Instant now, std::uint64_t progress, bool records_wait);
   void on_report(Instant now, NodeId from, Duration delay);
-  /// Returns when the next call of look() is due.
+  /// Returns the time at which look() must next be called.
   Instant due() const;
 
-  // Call these after look(). Each returns a delay if that delay has changed, or must be sent again.
+  // Call these after look(). The first returns the local disk's delay, for the peers. The second
+  // returns the longest delay of all disks, for the Replica. Both return nothing unless the value
+  // has changed or is due to be repeated.
   std::optional<Duration> take_news_for_peers() { return peers_.take(looked_at_, own_delay()); }
   std::optional<Duration> take_news_for_replica() { return replica_.take(looked_at_, delay()); }
 
-  /// The longest delay of all disks.
+  /// Returns the longest sync delay among the local disk and the peers' disks.
   Duration delay() const;
-  /// The median of this disk's last three syncs; 0 if that is fast.
+  /// Returns the median duration of this disk's last three syncs, or 0 if it is at most
+  /// fast_sync_max.
   Duration usual_sync() const { return usual_sync_; }
 
  private:
@@ -62,8 +66,9 @@ class SlowDisks {
   Instant looked_at_{};
   std::uint64_t progress_ = 0;
   bool records_wait_ = false;
-  Duration waited_{};                     // how long the running sync has taken so far
-  std::array<Duration, 3> last_syncs_{};  // 0 stands for a fast sync
+  Duration waited_{};  // how long the running sync has taken so far
+  /// The durations of the last three syncs; 0 for a fast sync.
+  std::array<Duration, 3> last_syncs_{};
   Duration usual_sync_{};
   Sample recent_;
   std::map<NodeId, Sample> reported_;

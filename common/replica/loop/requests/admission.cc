@@ -19,7 +19,8 @@ bool needs_disk(const RequestFacts& request) {
 /// Returns why the request must wait, or `none`. A request that the host will refuse anyway does
 /// not wait.
 Reason reason_to_wait(const RequestFacts& request, const HostFacts& host) {
-  // With no space at all, every request is refused.
+  // Requests wait while the host is paused. But if the disk has no space left at all, they are
+  // refused instead.
   if (host.is_paused && host.space != Space::none) {
     return Reason::host_is_paused;
   }
@@ -32,7 +33,8 @@ Reason reason_to_wait(const RequestFacts& request, const HostFacts& host) {
   if (host.is_starting && request.kind == Kind::write) {
     return Reason::host_is_starting;
   }
-  // The first member list may raise the feature level, which a command's stamp must carry.
+  // In a new cluster, commands wait until the founders have agreed on the first member list. That
+  // list may raise the feature level, and each command must be stamped with the right level.
   if (host.awaits_founders && is_command(request) && !host.is_in_outage) {
     return Reason::founders_have_not_agreed;
   }
@@ -42,9 +44,9 @@ Reason reason_to_wait(const RequestFacts& request, const HostFacts& host) {
   if (needs_disk(request) && (host.space == Space::wait || is_held)) {
     return Reason::disk_is_behind;
   }
-  // This check must come before those of the window and of blocked keys, which treat writes
-  // differently. Otherwise a write could enter their lanes, and so overtake an earlier write that
-  // only waits for the next turn.
+  // This check must come before the checks for a full WriteWindow and for reserved keys, which stop
+  // some writes and not others. Otherwise a write could move to one of their lanes in the
+  // RequestQueue, and overtake an earlier write that merely waits for the next turn.
   if (host.turn_is_full) {
     return Reason::turn_is_full;
   }
@@ -57,7 +59,8 @@ Reason reason_to_wait(const RequestFacts& request, const HostFacts& host) {
   return request.is_blocked && !request.is_group ? Reason::key_is_blocked : Reason::none;
 }
 
-/// A group stays together only if the host treats all its commands alike.
+/// Returns why a group of commands must be split into single commands, or `none`. A group stays
+/// together only if the host treats all its commands alike.
 Reason reason_to_split(const RequestFacts& group, const HostFacts& host) {
   // The protocol does not take groups, or the feature level does not allow them.
   if (!host.takes_groups) {
@@ -81,7 +84,8 @@ Reason reason_to_refuse(const RequestFacts& request, const HostFacts& host) {
   if (request.is_resubmitted && !host.knows_time) {
     return Reason::time_is_unknown;
   }
-  // A full disk refuses writes. Once the reserve is used up too, it refuses everything.
+  // A full disk refuses writes. Once the journal's reserved space is used up too, the host refuses
+  // all requests.
   if (host.space == Space::none || (host.space == Space::full && needs_disk(request))) {
     return Reason::disk_is_full;
   }

@@ -14,18 +14,22 @@ struct RequestFacts {
     read,
     write,
     member_change,
-    resignation,  // a change of members that needs no disk
+    /// A request that the leader step down; unlike other changes, it writes nothing to the disk.
+    resignation,
   };
 
   Kind kind = Kind::read;
   bool is_group = false;
-  bool is_answered = false;      // the request has timed out, or the host is stopping
+  /// The request was answered already, because it timed out or the host is stopping.
+  bool is_answered = false;
   bool is_late = false;          // the request times out in this turn
   bool has_waited_long = false;  // the request has waited for WriteWindow::wait_max()
-  bool is_resubmitted = false;   // the protocol handed it back for lack of the cluster's time
-  bool has_retry = false;        // this group repeats a write that the protocol has received
-  bool window_is_full = false;   // the WriteWindow is full for this write or an earlier one
-  bool is_blocked = false;       // this write must let a script or an earlier write go first
+  /// The protocol returned the request because it needed the cluster's time, and this is the next
+  /// attempt.
+  bool is_resubmitted = false;
+  bool has_retry = false;       // this group repeats a write that the protocol has received
+  bool window_is_full = false;  // the WriteWindow is full for this write or an earlier one
+  bool is_blocked = false;      // this write must let a script or an earlier write go first
 };
 
 struct HostFacts {
@@ -37,7 +41,8 @@ struct HostFacts {
   bool is_in_outage = false;       // an outage refuses all reads and writes
   bool takes_groups = true;
   bool knows_time = true;
-  bool may_block_writes = false;  // some writes may be RequestFacts::is_blocked
+  /// Some writes may have to wait for a script or an earlier write (RequestFacts::is_blocked).
+  bool may_block_writes = false;
   bool turn_is_full = false;
 };
 
@@ -48,7 +53,7 @@ struct Admission {
   enum class Reason : std::uint8_t {
     none,
 
-    // Reasons to wait, in the order in which a request meets them.
+    // Reasons to wait, in the order in which they are checked.
     host_is_paused,
     host_is_starting,
     founders_have_not_agreed,
@@ -57,7 +62,7 @@ struct Admission {
     window_is_full,
     key_is_blocked,
 
-    // Reasons to split a group.
+    // Reasons to split a group into its single commands.
     groups_are_not_taken,
     group_has_retry,
 
@@ -79,8 +84,8 @@ constexpr Admission::Reason last_of(Admission::Reason) {
   return Admission::Reason::time_is_over;
 }
 
-/// True if this wait means that the cluster has more work than it can do. Such a write waits for at
-/// most WriteWindow::wait_max(), and gets a new timeout when it is delivered.
+/// True if the request is a write that waits because the disk or the protocol can't keep up. Such a
+/// write waits for at most WriteWindow::wait_max(), and gets a new timeout when it is delivered.
 constexpr bool awaits_capacity(RequestFacts::Kind kind, Admission::Reason reason) {
   return kind == RequestFacts::Kind::write && (reason == Admission::Reason::disk_is_behind ||
                                                reason == Admission::Reason::window_is_full);

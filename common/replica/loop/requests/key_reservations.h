@@ -1,10 +1,11 @@
-// Remembers which keys scripts have reserved. A script that keeps meeting conflicts reserves its
-// keys. common/kv/program.h calls such a reservation a "turn", which is unrelated to a turn of the
-// host's loop.
+// Remembers which keys scripts have reserved. A client's script that repeatedly conflicts with
+// other writes reserves its keys, so that it can finish. common/kv/program.h calls such a
+// reservation a "turn", which is unrelated to a turn of the host's loop.
 //
-// The store refuses a younger program that touches a reserved key, and the front door sends that
-// program again. The store can't refuse a put in the same way, because a later put of the same
-// pipeline could overtake it. So puts wait in the RequestQueue until the reservation ends.
+// If a newer program (a command made of Redis or memcached requests) touches a reserved key, the
+// store refuses it, and the front door sends that program again. The store can't refuse a put in
+// the same way, because a later put of the same pipeline could overtake it. So puts wait in the
+// RequestQueue until the reservation ends.
 //
 // This class only decides when a write begins, so it is not part of the replicated state. If it
 // misses a reservation, the script needs another attempt, and nothing else happens.
@@ -31,7 +32,8 @@ class KeyReservations {
   /// Moves the scripts' reservations out of the batches, and drops the batches that become empty.
   void take_from(std::vector<ChangeBatch>& batches, Instant now);
   bool empty() const { return reservations_.empty(); }
-  /// Returns when `write` may proceed. That time may be in the past.
+  /// Returns the time at which `write` no longer has to wait for a reservation. That time may be in
+  /// the past.
   Instant free_at(const WaitingRequest& write) const;
 
  private:

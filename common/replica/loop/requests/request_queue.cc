@@ -38,9 +38,10 @@ void RequestQueue::add(WaitingRequest&& request) {
   lanes_[arrived].push_back(std::move(request));
 }
 
-/// A command whose stamp had no time only needs a new stamp. Any other command here is a read that
-/// found an expired item. It becomes a write, which erases the item before the client learns that
-/// the item is gone.
+/// The protocol hands a command back in two cases. If the command was stamped while the cluster's
+/// time was unknown, it only needs a new stamp. Otherwise it is a read that found an expired item.
+/// Such a read becomes a write, which erases the item before the client learns that the item is
+/// gone.
 void RequestQueue::resubmit(RequestId id, Command&& command, Instant now) {
   if (command.stamp.now_ms != Stamp::time_unknown) {
     command.verb = command.verb == Verb::get ? Verb::expire : Verb::update;
@@ -123,7 +124,7 @@ RequestQueue::Lane RequestQueue::lane_after(Lane lane, Reason wait) {
       return std::min(lane, window);
     case Reason::key_is_blocked:
       return std::min(lane, blocked);
-    default:  // the other reasons stop all requests alike
+    default:  // the other reasons hold up all requests, so there is no lane for them
       return lane;
   }
 }

@@ -1,10 +1,11 @@
 // Owns every request that a host has accepted and that the protocol has not received.
 //
-// The queue has a *lane* for each reason to wait. decide_admission() judges the first request of a
-// lane. If that request must wait for a later reason, it moves to the end of that reason's lane.
-// So reads pass writes that wait, and requests that wait for the same reason keep their order. The
-// lanes nearest to the protocol are served first, so a write never overtakes an earlier write. Only
-// a script's commit passes the writes that wait for a reserved key.
+// The queue has a *lane*, a FIFO list, for each reason to wait. decide_admission() decides about
+// the first request of a lane. If that request must now wait for a reason that is checked later, it
+// moves to the end of that reason's lane. So reads pass writes that wait, and requests that wait
+// for the same reason keep their order. The lanes of the reasons that are checked last are served
+// first, so a write never overtakes an earlier write. Only a script's commit passes the writes that
+// wait for a reserved key.
 #pragma once
 
 #include <array>
@@ -42,26 +43,30 @@ class RequestQueue {
 
   /// Registers the request with OpenRequests, and appends it to the queue.
   void add(WaitingRequest&& request);
-  /// Queues a command again that the protocol has handed back because it needs the cluster's time.
+  /// Puts a command back into the queue after the protocol has returned it for lack of the
+  /// cluster's time.
   void resubmit(RequestId id, Command&& command, Instant now);
 
   /// Calls `on_leave`, in order, for each request that need not wait. The queue itself fills in
   /// `host.may_block_writes` and `host.turn_is_full`.
   void serve(Instant now, HostFacts host, const OnLeave& on_leave);
-  /// Returns when serve() has work if the facts stay as they are. That time may be in the past.
+  /// Returns the time at which serve() will next have work, assuming that `host` does not change.
+  /// That time may be in the past.
   Instant due(Instant now, HostFacts host) const;
 
   /// Sets the end of the startup phase, in which the host holds writes back. A waiting write can
-  /// move that end forward, so that at least half of the write's timeout is left for the protocol.
+  /// make the phase end earlier, so that at least half of the write's timeout is left for the
+  /// protocol.
   void start_until(Instant end) { starts_until_ = end; }
   bool is_starting(Instant now) const { return now < starts_until_; }
-  /// See KeyReservations::take_from().
+  /// Records which keys scripts have reserved, according to `batches`: see
+  /// KeyReservations::take_from().
   void take_reservations(std::vector<ChangeBatch>& batches, Instant now) {
     reservations_.take_from(batches, now);
   }
   /// If `request` is a write other than a script's commit, later writes wait until it is answered.
-  /// Call it for a write whose stamp lacks the time: the store may hand that write back, and no
-  /// later write must overtake it.
+  /// Call it for a write that was delivered while the cluster's time was unknown: the store may
+  /// hand that write back, and no later write must overtake it.
   void block_writes_behind(const WaitingRequest& request);
 
   bool empty() const { return commands_ == 0; }
@@ -97,7 +102,7 @@ class RequestQueue {
   const Options options_;
   std::array<std::deque<WaitingRequest>, lane_count> lanes_;
   KeyReservations reservations_;
-  RequestId awaited_{};  // the argument of the last block_writes_behind()
+  RequestId awaited_{};  // the write that later writes wait for: see block_writes_behind()
   Instant starts_until_{};
   std::size_t commands_ = 0;
   std::size_t released_bytes_ = 0;

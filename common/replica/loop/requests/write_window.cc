@@ -14,7 +14,7 @@ namespace {
 constexpr std::size_t command_overhead_bytes = 32;
 static_assert(command_overhead_bytes <= sizeof(Command));
 
-/// Successes within this time share an element of the queue.
+/// Writes that succeed within this time of each other share one element of `successes_`.
 constexpr Duration successes_resolution = std::chrono::milliseconds{16};
 
 bool is_short(const WaitingRequest& write) {

@@ -42,11 +42,12 @@ class WriteWindow {
   WriteWindow(Duration timeout, std::size_t bytes_least)
       : timeout_(timeout), bytes_least_(bytes_least) {}
 
-  /// Call it at the beginning of each turn. `slow_write` is how long a single write may take
-  /// because disks are slow. The horizon must be longer than that, or the window could not grow.
+  /// Call it at the beginning of each turn of the host's loop. `slow_write` is how long a single
+  /// write may take because disks are slow. The period over which successful writes are counted
+  /// (the horizon) must be longer than that, or the window could not grow.
   void advance(Instant now, Duration slow_write);
 
-  /// True if `write` must wait.
+  /// True if `write` must wait because too many bytes of writes are in flight.
   bool is_full_for(const WaitingRequest& write) const;
   Entry enter(const WaitingRequest& write);
   void leave(const Entry& entry, bool has_succeeded);
@@ -59,7 +60,7 @@ class WriteWindow {
   bool is_stalled() const { return succeeded_at_ < now_ - timeout_; }
 
  private:
-  /// The bytes that succeeded within one short interval.
+  /// The total size of the writes that succeeded within one interval of a few milliseconds.
   struct Successes {
     Instant since;
     std::size_t bytes = 0;
@@ -73,7 +74,7 @@ class WriteWindow {
   Instant now_{};
   Duration horizon_ = horizon_least;
   std::size_t in_flight_bytes_ = 0;
-  std::deque<Successes> successes_;  // the intervals within the horizon
+  std::deque<Successes> successes_;  // the successful writes of the last `horizon_`, oldest first
   std::size_t succeeded_bytes_ = 0;  // the sum of `successes_`
   Instant succeeded_at_ = Instant::min();
   Instant short_waits_until_{};
