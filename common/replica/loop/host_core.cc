@@ -135,7 +135,8 @@ std::size_t HostCore::take_input(TurnInput& input) {
   if (input.stopping && !stopping()) {
     stop_by_ = now_ + options_.drain_timeout;
   }
-  log_dropped(driver_, input.messages_dropped, "this replica is behind");
+  log_dropped(driver_, input.messages_dropped,
+              "this replica is behind: its queue of messages from peers is full");
   if (input.has_refused_requests) {
     // The input queue is full, so refuse waiting writes sooner to make space for reads.
     open_.window().begin_short_waits();
@@ -184,7 +185,9 @@ std::size_t HostCore::deliver_messages() {
     bytes += message.bytes.size() + 1;
     messages_.pop_front();
   }
-  log_dropped(driver_, dropped, "the disk runs short, and a snapshot must come first");
+  log_dropped(
+      driver_, dropped,
+      "disk space is short, so writes from peers are dropped until a snapshot has freed space");
   return used_bytes;
 }
 
@@ -273,7 +276,9 @@ void HostCore::refuse_request(const WaitingRequest& request, Admission::Reason r
     case Admission::Reason::time_is_unknown:
       return refuse(why_time_is_needed);
     case Admission::Reason::founders_have_not_agreed:
-      return refuse("the founders have not agreed yet");
+      return refuse(
+          "the founders have not agreed yet on the new cluster's member list: try again when they "
+          "are all running");
     // If the request was answered already, this answer is ignored.
     case Admission::Reason::time_is_over:
       return refuse(why_too_busy);

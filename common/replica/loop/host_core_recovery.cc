@@ -56,7 +56,8 @@ void HostCore::forget_spare_copy(const std::string& why) {
   driver_.note(Level::error,
                wire::LogFields{}
                    .add("event", "spare_copy_damaged")
-                   .add("why", why + ". The replica starts without its older files: check the disk")
+                   .add("why", why + ". The damaged files were only a spare copy, so the replica "
+                                     "starts without them. Check the disk")
                    .text());
   for (const storage::SnapshotFiles::Kept& snapshot : std::vector{snapshot_files().kept()}) {
     if (snapshot.record < journal_.first_record()) {

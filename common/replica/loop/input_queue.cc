@@ -32,10 +32,10 @@ const char* InputQueue::refusal(std::size_t bytes, bool is_change) const {
     return "this replica is stopping";
   }
   if (requests_open_ >= limits_.requests_max + (is_change ? extra_requests_for_changes : 0)) {
-    return "too many requests wait for an answer";
+    return "too many requests wait for an answer at this replica: try again later";
   }
   if (request_bytes_ + bytes > limits_.request_bytes_max && request_bytes_ > 0 && !is_change) {
-    return "too many bytes of requests wait";
+    return "too many bytes of requests wait in this replica's queue: try again later";
   }
   return nullptr;
 }

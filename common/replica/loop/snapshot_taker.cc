@@ -78,12 +78,13 @@ void SnapshotTaker::defer(Instant now) {
   const bool late = now - since >= options_.late;
   deferred_since_ = late ? now : since;
   if (late) {
-    driver_.note(Level::warn,
-                 wire::LogFields{}
-                     .add("event", "snapshot_late")
-                     .add("bytes", growth().disk_bytes)
-                     .add("why", "the replica can't take one now; the journal grows meanwhile")
-                     .text());
+    driver_.note(Level::warn, wire::LogFields{}
+                                  .add("event", "snapshot_late")
+                                  .add("bytes", growth().disk_bytes)
+                                  .add("why",
+                                       "a snapshot is due, but the protocol can't begin it yet, so "
+                                       "the journal keeps growing")
+                                  .text());
   }
 }
 
@@ -167,10 +168,12 @@ void SnapshotTaker::end_drop(Instant now, const Result<>& outcome) {
   drop_pause_ = {};
   if (is_in_doubt_) {
     return note(Level::warn, "snapshot_dropped",
-                "a snapshot was damaged or unreadable, and the files that stay hold all its data: "
-                "check the disk");
+                "a snapshot was damaged or unreadable, so it was dropped. The remaining files hold "
+                "all its data, but check the disk");
   }
-  note(Level::info, "spare_copy_dropped", "the disk runs short, and the newest snapshot is whole");
+  note(Level::info, "spare_copy_dropped",
+       "disk space is short, so the older snapshot and journal were removed; the newest snapshot "
+       "is intact");
 }
 
 /// The pause doubles with each failure in a row.

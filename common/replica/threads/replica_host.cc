@@ -171,10 +171,12 @@ Result<> ReplicaHost::Driver::recover(Disk& disk) {
                         .add("records", recovery->records)
                         .text());
   if (options_.sync == Journal::Sync::never) {
-    note(Level::warn, wire::LogFields{}
-                          .add("event", "no_sync")
-                          .add("why", "with --sync never nothing survives a crash of the machine")
-                          .text());
+    note(Level::warn,
+         wire::LogFields{}
+             .add("event", "no_sync")
+             .add("why",
+                  "with `--sync never`, acknowledged writes can be lost if the machine crashes")
+             .text());
   }
   return {};
 }
@@ -319,7 +321,7 @@ void ReplicaHost::Driver::change_members(const MemberChange& change, Done done) 
   if (core_->members() == nullptr) {
     return refuse(done,
                   {.status = Status::bad_request,
-                   .why = "the members of this cluster cannot change: they are those of --peers"});
+                   .why = "the members of this cluster cannot change: they are fixed by --peers"});
   }
   WaitingRequest request{
       {}, std::move(done), run_now(), std::make_unique<const MemberChange>(change)};

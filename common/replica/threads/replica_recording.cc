@@ -345,7 +345,7 @@ ReplayOutcome replay(ByteView recording, Replica& replica, const ReplayOptions& 
     if (recorded_outcome && *recorded_outcome != answered) {
       outcome.divergence = "call " + std::to_string(outcome.calls) + ", " +
                            std::string{name_of(call->kind)} +
-                           ", has other effects than in the recording";
+                           ", has different effects in the replay than in the recording";
     }
   }
   return outcome;

@@ -41,7 +41,8 @@ Result<> RoleControl::plan_failures(const Replica& replica) {
   }
   for (const std::string& role : wanted) {
     if (roles == nullptr || !roles->has_role(role)) {
-      return Error{"this replica has no role " + role + " that could fail"};
+      return Error{"cannot inject failures into the role " + role +
+                   ": this replica has no such role"};
     }
   }
   failures_.emplace(options_.failures, options_.failure_seed, run_now());
@@ -173,8 +174,9 @@ Result<std::vector<std::string>> RoleControl::mark_roles(const Request& request)
     }
   }
   if (changed.empty()) {
-    return Error{(all ? "its roles were" : "its " + request.role + " was") +
-                 (request.kills ? " killed already" : " not killed")};
+    return Error{
+        (all ? "its roles were" : "its " + request.role + " was") +
+        (request.kills ? " killed already" : " not killed, so there is nothing to restart")};
   }
   return changed;
 }

@@ -138,7 +138,7 @@ BOOST_AUTO_TEST_CASE(
   BOOST_REQUIRE(running.start(std::make_unique<FoundingReplica>(), std::move(options)));
   const Reply reply = running.ask(put("a", "v"));
   BOOST_TEST((reply.status == Status::unavailable));
-  BOOST_TEST(reply.why == "the founders have not agreed yet");
+  BOOST_TEST(reply.why.starts_with("the founders have not agreed yet"));
 }
 
 BOOST_AUTO_TEST_CASE(

@@ -93,10 +93,12 @@ BOOST_AUTO_TEST_CASE(
   Running running{disk};
   BOOST_TEST(!running.start(std::make_unique<OneRole>(),
                             failing(running, "acceptor", milliseconds{1}, milliseconds{1})));
-  BOOST_TEST(running.why == "this replica has no role acceptor that could fail");
+  BOOST_TEST(running.why ==
+             "cannot inject failures into the role acceptor: this replica has no such role");
   BOOST_TEST(!running.start(std::make_unique<sim::JournalingReplica>(),
                             failing(running, "all", milliseconds{1}, milliseconds{1})));
-  BOOST_TEST(running.why == "this replica has no role keeper that could fail");
+  BOOST_TEST(running.why ==
+             "cannot inject failures into the role keeper: this replica has no such role");
 }
 
 BOOST_AUTO_TEST_SUITE_END()

@@ -263,7 +263,7 @@ BOOST_AUTO_TEST_CASE(
   }
   const Reply refused = running.ask(put("k", "v"));
   BOOST_TEST((refused.status == Status::unavailable));
-  BOOST_TEST(refused.why == "too many requests wait for an answer");
+  BOOST_TEST(refused.why.starts_with("too many requests wait for an answer"));
   running.host->stop();
   for (auto& reply : waiting) {
     const Status status = reply.get().status;

@@ -39,7 +39,7 @@ std::optional<Difference> dispute_named(std::string_view name) {
 Result<AuditMarks> read_marks(storage::Disk& disk, const std::string& directory) {
   std::vector<std::string> names;
   if (const std::error_code error = disk.list(directory, names)) {
-    return Error{"cannot list " + directory + ": " + error.message(), error};
+    return Error{"cannot list the data directory " + directory + ": " + error.message(), error};
   }
   AuditMarks marks;
   for (const std::string& name : names) {
@@ -70,7 +70,9 @@ Result<> store_marks(storage::Disk& disk, const std::string& directory, const Au
   }
   error = error ? error : disk.sync_directory(directory);
   if (error) {
-    return Error{"cannot store a mark in " + directory + ": " + error.message(), error};
+    return Error{"cannot update the files that record damaged or disputed data in " + directory +
+                     ": " + error.message(),
+                 error};
   }
   return {};
 }

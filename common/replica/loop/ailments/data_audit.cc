@@ -237,8 +237,8 @@ std::string DataAudit::explain_marks() const {
   if (marks_.is_damaged) {
     return fmt::format(
         "{}: its data differs from the majority's. Keep its directory: if another replica has "
-        "lost acknowledged writes, it may have their only copy. Start it on an empty "
-        "directory with --join, and run `quintet ctl replace {}`",
+        "lost acknowledged writes, this directory may have their only copy. Then start this "
+        "replica on an empty directory with --join, and run `quintet ctl replace {}`",
         why_damaged, self_.value);
   }
   if (marks_.disputes.empty()) {
@@ -246,7 +246,8 @@ std::string DataAudit::explain_marks() const {
   }
   return fmt::format(
       "this replica's data is disputed: it differs from that of replica {}, and no majority has "
-      "decided. Start the missing replicas, or restart those that differ",
+      "decided which data is right. Start the missing replicas, or restart the replicas whose data "
+      "differs",
       marks_.disputes.front().peer.value);
 }
 

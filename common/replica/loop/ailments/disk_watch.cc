@@ -28,8 +28,8 @@ void DiskWatch::update(const VolumeNeed& need) {
   replica_.see_room(has_space);
   driver_.see_call();
   const std::string why =
-      has_space ? "commands are taken again"
-                : why_no_space(need) + ". Commands that change something are refused meanwhile";
+      has_space ? "the disk has space again, so writes are accepted again"
+                : why_no_space(need) + ". Writes are refused until the disk has space again";
   driver_.note(has_space ? Level::info : Level::error,
                wire::LogFields{}
                    .add("event", has_space ? "disk_has_room" : "disk_full")
@@ -42,12 +42,16 @@ void DiskWatch::warn_of_small_volume(const VolumeNeed& need) {
     return;
   }
   warned_need_bytes_ = need.bytes;
-  driver_.note(Level::warn, wire::LogFields{}
-                                .add("event", "disk_too_small")
-                                .add("needed_bytes", need.bytes)
-                                .add("missing_bytes", need.missing_bytes)
-                                .add("why", need.added_to("the disk may become full"))
-                                .text());
+  driver_.note(
+      Level::warn,
+      wire::LogFields{}
+          .add("event", "disk_too_small")
+          .add("needed_bytes", need.bytes)
+          .add("missing_bytes", need.missing_bytes)
+          .add("why",
+               need.added_to(
+                   "the disk may become full, because it is too small for the amount of data"))
+          .text());
 }
 
 bool DiskWatch::take_sign_of_life(Instant now, Instant since, bool snapshots_free_space) {
