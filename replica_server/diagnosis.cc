@@ -54,7 +54,8 @@ struct Absences {
   bool network_suspected = false;  // a missing voter may be running behind a cut or slow link
 };
 
-/// Only a closed port, or a refusal by the replica, proves that the network works.
+/// True if the network may be the reason why the peer does not answer. Only a closed port, or a
+/// refusal by the peer, proves that the network works.
 bool may_be_cut_off(const PeerContact& link) {
   if (link.fault == LinkFault::unreachable) {
     return !link.why.empty() && reason_in(link.why) != FailureReason::connection_refused;
@@ -360,8 +361,9 @@ host::Outage outage_of(const ReplicaSetup& setup, const MemberList& members,
   const bool founding = members.introduction.standing == DiskStanding::founding;
   const std::size_t needed = replicas_needed(setup.quorum, absent.voters, founding);
   const std::size_t present = absent.voters - absent.missing.size();
-  // Peers can answer a member over the member's own connections. But they must be able to dial a
-  // founder (peer_table.h), so while founding, peers that never call don't count.
+  // A member can get its answers over the connections that it opened itself. A founder that may not
+  // vote yet can't (peer_table.h). So while founding, peers that never connect to this replica
+  // don't count as present.
   if (absent.voters == 0 ||
       present - (founding ? absent.not_calling.size() + absent.empty.size() : 0) >= needed) {
     return {};

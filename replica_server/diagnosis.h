@@ -22,8 +22,9 @@ struct ReplicaSetup {
   Quorum quorum = Quorum::none;
   Duration silence_max = std::chrono::seconds{1};  // a peer silent this long is missing
   bool joins = false;
-  std::string listens;          // the replica's RPC address, or "off"
-  std::string address;          // the entry in --peers, if it may be wrong; else empty
+  std::string listens;  // the replica's RPC address, or "off"
+  /// This replica's address in --peers if that may not match `listens`, and otherwise empty.
+  std::string address;
   std::string data;             // the data directory
   bool probes = true;           // whether it tests its health with reads (health_history.h)
   std::string restored_from{};  // the backup that its directory came from; empty: none
@@ -34,7 +35,8 @@ struct Advice {
   std::string subject;  // for example "replica 3"
   std::string kind;     // distinguishes the problems of one subject; empty: the subject is fine
   std::string text;
-  std::vector<NodeId> missing{};  // if too few replicas answer: those that don't
+  /// If too few replicas answer, these are the replicas that don't.
+  std::vector<NodeId> missing{};
 };
 
 /// Returns log fields such as `event=advice why=… about=quorum missing=4,5`.

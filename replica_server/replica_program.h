@@ -43,9 +43,10 @@ struct ReplicaProgram {
   host::Phase phase = host::Phase::two_phase;
   std::function<void(host::Flags&)> add_flags = [](host::Flags&) {};  // the phase's own flags
   std::function<std::unique_ptr<Replica>(const ReplicaSettings&)> make;
-  std::vector<std::string> roles;               // roles for --fail, besides `all`
-  std::vector<host::ReplicaGauge> gauges;       // for /metrics and /status
-  std::function<bool(const Replica&)> serving;  // see ReplicaHost::Options
+  std::vector<std::string> roles;          // roles for --fail, besides `all`
+  std::vector<host::ReplicaGauge> gauges;  // for /metrics and /status
+  /// Returns whether the replica expects a write to succeed (ReplicaHost::Options::serving).
+  std::function<bool(const Replica&)> serving;
   bool members_change = false;  // whether the phase's Replica implements kv::Members
   /// Returns the flags that must be the same at all replicas, and must never change for a data
   /// directory. The server calls this after parsing.

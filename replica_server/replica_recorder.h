@@ -19,7 +19,7 @@ struct ReplayFlags {
   std::string file;   // the recording; if empty, the server runs normally
   std::string until;  // the replay stops after the operation with this ID
   bool trap = false;  // stop in the debugger right before that operation
-  bool syncs = true;  // as in ReplicaSettings, from the recorded flags
+  bool syncs = true;  // false if the recorded server ran with --sync never
 };
 
 /// Replays a recording, and prints the replica's log lines with their original times. Returns the

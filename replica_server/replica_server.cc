@@ -137,8 +137,8 @@ ReplicaServer::Parts::Parts(const ReplicaProgram& its_program, const ReplicaFlag
       clock(flags.server.node, flags.server.memory_max.value, notice()),
       dispatcher([] { return host::run_now(); }, [](auto&&) { return false; }) {}
 
-/// A leader first hands over. Then the server answers its last clients, while it is still connected
-/// to its peers.
+/// A leader first hands leadership to another voter. Then the server answers its last clients,
+/// while it is still connected to its peers.
 void ReplicaServer::Parts::stop() {
   if (health) {
     health->stop();
@@ -337,7 +337,8 @@ Result<> ReplicaServer::Parts::find_founders() {
       founders = founders_of(server);
       std::erase(founders, server.node);
     }
-    other_first_start = std::move(first);  // accept_peers() judges it once the members are known
+    other_first_start = std::move(
+        first);  // accept_peers() checks the differing flags later, once the members are known.
     return {};
   }
   if (!server.joins && founders != founders_of(server)) {
@@ -377,8 +378,8 @@ void ReplicaServer::Parts::on_listed(const Introduction& own, const DisksOfClust
   if (founded_by_flags && guard.on_listed(own, list)) {
     access->write(Level::error,
                   LogFields{}.add("event", "second_cluster").add("why", guard.why()).text());
-    // Submit a read to force a turn. The host updates `serving` only at the end of a turn, and must
-    // do so before the next client's request.
+    // Submit a read to make the host's loop run once. The host updates `serving` only at the end of
+    // a turn of its loop, and must do so before the next client's request.
     replica->submit({.verb = Verb::get, .key = "any"}, [](const Reply&) {});
   }
 }
@@ -527,8 +528,9 @@ sockets::FrontDoorOptions ReplicaServer::Parts::door_options() {
     // Sweep more often, because /healthz learns of a full store from the sweeps.
     options.sweeps.pause /= 4;
   }
-  // Names begin at the start time in microseconds, times 4096. So this run can use 4096 names per
-  // microsecond without colliding with the next start.
+  // The numbers with which the front door names operations begin at the start time in microseconds,
+  // times 4096. So this process can use 4096 numbers per microsecond without colliding with the
+  // process after the next restart.
   options.names_from = static_cast<std::uint64_t>(host::wall_now().time_since_epoch().count())
                        << 12;
   options.more_figures = [this](std::vector<host::Metric>& metrics) {

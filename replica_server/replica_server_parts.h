@@ -30,7 +30,7 @@ namespace kv::rpc {
 /// The founders of the cluster, as the flags name them.
 std::vector<NodeId> founders_of(const host::ServerFlags& server);
 
-/// The members are created in the order of their declaration, and destroyed in reverse.
+/// The fields are created in the order of their declaration, and destroyed in reverse.
 struct ReplicaServer::Parts final : ReplicaServer {
   Parts(const ReplicaProgram& its_program, const ReplicaFlags& its_flags);
   ~Parts() override { stop(); }
@@ -94,7 +94,8 @@ struct ReplicaServer::Parts final : ReplicaServer {
   std::vector<NodeId> founders;  // for a replica that joins: the nodes to contact
   bool founded_by_step = false;
   bool founded_by_flags = false;
-  /// Set if the first start had other --peers or --join.
+  /// Describes the first start on this directory, if its --peers or --join differed from today's
+  /// flags.
   std::optional<FirstStart> other_first_start;
   std::string doubt_about_peers;
   bool may_lead = false;  // the server has started, and its protocol has a leader
@@ -102,7 +103,8 @@ struct ReplicaServer::Parts final : ReplicaServer {
   std::atomic<bool> is_restored_alone{false};
   SecondClusterGuard guard;
   ClockWatch clock;
-  std::atomic<PeerTrouble> trouble{PeerTrouble::other};  // this replica's own trouble, for polls
+  /// The problem that keeps this replica from writing, which its polls report to the peers.
+  std::atomic<PeerTrouble> trouble{PeerTrouble::other};
   DiskUsage disk_usage;
   Dispatcher dispatcher;
   std::unique_ptr<RpcPeerTransport> transport;

@@ -14,7 +14,7 @@
 namespace kv::rpc {
 
 struct BackupAnswer {
-  Reply reply;  // see BackupPiece
+  Reply reply;  // the store's reply to the step; BackupPiece describes its value
   std::uint32_t phase = 0;
   std::string cluster;
   std::uint32_t node = 0;
@@ -29,7 +29,8 @@ struct BackupAnswer {
   }
 };
 
-/// All steps of a backup go to the same replica. The caller retries: see BackupStep.
+/// Send all steps of one backup to the same replica. The RPC client never retries this method, so
+/// the caller must do that, as BackupStep describes.
 inline constexpr Method<BackupStep, BackupAnswer> backup_read{
     .id = 13, .name = "backup.read", .safety = Safety::never};
 

@@ -13,7 +13,8 @@ namespace {
 
 using Offer = ServerHealth::Offer;
 
-/// Long turns explain a lack of round trips for at most this time, after which requests time out.
+/// A busy replica (a long turn of its loop) excuses missing round trips to a majority for at most
+/// this time. After that, requests time out.
 constexpr Duration busy_silence_max = std::chrono::seconds{5};
 
 std::int64_t milliseconds_in(Duration time) {
@@ -43,8 +44,8 @@ class HealthJudge {
     return health;
   }
 
-  /// The time of a long turn does not count against the disk, because the journal's thread may be
-  /// the one that runs the turn.
+  /// True if the disk has made no progress for too long. Time that the host's loop spent in one
+  /// long turn is not counted, because the journal's thread may have been running that turn.
   bool disk_hangs() const {
     const Duration stall = signs_.history.disk_stall;
     return std::min(stall, since_stall(signs_.contacts.own_stall_at)) >=
@@ -94,8 +95,9 @@ class HealthJudge {
            std::max(2 * recent_max(setup_), may_be_swamped ? busy_silence_max : Duration{});
   }
 
-  /// An outage alone is not enough, because peers are also silent while all replicas work on one
-  /// long command. In that case the protocol still serves, and the host refuses nothing.
+  /// True if the replica has lost contact with a quorum. Silent peers alone don't prove that,
+  /// because peers are also silent while all replicas work on one long command. In that case the
+  /// protocol still serves, and the host refuses nothing.
   bool has_lost_quorum() const {
     return is_in_outage() && signs_.outage.refuses &&
            (!signs_.serving || !setup_.probes || is_long_silent());

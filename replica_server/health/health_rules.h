@@ -29,9 +29,10 @@ struct HealthSigns {
   host::Ailments ailments{};
 };
 
-/// Returns how long a round trip counts as recent. A disk counts as hung after the same time
-/// without progress. A replica is out of service after twice that time without a round trip, if
-/// another replica is healthy. Slow disks lengthen each of these times by two syncs.
+/// Returns how long a round trip to a majority counts as recent. A disk counts as hung after the
+/// same time without progress. A replica is out of service after twice that time without a round
+/// trip, if another replica is healthy. With slow disks, each of these limits grows by the duration
+/// of two syncs.
 constexpr Duration recent_max(const ReplicaSetup& setup) {
   return setup.silence_max * 3 / 2;
 }

@@ -33,7 +33,8 @@ class HealthWatch {
     const RpcPeerTransport& transport;
     const PeerWatch& peers;
     std::optional<std::size_t> lag_gauge;  // the index of `lag_entries` among the host's gauges
-    std::atomic<PeerTrouble>& trouble;     // the watch updates this, and the polls send it
+    /// The watch stores this replica's problem here, and the transport reports it to the peers.
+    std::atomic<PeerTrouble>& trouble;
     PeerNotice notice;
     std::function<void(const RespReport&)> tell_peers = [](const RespReport&) {};
   };

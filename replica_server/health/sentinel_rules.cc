@@ -96,9 +96,9 @@ bool may_serve_without(const std::set<NodeId>& excluded, const ReplicaSetup& set
   return setup.quorum == Quorum::all ? voters.size() == all : 2 * voters.size() > all;
 }
 
-/// Guesses which of the `silent` peers accept writes: those that did at their last report. If none
-/// did, the silence began during an election or at the start. The guess is then every peer that
-/// reported no lasting trouble.
+/// Guesses which of the `silent` peers accept writes: the peers that did so at their last report.
+/// If none did, the peers fell silent during an election or at their start. The guess is then every
+/// peer that reported no lasting problem, such as a full disk.
 std::set<NodeId> guesses_among(const std::set<NodeId>& silent, const PeerContacts& contacts) {
   std::set<NodeId> healthy;
   std::set<NodeId> untroubled;

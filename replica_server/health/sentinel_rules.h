@@ -42,8 +42,8 @@ class SentinelRules {
  private:
   struct Watched {
     RespAddress address{};  // the replica's last known Redis address
-    /// The wait before a switch. Zero if the replica's clients were already told to move, or if it
-    /// had none.
+    /// How long to wait before telling this replica's clients to switch to another master. Zero if
+    /// the clients were already told, or if the replica had no clients.
     Duration delay{};
     Instant switch_at = never;
     bool is_down = false;  // a switch was published, and the replica has not recovered
@@ -57,7 +57,8 @@ class SentinelRules {
   std::map<NodeId, Watched> watched_;  // includes this replica
   bool has_looked_ = false;
   Instant repeat_at_ = never;
-  std::optional<RespAddress> last_from_;  // the replica that the last switch led away from
+  /// The replica that the last master switch told clients to leave.
+  std::optional<RespAddress> last_from_;
 };
 
 }  // namespace kv::rpc

@@ -14,7 +14,8 @@
 
 namespace kv::rpc {
 
-/// A turn of this length may delay pings, polls and probes so much that a replica seems missing.
+/// If one turn of a replica's loop takes this long, it may delay pings, polls and probes so much
+/// that the replica seems missing.
 inline constexpr Duration stalled_after = std::chrono::milliseconds{400};
 
 /// The reason why a peer does not answer. It is meaningless while the peer answers.
@@ -67,10 +68,11 @@ struct PeerContact {
   Instant heard{};                  // the peer's last sign of life; initially, when dialling began
   Instant connected_since = never;  // `never` while the peer is not connected
   LinkFault fault = LinkFault::unreachable;
-  std::string why;   // the last failure; may be empty
-  Instant polled{};  // the peer's last poll, while its connection is the return path
-  /// Like `heard`, but counts only this connection. An answer on it proves that both directions
-  /// work.
+  std::string why;  // the last failure; may be empty
+  /// When the peer last polled, if this replica sends to it over the peer's own connection.
+  Instant polled{};
+  /// The peer's last sign of life on this connection; `heard` also counts the peer's own
+  /// connection. An answer on this connection proves that both directions work.
   Instant answered{};
   Instant port_closed_at{};  // when the port last refused a connection
   Instant refused_at{};      // when a hello last ended in a refusal, by either side
@@ -94,8 +96,8 @@ struct PeerCall {
 struct PeerContacts {
   std::vector<PeerContact> links;
   std::map<NodeId, PeerCall> calls;  // includes callers that are not members
-  /// The last time at which this replica, and at which any replica, was in a turn of stalled_after
-  /// or longer.
+  /// When this replica (`own_stall_at`) and when any replica (`any_stall_at`) was last busy with
+  /// one turn of its loop for stalled_after or longer.
   Instant own_stall_at{};
   Instant any_stall_at{};
   std::map<NodeId, PeerResp> resps{};  // the reports of the nodes that this replica dials

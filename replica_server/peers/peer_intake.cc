@@ -242,8 +242,8 @@ void PeerIntake::record_resp(NodeId node, const Introduction& introduction,
                              const std::optional<RespReport>& report, bool takes_writes) {
   const std::uint64_t cluster = table_.own().list.cluster;
   const std::uint64_t its = introduction.list.cluster;
-  // Ignore a process without a cluster if a member with the same number has just reported from
-  // elsewhere.
+  // Ignore the report of a process without a cluster ID if a real member has just reported under
+  // the same node number.
   const auto known = resps_.find(node);
   const bool is_stand_in = its == 0 && known != resps_.end() && known->second.cluster != 0 &&
                            host::run_now() - known->second.at < stalled_after;

@@ -41,11 +41,12 @@ class PeerIntake {
   std::vector<PeerPlaces> places() const;
   /// Whether places() has changed since the last call.
   bool take_news() { return news_.exchange(false); }
-  /// If this is true, every message goes over its link, so divert() is not needed. The call takes
-  /// no lock.
+  /// True if every message goes over the connection that this replica opened to its receiver, so
+  /// divert() is not needed. The call takes no lock.
   bool uses_only_links() const { return uses_only_links_; }
-  /// Returns false if the message must go over its link. Otherwise the message was queued on a
-  /// return path until flush(), or was dropped.
+  /// Returns false if the message must go over the connection that this replica opened. Otherwise
+  /// the message was dropped, or was queued until flush() for a connection that the receiver
+  /// opened.
   bool divert(const Send& send, std::uint64_t msg);
   void flush() { returns_.flush(); }
 
@@ -76,7 +77,8 @@ class PeerIntake {
   void hear(NodeId from, const Introduction& introduction);
   /// Delivers the frames in the answer to a poll.
   void hear_returned(NodeId from, ByteView frames);
-  /// Call it when bytes of a long message move over a link that the peer uses as its return path.
+  /// Call it when bytes of a long message move over a connection that this replica opened, and that
+  /// the peer also uses for its own messages.
   void hear_transfer(NodeId from, wire::LinkEvent event);
   /// Call it when the peer's port has refused a connection.
   void hear_refusal(NodeId node, const host::Endpoint& place);

@@ -20,8 +20,8 @@ using boost::system::error_code;
 
 namespace {
 
-/// After a connection that was accepted but never welcomed, the next one waits twice as long for
-/// its welcome. The timeout doubles at most this many times.
+/// If a peer accepts a connection but never answers the hello with its welcome, the next connection
+/// waits twice as long for the welcome. The timeout doubles at most this many times.
 constexpr std::size_t welcome_doublings_max = 1;
 /// A peer that has not welcomed a connection within this time counts as silent.
 constexpr Duration welcome_usual_max = std::chrono::milliseconds{800};
@@ -363,9 +363,10 @@ void PeerLink::deliver_to_intake() {
   }
 }
 
-/// Returns the event to report if the last input shows that a long message is moving. While a long
-/// message is being sent, the polls wait behind it. A peer that uses this link as its return path
-/// then can't send, and only its server's pongs show that it is receiving.
+/// Returns the event to report if the last input shows that a long message is being transferred.
+/// While this replica sends a long message, its polls wait behind that message. A peer that sends
+/// its messages in the answers to polls then can't send. Only its answers to pings show that it is
+/// receiving.
 std::optional<wire::LinkEvent> PeerLink::transfer_locked() {
   if (!ready_ || contact_.heard < report_at_) {
     return std::nullopt;
@@ -449,8 +450,8 @@ void PeerLink::hear_welcome_locked(const CallResult& result) {
                                                            welcome->proof, welcome_purpose)) {
     failed_ = welcome->refusal.empty() ? std::string{"it"} + lacks_secret : welcome->refusal;
   } else if (!welcome->refusal.empty() && welcome->introduction.disk == 0) {
-    // Don't report this welcome to the table, because a refused link would close the node's return
-    // path.
+    // Don't report this welcome to the PeerTable. Otherwise this replica would also stop sending to
+    // the node over the connection that the node opened.
     failed_ = welcome->refusal;
   } else {
     const PeerTable::Verdict verdict =
@@ -471,7 +472,9 @@ void PeerLink::hear_welcome_locked(const CallResult& result) {
   refused_ = !failed_.empty();
   if (!refused_) {
     ready_ = true;
-    poll_locked();  // poll before any message is sent, because the poll may carry an invitation
+    // Poll before any message is sent, because the poll may tell the peer that this cluster is
+    // adding it.
+    poll_locked();
   }
 }
 

@@ -49,7 +49,7 @@ class PeerLink : public std::enable_shared_from_this<PeerLink> {
   /// Adds a message for the next flush(). The message's bytes must stay valid until then.
   void gather(ByteView message, std::uint64_t msg);
   void flush();
-  /// Sends a short message at once, ahead of the gathered messages.
+  /// Sends a short message at once, ahead of the messages that wait for flush().
   void send_alone(ByteView message);
 
   void connect();

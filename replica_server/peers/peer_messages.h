@@ -34,12 +34,16 @@ struct PeerHello {
   Introduction introduction;
   std::string address;         // the address of the caller's RPC; empty: not given
   std::uint32_t commands = 0;  // the caller's commands_version (common/kv/replica.h)
-  std::uint32_t phase = 0;     // 3 to 5; 0 from an older version
+  std::uint32_t phase = 0;     // the caller's phase, 3 to 5; 0 from an older version
   std::string advised;         // flags that should be the same at all replicas
   PeerVersions versions;
-  Bytes nonce;                  // for the proof in the welcome; empty: the caller has no secret
-  bool listed_here = false;     // the caller's committed list has node `to` at the dialled address
-  std::string restored_from{};  // as in PeerOptions
+  /// A random challenge, with which the welcome proves that the peer knows the cluster secret.
+  /// Empty if the caller has no secret.
+  Bytes nonce;
+  /// True if the caller's committed member list has node `to` at the address that the caller
+  /// dialled.
+  bool listed_here = false;
+  std::string restored_from{};  // the backup that the caller was restored from; empty if none
 
   bool operator==(const PeerHello&) const = default;
   static void fields(auto& self, auto& visit) {
@@ -67,8 +71,9 @@ struct PeerWelcome {
   std::uint32_t commands = 0;
   PeerVersions versions;
   Bytes proof;  // proves the secret, since messages may come back over this connection
-  /// This report is sent even to a caller that the peer table refuses, because that caller's
-  /// clients need a replica that serves.
+  /// The sender's Redis address and whether it accepts writes. Even a caller that the peer table
+  /// refuses gets this report, because that caller must redirect its clients to a replica that
+  /// serves.
   std::optional<RespReport> resp{};
 
   static void fields(auto& self, auto& visit) {
@@ -84,8 +89,9 @@ struct PeerWelcome {
   }
 };
 
-/// This text is mixed into the proof in a welcome. A caller proves any nonce to any server with the
-/// secret alone, so without this text a caller's proof could be replayed as a welcome.
+/// This text is mixed into the proof of the secret in a welcome. A caller answers any server's
+/// challenge with a proof made from the secret alone. Without this text, an attacker could pass off
+/// such a proof as the proof in a welcome.
 inline constexpr std::string_view welcome_purpose = "welcome ";
 
 /// This text continues a sentence that begins with "node N" or "it".

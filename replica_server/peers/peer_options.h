@@ -63,7 +63,8 @@ struct PeerOptions {
   std::string address;  // where others reach this replica, as HOST:PORT; empty: not given
   std::string secret;   // the cluster secret; if empty, no proof is needed
   std::shared_ptr<boost::asio::ssl::context> tls;  // from open_tls(), for a client; null: plain TCP
-  std::size_t queue_bytes_max = 32 * 1024 * 1024;  // for each peer, while its socket is full
+  /// The most bytes that are queued for one peer while its socket is full.
+  std::size_t queue_bytes_max = 32 * 1024 * 1024;
   Duration retry_first = std::chrono::milliseconds{5};
   Duration retry_max = std::chrono::milliseconds{150};
   /// The timeout for the peer's machine to accept a connection.
@@ -87,7 +88,8 @@ struct PeerOptions {
   std::function<std::string()> reloaded_secret = {};
 
   std::string current_secret() const { return reloaded_secret ? reloaded_secret() : secret; }
-  /// Returns this replica's trouble, as HealthWatch has found it. Several threads call this.
+  /// Returns the problem that keeps this replica from writing, as HealthWatch has found it. Several
+  /// threads call this.
   std::function<PeerTrouble()> own_trouble = [] { return PeerTrouble::none; };
   std::string restored_from{};  // the backup, if this replica's directory was restored from one
   /// Called before on_clock for a report that answers a poll. The Instant is the time at which the

@@ -40,7 +40,8 @@ class RpcPeerTransport final : public host::PeerTransport {
   void meet(const MemberList& list) override;
   void start(OnMessages on_messages) override;
   void send(std::vector<Send>& sends, std::uint64_t first_msg) override;
-  /// True if this replica's own connection to `peer` is up. A return path does not count.
+  /// True if the connection that this replica opened to `peer` is up. A connection that the peer
+  /// opened does not count.
   bool connected(NodeId peer) const override;
   bool lends_threads() const override { return true; }
   bool carries_link_signals() const override { return knows_phase_; }

@@ -43,8 +43,9 @@ std::string doubt_of_node_1(const host::Endpoint& listens, std::string_view peer
 
 BOOST_AUTO_TEST_SUITE(replica_server_diagnosis)
 
-BOOST_FIXTURE_TEST_CASE(an_outage_begins_only_when_a_majority_has_been_silent_for_the_whole_limit,
-                        FirstOfFive) {
+BOOST_FIXTURE_TEST_CASE(
+    an_outage_begins_only_when_a_majority_has_been_silent_for_the_whole_silence_timeout,
+    FirstOfFive) {
   silence({4, 5}, std::chrono::seconds{30});
   BOOST_TEST(outage().why.empty());
   silence({3}, setup.silence_max - Duration{1});
@@ -86,8 +87,8 @@ BOOST_FIXTURE_TEST_CASE(with_one_replica_missing_two_phase_commit_reports_an_out
   BOOST_TEST(outage().refuses);
 }
 
-BOOST_FIXTURE_TEST_CASE(
-    a_founder_whose_peers_answer_but_never_call_is_advised_to_correct_its_rpc_flag, FirstOfFive) {
+BOOST_FIXTURE_TEST_CASE(a_founder_that_no_peer_ever_connects_to_is_advised_to_correct_its_rpc_flag,
+                        FirstOfFive) {
   contacts.calls.clear();
   BOOST_TEST(outage().why.empty());  // a member gets its answers over its own connections
   members.introduction.standing = DiskStanding::founding;

@@ -62,7 +62,7 @@ const Reply probe_timeout{.status = Status::unavailable, .why = "too late"};
 }  // namespace
 
 BOOST_FIXTURE_TEST_CASE(
-    failed_probes_during_a_long_turn_of_any_replica_leave_this_replica_in_service, WatchedNode) {
+    failed_health_probes_leave_a_replica_in_service_while_any_replicas_loop_is_busy, WatchedNode) {
   probe_reply = probe_timeout;
   run(4s);
   report(2, PeerTrouble::none);
@@ -75,8 +75,8 @@ BOOST_FIXTURE_TEST_CASE(
   BOOST_TEST(health().is_out);
 }
 
-BOOST_FIXTURE_TEST_CASE(a_replica_is_unhealthy_if_no_request_ends_during_five_seconds_of_long_turns,
-                        WatchedNode) {
+BOOST_FIXTURE_TEST_CASE(
+    a_replica_is_unhealthy_if_a_busy_loop_lets_no_request_finish_for_five_seconds, WatchedNode) {
   probe_reply = probe_timeout;
   run(5s);
   signs.contacts.any_stall_at = signs.now;
@@ -85,7 +85,7 @@ BOOST_FIXTURE_TEST_CASE(a_replica_is_unhealthy_if_no_request_ends_during_five_se
 }
 
 BOOST_FIXTURE_TEST_CASE(
-    a_probe_that_waits_behind_reads_takes_the_replica_out_of_service_only_if_that_lasts,
+    health_probes_delayed_by_reads_take_a_replica_out_of_service_only_after_five_seconds,
     WatchedNode) {
   probe_reply = {.status = Status::unavailable, .why = why_reads_are_late};
   for (const bool lasts : {false, true}) {
@@ -153,8 +153,9 @@ BOOST_FIXTURE_TEST_CASE(a_replica_keeps_its_clients_during_a_short_election, Wat
   BOOST_TEST((health().offer == Offer::nothing && !health().dismisses_clients));
 }
 
-BOOST_FIXTURE_TEST_CASE(answers_to_clients_make_up_for_failed_probes_for_a_limited_time,
-                        WatchedNode) {
+BOOST_FIXTURE_TEST_CASE(
+    serving_clients_keeps_a_replica_healthy_for_a_limited_time_although_its_probes_fail,
+    WatchedNode) {
   probe_reply = probe_timeout;
   clients_are_served = true;
   signs.lag_entries = 70'000;
@@ -178,7 +179,7 @@ BOOST_FIXTURE_TEST_CASE(after_a_pause_of_the_process_only_a_new_probe_makes_the_
   BOOST_TEST(health().why.empty());
 }
 
-BOOST_FIXTURE_TEST_CASE(the_number_of_unanswered_probes_is_limited, WatchedNode) {
+BOOST_FIXTURE_TEST_CASE(the_number_of_unanswered_health_probes_is_limited, WatchedNode) {
   std::size_t sent = 0;
   while (history.begin_probe(signs.now += 1s)) {
     ++sent;
@@ -215,8 +216,9 @@ BOOST_FIXTURE_TEST_CASE(a_peers_hung_disk_makes_a_replica_unhealthy_only_if_no_m
   BOOST_TEST(health().why.empty());  // the report of the hung disk has expired
 }
 
-BOOST_FIXTURE_TEST_CASE(a_replica_with_a_full_disk_dismisses_its_clients_only_if_others_can_write,
-                        WatchedNode) {
+BOOST_FIXTURE_TEST_CASE(
+    a_replica_with_a_full_disk_disconnects_its_clients_only_if_other_replicas_can_write,
+    WatchedNode) {
   signs.why_no_space = "the disk is full";
   signs.serving = false;
   report(2, PeerTrouble::disk_full);
@@ -245,12 +247,13 @@ BOOST_FIXTURE_TEST_CASE(a_replica_that_is_stopping_or_is_not_a_member_serves_no_
   BOOST_TEST((health().why == "the server is stopping" && health().offer == Offer::nothing));
 }
 
-BOOST_AUTO_TEST_CASE(the_first_dismissal_closes_all_connections_and_later_ones_spare_new_clients) {
+BOOST_AUTO_TEST_CASE(
+    a_replica_that_stops_serving_first_disconnects_all_clients_and_later_spares_new_ones) {
   const ServerHealth out{.offer = Offer::nothing, .is_out = true, .dismisses_clients = true};
   const Instant start = Instant{} + 1min;
   Dismissals dismissals;
   BOOST_TEST((dismissals.due(start - Dismissals::delay, out) == Whom::nobody));
-  // The replica has never served, so even its first dismissal spares the newest clients.
+  // The replica has never served, so even the first time it disconnects only the earlier clients.
   BOOST_TEST((dismissals.due(start, out) == Whom::earlier));
   BOOST_TEST((dismissals.due(start + 1s, {}) == Whom::nobody));
   BOOST_TEST((dismissals.due(start + 2s - Dismissals::delay, out) == Whom::nobody));

@@ -53,7 +53,8 @@ BOOST_AUTO_TEST_CASE(child_programs_inherit_no_socket_of_a_server_a_client_or_a_
   BOOST_TEST(sockets_for_children() == before);
 }
 
-BOOST_AUTO_TEST_CASE(messages_of_one_call_arrive_together_in_order_with_their_numbers) {
+BOOST_AUTO_TEST_CASE(
+    messages_sent_together_arrive_in_one_batch_in_order_and_with_their_message_numbers) {
   Station one{1};
   Station two{2};
   connect_all({&one, &two});
@@ -228,7 +229,8 @@ BOOST_AUTO_TEST_CASE(a_peer_of_version_0_2_0_is_reported_as_too_old_whether_it_a
   }
 }
 
-BOOST_AUTO_TEST_CASE(a_newer_version_is_accepted_only_if_it_also_speaks_this_versions_messages) {
+BOOST_AUTO_TEST_CASE(
+    a_peer_of_a_newer_release_is_accepted_only_if_both_support_a_common_message_version) {
   Station one{1};
   one.peers_at({one.server->address(), one.server->address()});
   RpcClient client{{.servers = {one.server->address()}, .drive = RpcClient::Drive::caller},
@@ -296,7 +298,7 @@ BOOST_AUTO_TEST_CASE(the_transport_connects_to_an_added_member_and_disconnects_f
   BOOST_TEST(one.batches() == 0);
 }
 
-BOOST_AUTO_TEST_CASE(replicas_of_different_clusters_exchange_only_their_introductions) {
+BOOST_AUTO_TEST_CASE(replicas_of_different_clusters_exchange_only_their_handshakes) {
   Station one{1};
   Station two{2};
   connect_all({&one, &two});
@@ -345,7 +347,8 @@ BOOST_AUTO_TEST_CASE(a_replica_with_an_outdated_member_list_accepts_a_new_member
   BOOST_TEST(fresh.transport->connected({1}));
 }
 
-BOOST_AUTO_TEST_CASE(a_route_takes_precedence_over_the_address_in_the_member_list) {
+BOOST_AUTO_TEST_CASE(
+    an_address_in_the_routes_flag_takes_precedence_over_the_address_in_the_member_list) {
   Station two{2};
   Dispatcher dispatcher{[] { return host::run_now(); }, [](auto) { return false; }};
   RpcPeerTransport::Options options;

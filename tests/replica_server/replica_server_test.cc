@@ -96,7 +96,8 @@ BOOST_AUTO_TEST_CASE(a_replica_without_the_cluster_secret_receives_no_messages) 
   BOOST_TEST(answer == "OK");
 }
 
-BOOST_AUTO_TEST_CASE(a_replica_refuses_to_restart_with_other_peers_than_at_its_first_start) {
+BOOST_AUTO_TEST_CASE(
+    a_replica_refuses_to_restart_if_its_peers_flag_differs_from_that_of_its_first_start) {
   ReplicaWorld world{2, journaling};
   world.start(1);
   world.servers[0].reset();
@@ -219,13 +220,13 @@ BOOST_AUTO_TEST_CASE(the_http_pages_show_requests_peers_protocol_gauges_and_heal
   BOOST_TEST(world.get_page(1, "/status").find("\"messages_sent_total\": {\"2\": ") !=
              std::string::npos);
   *serves = false;
-  // The write causes a turn, after which the host calls `serving`.
+  // The write makes the host's loop run once more, after which the host calls `serving`.
   BOOST_TEST(world.ask(1, "PUT k w") == "OK");
   BOOST_TEST(
       eventually([&] { return world.get_page(1, "/healthz").find(" 503 ") != std::string::npos; }));
 }
 
-BOOST_AUTO_TEST_CASE(the_start_overload_of_earlier_releases_returns_a_server_or_the_reason) {
+BOOST_AUTO_TEST_CASE(the_old_overload_of_start_returns_a_server_or_the_reason_for_the_failure) {
   const ReplicaWorld world{1, journaling};
   std::string why;
   const auto first = ReplicaServer::start(world.program, world.flags(1), why);

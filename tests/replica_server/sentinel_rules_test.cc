@@ -68,8 +68,9 @@ struct SentinelNode {
 
 }  // namespace
 
-BOOST_FIXTURE_TEST_CASE(each_failure_of_a_replica_causes_one_switch_and_its_recovery_causes_none,
-                        SentinelNode) {
+BOOST_FIXTURE_TEST_CASE(
+    sentinel_clients_get_one_master_switch_when_a_replica_fails_and_none_when_it_recovers,
+    SentinelNode) {
   silent = {1};
   BOOST_TEST(run(1400ms) == "");
   BOOST_TEST(run(200ms) == "1>2 ");
@@ -83,7 +84,8 @@ BOOST_FIXTURE_TEST_CASE(each_failure_of_a_replica_causes_one_switch_and_its_reco
   BOOST_TEST(run(1min) == "2>1 ");
 }
 
-BOOST_FIXTURE_TEST_CASE(a_long_election_moves_only_the_clients_of_the_dead_leader, SentinelNode) {
+BOOST_FIXTURE_TEST_CASE(a_long_election_redirects_only_the_sentinel_clients_of_the_dead_leader,
+                        SentinelNode) {
   silent = {1};
   signs.contacts.links[0].port_closed_at = signs.now + 1s;
   takes_writes = peer(3).takes_writes = peer(4).takes_writes = peer(5).takes_writes = false;
@@ -94,7 +96,8 @@ BOOST_FIXTURE_TEST_CASE(a_long_election_moves_only_the_clients_of_the_dead_leade
   BOOST_TEST(run(1min) == "1>2 ");
 }
 
-BOOST_FIXTURE_TEST_CASE(peers_that_are_silent_during_a_long_turn_cause_no_switch, SentinelNode) {
+BOOST_FIXTURE_TEST_CASE(peers_that_are_silent_while_a_replicas_loop_is_busy_cause_no_master_switch,
+                        SentinelNode) {
   silent = {1, 3};
   for (int i = 0; i < 50; ++i) {
     signs.contacts.any_stall_at = signs.now;
@@ -114,8 +117,9 @@ BOOST_FIXTURE_TEST_CASE(
   BOOST_TEST(run(1min) == "2>3 ");
 }
 
-BOOST_FIXTURE_TEST_CASE(a_replica_that_is_cut_off_during_an_election_still_guesses_a_successor,
-                        SentinelNode) {
+BOOST_FIXTURE_TEST_CASE(
+    a_replica_that_is_cut_off_during_an_election_still_redirects_its_clients_to_a_peer,
+    SentinelNode) {
   takes_writes = peer(1).takes_writes = peer(3).takes_writes = false;
   peer(4).takes_writes = peer(5).takes_writes = false;
   signs.contacts.calls[{1}].trouble = PeerTrouble::disk_full;
@@ -123,8 +127,8 @@ BOOST_FIXTURE_TEST_CASE(a_replica_that_is_cut_off_during_an_election_still_guess
   BOOST_TEST(run(1min) == "2>3 ");
 }
 
-BOOST_FIXTURE_TEST_CASE(silent_peers_are_not_guessed_as_successors_if_they_cannot_form_a_quorum,
-                        SentinelNode) {
+BOOST_FIXTURE_TEST_CASE(
+    clients_are_not_redirected_to_silent_peers_that_are_too_few_to_form_a_quorum, SentinelNode) {
   takes_writes = peer(3).takes_writes = peer(4).takes_writes = peer(5).takes_writes = false;
   peer(1).at -= 1s;
   silent = {1};
@@ -133,7 +137,7 @@ BOOST_FIXTURE_TEST_CASE(silent_peers_are_not_guessed_as_successors_if_they_canno
 }
 
 BOOST_FIXTURE_TEST_CASE(
-    a_peer_that_falls_silent_before_it_ever_took_writes_causes_a_switch_without_extra_delay,
+    a_starting_peer_that_falls_silent_causes_a_master_switch_after_only_the_usual_delay,
     SentinelNode) {
   rules = {};
   peer(3).takes_writes = false;
@@ -141,15 +145,15 @@ BOOST_FIXTURE_TEST_CASE(
   BOOST_TEST(run(1600ms) == "3>1 ");
 }
 
-BOOST_FIXTURE_TEST_CASE(with_two_replicas_down_a_surviving_replica_repeats_the_last_switch,
+BOOST_FIXTURE_TEST_CASE(with_two_replicas_down_a_surviving_replica_repeats_its_last_master_switch,
                         SentinelNode) {
   silent = {1, 3};
   BOOST_TEST(run(2500ms) == "1>2 3>2 ");
   BOOST_TEST(run(1min) == "3>2 ");
 }
 
-BOOST_FIXTURE_TEST_CASE(a_removed_member_and_a_silent_peer_of_an_old_release_each_cause_a_switch,
-                        SentinelNode) {
+BOOST_FIXTURE_TEST_CASE(
+    a_removed_member_and_a_silent_peer_of_an_old_release_each_cause_a_master_switch, SentinelNode) {
   signs.contacts.links.pop_back();
   BOOST_TEST(run(1min) == "5>1 ");
   rules = {};
@@ -159,16 +163,18 @@ BOOST_FIXTURE_TEST_CASE(a_removed_member_and_a_silent_peer_of_an_old_release_eac
   BOOST_TEST(run(1min) == "0>2 ");
 }
 
-BOOST_FIXTURE_TEST_CASE(a_restarted_replica_publishes_a_switch_for_a_member_that_never_reports,
-                        SentinelNode) {
+BOOST_FIXTURE_TEST_CASE(
+    a_restarted_replica_publishes_a_master_switch_for_a_member_that_it_never_hears_from,
+    SentinelNode) {
   rules = {};
   signs.contacts.resps.erase({4});
   BOOST_TEST(run(2s) == "");
   BOOST_TEST(run(1min) == "0>1 ");
 }
 
-BOOST_FIXTURE_TEST_CASE(replicas_of_other_clusters_are_never_listed, SentinelNode) {
-  signs.members.introduction.list.cluster = 0;  // an empty disk
+BOOST_FIXTURE_TEST_CASE(replicas_of_other_clusters_are_never_named_to_sentinel_clients,
+                        SentinelNode) {
+  signs.members.introduction.list.cluster = 0;  // an empty disk has no cluster ID
   peer(1).cluster = 8;
   run(100ms);
   BOOST_TEST(others.empty());

@@ -17,7 +17,8 @@ void LinkMonitor::hear(Instant now, NodeId from, const LinkSignal& signal) {
   if (signal.shows_transfer()) {
     link.moved_at = now;
   }
-  // Ignore an echo that was meant for an earlier process or another role: it may carry any time.
+  // Ignore the echo of a probe that an earlier process or another role sent, because its timestamp
+  // may be later than this monitor's last probe.
   if (signal.event != LinkEvent::echo || signal.probed_at > link.probed_at) {
     return;
   }

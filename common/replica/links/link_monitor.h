@@ -47,8 +47,8 @@ class LinkMonitor {
   /// Only the echoes of probes advance this time.
   Instant overdue_before(NodeId peer) const;
 
-  /// Adds a probe to `sends`. has_passed() and is_overdue() send their own probes when they need
-  /// one.
+  /// Adds a probe to `sends`. has_passed() and is_overdue() send probes by themselves when
+  /// necessary.
   void probe(Instant now, NodeId peer, std::vector<Send>& sends);
   /// Whether every message that was sent to `peer` up to `sent_at` has either arrived or been lost.
   bool has_passed(Instant now, NodeId peer, Instant sent_at, std::vector<Send>& sends);
@@ -67,8 +67,9 @@ class LinkMonitor {
     Instant probed_at = Instant::min();
     Instant passed = Instant::min();   // when the newest echoed probe was sent
     Instant overdue = Instant::min();  // messages sent before this time are overdue
-    // The next value of `overdue`, and the time at which the echo of that probe arrived. The value
-    // takes effect with the echo of a probe that was sent at least answer_timeout later.
+    // `next_overdue` is the send time of a probe whose echo arrived at `next_echoed_at`. It becomes
+    // `overdue` when the echo of another probe arrives that was sent at least answer_timeout after
+    // `next_echoed_at`.
     Instant next_overdue = Instant::min();
     Instant next_echoed_at = Instant::min();
   };

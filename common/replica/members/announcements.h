@@ -18,11 +18,13 @@ inline constexpr std::size_t member_address_bytes_max = 256;
 struct Announcement {
   NodeId node;
   std::uint64_t disk = 0;
-  FeatureLevel feature_level_max = first_feature_level;  // the highest that its program supports
+  /// The highest feature level that the node's program supports.
+  FeatureLevel feature_level_max = first_feature_level;
   std::string address;  // the node's RPC address; empty if the node does not know it
   Instant heard{};
-  bool caught_up = false;                             // see Announcements::see_progress()
-  FeatureLevel founding_level = first_feature_level;  // see Introduction
+  bool caught_up = false;  // true if the node has caught up with this replica's log
+  /// The feature level that the node proposes for a new cluster.
+  FeatureLevel founding_level = first_feature_level;
 
   static void fields(auto& self, auto& visit) {
     visit("node", self.node.value);
@@ -37,8 +39,8 @@ struct Announcement {
 
 class Announcements {
  public:
-  /// The table holds at most this many nodes. For a new one, it forgets the node that has been
-  /// silent longest.
+  /// The table holds at most this many nodes. To make space for a new node, the table forgets the
+  /// node that has been silent longest.
   static constexpr std::size_t nodes_max = 128;
   /// An announcement counts as recent for this time. An applicant repeats its announcement three
   /// times within it.
@@ -62,7 +64,8 @@ class Announcements {
  private:
   struct Entry {
     Announcement said;
-    std::uint64_t applied_here = UINT64_MAX;  // this replica's progress at the previous report
+    /// How far this replica had applied the log when the applicant last reported its progress.
+    std::uint64_t applied_here = UINT64_MAX;
   };
 
   std::map<NodeId, Entry> entries_;

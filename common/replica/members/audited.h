@@ -26,7 +26,8 @@ struct DataDigest {
 
 enum class DataVerdict : std::uint8_t {
   sound,
-  /// The replica has just started, perhaps from damaged files. It serves its clients.
+  /// The replica has just started, perhaps from damaged files, and no peer has confirmed its digest
+  /// yet. It serves its clients meanwhile.
   unconfirmed,
   /// The replica's data is trusted, and its digest is needed to judge another replica.
   questioned,
@@ -41,18 +42,19 @@ constexpr DataVerdict last_of(DataVerdict) {
 }
 
 /// True if a replica with this verdict may send snapshots. A peer that installed a damaged snapshot
-/// would report the same wrong digest, and so help the damage to a majority.
+/// would report the same wrong digest, so the damaged replicas could become a majority.
 constexpr bool may_give_snapshots(DataVerdict verdict) {
   return verdict == DataVerdict::sound || verdict == DataVerdict::questioned;
 }
 
-/// The protocol's own finding that a peer's data differs.
+/// A report from the protocol that a peer's data seems to differ from this replica's data.
 struct Suspicion {
   std::uint64_t number = 0;  // rises with each new suspicion
   NodeId peer;
 };
 
-/// The threading rules of the Replica apply. The Replica must implement Members too.
+/// Call these functions under the same threading rules as those of the Replica. A Replica that
+/// implements this interface must implement Members too.
 class Audited {
  public:
   virtual ~Audited() = default;

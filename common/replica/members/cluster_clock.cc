@@ -21,8 +21,9 @@ void ClusterClock::hear(NodeId node, const ClockReport& report, Instant now) {
   clock.memory_max = report.memory_max;
 }
 
-/// A silent member still counts with its last report, which breaks the tie if the others disagree.
-/// But an old report can't make the time later than a majority of fresh reports allows.
+/// A member that has stopped reporting still counts with its last clock report, which breaks the
+/// tie if the other clocks disagree. But such an old report can't make the cluster's time later
+/// than a majority of the recent reports allows.
 std::optional<Duration> ClusterClock::utc(Instant now) const {
   boost::container::small_vector<Duration, 8> all;
   boost::container::small_vector<Duration, 8> fresh;

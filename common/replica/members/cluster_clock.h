@@ -1,6 +1,6 @@
-// The Stamp of a cluster, as one replica sees it: the median of the members' clocks, and the lowest
-// of their memory limits. So a minority of wrong clocks changes nothing, even if this replica's own
-// is among them.
+// Computes the time and the memory limit that a replica adds to each command (its Stamp): the
+// median of the members' clocks, and the lowest of their memory limits. So a minority of wrong
+// clocks changes nothing, even if this replica's own is among them.
 //
 // Members report their clocks a few times a second. Each report is stored as an offset from this
 // replica's monotonic clock, which nobody can set. When in doubt, the class chooses the earlier
@@ -20,7 +20,7 @@
 namespace kv {
 
 struct ClockReport {
-  Duration utc{};  // since 1970; 0: there is no report
+  Duration utc{};  // the time since 1970; 0 means that there is no report
   std::uint64_t memory_max = 0;
 
   static void fields(auto& self, auto& visit) {
@@ -31,7 +31,8 @@ struct ClockReport {
 
 class ClusterClock {
  public:
-  /// The time is known while a majority of the members have reported within this time.
+  /// The cluster's time is known only while a majority of the members have reported their clocks
+  /// within this period.
   static constexpr Duration fresh_for = std::chrono::seconds{10};
   /// Among a node's reports within this period, the one that was delayed least counts.
   static constexpr Duration best_for = std::chrono::seconds{1};
@@ -40,7 +41,8 @@ class ClusterClock {
   void hear(NodeId node, const ClockReport& report, Instant now);
   /// Sets the nodes whose reports count.
   void set_members(std::vector<NodeId> members) { members_ = std::move(members); }
-  /// Forgets a node's reports, so that the next one counts at once.
+  /// Forgets a node's clock reports, so that its next report is used even if it shows an earlier
+  /// time.
   void forget(NodeId node) { clocks_.erase(node); }
 
   /// Returns the cluster's time, or nothing if too few members have reported recently.

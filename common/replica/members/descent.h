@@ -16,7 +16,7 @@
 
 namespace kv {
 
-/// One end of a connection between replicas.
+/// The origin of the replica at one end of a connection: its node, its backup and its disk.
 struct PeerDescent {
   NodeId node;
   bool is_founder = false;
@@ -29,8 +29,8 @@ inline constexpr std::string_view restore_all_again =
     "stop all founders, and only then move their directories away and restore again at each";
 
 /// True if `founder` has no cluster yet, and knows a different disk for some node than `other`
-/// does. Among restored founders, this means that one node was restored twice, so two clusters
-/// could begin.
+/// does. Among restored founders, this means that one node was restored twice, so two separate
+/// clusters could form.
 bool has_met_other_disks(NodeId founder, const Introduction& own, NodeId other,
                          const Introduction& its);
 
@@ -38,8 +38,8 @@ bool has_met_other_disks(NodeId founder, const Introduction& own, NodeId other,
 /// may. The text continues a sentence that begins with "node N", where N is the caller.
 std::string mismatch_of_backups(const PeerDescent& caller, const PeerDescent& own);
 
-/// Like mismatch_of_backups(), for two founders that have different lists of founders. They would
-/// count different majorities.
+/// Like mismatch_of_backups(), but returns the message for two founders that disagree on which
+/// nodes are founders. They must not talk, because they would count different majorities.
 std::string mismatch_of_founders(const std::vector<NodeId>& callers, NodeId self,
                                  const std::vector<NodeId>& own, bool is_restored);
 

@@ -1,4 +1,5 @@
-// Keeps a few digests of a log, so that replicas at different indexes still have one in common.
+// Keeps a few digests (checksums of the data at a log index), so that replicas at different indexes
+// still have a digest in common to compare.
 //
 // The ladder keeps the latest digests, and those at the last two multiples of 16, 64, 256 and so
 // on. The further apart two replicas are, the older is their newest common digest.

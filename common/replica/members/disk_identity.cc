@@ -9,7 +9,8 @@
 namespace kv {
 namespace {
 
-/// A waiting disk asks this many times less often, since only a member list can end its wait.
+/// A disk that waits to be added repeats its questions at this multiple of the usual interval,
+/// because only a new member list can end its wait.
 constexpr int waiting_interval_factor = 3;
 
 constexpr std::string_view lost_disk =
@@ -29,7 +30,8 @@ std::string log_line(std::string_view event, NodeId by, std::string_view why) {
   if (by.value != 0) {
     line += " by=" + std::to_string(by.value);
   }
-  return line + " why=\"" + std::string{why} + "\"";  // no reason has a quote or a backslash
+  // No escaping is needed, because no `why` contains a quote or a backslash.
+  return line + " why=\"" + std::string{why} + "\"";
 }
 
 }  // namespace
@@ -52,7 +54,9 @@ const char* refusal_between(NodeId one, const Introduction& introduction_of_one,
   const DisksOfCluster& list = first != 0 ? introduction_of_one.list : introduction_of_other.list;
   const Introduction& stranger = first != 0 ? introduction_of_other : introduction_of_one;
   if (stranger.standing == DiskStanding::waiting) {
-    return nullptr;  // it may join any cluster, and accepts only lists with its disk
+    // A waiting disk may join any cluster. That is safe, because it becomes a member only through a
+    // member list that names it.
+    return nullptr;
   }
   const DiskOfMember* const member = list.find(first != 0 ? other : one);
   const bool fits = member != nullptr && (member->disk == 0 || member->disk == stranger.disk);
@@ -64,7 +68,8 @@ DiskIdentity::DiskIdentity(NodeId self, std::vector<NodeId> founders, Options op
   check(self.value != 0);
   own_.node = self;
   own_.feature_level_max = options.feature_level_max;
-  own_.heard = never;  // so it counts as a reply to every question
+  // `never` is later than any request, so this replica's own announcement always counts as recent.
+  own_.heard = never;
 }
 
 // --- the start -----------------------------------------------------------------------------------
@@ -129,8 +134,9 @@ bool DiskIdentity::names_this_disk(const DisksOfCluster& list) const {
   return member != nullptr && member->disk == disk();
 }
 
-// When a member is removed, since_ becomes the version of the list without it. The replica's own
-// state may still have an older list that names the disk, and that one must not end the wait.
+// When this member is removed, since_ becomes the version of the member list that removed it. The
+// replica's own state may still have an older list that names the disk. That older list must not
+// make the disk a member again.
 void DiskIdentity::learn(const DisksOfCluster& list, IdentityOutput& output) {
   if (list.cluster == 0 || (list.cluster == list_.cluster && list.version <= list_.version)) {
     return;
@@ -166,7 +172,9 @@ void DiskIdentity::on_introduction(Instant now, NodeId from, const Introduction&
     answer(from, introduction, output);
   } else if (!introduction.answers && is_member() && compares_starts() &&
              !compared_.contains(from)) {
-    output.send(from, question());  // the sender was down when this member started
+    // The sender has not confirmed this member's start yet, probably because it was down. Ask it
+    // now.
+    output.send(from, question());
   }
 }
 
@@ -203,7 +211,8 @@ void DiskIdentity::on_member_list(NodeId from, const Introduction& introduction,
     case DiskStanding::founding:
       if (names_it) {
         note_members(from, introduction, output);
-        become_member(0, output);  // this very disk founded the cluster
+        // The member list names this disk, so the disk is one of the cluster's founders.
+        become_member(0, output);
       } else if (member != nullptr && member->disk != 0) {
         begin_waiting(lost_disk, from, output);
       } else if (member == nullptr && is_founder(from)) {
@@ -211,9 +220,9 @@ void DiskIdentity::on_member_list(NodeId from, const Introduction& introduction,
       }
       return;
     case DiskStanding::member:
-      // The members may have changed while this replica was away, and it is always safe to stop
-      // voting. A replica without its own list believes only a founder on the disk that it
-      // recorded, because any other sender may belong to another cluster.
+      // This replica may have been removed while it was away, and it is always safe to stop voting.
+      // If the replica has no member list of its own, it believes only a founder whose disk it has
+      // recorded. Any other sender may belong to another cluster.
       if ((list_.cluster != 0 || first_disk_of(from) == introduction.disk) &&
           list.version > std::max(list_.version, since_) && !names_it &&
           (member == nullptr || member->disk != 0)) {
@@ -259,7 +268,8 @@ void DiskIdentity::on_answer(Instant now, NodeId from, const Introduction& answe
   if (answer.noted != 0) {
     return begin_waiting(lost_disk, from, output);
   }
-  // Only a member could end a wait. While there is none, the founding must stay possible.
+  // The sender waits to join and can't vouch for this disk, but may still become a founder. Don't
+  // give up founding while no member is known: only a member could end this disk's wait.
   if (is_of_an_empty_disk(answer) && !has_heard_member_) {
     return;
   }
@@ -290,7 +300,8 @@ void DiskIdentity::remember_start(NodeId of, const Introduction& introduction,
   }
 }
 
-// A waiting disk may be a copy too: from before the list that accepted it.
+// Checks whether the answer shows that this disk is an older copy. A waiting disk is checked too,
+// because it may have been copied before a member list accepted it.
 void DiskIdentity::compare_start(NodeId with, const Introduction& answer, IdentityOutput& output) {
   const DiskStart own = own_start();
   const DiskStart& known = answer.known;
@@ -322,8 +333,9 @@ void DiskIdentity::raise_mark(IdentityOutput& output) {
   }
 }
 
-/// Returns number 0 if this protocol does not compare starts. Put the result only into messages
-/// that wait for the sync: a start that others know must be on the disk.
+/// Returns this replica's current start, or a start with number 0 if the protocol does not check
+/// for older copies. Put the result only into messages that wait for the sync, because a start must
+/// be durable before other replicas learn of it.
 DiskStart DiskIdentity::own_start() const {
   return compares_starts() ? start_of(self_) : DiskStart{};
 }
@@ -333,7 +345,7 @@ DiskStart DiskIdentity::start_of(NodeId node) const {
   return known == starts_.end() ? DiskStart{} : known->second;
 }
 
-/// The other members; before there is a list, the other founders.
+/// Returns the other members, or the other founders if there is no member list yet.
 std::vector<NodeId> DiskIdentity::others() const {
   std::vector<NodeId> nodes = list_.cluster == 0 ? founders_ : std::vector<NodeId>{};
   for (const DiskOfMember& member : list_.members) {
@@ -345,14 +357,15 @@ std::vector<NodeId> DiskIdentity::others() const {
 
 // --- the first disks of founders -----------------------------------------------------------------
 
-/// A founder remembers all first disks only while it runs on its own first disk.
+/// True if this replica may confirm which disk another founder had first. Only a founder that still
+/// runs on its own first disk may do so, because any other disk may have forgotten.
 bool DiskIdentity::may_vouch() const {
   return is_founder(self_) && !waited_;
 }
 
-/// Members don't ask to be recorded. So a late founder records their disks when one of them accepts
-/// it. Otherwise it could carry its promises to them into the next cluster that is restored with
-/// these founders.
+/// Records the disks of the founders that are already members, when one of them accepts this late
+/// founder. Members no longer ask for their disks to be recorded. Without these records, this
+/// founder could carry its promises into a later cluster that is restored with the same founders.
 void DiskIdentity::note_members(NodeId from, const Introduction& accepted, IdentityOutput& output) {
   const auto note = [&](NodeId node, std::uint64_t disk) {
     if (disk != 0 && is_founder(node) && disks_.try_emplace(node, disk).second) {
@@ -367,8 +380,9 @@ void DiskIdentity::note_members(NodeId from, const Introduction& accepted, Ident
   }
 }
 
-/// `disk` is 0 if the list does not name it yet. A founder that has not been heard may be of any
-/// version.
+/// Returns the feature level that `node` proposes for a new cluster. `disk` is 0 if the member list
+/// does not name the node's disk yet. A founder that has announced nothing may run any version, so
+/// it counts as level 1.
 FeatureLevel DiskIdentity::offer_of(NodeId node, std::uint64_t disk) const {
   const Announcement* const said = node == self_ ? &own_ : announced_.last_of(node);
   const bool counts = is_founder(node) && said != nullptr && (disk == 0 || disk == said->disk);
@@ -379,7 +393,8 @@ bool DiskIdentity::is_founder(NodeId node) const {
   return std::ranges::find(founders_, node) != founders_.end();
 }
 
-/// Any two sets of this many other founders overlap in one, which has recorded the first disk.
+/// Returns how many other founders must record this disk before it may vote. Any two such groups
+/// share a founder, and that founder refuses a second disk of the same node.
 std::size_t DiskIdentity::vouchers_needed() const {
   const std::size_t others = founders_.size() - 1;
   return others == 0 || options_.all_founders ? others : majority(others);
@@ -395,7 +410,7 @@ void DiskIdentity::become_member_if_vouched_for(Instant now, IdentityOutput& out
 }
 
 void DiskIdentity::become_member(std::uint64_t since, IdentityOutput& output) {
-  check(since >= since_);  // rule 4: no older list ends a wait
+  check(since >= since_);  // an older member list must not make the disk a member again
   standing_ = DiskStanding::member;
   since_ = since;
   expected_ = false;
@@ -408,7 +423,9 @@ void DiskIdentity::begin_waiting(std::string_view why, NodeId by, IdentityOutput
   standing_ = DiskStanding::waiting;
   waited_ = true;
   own_.founding_level = first_feature_level;
-  vouchers_.clear();  // so that the disk asks them again, now as an applicant
+  // Forget which founders have vouched, so that they are asked again and learn that this disk
+  // waits.
+  vouchers_.clear();
   silent_until_ = {};
   expected_ = false;
   ask_at_ = ask_at_ == never ? Instant{} : ask_at_;
@@ -458,8 +475,9 @@ Introduction DiskIdentity::question() const {
   return question;
 }
 
-/// The founders that have not vouched, and all other known members. A member that has just started
-/// asks those that have not answered.
+/// Returns the nodes to send a question to. A restarted member asks the members that have not
+/// answered yet. Any other replica asks the founders that have not vouched for its disk, and all
+/// other known members.
 std::vector<NodeId> DiskIdentity::nodes_to_ask() const {
   if (is_member()) {
     std::vector<NodeId> nodes = others();
@@ -539,7 +557,8 @@ bool DiskIdentity::see_feature_level(FeatureLevel level) {
   return has_too_new_data();
 }
 
-// A founder without its own list may have heard the list of another cluster.
+// A founder without its own member list ignores the lists of others, because they may belong to
+// another cluster.
 FeatureLevel DiskIdentity::feature_level() const {
   const bool believes_others = list_.cluster != 0 || standing_ == DiskStanding::waiting;
   const FeatureLevel needed =

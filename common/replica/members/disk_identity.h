@@ -2,24 +2,26 @@
 //
 // A replica that lost its disk has forgotten its promises, and can't know that: an empty disk looks
 // like that of a new cluster. So each disk gets an ID when it is first used, and the other replicas
-// remember it. The rules:
+// remember that ID. A disk that may not vote, and needs `quintet ctl add`, is *waiting*. The rules:
 //
 // 1. The member list decides. It is replicated state: the cluster's ID, and each member's node,
 //    disk and address. A disk that is not in the newest known list must not vote.
 // 2. Before there is a list, only founders may vote. A founder votes after enough other founders
-//    have durably recorded its disk as the first one of its node. Two disks of the same node can't
-//    both collect enough such records. A disk that joins records no founder's disk. Until a member
-//    is heard, the founders still wait for such a disk: its directory may yet be restored or
-//    founded.
+//    have durably recorded its disk as the first disk of its node. Two disks of the same node can't
+//    both collect enough such records. A replica that was started to join records no founder's
+//    disk. The founders still don't give up on that replica until they hear from a member, because
+//    an operator may yet make it a founder, with a restore or with --found.
 // 3. An empty disk must not found a second cluster. So a founder first listens for a moment for
 //    members of an existing cluster.
-// 4. A disk that was refused, disowned or removed waits, also after a restart. Only a list that
-//    names the disk ends the wait.
+// 4. A disk that was refused, removed or found to be outdated waits, even after a restart. Only a
+// member list that names the disk ends the wait.
 //
-// 5. A disk may be an older copy of itself, which has forgotten promises. So the others remember
-//    its last start, and accept a later one only with a history that includes it (start_history.h).
-//    A member that starts asks them. It votes when all have answered, or after a timeout, because
-//    members may be down. If they know a start or a mark that the disk lacks, the disk waits.
+// 5. A disk may have been replaced by an older copy, which has forgotten promises. So the other
+// members remember the last time that a replica started on the disk. They accept a later start only
+// if its history includes the remembered start (start_history.h). A restarted member asks the
+// others what they remember. It votes when all have answered, or after a timeout, because members
+// may be down. If they know a start or a write (DiskStart::mark) that the disk lacks, the disk
+// waits.
 //    (Phase 3 needs all answers, and compares processes itself. In phase 4, acceptors answer at
 //    once.)
 //
@@ -31,7 +33,8 @@
 // In addition, each protocol counts a vote or an acknowledgement only for the disk in its own
 // member list. A promise of one disk never counts for another disk of the same node.
 //
-// The class does no I/O. It is told everything and answers through IdentityOutput.
+// The class does no I/O. Its caller passes in the time and the messages, and gets records, messages
+// and log lines back through IdentityOutput.
 #pragma once
 
 #include <algorithm>
@@ -53,8 +56,9 @@ namespace kv {
 
 enum class DiskStanding : std::uint8_t {
   founding,  // the cluster is new, and the disk may not vote yet
-  waiting,   // the disk is not a member's, and waits for a member list that names it
-  member,    // the disk votes for its node
+  /// The disk does not belong to a member, and waits for a member list that names the disk.
+  waiting,
+  member,  // the disk votes for its node
 };
 constexpr DiskStanding last_of(DiskStanding) {
   return DiskStanding::member;
@@ -64,7 +68,8 @@ constexpr DiskStanding last_of(DiskStanding) {
 struct DiskOfMember {
   NodeId node;
   std::uint64_t disk = 0;  // 0 for a founder's disk that is not known yet
-  std::string address;     // the member's RPC address; if empty, the others' flags have it
+  /// The member's RPC address. If it is empty, the other replicas use the address in their --peers.
+  std::string address;
 
   bool operator==(const DiskOfMember&) const = default;
   static void fields(auto& self, auto& visit) {
@@ -74,11 +79,12 @@ struct DiskOfMember {
   }
 };
 
-/// The members according to a committed configuration, which can't be undone.
+/// A committed member list, with the disk of each member. A committed list is never undone.
 struct DisksOfCluster {
-  /// The cluster's ID, drawn with the first list; 0: there is no list yet.
+  /// The cluster's ID, a random number that is chosen with the first member list. 0 means that
+  /// there is no member list yet.
   std::uint64_t cluster = 0;
-  std::uint64_t version = 0;  // rises with each list
+  std::uint64_t version = 0;  // rises with each new member list
   std::vector<DiskOfMember> members;
   FeatureLevel feature_level = first_feature_level;
 
@@ -89,27 +95,35 @@ struct DisksOfCluster {
     visit("members", self.members);
     visit("feature_level", self.feature_level);
   }
-  /// Null if `node` is no member.
+  /// Returns the entry of `node`, or null if the node is not a member.
   const DiskOfMember* find(NodeId node) const;
 };
 
-/// What a replica tells another about its disk: when a connection between them begins, and
-/// repeatedly while it may not vote. All three protocols use this message;
-/// common/replica/members/introduction.h has its bytes.
+/// The handshake in which a replica describes its disk to another replica. The replica sends it
+/// when a connection begins, and repeatedly while it may not vote. All three protocols use this
+/// message, and common/replica/members/introduction.h encodes it.
 struct Introduction {
-  std::uint64_t disk = 0;  // the sender's; 0: it has none to compare
+  /// The ID of the sender's disk, or 0 if the sender has no disk ID to compare.
+  std::uint64_t disk = 0;
   DiskStanding standing = DiskStanding::founding;
   bool asks = false;     // the sender wants an answer
   bool answers = false;  // this message is an answer
-  /// In an answer: the first disk that the sender knows of the receiver's node; 0 if it can't tell.
+  /// Set in an answer: the disk ID that the sender has on record for the receiver's node, or 0 if
+  /// the sender can't tell.
   std::uint64_t noted = 0;
-  DisksOfCluster list;   // the newest one that is durable at the sender
-  DiskStart start;       // the sender's last one, in questions and answers; number 0: none
-  DiskStart known;       // an answer: the last start of the receiver's node as a member
-  StartHistory history;  // before `start`
-  FeatureLevel feature_level_max = first_feature_level;  // of the sender's program
-  std::string address;  // of the sender's RPC; empty: it does not know
-  FeatureLevel founding_level = first_feature_level;  // what the sender's disk offers (rule 6)
+  DisksOfCluster list;  // the newest member list that is durable at the sender
+  /// The sender's latest start on its disk. Only questions and answers have it; otherwise its
+  /// `number` is 0.
+  DiskStart start;
+  /// Set in an answer: the latest start of the receiver's node as a member, as the sender remembers
+  /// it.
+  DiskStart known;
+  StartHistory history;  // the sender's earlier starts, before `start`
+  /// The highest feature level that the sender's program supports.
+  FeatureLevel feature_level_max = first_feature_level;
+  std::string address;  // the sender's RPC address; empty if the sender does not know it
+  /// The feature level that the sender proposes for a new cluster (rule 6 at the top of this file).
+  FeatureLevel founding_level = first_feature_level;
 
   bool operator==(const Introduction&) const = default;
   static void fields(auto& self, auto& visit) {
@@ -128,44 +142,50 @@ struct Introduction {
   }
 };
 
-/// True if the disk is not a founder's, and no cluster has given it anything yet.
+/// True if the sender waits to join a cluster, and has not received a member list from any cluster
+/// yet.
 inline bool is_of_an_empty_disk(const Introduction& introduction) {
   return introduction.standing == DiskStanding::waiting && introduction.list.cluster == 0;
 }
 
-/// What must be durable about a disk. The protocol writes it as a record, and returns it from
-/// records and snapshots after a restart.
+/// The facts about one node's disk that must survive a crash. The protocol writes them as a record.
+/// After a restart, it reads them from its records and snapshots, and passes them to
+/// DiskIdentity::recover().
 struct DiskNote {
   NodeId node;
-  std::uint64_t disk = 0;  // 0: only `start` is known
-  DiskStart start;         // the last one as a member
-  // The rest is about this replica's own disk:
-  bool speaks = false;      // it is a member's disk
-  bool waited = false;      // it can't be a founder's first disk any more
-  std::uint64_t since = 0;  // the version of the list that accepted it; 0: it is a founder's
-  StartHistory history;     // before `start`
-  FeatureLevel founding_level = first_feature_level;  // what it offers (rule 6)
+  std::uint64_t disk = 0;  // the disk's ID; 0 if only `start` is known
+  DiskStart start;         // the node's latest start as a member
+  // The remaining fields are set only in the note about this replica's own disk.
+  bool speaks = false;  // true if the disk belongs to a member, and so may vote
+  /// True if the disk has ever had to wait for a member list. Such a disk never again counts as a
+  /// founder's first disk.
+  bool waited = false;
+  /// The version of the member list that accepted or removed the disk; 0 for a founder's disk.
+  std::uint64_t since = 0;
+  StartHistory history;  // the disk's earlier starts, before `start`
+  /// The feature level that the disk proposes for a new cluster (rule 6 at the top of this file).
+  FeatureLevel founding_level = first_feature_level;
 
   bool operator==(const DiskNote&) const = default;
 };
 
-/// Returns why two replicas may exchange only introductions, or null if they may talk. Both ends
-/// get the same result.
+/// Returns why two replicas must not exchange any messages except introductions, or null if they
+/// may. Both replicas compute the same result.
 const char* refusal_between(NodeId one, const Introduction& introduction_of_one, NodeId other,
                             const Introduction& introduction_of_other);
 
-/// What a DiskIdentity wants done.
+/// Receives the records, messages and log lines that a DiskIdentity produces.
 class IdentityOutput {
  public:
   virtual ~IdentityOutput() = default;
   virtual void record(const DiskNote& note) = 0;
-  /// Send it when the records before it are durable.
+  /// Sends the introduction, but only after all earlier records are durable.
   virtual void send(NodeId to, const Introduction& introduction) = 0;
-  /// A log line: fields in logfmt.
+  /// Writes a log line. `fields` are key=value pairs.
   virtual void note(Level level, std::string_view fields) = 0;
 };
 
-/// DiskIdentity::Options::mark_after of the servers.
+/// The value of DiskIdentity::Options::mark_after that the server programs use.
 inline constexpr Duration servers_mark_after = std::chrono::milliseconds{500};
 
 class DiskIdentity {
@@ -174,97 +194,113 @@ class DiskIdentity {
     /// If true, a disk votes only after every other founder has recorded it. 2PC needs all replicas
     /// anyway. If false, a majority of the others is enough.
     bool all_founders = false;
-    Duration listen = std::chrono::milliseconds{400};     // the wait before a founder's first vote
-    Duration ask_every = std::chrono::milliseconds{100};  // while the disk may not vote
-    /// A member that starts waits this long for the others' answers. With 0 it does not ask them.
+    Duration listen = std::chrono::milliseconds{400};  // the wait before a founder's first vote
+    /// The interval at which a replica that may not vote yet repeats its questions to the others.
+    Duration ask_every = std::chrono::milliseconds{100};
+    /// After a restart, a member waits at most this long for the others to confirm that its disk is
+    /// not an older copy, and does not vote meanwhile. 0 turns this check off.
     Duration silent_at_start{};
-    /// How long after a write a member raises its mark (DiskStart), and tells the others; 0: never.
+    /// This long after a write, a member increases DiskStart::mark and tells the others, so that
+    /// they can recognize a disk copy from before the write. 0 means never.
     Duration mark_after{};
-    FeatureLevel feature_level_max = newest_feature_level;  // the highest that it supports
+    /// The highest feature level that this replica's program supports.
+    FeatureLevel feature_level_max = newest_feature_level;
   };
 
-  /// `founders`: all founders by number, with `self`. If `self` is not among them, it joins an
-  /// existing cluster and asks these nodes.
+  /// `founders` are the nodes of all founders, sorted by number. If `self` is not among them, this
+  /// replica joins an existing cluster, and contacts these nodes.
   DiskIdentity(NodeId self, std::vector<NodeId> founders, Options options);
 
-  /// Where others reach this replica's RPC. The member list gets it, if it has no address yet.
+  /// Sets the RPC address at which others reach this replica. The address goes into the member list
+  /// if the list has none for this node yet.
   void set_address(const std::string& address) { own_.address = address; }
 
-  // After a start: first recover() from records and snapshots, then start().
+  // When the replica starts, call recover() for each note in its records and snapshots. Then call
+  // start().
 
   void recover(const DiskNote& note);
-  /// The disk is not empty, even if it has no ID: it was restored, or an old version wrote it.
+  /// Call it if the disk holds data, even if it has no ID: the data was restored from a backup, or
+  /// an old version wrote it.
   void see_data() { has_data_ = true; }
-  /// If the disk has no ID yet, it gets `fresh` (not 0). `list` comes from the replica's durable
-  /// state.
+  /// `fresh` is a random number other than 0, which becomes the disk's ID if the disk has none yet.
+  /// `list` is the member list in the replica's durable state.
   void start(Instant now, std::uint64_t fresh, const DisksOfCluster& list, IdentityOutput& output);
 
-  // Events.
+  // The protocol reports its events through the following functions.
 
-  /// The replica's durable state has another list. Older lists are ignored.
+  /// Call it when the replica's durable state has a new member list. Older lists are ignored.
   void learn(const DisksOfCluster& list, IdentityOutput& output);
   void on_introduction(Instant now, NodeId from, const Introduction& introduction,
                        IdentityOutput& output);
   void tick(Instant now, IdentityOutput& output);
-  /// The replica has applied a write.
+  /// Call it when the replica has applied a write. The call schedules an increase of
+  /// DiskStart::mark (see Options::mark_after).
   void see_write(Instant now) {
     if (mark_at_ == never && options_.mark_after > Duration{}) {
       mark_at_ = now + options_.mark_after;
     }
   }
-  /// Notes that the replica's own data needs this level. Returns true if the program does not
-  /// support it. Then the replica must stop reading and writing its data, and take part in nothing.
+  /// Records that the replica's own data needs this feature level. Returns true if the program does
+  /// not support the level. The replica must then stop reading and writing its data, and leave the
+  /// protocol.
   bool see_feature_level(FeatureLevel level);
   Instant wake_at() const;
-  /// The disk is an old copy of itself and has lost later promises. From now on it waits, under a
-  /// new ID: `fresh`, not 0.
+  /// Call it when the disk turns out to be an older copy, which has lost later promises. The disk
+  /// gets the new ID `fresh`, which must not be 0, and waits until a member list names that ID.
   void disown(std::uint64_t fresh, std::string_view why, IdentityOutput& output);
 
   // Queries.
 
   /// True if this replica may vote, promise, acknowledge and serve.
   bool may_vote() const { return is_member() && silent_until_ == Instant{}; }
-  /// True if others know a later start of this disk. Then call disown().
+  /// True if another replica remembers a start that this disk lacks, so the disk is an older copy.
+  /// The protocol must then call disown().
   bool is_older_copy() const { return is_older_copy_; }
   DiskStanding standing() const { return standing_; }
-  /// start() or recover() must have been called.
+  /// Returns the ID of this replica's disk. start() or recover() must have been called.
   std::uint64_t disk() const;
-  /// The version of the list that accepted this disk; 0: it is a founder's.
+  /// Returns the version of the member list that accepted this disk, or 0 for a founder's disk.
   std::uint64_t since() const { return since_; }
-  /// Another replica's list names this disk, but this replica's own list does not yet. It may
-  /// receive the cluster's state, but not vote.
+  /// True if another replica's member list names this disk, but this replica's own list does not
+  /// yet. This replica may then receive the cluster's state, but may not vote.
   bool is_expected() const { return expected_; }
-  /// The first disk of a founder, as noted here; 0: not known.
+  /// Returns the ID of another founder's first disk, or 0 if this replica has not recorded it.
   std::uint64_t first_disk_of(NodeId node) const;
-  /// The last start of that node that is known here.
+  /// Returns the latest start of `node` that this replica knows of.
   DiskStart start_of(NodeId node) const;
-  /// The newest list known, from this replica or another one. Use it to find the others, not to
-  /// count votes.
+  /// Returns the newest known member list, which may come from another replica. Use the list to
+  /// find the other members, but not to count votes.
   const DisksOfCluster& newest_list() const;
-  /// Returns what to send to another replica when a connection begins. It names no disk if the data
-  /// is too new for this program to start.
+  /// Returns the introduction to send when a connection begins. Its disk ID may be 0 if this
+  /// program could not start because its data needs a higher feature level.
   Introduction introduction() const;
-  /// Returns the introduction for MemberList. Before the first list, it names the founders' disks
-  /// that are recorded here, so that the transport can keep their other disks out.
+  /// Returns the value for MemberList::introduction. Before there is a member list, the result
+  /// names the founders' disks that this replica has recorded. The transport can then refuse a
+  /// founder that appears with a different disk.
   Introduction introduction_with_founders() const;
-  /// This count rises when introduction_with_founders() gets another disk.
+  /// Returns the number of recorded disks. When it rises, introduction_with_founders() has changed.
   std::size_t disks_noted() const { return disks_.size(); }
-  /// introduction(), with a request for an answer. Send it when the records before it are durable.
+  /// Returns introduction() with a request for an answer. Send it only after all earlier records
+  /// are durable.
   Introduction question() const;
   NodeId self() const { return self_; }
-  /// The nodes that wait to become members.
+  /// Returns the announcements of the nodes that wait to become members.
   const Announcements& applicants() const { return applicants_; }
   Announcements& applicants() { return applicants_; }
-  /// Returns the last announcement of that disk, which may be this one. Null if there is none.
+  /// Returns the last announcement that `node` made from `disk`, or null if there is none. `node`
+  /// may be this replica.
   const Announcement* announcement_of(NodeId node, std::uint64_t disk) const;
-  /// The address that this disk gave; empty: none.
+  /// Returns the RPC address that `node` announced from `disk`, or an empty string.
   std::string_view address_of(NodeId node, std::uint64_t disk) const;
-  /// As Members::feature_level().
+  /// Returns the feature level in this replica's member list. If the data or the cluster needs a
+  /// level that this program does not support, returns that higher level.
   FeatureLevel feature_level() const;
-  /// As Members::awaits_feature_level().
+  /// True if the replica still waits for its first member list, which may bring a higher feature
+  /// level.
   bool awaits_feature_level() const;
-  /// The level that a list with these members must have at least (rule 6). Each has a `node` and a
-  /// `disk`.
+  /// Returns the feature level that a member list with these members must have at least: the lowest
+  /// level that the founders propose, or level 1 if the members are not exactly the founders.
+  /// `Listed` must have the fields `node` and `disk`.
   template <typename Listed>
   FeatureLevel founding_level(const std::vector<Listed>& members) const {
     FeatureLevel level =
@@ -276,12 +312,12 @@ class DiskIdentity {
     return level;
   }
   bool supports(FeatureLevel level) const { return level <= options_.feature_level_max; }
-  /// see_feature_level() has returned true.
+  /// True if the replica's data needs a higher feature level than this program supports.
   bool has_too_new_data() const { return !supports(data_level_); }
-  /// For a snapshot.
+  /// Returns all notes that a snapshot must include.
   std::vector<DiskNote> notes() const;
 
-  // Names of release 0.3.0.
+  // The names that may_vote() and on_introduction() had in release 0.3.0, kept for compatibility.
   bool speaks() const { return may_vote(); }
   void hear(Instant now, NodeId from, const Introduction& introduction, IdentityOutput& output) {
     on_introduction(now, from, introduction, output);
@@ -316,7 +352,8 @@ class DiskIdentity {
   const NodeId self_;
   const std::vector<NodeId> founders_;
   const Options options_;
-  std::map<NodeId, std::uint64_t> disks_;  // first disks of founders, and this replica's own
+  /// The IDs of the founders' first disks, and the ID of this replica's own disk.
+  std::map<NodeId, std::uint64_t> disks_;
   DiskStanding standing_ = DiskStanding::founding;
   bool waited_ = false;
   std::uint64_t since_ = 0;
@@ -324,21 +361,25 @@ class DiskIdentity {
   bool refusal_logged_ = false;
   bool has_data_ = false;
   bool has_heard_member_ = false;
-  std::map<NodeId, DiskStart> starts_;  // the last ones as members, and this disk's own
-  StartHistory history_;                // of this disk
-  std::set<NodeId> compared_;           // the nodes that have answered since the start
-  Instant silent_until_{};              // 0 if the disk need not wait for answers
+  /// The latest start of each other member, and this replica's own latest start.
+  std::map<NodeId, DiskStart> starts_;
+  StartHistory history_;  // the earlier starts on this replica's disk
+  /// The nodes that have confirmed since this replica started that its disk is not an older copy.
+  std::set<NodeId> compared_;
+  /// Until this time, a restarted member waits for those confirmations and does not vote. 0 if it
+  /// is not waiting for them.
+  Instant silent_until_{};
   bool is_older_copy_ = false;
-  DisksOfCluster list_;   // from this replica's own state
-  DisksOfCluster heard_;  // the newest one that others sent
+  DisksOfCluster list_;   // the member list in this replica's own durable state
+  DisksOfCluster heard_;  // the newest member list that another replica has sent
   std::set<NodeId> vouchers_;
   std::set<NodeId> cannot_vouch_;  // the founders that don't know this node's first disk
   Instant founds_at_ = never;
   Instant ask_at_ = never;
   Instant mark_at_ = never;
-  Announcement own_;  // its disk is 0 before start()
+  Announcement own_;  // this replica's own announcement; its `disk` is 0 before start()
   Announcements applicants_;
-  Announcements announced_;  // by all other nodes
+  Announcements announced_;  // the announcements of the nodes that are not applicants
   FeatureLevel data_level_ = first_feature_level;
 };
 

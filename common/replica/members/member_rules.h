@@ -21,8 +21,10 @@ namespace kv {
 /// The announcements that nodes have made since a change was requested. Earlier announcements don't
 /// count, because they may come from a process that has ended.
 struct ChangeReplies {
-  std::optional<Announcement> applicant;  // from the waiting disk of the node to be added
-  std::vector<Announcement> members;      // for a raise; includes this replica
+  /// The announcement of the node to be added, if that node waits to become a member.
+  std::optional<Announcement> applicant;
+  /// For a raise of the feature level: the members' announcements, including this replica's.
+  std::vector<Announcement> members;
 
   static void fields(auto& self, auto& visit) {
     visit("applicant", self.applicant);
@@ -34,18 +36,21 @@ struct ChangeFacts {
   DisksOfCluster list;           // the latest member list
   std::vector<NodeId> learners;  // the members of `list` that have no vote
   ChangeReplies replies;
-  bool answers = false;         // the listed disk of the change's node has answered recently
-  bool answered_since = false;  // that disk has answered since the change was requested
-  bool is_confirmed = true;     // false: another replica may have committed a later list
+  /// True if the node to be changed has answered recently, from the disk that the member list
+  /// names.
+  bool answers = false;
+  /// True if the node has answered from that disk since the change was requested.
+  bool answered_since = false;
+  bool is_confirmed = true;  // false: another replica may have committed a later list
   std::size_t members_max = 0;
-  /// False if the protocol has no log. A listed disk that waits then can't catch up, and needs a
-  /// new copy of the data.
+  /// False if the protocol has no log. A member whose disk is still waiting for its vote then can't
+  /// catch up from a log, and needs a new copy of the data.
   bool has_log = true;
 };
 
 enum class ChangeStep : std::uint8_t {
   done,
-  refuse,   // final: the answer is bad_request
+  refuse,   // the change is refused for good, with the status bad_request
   wait,     // call rule_on() again later
   admit,    // the applicant becomes a member
   replace,  // the applicant takes the place of a silent member
@@ -57,8 +62,10 @@ enum class ChangeStep : std::uint8_t {
 
 struct Ruling {
   ChangeStep step = ChangeStep::done;
-  std::string why;      // set for `refuse` and `wait`
-  DisksOfCluster next;  // set for `admit` and the later steps; its version is still the old one
+  std::string why;  // set for `refuse` and `wait`
+  /// The next member list, which still has the old version number. It is set for `admit` and all
+  /// steps that are declared after `admit`.
+  DisksOfCluster next;
 
   /// Returns the status for the answer if the change has ended, and nothing otherwise.
   std::optional<Status> status() const;

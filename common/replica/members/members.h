@@ -49,7 +49,8 @@ constexpr std::string_view name_of(MemberStanding standing) {
 
 struct Member {
   NodeId node;
-  std::string address;  // the RPC address as HOST:PORT; if empty, the peers' flags have it
+  /// The RPC address as HOST:PORT. If it is empty, the peers use the address in their --peers.
+  std::string address;
   MemberStanding standing = MemberStanding::voter;
 
   bool operator==(const Member&) const = default;
@@ -69,7 +70,7 @@ struct MemberList {
   /// The nodes that this replica is adding now, at the addresses that the operator gave. They are
   /// in `members` too. Only the host uses this field.
   std::vector<Member> invited;
-  /// The same value as Members::feature_level().
+  /// The cluster's feature level, as Members::feature_level() returns it.
   FeatureLevel feature_level = first_feature_level;
 
   /// True if this replica's program is too old for the cluster. Then it serves nobody.
@@ -124,7 +125,7 @@ struct MemberChange {
   }
 };
 
-/// The threading rules of the Replica apply.
+/// Call these functions under the same threading rules as those of the Replica.
 class Members {
  public:
   virtual ~Members() = default;

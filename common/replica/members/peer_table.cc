@@ -56,7 +56,8 @@ bool PeerTable::awaits_invitation() const {
   if (own_.disk == 0 || own_.standing != DiskStanding::waiting || cluster() != 0) {
     return false;
   }
-  // An invitation without a cluster's ID does not count once a process with an ID is there.
+  // A cluster that has no ID yet can invite this disk. But that invitation stops counting once a
+  // process with a cluster ID is connected, because the process may belong to another cluster.
   const auto has_id = [](const Process& process) { return process.introduction.list.cluster != 0; };
   return !joins_ ||
          std::ranges::any_of(links_, [&](const auto& each) { return has_id(each.second); }) ||
@@ -64,8 +65,8 @@ bool PeerTable::awaits_invitation() const {
                              [&](const auto& each) { return has_id(each.second.process); });
 }
 
-/// Binds a waiting disk to a cluster. The first cluster wins, because some of its data may be on
-/// this disk already.
+/// Assigns this replica's disk to a cluster, if the disk waits to be added. The first cluster wins,
+/// because some of its data may be on this disk already.
 void PeerTable::join(std::uint64_t cluster) {
   if (own_.standing == DiskStanding::waiting && this->cluster() == 0) {
     joins_ = cluster;
@@ -142,8 +143,8 @@ const char* PeerTable::refusal_of_link(const Process& callee) const {
   if (invited_.contains(callee.node)) {
     return invites(callee.node, callee.address) ? nullptr : not_the_invited_disk;
   }
-  // Refuse an unlisted disk if the node has more addresses, because the listed disk may be at the
-  // next one.
+  // Refuse a disk that is not in the member list if the node has more addresses, because the
+  // member's real disk may be at the next address.
   const bool tries_next = listed_disk(callee.node) != 0 && addresses_of(callee.node).size() > 1;
   return tries_next || reaches_listed_disk(callee.node) ? not_the_listed_disk : nullptr;
 }
@@ -171,8 +172,8 @@ const char* PeerTable::refusal_of_caller(const Process& caller) const {
 }
 
 /// Decides whether the replica gets the introduction of a refused process. That introduction may
-/// still bring a newer list, or show that this disk must wait. But the replica must not mistake the
-/// process for the disk that it is adding.
+/// still bring a newer member list, or show that this replica's disk must not vote. But the replica
+/// must not mistake the process for the disk that it is adding.
 PeerTable::Verdict PeerTable::verdict(const Process& process, const char* refusal) const {
   if (refusal == nullptr) {
     return {};
@@ -294,7 +295,8 @@ bool PeerTable::needs_return_path(const Process& caller) const {
 }
 
 std::optional<PeerTable::Connection> PeerTable::return_path(NodeId node) const {
-  std::optional<Connection> latest;  // the newest is chosen, because older ones are usually dead
+  // Choose the newest connection, because older connections are usually dead.
+  std::optional<Connection> latest;
   for (const auto& [connection, caller] : callers_) {
     if (caller.returns && hears(connection, node) && needs_return_path(caller.process)) {
       latest = connection;
@@ -322,9 +324,9 @@ bool PeerTable::uses_only_links() const {
 
 // --- addresses -----------------------------------------------------------------------------------
 
-/// Stores the address that a listed disk announces. Two processes have the same disk ID if one runs
-/// on a copy of the other's directory. The later connection wins, so that their polls do not move
-/// the link back and forth.
+/// Stores the address that a caller announces, if the member list names the caller's disk. Two
+/// processes have the same disk ID if one runs on a copy of the other's directory. The later
+/// connection wins, so that their polls do not move the link back and forth.
 void PeerTable::store_address(Connection connection, const Process& caller) {
   if (!is_listed(caller) || caller.address.empty()) {
     return;
@@ -354,7 +356,8 @@ std::vector<std::string> PeerTable::addresses_of(NodeId node) const {
   if (stored != stored_.end() && stored->second.disk == listed_disk(node)) {
     add(stored->second.address);
   }
-  // All members may have moved together, and another cluster may have their old addresses.
+  // If this replica's address has changed, prefer --peers to the member list: all members may have
+  // moved together, and another cluster may now use their old addresses.
   const std::string own_flag = address_in(flags_, self_);
   const bool has_moved = !own_flag.empty() && !listed_at_.empty() && own_flag != listed_at_;
   if (!has_moved || !flags_.contains(node)) {

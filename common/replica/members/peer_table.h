@@ -5,10 +5,11 @@
 // cluster has a node 1. So the table identifies a process by its cluster, node and disk. A disk is
 // *listed* if the newest known member list of this cluster names it for its node. The rules:
 //
-// 1. Processes of another cluster are refused. Before its first member list, a replica may know the
-//    disks that it has met. A member on any other disk then counts as one of another cluster. A
+// 1. Processes of another cluster are refused. Before its first member list, a replica may have
+// recorded the disk IDs of some nodes. A member with a different disk ID then counts as part of
+// another cluster. A
 //    restored founder also refuses each process that knows a different disk for any node that the
-//    founder has met (descent.h).
+//    founder has recorded (descent.h).
 // 2. Only a listed disk can change the address of its node. While the listed disk is reachable,
 //    other disks that claim the same node are refused.
 // 3. A replica that adds a node *invites* the process at the address that the operator gave.
@@ -44,10 +45,11 @@ class PeerTable {
   using Connection = std::uint64_t;
   using Addresses = std::map<NodeId, std::string>;
 
-  /// The table holds at most this many callers. For a new one, it forgets the caller that has been
-  /// silent longest, which must then say hello again.
+  /// The table holds at most this many callers. To make space for a new caller, the table forgets
+  /// the caller that has been silent longest, which must then say hello again.
   static constexpr std::size_t callers_max = 256;
-  /// A return path closes when its caller has been silent for this time.
+  /// A caller's connection stops carrying this replica's messages (as a return path) when the
+  /// caller has been silent for this time.
   static constexpr Duration return_path_timeout = std::chrono::seconds{5};
 
   /// How many times on_refused() returns true after a link is lost. One signal may not be enough:
@@ -56,11 +58,11 @@ class PeerTable {
   static constexpr int refusals_told_max = 3;
 
   struct Verdict {
-    const char* refusal = nullptr;  // null: messages may pass
+    const char* refusal = nullptr;  // why the peer is refused; null if messages may pass
     bool introduces = true;         // whether the replica gets the introduction
   };
 
-  /// `routes` take precedence over all other addresses.
+  /// `routes` are the addresses from --routes, which take precedence over all other addresses.
   PeerTable(NodeId self, Addresses routes) : self_(self), routes_(std::move(routes)) {}
 
   // This replica's own configuration and member list.
@@ -105,9 +107,10 @@ class PeerTable {
   /// one in --peers. If this replica has itself moved away from its listed address, --peers
   /// replaces the member list.
   std::map<NodeId, std::vector<std::string>> dials() const;
-  /// Whether a link to this address invites the process there.
+  /// Whether this replica is adding `node` to its cluster, and expects the node at `address`.
   bool invites(NodeId node, const std::string& address) const;
-  /// True while rule 4 applies: only introductions may pass, in both directions.
+  /// True while this replica waits for a cluster to add it (rule 4 above). Meanwhile only
+  /// introductions may pass, in both directions.
   bool awaits_invitation() const;
   /// Whether messages from `node` may arrive over this connection.
   bool hears(Connection connection, NodeId node) const;
@@ -134,13 +137,15 @@ class PeerTable {
   struct Caller {
     Process process;
     Instant heard;
-    bool returns = false;  // at the caller's last poll, its connection was needed as a return path
+    /// True if, at the caller's last poll, this replica needed the caller's connection to send to
+    /// it.
+    bool returns = false;
   };
   struct LostLink {
     std::string address;
     int refusals_told = 0;
   };
-  /// The address that a listed disk announced.
+  /// The address that a node announced from the disk that the member list names.
   struct StoredAddress {
     std::uint64_t disk = 0;
     Connection connection = 0;
@@ -166,8 +171,8 @@ class PeerTable {
   const Addresses routes_;
   bool is_restored_ = false;
   Addresses flags_;
-  Addresses members_;      // without this replica; an address may be empty
-  Addresses invited_;      // the invited nodes, in the same form as `members_`
+  Addresses members_;      // the other members' addresses, which may be empty
+  Addresses invited_;      // the addresses of the nodes being added, which may be empty
   std::string listed_at_;  // this replica's address in the member list
   Introduction own_;
   /// The ID of the cluster that has invited or listed this waiting disk (rule 4). 0 if that cluster

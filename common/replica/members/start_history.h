@@ -22,8 +22,8 @@ struct DiskStart {
   std::uint64_t disk = 0;
   std::uint64_t number = 0;
   std::uint64_t id = 0;
-  /// Rises while the replica writes during this run. So a copy that was taken during the run has a
-  /// lower mark.
+  /// A counter that rises as the replica applies writes after this start. So a disk copy that was
+  /// taken before those writes has a lower mark.
   std::uint64_t mark = 0;
 
   bool operator==(const DiskStart&) const = default;
@@ -51,8 +51,8 @@ class StartHistory {
     }
   }
 
-  /// Call it when all other members know the current start. If it returns true, the history has
-  /// changed and must be recorded.
+  /// Clears the history if it has grown long. Call it only when all other members know the current
+  /// start. Returns true if the history has changed, and must be written to the disk.
   bool trim() {
     const bool is_long = earlier_.size() >= starts_before_trim;
     if (is_long) {
@@ -80,7 +80,7 @@ class StartHistory {
   static void fields(auto& self, auto& visit) { visit("earlier", self.earlier_); }
 
  private:
-  std::vector<DiskStart> earlier_;  // oldest first, without `disk`
+  std::vector<DiskStart> earlier_;  // the earlier starts, oldest first; their `disk` is not set
 };
 
 }  // namespace kv

@@ -40,7 +40,7 @@ BOOST_AUTO_TEST_CASE(a_minority_of_wrong_clocks_does_not_change_the_cluster_time
   }
 }
 
-BOOST_AUTO_TEST_CASE(without_a_majority_of_fresh_reports_the_time_is_unknown) {
+BOOST_AUTO_TEST_CASE(without_recent_clock_reports_from_a_majority_the_cluster_time_is_unknown) {
   World world{3};
   world.hear(1, {});
   world.hear(2, {});

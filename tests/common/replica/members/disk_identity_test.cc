@@ -19,7 +19,7 @@ namespace {
 using std::chrono::milliseconds;
 using std::chrono::seconds;
 
-/// The part of a replica that concerns disks: its identity, and what is durable of it.
+/// A simulated replica that has only a DiskIdentity, its durable notes and its log.
 struct Place final : IdentityOutput {
   struct Mail {
     NodeId from;
@@ -44,7 +44,7 @@ struct Place final : IdentityOutput {
   std::string log;
 };
 
-/// Several of them. Messages take no time.
+/// Several simulated replicas. Messages between them arrive without delay.
 class Places {
  public:
   explicit Places(DiskIdentity::Options options = {}) : options_(options) {}
@@ -65,7 +65,7 @@ class Places {
     stop(node);
     places_.at(node)->notes.clear();
   }
-  /// A connection between them begins.
+  /// Simulates a new connection between two replicas: each sends the other its introduction.
   void connect(std::uint32_t one, std::uint32_t other) {
     mail_.push_back({{one}, {other}, at(one).introduction()});
     mail_.push_back({{other}, {one}, at(other).introduction()});
@@ -117,13 +117,14 @@ const std::vector<NodeId> five{{1}, {2}, {3}, {4}, {5}};
 
 }  // namespace
 
-BOOST_AUTO_TEST_CASE(founders_speak_once_enough_others_have_noted_their_disks) {
+BOOST_AUTO_TEST_CASE(
+    a_founder_may_vote_once_a_majority_of_the_other_founders_has_recorded_its_disk) {
   Places places;
   for (std::uint32_t node = 1; node <= 3; ++node) {
     places.start(node, five);
   }
   places.run(seconds{2});
-  BOOST_TEST(!places.may_vote(1));  // two others are no majority of four
+  BOOST_TEST(!places.may_vote(1));  // two of the four other founders are not a majority
   places.start(4, five);
   places.run(seconds{2});
   for (std::uint32_t node = 1; node <= 4; ++node) {
@@ -131,7 +132,7 @@ BOOST_AUTO_TEST_CASE(founders_speak_once_enough_others_have_noted_their_disks) {
   }
 }
 
-BOOST_AUTO_TEST_CASE(where_all_founders_must_agree_one_that_is_missing_holds_the_founding_up) {
+BOOST_AUTO_TEST_CASE(if_all_founders_are_required_no_founder_may_vote_while_one_is_missing) {
   Places places{{.all_founders = true}};
   places.start(1, three);
   places.start(2, three);
@@ -142,7 +143,8 @@ BOOST_AUTO_TEST_CASE(where_all_founders_must_agree_one_that_is_missing_holds_the
   BOOST_TEST(places.may_vote(1));
 }
 
-BOOST_AUTO_TEST_CASE(empty_disks_hold_a_founding_up_only_until_they_are_founders) {
+BOOST_AUTO_TEST_CASE(
+    a_founder_may_vote_once_its_peers_that_waited_to_join_are_restarted_as_founders) {
   Places places;
   places.start(1, three);
   places.start(2, {{1}, {3}});
@@ -159,7 +161,7 @@ BOOST_AUTO_TEST_CASE(empty_disks_hold_a_founding_up_only_until_they_are_founders
   BOOST_TEST((places.may_vote(1) && places.may_vote(2) && places.may_vote(3)));
 }
 
-BOOST_AUTO_TEST_CASE(a_late_founder_notes_the_disks_of_the_members_that_accept_it) {
+BOOST_AUTO_TEST_CASE(a_founder_that_starts_late_records_the_disk_ids_of_the_existing_members) {
   Places places;
   for (std::uint32_t node = 1; node <= 4; ++node) {
     places.start(node, five);
@@ -174,7 +176,7 @@ BOOST_AUTO_TEST_CASE(a_late_founder_notes_the_disks_of_the_members_that_accept_i
   }
 }
 
-BOOST_AUTO_TEST_CASE(a_founder_that_lost_its_disk_is_refused_and_stays_so_over_restarts) {
+BOOST_AUTO_TEST_CASE(a_founder_that_lost_its_disk_is_still_refused_after_a_restart) {
   Places places;
   for (std::uint32_t node = 1; node <= 3; ++node) {
     places.start(node, three);
@@ -192,7 +194,8 @@ BOOST_AUTO_TEST_CASE(a_founder_that_lost_its_disk_is_refused_and_stays_so_over_r
   BOOST_TEST((places.at(1).standing() == DiskStanding::waiting));
 }
 
-BOOST_AUTO_TEST_CASE(a_lone_founder_on_an_empty_disk_founds_nothing_while_a_member_objects) {
+BOOST_AUTO_TEST_CASE(
+    a_sole_founder_that_lost_its_disk_founds_no_second_cluster_if_a_member_contacts_it) {
   Places places;
   places.start(1, one);
   places.run(seconds{1});
@@ -211,10 +214,10 @@ BOOST_AUTO_TEST_CASE(a_lone_founder_on_an_empty_disk_founds_nothing_while_a_memb
   BOOST_TEST(!places.may_vote(1));
   places.start(1, one);
   places.run(seconds{1});
-  BOOST_TEST(!places.may_vote(1));  // it is recorded
+  BOOST_TEST(!places.may_vote(1));  // the refusal is durable, so it survives the restart
 }
 
-BOOST_AUTO_TEST_CASE(a_founder_that_the_first_list_leaves_out_believes_those_that_it_met) {
+BOOST_AUTO_TEST_CASE(a_founder_accepts_its_removal_only_from_a_founder_whose_disk_it_has_recorded) {
   Places places;
   for (std::uint32_t node = 1; node <= 3; ++node) {
     places.start(node, three);
@@ -223,7 +226,8 @@ BOOST_AUTO_TEST_CASE(a_founder_that_the_first_list_leaves_out_believes_those_tha
   const DisksOfCluster list = places.list_of(1, {1, 2});
   Introduction stranger{.disk = 99, .standing = DiskStanding::member, .list = list};
   places.at(3).on_introduction({}, {1}, stranger, places.place(3));
-  BOOST_TEST(places.may_vote(3));  // that may be another cluster's node 1
+  // The sender's disk is unknown, so the sender may be node 1 of another cluster, and is ignored.
+  BOOST_TEST(places.may_vote(3));
   places.learn(1, list);
   places.connect(1, 3);
   places.run(milliseconds{10});
@@ -231,7 +235,8 @@ BOOST_AUTO_TEST_CASE(a_founder_that_the_first_list_leaves_out_believes_those_tha
   BOOST_TEST(places.place(3).said("event=removed"));
 }
 
-BOOST_AUTO_TEST_CASE(a_disk_that_was_disowned_is_silent_until_a_list_names_its_new_id) {
+BOOST_AUTO_TEST_CASE(
+    a_disk_that_was_given_up_as_outdated_may_not_vote_until_a_member_list_names_its_new_id) {
   Places places;
   places.start(1, one);
   places.run(seconds{1});
@@ -248,7 +253,7 @@ BOOST_AUTO_TEST_CASE(a_disk_that_was_disowned_is_silent_until_a_list_names_its_n
   BOOST_TEST(places.at(1).since() == 2U);
 }
 
-BOOST_AUTO_TEST_CASE(a_newcomer_speaks_once_its_own_state_says_that_it_is_a_member) {
+BOOST_AUTO_TEST_CASE(a_new_node_may_vote_only_once_its_own_member_list_names_it) {
   Places places;
   for (std::uint32_t node = 1; node <= 3; ++node) {
     places.start(node, three);
@@ -267,7 +272,8 @@ BOOST_AUTO_TEST_CASE(a_newcomer_speaks_once_its_own_state_says_that_it_is_a_memb
   BOOST_TEST(places.may_vote(4));
 }
 
-BOOST_AUTO_TEST_CASE(a_member_that_was_away_while_it_was_replaced_falls_silent_when_it_hears_so) {
+BOOST_AUTO_TEST_CASE(
+    a_member_that_missed_its_removal_stops_voting_when_it_receives_the_newer_member_list) {
   Places places;
   for (std::uint32_t node = 1; node <= 3; ++node) {
     places.start(node, three);
@@ -283,10 +289,11 @@ BOOST_AUTO_TEST_CASE(a_member_that_was_away_while_it_was_replaced_falls_silent_w
   places.run(seconds{1});
   BOOST_TEST(!places.may_vote(3));
   BOOST_TEST(places.place(3).said("event=removed"));
-  BOOST_TEST(places.at(3).newest_list().version == 2U);  // it knows which node to ask
+  // Node 3 has kept the newer member list, so it knows which nodes to contact.
+  BOOST_TEST(places.at(3).newest_list().version == 2U);
 }
 
-BOOST_AUTO_TEST_CASE(a_replica_of_another_cluster_changes_nothing) {
+BOOST_AUTO_TEST_CASE(a_member_list_from_another_cluster_is_ignored) {
   Places places;
   places.start(1, three);
   places.start(2, three);
@@ -302,7 +309,7 @@ BOOST_AUTO_TEST_CASE(a_replica_of_another_cluster_changes_nothing) {
   BOOST_TEST(places.at(1).newest_list().cluster == 77U);
 }
 
-BOOST_AUTO_TEST_CASE(two_replicas_talk_only_if_they_can_be_of_one_cluster) {
+BOOST_AUTO_TEST_CASE(two_replicas_refuse_each_other_unless_they_can_belong_to_the_same_cluster) {
   const DisksOfCluster list{.cluster = 7, .version = 1, .members = {{{1}, 11, {}}, {{2}, 0, {}}}};
   const Introduction member{.disk = 11, .standing = DiskStanding::member, .list = list};
   const auto refused = [&](NodeId other, const Introduction& theirs) {
@@ -310,7 +317,8 @@ BOOST_AUTO_TEST_CASE(two_replicas_talk_only_if_they_can_be_of_one_cluster) {
     BOOST_TEST((why == nullptr) == (refusal_between(other, theirs, {1}, member) == nullptr));
     return why != nullptr;
   };
-  BOOST_TEST(!refused({3}, {.disk = 0}));  // of an older version: nothing to compare
+  // A replica of an older version sends no disk ID, so there is nothing to compare.
+  BOOST_TEST(!refused({3}, {.disk = 0}));
   BOOST_TEST(!refused({3}, {.disk = 5, .standing = DiskStanding::member, .list = list}));
   BOOST_TEST(!refused({3}, {.disk = 5, .standing = DiskStanding::waiting}));
   BOOST_TEST(!refused({2}, {.disk = 5, .standing = DiskStanding::founding}));  // a late founder
@@ -319,9 +327,9 @@ BOOST_AUTO_TEST_CASE(two_replicas_talk_only_if_they_can_be_of_one_cluster) {
   BOOST_TEST(refused({2}, {.disk = 5, .list = {.cluster = 8, .version = 1, .members = {}}}));
 }
 
-/// Random runs of three founders, with one lost disk at a time, and no operator. In the end, no
-/// node has ever spoken on two disks.
-BOOST_AUTO_TEST_CASE(no_node_speaks_on_two_disks_whichever_founders_lose_theirs) {
+/// Five founders restart at random, and one of them may lose its disk repeatedly. No operator adds
+/// a disk. No node may ever be allowed to vote on two different disks.
+BOOST_AUTO_TEST_CASE(a_node_never_votes_with_a_second_disk_after_it_has_lost_its_first_disk) {
   for (std::uint64_t seed = 1; seed <= 200; ++seed) {
     Random random{seed};
     Places places;
@@ -353,7 +361,7 @@ BOOST_AUTO_TEST_CASE(no_node_speaks_on_two_disks_whichever_founders_lose_theirs)
 
 namespace {
 
-/// Three members that compare their starts.
+/// Three members that check at each start whether their disk is an older copy.
 struct Compared : Places {
   Compared() : Places{{.silent_at_start = milliseconds{400}, .mark_after = milliseconds{500}}} {
     for (std::uint32_t node = 1; node <= 3; ++node) {
@@ -365,10 +373,10 @@ struct Compared : Places {
       learn(node, list);
     }
   }
-  /// Each run is long enough for the others to answer.
+  /// Restarts the node `times` times. After each start, the other members have time to answer.
   void restart(std::uint32_t node, std::size_t times = 1) {
     for (std::size_t i = 0; i < times; ++i) {
-      place(node).notes = at(node).notes();  // as a snapshot does
+      place(node).notes = at(node).notes();  // compact the notes, as a snapshot does
       start(node, three, list);
       run(milliseconds{10});
     }
@@ -378,14 +386,16 @@ struct Compared : Places {
 
 }  // namespace
 
-BOOST_FIXTURE_TEST_CASE(a_member_that_starts_speaks_when_all_others_have_answered, Compared) {
+BOOST_FIXTURE_TEST_CASE(a_restarted_member_may_vote_as_soon_as_all_other_members_have_answered,
+                        Compared) {
   start(1, three, list);
   BOOST_TEST(!may_vote(1));
   run(milliseconds{20});
   BOOST_TEST(may_vote(1));
 }
 
-BOOST_FIXTURE_TEST_CASE(it_does_not_wait_for_ever_for_one_that_is_down, Compared) {
+BOOST_FIXTURE_TEST_CASE(a_restarted_member_may_vote_after_a_timeout_if_another_member_is_down,
+                        Compared) {
   stop(3);
   start(1, three, list);
   run(milliseconds{300});
@@ -394,14 +404,15 @@ BOOST_FIXTURE_TEST_CASE(it_does_not_wait_for_ever_for_one_that_is_down, Compared
   BOOST_TEST(may_vote(1));
 }
 
-BOOST_FIXTURE_TEST_CASE(an_older_copy_of_a_disk_is_found_out_by_one_that_knows_a_later_start,
-                        Compared) {
+BOOST_FIXTURE_TEST_CASE(
+    an_older_disk_copy_is_detected_by_a_member_that_remembers_a_later_start_of_the_disk, Compared) {
   const std::vector<DiskNote> copy = place(1).notes;
   start(1, three, list);
   run(milliseconds{20});
   stop(2);
   stop(3);
-  start(3, three, list);  // it knows that from its own disk
+  // Node 3 recovers the latest start of node 1 from its own disk.
+  start(3, three, list);
   place(1).notes = copy;
   start(1, three, list);
   run(milliseconds{20});
@@ -413,7 +424,8 @@ BOOST_FIXTURE_TEST_CASE(an_older_copy_of_a_disk_is_found_out_by_one_that_knows_a
   BOOST_TEST(!may_vote(1));
 }
 
-BOOST_FIXTURE_TEST_CASE(an_older_copy_is_told_so_also_by_one_that_comes_later, Compared) {
+BOOST_FIXTURE_TEST_CASE(an_older_disk_copy_is_detected_even_by_a_member_that_comes_back_later,
+                        Compared) {
   const std::vector<DiskNote> copy = place(1).notes;
   start(1, three, list);
   run(milliseconds{20});
@@ -422,14 +434,15 @@ BOOST_FIXTURE_TEST_CASE(an_older_copy_is_told_so_also_by_one_that_comes_later, C
   place(1).notes = copy;
   start(1, three, list);
   run(seconds{1});
-  BOOST_TEST(may_vote(1));  // nobody could know
+  BOOST_TEST(may_vote(1));  // the members that could detect the copy are down
   start(2, three, list);
   connect(1, 2);
   run(milliseconds{20});
   BOOST_TEST(at(1).is_older_copy());
 }
 
-BOOST_AUTO_TEST_CASE(an_older_copy_is_refused_however_often_it_was_started_out_of_reach) {
+BOOST_AUTO_TEST_CASE(
+    an_older_disk_copy_is_detected_however_often_it_was_started_while_the_others_were_down) {
   for (const std::size_t starts : {std::size_t{1}, std::size_t{20}, StartHistory::starts_max + 9}) {
     Compared places;
     const std::vector<DiskNote> copy = places.place(1).notes;
@@ -447,7 +460,9 @@ BOOST_AUTO_TEST_CASE(an_older_copy_is_refused_however_often_it_was_started_out_o
   }
 }
 
-BOOST_FIXTURE_TEST_CASE(a_disk_is_no_copy_to_a_member_that_missed_many_of_its_starts, Compared) {
+BOOST_FIXTURE_TEST_CASE(
+    a_member_that_missed_many_restarts_of_a_peer_does_not_mistake_it_for_an_older_disk_copy,
+    Compared) {
   restart(1, 3);
   stop(3);
   restart(1, StartHistory::starts_max + 9);
@@ -461,7 +476,9 @@ BOOST_FIXTURE_TEST_CASE(a_disk_is_no_copy_to_a_member_that_missed_many_of_its_st
   BOOST_TEST((place(1).notes.back().history == StartHistory{}));
 }
 
-BOOST_FIXTURE_TEST_CASE(a_copy_from_within_a_run_is_refused_if_the_run_wrote_later, Compared) {
+BOOST_FIXTURE_TEST_CASE(
+    a_disk_copy_taken_from_a_running_replica_is_detected_if_the_replica_wrote_afterwards,
+    Compared) {
   restart(1);
   write(1);
   run(seconds{1});
@@ -475,7 +492,7 @@ BOOST_FIXTURE_TEST_CASE(a_copy_from_within_a_run_is_refused_if_the_run_wrote_lat
   BOOST_TEST(at(1).is_older_copy());
 }
 
-BOOST_FIXTURE_TEST_CASE(a_copy_from_before_a_disk_was_added_is_refused, Compared) {
+BOOST_FIXTURE_TEST_CASE(a_disk_copy_taken_before_the_node_became_a_member_is_detected, Compared) {
   start(4, three);
   const std::vector<DiskNote> copy = place(4).notes;
   const DisksOfCluster next = list_of(2, {1, 2, 3, 4});
@@ -488,18 +505,22 @@ BOOST_FIXTURE_TEST_CASE(a_copy_from_before_a_disk_was_added_is_refused, Compared
   BOOST_TEST(at(4).is_older_copy());
 }
 
-BOOST_FIXTURE_TEST_CASE(a_start_that_did_not_reach_the_disk_accuses_nobody, Compared) {
+BOOST_FIXTURE_TEST_CASE(
+    a_crash_before_a_start_is_durable_does_not_make_the_disk_look_like_an_older_copy, Compared) {
   const std::vector<DiskNote> before = place(1).notes;
   start(1, three, list);
   at(2).on_introduction({}, {1}, at(1).introduction(),
-                        place(2));  // the host's, which waits for no record
+                        // The host sends this introduction when it connects, without waiting for
+                        // the start to be durable.
+                        place(2));
   place(1).notes = before;
   start(1, three, list);
   run(milliseconds{20});
   BOOST_TEST(may_vote(1));
 }
 
-BOOST_FIXTURE_TEST_CASE(the_next_disk_of_a_node_is_no_older_copy, Compared) {
+BOOST_FIXTURE_TEST_CASE(a_replacement_disk_is_not_mistaken_for_an_older_copy_of_the_lost_disk,
+                        Compared) {
   start(1, three, list);
   run(milliseconds{20});
   wipe(1);
@@ -529,7 +550,8 @@ BOOST_AUTO_TEST_CASE(a_removed_disk_waits_after_a_restart_until_a_newer_list_nam
   BOOST_REQUIRE(!places.may_vote(3));
   places.start(3, three, before);
   BOOST_TEST(!places.may_vote(3));
-  places.learn(3, places.list_of(4, {1, 2, 3}));  // its log catches up
+  // Node 3 replays an old member list from before its removal, which must not restore its vote.
+  places.learn(3, places.list_of(4, {1, 2, 3}));
   BOOST_TEST(!places.may_vote(3));
   places.learn(3, places.list_of(6, {1, 2, 3}));
   BOOST_TEST(places.may_vote(3));

@@ -113,7 +113,8 @@ BOOST_AUTO_TEST_CASE(a_removal_is_refused_only_if_it_would_leave_no_voter) {
   });
 }
 
-BOOST_AUTO_TEST_CASE(the_feature_level_rises_only_after_every_listed_disk_has_announced_support) {
+BOOST_AUTO_TEST_CASE(
+    the_feature_level_rises_only_after_every_member_has_announced_that_it_supports_the_level) {
   const char* const unheard =
       "wait: node 3 has not said that it supports feature level 3: start it, or remove it";
   check_cases({
@@ -129,7 +130,8 @@ BOOST_AUTO_TEST_CASE(the_feature_level_rises_only_after_every_listed_disk_has_an
   });
 }
 
-BOOST_AUTO_TEST_CASE(a_change_is_refused_at_once_if_it_is_malformed_or_another_one_is_pending) {
+BOOST_AUTO_TEST_CASE(
+    a_member_change_is_refused_at_once_if_it_is_malformed_or_another_change_is_pending) {
   PendingChange pending;
   std::vector<Answer> answers;
   for (const MemberChange& change : {add(0), remove(0), raise(0), add(2, std::string(257, 'a'))}) {
@@ -157,7 +159,7 @@ BOOST_AUTO_TEST_CASE(a_limited_number_of_requests_for_the_same_change_share_one_
 }
 
 BOOST_AUTO_TEST_CASE(
-    an_applicant_has_caught_up_when_it_has_what_this_replica_had_at_its_previous_report) {
+    a_joining_node_has_caught_up_once_it_reaches_the_index_this_replica_had_at_its_last_report) {
   Announcements applicants;
   const auto caught_up = [&](std::uint64_t disk, std::uint64_t there, std::uint64_t here) {
     applicants.hear({.node = {9}, .disk = disk});
@@ -168,11 +170,11 @@ BOOST_AUTO_TEST_CASE(
   BOOST_TEST(caught_up(5, 0, 900));
   BOOST_TEST(!caught_up(5, 899, 2000));
   BOOST_TEST(caught_up(5, 2000, 3000));
-  BOOST_TEST(!caught_up(6, 4000, 4000));  // another disk starts from the beginning
+  BOOST_TEST(!caught_up(6, 4000, 4000));  // progress is tracked anew for a different disk
   BOOST_TEST(applicants.of(Instant{Announcements::timeout}, {9}) == nullptr);
 }
 
-BOOST_AUTO_TEST_CASE(a_full_table_forgets_the_applicant_that_has_been_silent_longest) {
+BOOST_AUTO_TEST_CASE(a_full_announcement_table_forgets_the_node_that_has_been_silent_longest) {
   Announcements applicants;
   for (std::uint32_t node = 1; node <= Announcements::nodes_max + 1; ++node) {
     applicants.hear({.node = {node}, .disk = node, .heard = Instant{seconds{node}}});

@@ -66,7 +66,8 @@ struct TableOfNode {
 
 }  // namespace
 
-BOOST_FIXTURE_TEST_CASE(only_the_listed_disk_changes_the_address_of_its_node, TableOfNode) {
+BOOST_FIXTURE_TEST_CASE(only_the_disk_in_the_member_list_can_change_the_address_of_its_node,
+                        TableOfNode) {
   table.know({{{3}, "flag"}});
   call({3}, member_on(30, old_list()), "old");
   call({3}, waiting_on(99), "empty");
@@ -77,7 +78,7 @@ BOOST_FIXTURE_TEST_CASE(only_the_listed_disk_changes_the_address_of_its_node, Ta
 }
 
 BOOST_AUTO_TEST_CASE(
-    before_the_first_member_list_a_member_is_accepted_only_on_the_disk_met_earlier) {
+    before_the_first_member_list_a_member_is_accepted_only_with_the_disk_id_recorded_for_it) {
   const DisksOfCluster met{.members = {{{1}, 0, ""}, {{3}, 30, ""}}};
   TableOfNode one{{1}, member_on(10, met)};
   BOOST_TEST(one.call({3}, member_on(83, {}), "foreign") == 0U);
@@ -87,7 +88,7 @@ BOOST_AUTO_TEST_CASE(
 }
 
 BOOST_AUTO_TEST_CASE(
-    a_restored_founder_refuses_a_cluster_that_knows_another_disk_for_a_node_it_has_met) {
+    a_restored_founder_refuses_a_peer_that_has_recorded_a_different_disk_id_for_a_third_node) {
   const auto founder_that_met = [](std::uint64_t disk_of_three) {
     return member_on(10, {.members = {{{1}, 0, ""}, {{2}, 20, ""}, {{3}, disk_of_three, ""}}});
   };
@@ -111,8 +112,9 @@ BOOST_AUTO_TEST_CASE(the_address_of_a_disk_is_dropped_when_the_disk_is_replaced)
   BOOST_TEST(one.table.dials()[{3}] == Texts{"new"});
 }
 
-BOOST_FIXTURE_TEST_CASE(an_unlisted_disk_is_accepted_only_while_the_listed_disk_is_unreachable,
-                        TableOfNode) {
+BOOST_FIXTURE_TEST_CASE(
+    a_disk_outside_the_member_list_is_accepted_only_while_the_members_disk_is_unreachable,
+    TableOfNode) {
   const auto old = call({3}, member_on(30, old_list()), "old");
   BOOST_TEST(table.hears(old, {3}));
   BOOST_TEST(dial({3}, member_on(33, new_list()), "new"));
@@ -121,8 +123,9 @@ BOOST_FIXTURE_TEST_CASE(an_unlisted_disk_is_accepted_only_while_the_listed_disk_
   BOOST_TEST(!table.on_hello(now, 9, {3}, waiting_on(99), "empty").introduces);
 }
 
-BOOST_FIXTURE_TEST_CASE(a_link_to_an_unlisted_disk_is_refused_if_the_node_has_more_addresses_to_try,
-                        TableOfNode) {
+BOOST_FIXTURE_TEST_CASE(
+    a_connection_to_a_disk_outside_the_member_list_is_refused_if_the_node_has_other_addresses,
+    TableOfNode) {
   BOOST_TEST(dial({3}, waiting_on(99), "new"));
   table.know({{{3}, "old"}});
   BOOST_TEST(!dial({3}, member_on(30, old_list()), "old"));
@@ -138,7 +141,8 @@ BOOST_AUTO_TEST_CASE(
   BOOST_TEST(!one.table.uses_link({3}));
 }
 
-BOOST_FIXTURE_TEST_CASE(an_unknown_member_has_a_return_path_until_it_stops_polling, TableOfNode) {
+BOOST_FIXTURE_TEST_CASE(
+    an_unknown_member_is_answered_over_its_own_connection_until_it_stops_polling, TableOfNode) {
   const auto four = call({4}, member_on(40, old_list()), "four");
   BOOST_TEST((table.return_path({4}) == four));
   BOOST_TEST(!table.hears(four, {2}));
@@ -147,13 +151,14 @@ BOOST_FIXTURE_TEST_CASE(an_unknown_member_has_a_return_path_until_it_stops_polli
   BOOST_TEST(table.uses_only_links());
 }
 
-BOOST_FIXTURE_TEST_CASE(a_founding_disk_gets_no_return_path, TableOfNode) {
+BOOST_FIXTURE_TEST_CASE(a_founder_that_may_not_vote_yet_is_not_answered_over_its_own_connection,
+                        TableOfNode) {
   BOOST_TEST(call({2}, {.disk = 20, .standing = DiskStanding::founding}, "two") != 0U);
   BOOST_TEST(!table.return_path({2}));
 }
 
 BOOST_AUTO_TEST_CASE(
-    before_the_first_member_list_only_the_second_disk_of_a_founder_gets_a_return_path) {
+    a_founder_is_answered_over_its_own_connection_only_if_it_comes_with_a_second_disk) {
   TableOfNode one{{1}, member_on(10, {.members = {{{2}, 20, ""}, {{3}, 30, ""}}})};
   BOOST_TEST(one.call({2}, {.disk = 20, .standing = DiskStanding::founding}, "moved") != 0U);
   BOOST_TEST(!one.table.return_path({2}));
@@ -161,8 +166,8 @@ BOOST_AUTO_TEST_CASE(
   BOOST_TEST((one.table.return_path({3}) == second));
 }
 
-BOOST_FIXTURE_TEST_CASE(an_add_invites_only_the_disk_at_the_address_that_the_operator_gave,
-                        TableOfNode) {
+BOOST_FIXTURE_TEST_CASE(
+    adding_a_node_accepts_only_the_new_disk_at_the_address_that_the_operator_gave, TableOfNode) {
   MemberList members = members_of(member_on(10, new_list()));
   members.invited = {{.node = {3}, .address = "given"}};
   table.meet(members);
@@ -186,7 +191,8 @@ BOOST_FIXTURE_TEST_CASE(an_add_without_an_address_uses_the_address_that_the_new_
   BOOST_TEST(table.invites({4}, "four"));
 }
 
-BOOST_AUTO_TEST_CASE(a_new_node_belongs_to_the_first_cluster_that_invites_or_lists_it) {
+BOOST_AUTO_TEST_CASE(
+    a_new_node_belongs_to_the_first_cluster_that_adds_it_or_names_it_in_a_member_list) {
   for (const bool listed : {false, true}) {
     TableOfNode three{{3}, waiting_on(33)};
     const auto foreign = three.call({1}, member_on(81, foreign_list()), "foreign");
@@ -201,7 +207,7 @@ BOOST_AUTO_TEST_CASE(a_new_node_belongs_to_the_first_cluster_that_invites_or_lis
 }
 
 BOOST_AUTO_TEST_CASE(
-    an_invitation_without_a_cluster_id_does_not_open_a_new_node_to_other_clusters) {
+    a_new_node_that_a_cluster_without_an_id_is_adding_exchanges_no_data_with_other_clusters) {
   for (const bool dials : {false, true}) {
     TableOfNode three{{3}, waiting_on(33)};
     three.call({1}, member_on(10, {}), "one", true);
@@ -261,8 +267,9 @@ struct CrowdedNetwork : TableOfNode {
     }
   }
 
-  /// Polls on a connection. Checks that messages can reach the node of an accepted caller, and that
-  /// the messages for a listed disk's node go to that disk only.
+  /// Sends a poll on a connection. If the caller is accepted, checks that messages can reach its
+  /// node. If the caller's disk is in the member list, checks that no other process gets the node's
+  /// messages.
   void poll(PeerTable::Connection connection) {
     if (!callers.contains(connection)) {
       return;
@@ -318,7 +325,7 @@ constexpr int crowded_steps = 60;
 }  // namespace
 
 BOOST_AUTO_TEST_CASE(
-    in_any_order_of_calls_a_member_talks_only_to_its_cluster_and_dials_only_listed_disks) {
+    in_any_order_of_connections_a_member_talks_only_to_its_cluster_and_dials_only_members) {
   for (std::uint64_t seed = 1; seed <= crowded_seeds; ++seed) {
     BOOST_TEST_INFO_SCOPE("seed " << seed);
     CrowdedNetwork network{seed, member_on(10, new_list())};
@@ -335,7 +342,7 @@ BOOST_AUTO_TEST_CASE(
 }
 
 BOOST_AUTO_TEST_CASE(
-    in_any_order_of_calls_a_new_node_talks_to_at_most_one_cluster_and_only_if_invited) {
+    in_any_order_of_connections_a_new_node_talks_only_to_the_one_cluster_that_adds_it) {
   for (std::uint64_t seed = 1; seed <= crowded_seeds; ++seed) {
     BOOST_TEST_INFO_SCOPE("seed " << seed);
     CrowdedNetwork network{seed, waiting_on(11)};
@@ -376,8 +383,9 @@ BOOST_FIXTURE_TEST_CASE(
   BOOST_TEST(!table.on_refused({3}, "new"));
 }
 
-BOOST_FIXTURE_TEST_CASE(a_closed_port_is_not_reported_while_the_node_has_a_return_path,
-                        TableOfNode) {
+BOOST_FIXTURE_TEST_CASE(
+    a_closed_port_is_not_reported_while_the_peer_is_reachable_over_its_own_connection,
+    TableOfNode) {
   BOOST_REQUIRE(dial({3}, member_on(33, new_list()), "new"));
   table.on_link_lost({3});
   BOOST_REQUIRE(call({3}, member_on(33, new_list()), "new") != 0U);
