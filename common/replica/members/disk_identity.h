@@ -14,17 +14,14 @@
 // 3. An empty disk must not found a second cluster. So a founder first listens for a moment for
 //    members of an existing cluster.
 // 4. A disk that was refused, removed or found to be outdated waits, even after a restart. Only a
-// member list that names the disk ends the wait.
-//
+//    member list that names the disk ends the wait.
 // 5. A disk may have been replaced by an older copy, which has forgotten promises. So the other
-// members remember the last time that a replica started on the disk. They accept a later start only
-// if its history includes the remembered start (start_history.h). A restarted member asks the
-// others what they remember. It votes when all have answered, or after a timeout, because members
-// may be down. If they know a start or a write (DiskStart::mark) that the disk lacks, the disk
-// waits.
-//    (Phase 3 needs all answers, and compares processes itself. In phase 4, acceptors answer at
-//    once.)
-//
+//    members remember the last time that a replica started on the disk. They accept a later start
+//    only if its history includes the remembered start (start_history.h). A restarted member asks
+//    the others what they remember. It votes when all have answered, or after a timeout, because
+//    members may be down. If they know a start or a write (DiskStart::mark) that the disk lacks,
+//    the disk waits. (Phase 3 needs all answers, and compares processes itself. In phase 4,
+//    acceptors answer at once.)
 // 6. A founder's disk that begins empty offers its program's feature level, and keeps that offer.
 //    All other disks offer level 1. While the members are exactly the founders, the list gets the
 //    lowest of their offers. So a new cluster starts at the highest level that all founders

@@ -6,10 +6,9 @@
 // *listed* if the newest known member list of this cluster names it for its node. The rules:
 //
 // 1. Processes of another cluster are refused. Before its first member list, a replica may have
-// recorded the disk IDs of some nodes. A member with a different disk ID then counts as part of
-// another cluster. A
-//    restored founder also refuses each process that knows a different disk for any node that the
-//    founder has recorded (descent.h).
+//    recorded the disk IDs of some nodes. A member with a different disk ID then counts as part of
+//    another cluster. A restored founder also refuses each process that knows a different disk for
+//    any node that the founder has recorded (descent.h).
 // 2. Only a listed disk can change the address of its node. While the listed disk is reachable,
 //    other disks that claim the same node are refused.
 // 3. A replica that adds a node *invites* the process at the address that the operator gave.
