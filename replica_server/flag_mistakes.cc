@@ -108,15 +108,15 @@ std::string doubt_about(const host::ServerFlags& flags, const host::Endpoint& li
     return flags.node.value == 1 || flags.joins || !flags.peers.empty()
                ? ""
                : fmt::format(
-                     "without --peers, node {} is a cluster of its own. If it belongs to others, "
-                     "delete {} and start it with their --peers",
+                     "without --peers, node {} is a cluster of its own. If it belongs to a cluster "
+                     "with other nodes, delete {} and start it with their --peers",
                      flags.node.value, flags.data);
   }
   if (flags.peers.size() == 1) {
     return {};
   }
   if (listens.off) {
-    return "with --rpc off no other replica can call this one: start it with --rpc " +
+    return "with --rpc off no other replica can connect to this replica: start it with --rpc " +
            host::to_text(own->rpc);
   }
   // With --routes, the replicas reach each other indirectly, so different addresses are expected.

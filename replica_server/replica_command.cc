@@ -71,8 +71,8 @@ int run_replica_server(const ReplicaProgram& program, int argc, char** argv) {
   declare(flags, program, settings);
   flags.topic("Cluster and disk");
   flags.add_switch("--found", settings.founds,
-                   "once for each founder of a new cluster: prepares its --data and ends. Then "
-                   "start it with --join");
+                   "run once for each founder of a new cluster: prepares the --data directory and "
+                   "exits. Then start the replica with --join");
   flags.topic("Debugging");
   flags.add("--replay", replay.file,
             "for quintet replay: replays this recording instead of serving", "FILE");

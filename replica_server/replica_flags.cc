@@ -38,9 +38,9 @@ void declare_snapshots(host::Flags& flags, ReplicaFlags& target) {
         target.uses_snapshot_rule ? "" : host::read_bytes(text, target.snapshot_every);
     return error.empty() ? error : error + ", or auto";
   };
-  flags.add_value(
-      "--snapshot-every", "BYTES", "auto", read,
-      "bytes of journal between two snapshots; auto follows the store's size and the free space");
+  flags.add_value("--snapshot-every", "BYTES", "auto", read,
+                  "bytes of journal between two snapshots; auto derives the number from the "
+                  "store's size and the free disk space");
   flags.finally([&]() -> std::string {
     return target.snapshot_every.value == 0 ? "--snapshot-every: 0 would take a snapshot after "
                                               "each record; give a size such as 256MiB, or auto"
@@ -67,7 +67,8 @@ void declare(host::Flags& flags, const ReplicaProgram& program, ReplicaFlags& ta
   flags.topic("Protocol");  // named first, so that --help shows this topic first
   host::add_server_flags(flags, program.phase, target.server, program.roles);
   flags.topic("Cluster and disk");
-  flags.add("--cluster", target.cluster, "its name: replicas of another one are refused", "NAME");
+  flags.add("--cluster", target.cluster,
+            "the cluster's name; replicas with another name are refused", "NAME");
   flags.topic("Passwords and TLS");
   flags.add("--cluster-secret", target.secret_file,
             "a file with the secret that all replicas must know", "FILE");
@@ -81,15 +82,16 @@ void declare(host::Flags& flags, const ReplicaProgram& program, ReplicaFlags& ta
   declare_snapshots(flags, target);
   flags.topic("Limits and timeouts");
   flags.add("--answer-timeout", target.answer_patience,
-            "until a request that is not answered gets UNKNOWN or UNAVAILABLE. Under overload, a "
-            "write may first wait as long");
+            "how long a request may take before it is answered with UNKNOWN or UNAVAILABLE. Under "
+            "overload, a write may first wait this long in a queue");
   flags.add("--drain-timeout", target.drain_patience,
             "after SIGTERM: to answer what has arrived and send it");
   flags.topic("Debugging");
-  flags.add("--record", target.record, "write every input of the replica there, for quintet replay",
-            "DIR");
-  flags.add("--feature-level-max", target.feature_level_max, {.least = 1, .most = 1000},
-            "the feature level that it claims to support; only to rehearse an upgrade");
+  flags.add("--record", target.record,
+            "record every input of the replica in this directory, for quintet replay", "DIR");
+  flags.add(
+      "--feature-level-max", target.feature_level_max, {.least = 1, .most = 1000},
+      "the highest feature level that the replica claims to support; only to rehearse an upgrade");
   flags.topic("Protocol");
   program.add_flags(flags);
   flags.topic({});
@@ -101,10 +103,11 @@ void declare(host::Flags& flags, const ReplicaProgram& program, ReplicaFlags& ta
   flags.finally([&]() -> std::string {
     const host::ServerFlags& server = target.server;
     if (target.founds && !server.peers.empty() && own_entry(server).empty()) {
-      return "--found: --peers must name all founders, also this one";
+      return "--found: --peers must name all founders, including this replica";
     }
     return server.joins && !target.founds && !names_others(server) && !host::holds_data(server.data)
-               ? "--join: --peers has no other node: name the members there, or leave --join out"
+               ? "--join: --peers has no other node: name the cluster's members in --peers, or "
+                 "leave --join out"
                : "";
   });
   flags.finally([&]() -> std::string {

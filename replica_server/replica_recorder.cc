@@ -124,7 +124,7 @@ int replay_recording(const ReplicaProgram& program, const ReplayFlags& flags) {
   if (!head || head->program != program.name) {
     return fail(program, flags.file + (head ? " was recorded by " + head->program +
                                                   ", and only that program can replay it"
-                                            : " is no recording that this version can replay"));
+                                            : " is not a recording that this version can replay"));
   }
   const auto replica = program.make({.self = head->self,
                                      .nodes = head->nodes,

@@ -100,7 +100,7 @@ ReplicaProgram with_roles(ReplicaProgram program) {
     return roles != nullptr && roles->plays("leader") ? 1.0 : 0.0;
   };
   program.gauges.push_back({.name = "plays_leader",
-                            .help = "Whether this replica drives the others",
+                            .help = "Whether this replica currently acts as the leader",
                             .read = read,
                             .always_fresh = true});
   return program;
@@ -343,8 +343,8 @@ Result<> ReplicaServer::Parts::find_founders() {
   }
   if (!server.joins && founders != founders_of(server)) {
     return Error{
-        fmt::format("{} was founded with --peers of {}, and this is {}: start it with the same "
-                    "nodes, or with --join",
+        fmt::format("{} was founded with --peers of {}, but --peers now has {}: start it with the "
+                    "same nodes, or with --join",
                     server.data, founders_line(founders), founders_text(server))};
   }
   return {};

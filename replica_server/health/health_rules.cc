@@ -147,7 +147,7 @@ class HealthJudge {
     if (!signs_.serving) {
       why = setup_.quorum == Quorum::majority
                 ? "no leader is known"
-                : "a replica is not ready, or a role is down, or data differs";
+                : "a replica is not ready, or a role is down, or the replicas' data differs";
     } else if (signs_.lag_entries > 0) {
       why = fmt::format("this replica is behind by {} entries", signs_.lag_entries);
     } else if (signs_.history.round_trip_at) {
@@ -164,7 +164,7 @@ class HealthJudge {
   /// these cases, because the other replicas may be no better.
   std::string why_requests_fail() const {
     if (since_round_trip() >= busy_silence_max) {
-      return fmt::format("a replica is too busy: no request has ended for {} ms",
+      return fmt::format("a replica is too busy: no request has finished for {} ms",
                          milliseconds_in(since_round_trip()));
     }
     if (signs_.ailments.writes_fail) {

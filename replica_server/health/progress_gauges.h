@@ -26,7 +26,9 @@ inline std::vector<host::ReplicaGauge> with_progress(ReplicaProgress (*read)(con
   };
   add("applied_entries", "Entries, slots or transactions applied since the cluster began",
       &ReplicaProgress::applied_entries);
-  add("lag_entries", "Those that are known to be decided, and not applied here",
+  add("lag_entries",
+      "Entries, slots or transactions that are known to be decided, but that this replica has not "
+      "applied yet",
       &ReplicaProgress::lag_entries);
   add("store_bytes", "Memory of the store", &ReplicaProgress::store_bytes);
   add("store_items", "Keys in the store", &ReplicaProgress::store_items);

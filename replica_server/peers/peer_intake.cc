@@ -376,14 +376,17 @@ Result<> PeerIntake::check_hello(const PeerHello& hello) const {
         hello.phase, self, options_.phase)};
   }
   if (hello.cluster != options_.cluster) {
-    return Error{fmt::format(" is of cluster {}, this is {}: give all replicas the same --cluster",
-                             hello.cluster, options_.cluster)};
+    return Error{
+        fmt::format(" belongs to cluster {}, but the replica that it called belongs to {}: give "
+                    "all replicas the same --cluster",
+                    hello.cluster, options_.cluster)};
   }
   if (hello.to != options_.self) {
-    return Error{fmt::format(
-        " looks for node {}, this is node {}: correct the caller's --peers or --routes, or the "
-        "--node at that address",
-        hello.to.value, self)};
+    return Error{
+        fmt::format(" expects node {} at this address, but node {} answers: correct the caller's "
+                    "--peers or --routes, or the "
+                    "--node at that address",
+                    hello.to.value, self)};
   }
   const Introduction introduction = own();
   if (std::string backups = mismatch_of_backups(

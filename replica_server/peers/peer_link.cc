@@ -40,7 +40,7 @@ constexpr const char* why_peer_closed = "the peer closed the connection";
 std::string refusal_in(const CallResult& result) {
   switch (result.code) {
     case Code::unimplemented:
-      return "it is no replica of phases 3 to 5: start the same program for all --peers";
+      return "it is not a replica of phases 3 to 5: start the same program for all --peers";
     case Code::failed_precondition:  // only old versions refuse this way, not in a welcome
       return "it runs " + refusal_of_versions({});
     default:

@@ -145,7 +145,7 @@ inline constexpr std::size_t peer_batch_bytes_usual = 256 * 1024;
 
 /// Returns a refusal of the peer table, followed by advice for the operator.
 inline std::string with_remedy(const char* refusal) {
-  return std::string{refusal} + ": check --node, --peers and --data of both";
+  return std::string{refusal} + ": check --node, --peers and --data of both replicas";
 }
 
 /// Returns why a peer with the commands_version `others` is refused, or an empty string if the

@@ -34,10 +34,10 @@ inline std::string refusal_of_versions(PeerVersions theirs, PeerVersions ours = 
   const auto text_of = [](PeerVersions range) {
     return std::to_string(range.oldest) + " to " + std::to_string(range.newest);
   };
-  const std::string which =
-      theirs.newest == 0
-          ? "0.2.0 or before, whose messages this one does not speak"
-          : "which speaks message versions " + text_of(theirs) + ", and this one " + text_of(ours);
+  const std::string which = theirs.newest == 0
+                                ? "0.2.0 or before, whose messages this replica does not understand"
+                                : "which speaks message versions " + text_of(theirs) +
+                                      ", while this replica speaks " + text_of(ours);
   return std::string{theirs.newest < ours.oldest ? "an older" : "a newer"} +
          " version of Quintet, " + which +
          ": stop all replicas, then start all with the same version";

@@ -45,7 +45,8 @@ Result<std::string> judge_other_peers(const host::ServerFlags& flags, const Firs
   // A replica that is the only member can't have missed an `add` while it was down.
   if (is_alone && !strangers.empty()) {
     return Error{fmt::format(
-        "{} is a cluster of its own, and --peers has {}. To add them, start it with --join, and "
+        "{} is a cluster of its own, and --peers has {}. To add these nodes, start this replica "
+        "with --join, and "
         "use `quintet ctl add`. If it belongs to their cluster, its first start was a mistake: "
         "delete the directory with all its data",
         flags.data, founders_line(strangers))};
@@ -61,8 +62,8 @@ std::string doubt_about_strangers(const host::ServerFlags& flags,
   }
   return fmt::format(
       "--peers has {}, which the member list in {} lacks. That is right if the members changed "
-      "while this replica was down. But --peers adds no member: `quintet ctl add` does. If they "
-      "run, they may serve another store",
+      "while this replica was down. But --peers adds no member: `quintet ctl add` does. If these "
+      "nodes are running, they may belong to another cluster with other data",
       founders_line(strangers), flags.data);
 }
 

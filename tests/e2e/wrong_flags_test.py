@@ -128,7 +128,7 @@ def test_peers_with_tcp_ports_are_told(box, replicas):
 def test_routes_that_are_swapped_or_lead_nowhere_are_told(box, replicas):
     replicas.start_all(but=3)
     odd = replicas.start(3, routes=f"1={replicas.rpc[2]},2={box.free_address()}")
-    odd.err.shows("looks for node 1, this is node 2: correct the caller's --peers or --routes")
+    odd.err.shows("expects node 1 at this address, but node 2 answers: correct the caller's --peers or --routes")
     odd.err.shows("replica 2 at .* its entry in --routes must be the same")
     replicas.start(3, routes=replicas.peers())
     replicas.works()
@@ -147,7 +147,7 @@ def test_a_server_of_another_phase_is_told(replicas):
 def test_a_server_of_phase_2_is_told(replicas):
     one, _ = replicas.start_all(but=3)
     replicas.start(3, phase=2, node=None, peers=None, data=None, sync=None)
-    one.err.shows("replica 3 .* no replica of phases 3 to 5: start the same program")
+    one.err.shows("replica 3 .* not a replica of phases 3 to 5: start the same program")
     replicas.start(3)
     replicas.works()
 

@@ -151,10 +151,14 @@ BOOST_AUTO_TEST_CASE(
   Station other{2, {}, "", "elsewhere"};
   other.peers_at({one.server->address(), other.server->address(), other.server->address()});
   one.peers_at({one.server->address(), other.server->address(), other.server->address()});
-  other.wait_until([&] { return other.said("node 2 is of cluster elsewhere, this is quintet"); });
+  other.wait_until([&] {
+    return other.said(
+        "node 2 belongs to cluster elsewhere, but the replica that it called belongs to quintet");
+  });
   Station third{3};
   third.peers_at({third.server->address(), one.server->address(), third.server->address()});
-  third.wait_until([&] { return third.said("node 3 looks for node 2, this is node 1"); });
+  third.wait_until(
+      [&] { return third.said("node 3 expects node 2 at this address, but node 1 answers"); });
 }
 
 BOOST_AUTO_TEST_CASE(replicas_that_were_started_with_different_peers_refuse_each_other) {

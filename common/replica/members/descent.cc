@@ -10,8 +10,9 @@ namespace kv {
 namespace {
 
 constexpr const char* two_clusters_advice =
-    " are of different clusters, and one began with a restore. Choose the one whose data you want; "
-    "it may take no writes while it lacks members. Start the other's replicas with --join and an "
+    " are of different clusters, and one began with a restore. Choose the cluster whose data you "
+    "want; it may accept no writes while it lacks members. Start the other cluster's replicas with "
+    "--join and an "
     "empty --data, and `quintet ctl replace` them. Only if too few members are left for that, ";
 
 /// True if `founder` was restored and has no cluster yet, and `other` belongs to a cluster that
@@ -46,8 +47,8 @@ std::string why_other_backups(const PeerDescent& caller, const PeerDescent& own)
 
 std::string why_other_clusters(NodeId restored, NodeId survivor) {
   return " are of different clusters: " + node_text(restored) +
-         " was restored to found a new one. If the old one is lost, stop " + node_text(survivor) +
-         ", and restore there too. If not, start " + node_text(restored) +
+         " was restored to found a new one. If the old cluster is lost, stop " +
+         node_text(survivor) + ", and restore there too. If not, start " + node_text(restored) +
          " with --join and an empty --data, and `quintet ctl replace` it";
 }
 
@@ -110,11 +111,12 @@ std::string mismatch_of_founders(const std::vector<NodeId>& callers, NodeId self
                                  const std::vector<NodeId>& own, bool is_restored) {
   const std::string difference = " with --peers of nodes " + numbers_of(callers) + ", " +
                                  node_text(self) + " with " + numbers_of(own);
-  return is_restored ? " was restored" + difference +
-                           ": restore again at the founder whose --peers were wrong"
-                     : " was started" + difference +
-                           ": give all replicas the same. A new member of a running cluster needs "
-                           "--join and an empty --data";
+  return is_restored
+             ? " was restored" + difference +
+                   ": restore again at the founder whose --peers were wrong"
+             : " was started" + difference +
+                   ": give all replicas the same --peers. A new member of a running cluster needs "
+                   "--join and an empty --data";
 }
 
 std::string refusal_of_lone_restore(NodeId self, const std::string& directory,

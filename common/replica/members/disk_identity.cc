@@ -14,16 +14,18 @@ namespace {
 constexpr int waiting_interval_factor = 3;
 
 constexpr std::string_view lost_disk =
-    "the disk is empty or an older copy, and the cluster knows this node with another: what that "
-    "one promised is lost. Bring its data directory back, or let this disk in as a new member: "
+    "the disk is empty or an older copy, and the cluster knows this node by another disk, whose "
+    "promises are missing here. Bring the node's data directory back, or add this disk as a new "
+    "member: "
     "quintet ctl remove, then add";
 constexpr std::string_view unknown_disk =
-    "too few of the founders have their first disks to say whether this node had another one "
-    "before this. Let it in as a new member: quintet ctl remove, then add";
+    "too few of the founders have their first disks to confirm that this node never had an earlier "
+    "disk. Add this disk as a new member: quintet ctl remove, then add";
 constexpr std::string_view removed =
-    "the cluster does without this disk: its node was removed, or let in with another one. To take "
-    "the node in: quintet ctl add";
-constexpr std::string_view waits = "it is no member yet: quintet ctl add";
+    "this disk is no longer in the member list: its node was removed, or was added again with "
+    "another disk. To add the node: quintet ctl add";
+constexpr std::string_view waits =
+    "this replica is not a member yet, and waits until it is added with quintet ctl add";
 
 std::string log_line(std::string_view event, NodeId by, std::string_view why) {
   std::string line = "event=" + std::string{event};
@@ -60,7 +62,8 @@ const char* refusal_between(NodeId one, const Introduction& introduction_of_one,
   }
   const DiskOfMember* const member = list.find(first != 0 ? other : one);
   const bool fits = member != nullptr && (member->disk == 0 || member->disk == stranger.disk);
-  return fits ? nullptr : "one belongs to a cluster that does not know the other's disk";
+  return fits ? nullptr
+              : "one replica belongs to a cluster whose member list lacks the other replica's disk";
 }
 
 DiskIdentity::DiskIdentity(NodeId self, std::vector<NodeId> founders, Options options)

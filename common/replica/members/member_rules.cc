@@ -162,7 +162,7 @@ std::string why_no_successor(NodeId node) {
 }
 
 std::string why_transfer_waits(NodeId node) {
-  return node_text(node) + " has not taken over yet";
+  return node_text(node) + " has not taken over the leadership yet";
 }
 
 std::string why_transfer_failed(NodeId node) {

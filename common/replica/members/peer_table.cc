@@ -13,8 +13,9 @@ constexpr const char* joins_another_cluster = "another cluster has begun to add 
 constexpr const char* of_another_founding = "they belong to different clusters";
 constexpr const char* of_another_restore = "they are of different restores";
 constexpr const char* no_peer = wording_of<FailureReason::no_peer>;
-constexpr const char* not_the_listed_disk = "the member list has another disk for that node";
-constexpr const char* not_the_invited_disk = "that node is being added at another address";
+constexpr const char* not_the_listed_disk = "the member list has a different disk ID for that node";
+constexpr const char* not_the_invited_disk =
+    "that node is being added to the cluster at a different address";
 constexpr const char* no_hello = "the connection has no accepted hello";
 
 bool has_address(const std::vector<std::string>& addresses, const std::string& address) {
