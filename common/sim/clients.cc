@@ -29,9 +29,9 @@ bool comes_from_store(Status status) {
   return status == Status::ok || status == Status::not_found || status == Status::conflict;
 }
 
-/// Pads the put to `bytes`. If one value can't hold that many, the put becomes a batch that also
-/// writes KEY.1, KEY.2 and so on. If a batch can't hold them either, the rest goes into the
-/// command's own value, which a batch carries and ignores.
+/// Pads the put to `bytes`. If one value can't hold that many bytes, the put becomes a batch that
+/// also writes KEY.1, KEY.2 and so on. Bytes that don't fit into the batch's writes either go into
+/// `put.value`, which a batch carries but ignores.
 void pad_put(Command& put, std::size_t bytes) {
   constexpr std::size_t written_bytes_max = batch_bytes_max - 4096;  // leaves space for the keys
   if (bytes <= value_bytes_max) {
@@ -289,7 +289,7 @@ void Clients::attempt(std::uint32_t number, Client& client) {
 }
 
 /// A client usually stays with the node that answered last. It picks a random node after a failure,
-/// and sometimes without one. After the last fault, retries go to each node in order, because
+/// and occasionally for no reason. After the last fault, retries go to each node in order, because
 /// perhaps only one node is still a member.
 void Clients::choose_node(Client& client) {
   const bool first = client.requests == client.first_request;

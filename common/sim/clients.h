@@ -36,9 +36,9 @@ class Clients {
   /// Handles an event for a client: an answer, a new operation, or a check of its timeouts.
   void handle(const Event& event);
 
-  /// Tells the clients that the last fault has ended. If `serves`, the remaining nodes can serve:
-  /// each operation must now be answered within `within`, and no client gives up. An empty `within`
-  /// adds no such requirement. If the nodes can't serve, the clients only read.
+  /// Tells the clients that the last fault has ended. `serves` says whether enough nodes remain to
+  /// serve requests. If so, no client gives up any more, and each operation must be answered within
+  /// the time `within`, if that is set. If not, the clients only read.
   void calm(bool serves, std::optional<Duration> within);
 
   /// True when all operations have ended, and every client has read every key after the last fault.
@@ -55,15 +55,19 @@ class Clients {
 
     Random random;
     std::string name;
-    std::uint32_t renames = 0;   // how often the client has taken a new name after giving up
+    /// How often the client has changed its name, which it does after giving up an operation.
+    std::uint32_t renames = 0;
     std::uint64_t sequence = 0;  // the number of the current or the last operation
     Command command;
-    std::size_t key = 0;  // an index in keys_; out of range for an operation of the scenario
+    /// The key's index in keys_; out of range if the scenario itself specifies the operation.
+    std::size_t key = 0;
     bool busy = false;
-    bool maybe_done = false;        // an attempt got no answer, so it may have been executed
-    bool is_from_scenario = false;  // the client exists only for one operation of the scenario
-    bool once = false;              // the current operation is never retried
-    /// The last operation's outcome is unknown, and its ID has been used only once.
+    bool maybe_done = false;  // an attempt got no answer, so it may have been executed
+    /// The client only sends one operation that the scenario specifies.
+    bool is_from_scenario = false;
+    bool once = false;  // the current operation is never retried
+    /// True if the last operation's outcome is unknown and its ID has been used only once. The
+    /// client may then reuse that ID, to simulate a client's mistake.
     bool may_reuse = false;
     bool reuses = false;  // the current operation has the ID of the previous one
     bool attempt_open = false;

@@ -15,16 +15,20 @@
 namespace kv::sim {
 
 inline constexpr std::size_t branches_max = 64;
-/// At most this percentage of the runs may be excused from making progress: see excuse.h.
+/// At most this percentage of the runs may be excused, which means that their faults were so severe
+/// that the cluster need not recover. excuse.h lists these cases.
 inline constexpr std::uint64_t excused_percent_max = 5;
-/// excused_percent_max applies only from this many runs on. Fewer runs may exceed it by chance.
+/// excused_percent_max is enforced only if there are at least this many runs. A smaller sample may
+/// exceed that percentage by chance.
 inline constexpr std::uint64_t judged_runs_least = 1000;
 
-/// Returns a protocol's own branches together with those of the host and of DiskIdentity.
+/// Returns the protocol's own rare branches, plus the rare branches of the code that all protocols
+/// share: the host and DiskIdentity.
 std::vector<RareBranch> with_common_branches(std::vector<RareBranch> own);
 
-/// Returns a bit for each branch whose mark is a substring of one of `marks`. A check() fails if
-/// there are more than branches_max branches.
+/// Returns a bit mask of the branches that a run has reached. `marks` are the texts that the run
+/// has recorded, and a branch is reached if one of them contains the branch's `mark`. A check()
+/// fails if there are more than branches_max branches.
 std::uint64_t branches_reached(std::span<const RareBranch> branches, const Marks& marks);
 
 class Coverage {
@@ -36,7 +40,8 @@ class Coverage {
 
   /// Counts one run. `reached` comes from branches_reached().
   void add(Excuse excuse, std::uint64_t reached);
-  /// Counts only the branches of a run. Use it for a run with fixed members, which has no excuses.
+  /// Counts only the branches that a run has reached. Use it for a run without an operator: such a
+  /// run can never be excused, so it must not lower the percentage of excused runs.
   void add_branches(std::uint64_t reached);
 
   /// Returns the summary as whole lines. It is empty if the runs have no operator and no branches.

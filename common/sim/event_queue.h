@@ -43,8 +43,8 @@ inline constexpr std::uint64_t planned_places = std::uint64_t{1} << 32;
 struct Event {
   Instant at{};
   std::uint64_t order = 0;  // set by the queue
-  /// The boot of the node that scheduled the event. The node ignores the event if it has restarted
-  /// since.
+  /// Which start (boot) of the node has scheduled the event. The node ignores the event if it has
+  /// restarted since.
   std::uint64_t boot = 0;
   EventKind kind = EventKind::run;
   std::uint32_t target = 0;

@@ -12,7 +12,7 @@
 
 namespace kv::sim {
 
-/// The client number of all guests' requests, and the target of their events.
+/// Requests of guests carry this client number, and events for guests have it as their target.
 inline constexpr std::uint32_t guest_client = 0x7fffff;
 
 class Guests {

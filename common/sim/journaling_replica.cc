@@ -7,7 +7,8 @@ namespace kv::sim {
 
 void JournalingReplica::restore(ByteView snapshot_piece) {
   const StateMachine::Restored restored = machine_.restore(snapshot_piece);
-  check(restored != StateMachine::Restored::damaged);  // the host has verified the bytes
+  // The host has already verified the snapshot's bytes.
+  check(restored != StateMachine::Restored::damaged);
   restoring_ = restored == StateMachine::Restored::more;
 }
 

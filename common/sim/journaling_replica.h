@@ -36,7 +36,7 @@ class JournalingReplica final : public Replica {
  private:
   StateMachine machine_;
   Stamper stamper_;
-  Entry entry_;  // a member, so that its memory is reused
+  Entry entry_;  // a field instead of a local variable, so that its memory is reused
   bool restoring_ = false;
 };
 

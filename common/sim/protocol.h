@@ -84,10 +84,11 @@ class Protocol {
   std::unique_ptr<Guests> guests;  // null if the run has no guests
 };
 
-/// A limit or a rare branch that random runs must reach.
+/// A limit or a rarely executed branch of the code, which some of the random runs must reach.
 struct RareBranch {
   std::string_view name;
-  std::string_view mark;  // a run has reached the branch if one of its Marks contains this text
+  /// A run has reached the branch if a text that it has recorded (see Marks) contains this text.
+  std::string_view mark;
 };
 
 /// Says which faults and loads a random scenario may have for a protocol, and how the protocol's
@@ -101,7 +102,7 @@ struct ProtocolTraits {
   bool survives_wiped_disk = false;
   /// If not 0, no clock runs faster or slower by more than this share, and no clock jumps.
   Share clock_off_max{};
-  /// The protocol answers "certainly not executed" before its clients give up.
+  /// If a request was certainly not executed, the protocol says so before its client gives up.
   bool tells_the_certain = false;
   /// An operator replaces lost disks, so a run may lose several disks one after another.
   bool members_change = false;
@@ -113,8 +114,8 @@ struct ProtocolTraits {
   /// The operator can repair the cluster from one disk. If false, a repair needs a majority.
   bool one_disk_is_enough = false;
   std::vector<RareBranch> branches{};
-  /// The protocol keeps serving during long turns, and with one slow link. So some runs have these
-  /// faults and no others.
+  /// The protocol keeps serving while a node is busy for seconds, or while one link is slow. So
+  /// some runs have these faults and no others.
   bool survives_delays = false;
   bool elects_leader = false;  // one replica keeps the role `leader` while nothing fails
   bool restores = false;       // the cluster is lost, and the operator restores it from a backup

@@ -51,9 +51,9 @@ struct Report {
   Counts counts;
   std::uint64_t fingerprint = 0;
   Excuse excuse = Excuse::none;
-  std::uint64_t reached = 0;  // see branches_reached()
+  std::uint64_t reached = 0;  // a bit for each rare branch that the run has reached
   char invariant[128] = {};
-  char detail[8192] = {};  // large enough for a history
+  char detail[8192] = {};  // describes the violation; large enough for a history of operations
 };
 
 template <std::size_t size>
@@ -69,7 +69,8 @@ class Runner {
       : source_(source), options_(options), coverage_(source.traits), pairs_(source.counted) {}
 
   int run_all() {
-    std::signal(SIGCHLD, SIG_DFL);  // if our parent ignores it, children can't be awaited
+    // If SIGCHLD were inherited as ignored, we could not wait for our children.
+    std::signal(SIGCHLD, SIG_DFL);
     if (!options_.scenario.empty() && !load_scenario()) {
       return exit_wrong_use;
     }
@@ -88,7 +89,8 @@ class Runner {
                             "the log cannot be written there: is it a folder, with free space?");
       }
       if (report.broken) {
-        interrupts.reset();  // the failure is printed before shrinking, so a signal may end that
+        // Let Ctrl-C end the shrinking at once; the failure is printed before it.
+        interrupts.reset();
         print_failure(run, seed, report);
         return exit_broken;
       }
@@ -157,7 +159,7 @@ bool Runner::load_scenario() {
   }
   if (source_.named.has(Feature::restores) &&
       source_.named.has_any({Feature::commands, Feature::operated})) {
-    // these features need a single cluster, so they run after the restore.
+    // The features `commands` and `operated` need a single cluster, so they run after the restore.
     scenario_->follows_restore = true;
   }
   return true;

@@ -26,9 +26,11 @@ struct RunnerOptions {
   std::uint32_t shrink_runs_max = 300;
   std::FILE* out = stdout;
   bool reach_all = false;  // fail if no run reaches one of ProtocolTraits::branches
-  bool restores = false;   // each run is a RestoreDrill; this needs an OperatedProtocol
-  bool volumes = false;    // see machine/volumes.h
-  bool ailing = false;     // see machine/ailments.h
+  /// Each run restores a lost cluster from a backup; this needs an OperatedProtocol.
+  bool restores = false;
+  bool volumes = false;  // each node's disk has a limited size: see machine/volumes.h
+  /// Runs have slow disks, overload, bursts of reads or damaged memory: see machine/ailments.h.
+  bool ailing = false;
 };
 
 using MakeProtocol = std::function<std::unique_ptr<Protocol>()>;
@@ -36,7 +38,8 @@ using MakeProtocol = std::function<std::unique_ptr<Protocol>()>;
 inline constexpr int exit_all_hold = 0;
 inline constexpr int exit_broken = 1;
 inline constexpr int exit_wrong_use = 2;  // an invalid scenario, or a log that can't be written
-/// After Ctrl-C or SIGTERM. The program first prints how many seeds it has finished.
+/// The exit status after Ctrl-C or SIGTERM. The program first prints how many seeds it has
+/// finished.
 inline constexpr int exit_interrupted = 130;
 
 /// Returns the exit status. Prints results to `options.out`, and usage errors to standard error.

@@ -19,7 +19,7 @@
 namespace kv::sim {
 namespace {
 
-/// A new cluster can certainly serve after this time.
+/// A new cluster needs at most this long until it can serve.
 constexpr Duration time_to_begin = std::chrono::seconds{1};
 /// An operator changes the members for at least this long, even in a run without faults.
 constexpr Duration operated_least = std::chrono::milliseconds{1500};
@@ -132,11 +132,13 @@ void Simulator::prepare_ailments() {
     protocol_.use_default_limits();
   }
   if (const Duration read_kib = scenario_.host.read_kib; read_kib > Duration{}) {
-    constexpr Duration turn = std::chrono::milliseconds{6};  // as turn_work_default
+    // The time that turn_work_default allows a server's turn.
+    constexpr Duration turn = std::chrono::milliseconds{6};
     const auto bytes = static_cast<std::uint64_t>(1024 * turn / read_kib);
     protocol_.limit_turn_work(1 + bytes / commands::Budget::bytes_in_work);
   }
-  // Commands need a stamp here, because only then do their results enter the store's checksum.
+  // Runs with damaged memory give each command a timestamp, because only the results of stamped
+  // commands enter the store's checksum, which reveals the damage.
   if (std::ranges::count(scenario_.faults, FaultKind::damage, &Fault::kind) > 0) {
     world_.stamp = [] { return Stamp{.now_ms = 1'000'000}; };
   }
@@ -150,8 +152,8 @@ void Simulator::restore(const RestoredState* backup) {
       std::ranges::any_of(scenario_.faults, harms_disk)) {
     return;
   }
-  // The cluster would keep the backup's feature level. Below level 3, replicas don't report slow
-  // disks, so no election is promised until the disks are fast again.
+  // Don't restore if a disk stays slow forever. The cluster would keep the backup's feature level,
+  // and below level 3, replicas don't report slow disks. So an election might never succeed.
   const auto stays_slow = [](const Fault& fault) {
     return fault.kind == FaultKind::disk && fault.state == DiskState::slow && !fault.lasts;
   };
@@ -444,8 +446,8 @@ std::uint32_t Simulator::nodes_up() const {
   }));
 }
 
-/// Begins to require answers for the clients. With an operator, that waits until the repair is
-/// over. Otherwise it begins now, if enough nodes remain.
+/// Called when the last fault has ended. From now on the clients must get answers, if enough nodes
+/// remain. With an operator, that requirement begins only when the repair is over.
 void Simulator::become_calm() {
   if (operated_ && now() < began_ + operated_least) {
     return world_.after(began_ + operated_least - now(), {.kind = EventKind::calm});
@@ -470,9 +472,9 @@ void Simulator::demand_answers(bool serves) {
   clients_.calm(serves, scenario_.expect.answers_within);
 }
 
-/// Lets the nodes rest, and then checks their volumes. A node may still be catching up when the
-/// clients end. So a failed check is repeated after a second rest, and after further rests as long
-/// as a disk keeps syncing.
+/// Lets the nodes run without clients for a while (a rest), and then checks their disk usage. A
+/// node may still be catching up when the clients end. So a failed check is repeated after a second
+/// rest, and after further rests as long as a disk keeps syncing.
 void Simulator::judge_volumes() {
   constexpr int rests_max = 6;
   const auto is_running = [this] { return !violation() && !is_void(); };
@@ -506,8 +508,8 @@ void Simulator::judge_volumes() {
   if (wrong && is_running()) {
     world_.fail(wrong->invariant, wrong->detail);
   }
-  // Once all disks are idle, a neighbour that shares the quota takes all that is left of it. The
-  // nodes' files must not grow after that.
+  // Once all disks are idle, another program that shares the quota takes all that is left of it.
+  // The nodes' files must not grow after that.
   if (scenario_.disk.limit == SpaceLimit::quota && !rest(volumes_rest / 2)) {
     for (const auto& each : nodes_) {
       each->leave_rest_to_neighbour();

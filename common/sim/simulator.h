@@ -30,10 +30,12 @@ struct Outcome {
   Instant ended{};
   Counts counts;
   std::uint64_t fingerprint = 0;  // a hash of everything that happened
-  Excuse excuse = Excuse::none;   // only a run with an operator can have an excuse
+  /// Why the cluster need not recover; only a run with an operator can have such an excuse.
+  Excuse excuse = Excuse::none;
 };
 
-/// Adds one run's fingerprint to that of all runs, which phaseN_sim prints. Begin with `all` = 0.
+/// Combines one run's fingerprint with the fingerprint of all earlier runs, which is 0 at first.
+/// phaseN_sim prints the result.
 constexpr std::uint64_t add_fingerprint(std::uint64_t all, std::uint64_t run) {
   return (all ^ run) * 0x9e3779b97f4a7c15;
 }
@@ -157,7 +159,7 @@ class Simulator {
   World world_;
   Protocol& protocol_;
   Progress* progress_;
-  Random random_;  // for faults
+  Random random_;  // the generator for the random choices of faults
   std::vector<std::unique_ptr<Node>> nodes_;
   Clients clients_;
   /// Holds the scenario while the restore drill before it runs.
@@ -171,9 +173,10 @@ class Simulator {
   std::vector<const Replica*> replicas_;
   std::vector<Active> active_;
   std::vector<Healing> healing_;
-  NodeId lasting_leader_;  // see Expectations::same_leader_after
-  /// Nodes whose data may be damaged, either by a fault or by a snapshot that the manual allows a
-  /// damaged replica to send.
+  /// The node that must stay leader, if the scenario sets Expectations::same_leader_after.
+  NodeId lasting_leader_;
+  /// Nodes whose data may be damaged: by a fault, or by a snapshot that a damaged replica has sent
+  /// before the damage was noticed.
   std::set<NodeId> may_be_damaged_;
   bool has_damaged_majority_ = false;
   bool ended_ = false;

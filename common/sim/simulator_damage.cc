@@ -63,7 +63,7 @@ void Simulator::check_damage(const Node& stepped) {
   has_damaged_majority_ = damaged >= majority(nodes_.size());
 }
 
-/// Checks the protocol's invariants, and treats each damaged node as if it were down.
+/// Checks the protocol's invariants, and treats each node with damaged memory as if it were down.
 std::optional<Violation> Simulator::check_sound_replicas(NodeId stepped) {
   if (may_be_damaged_.empty()) {
     return protocol_.check(replicas_, stepped);
@@ -75,8 +75,9 @@ std::optional<Violation> Simulator::check_sound_replicas(NodeId stepped) {
   return protocol_.check(sound, stepped);
 }
 
-/// Checks that each running node has reached the right verdict on its data by now. A restart may
-/// have undone the damage.
+/// Checks that each running node knows by now whether its data is damaged. If the undamaged nodes
+/// are no majority (a tie), every node must consider its data disputed. A restart may have undone
+/// the damage.
 void Simulator::judge_damage() {
   const auto runs = [](const auto& each) { return each->up() && !each->paused(); };
   const auto sound = static_cast<std::size_t>(std::ranges::count_if(

@@ -13,11 +13,12 @@ namespace {
 OperatorHabits habits_for(const OperatedProtocol& protocol, const Scenario& scenario,
                           std::uint64_t seed) {
   OperatorHabits habits = draw_habits(scenario.nodes, seed);
-  habits.missing_max *= protocol.needs_majority() ? 3 : 1;  // writes continue meanwhile
+  // With majorities, writes continue while a member is missing, so the operator waits longer.
+  habits.missing_max *= protocol.needs_majority() ? 3 : 1;
   if (std::ranges::count(scenario.faults, FaultKind::damage, &Fault::kind) > 0) {
     habits.awaits_damage = true;
     habits.founders = scenario.nodes;
-    habits.upgrades = false;  // the first feature level has no digests
+    habits.upgrades = false;  // at feature level 1, replicas don't compare their data
   }
   if (scenario.follows_restore) {  // the restore drill has already decided these habits
     habits.founders = 0;

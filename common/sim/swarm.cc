@@ -18,8 +18,8 @@ using std::chrono::microseconds;
 using std::chrono::milliseconds;
 
 constexpr Duration first_fault_at = milliseconds{50};
-/// No disk is wiped before this time. Until the replicas have met for the first time, a node that
-/// lost its disk looks like a new one, and Paxos then waits for an operator.
+/// No disk is wiped before this time. Until the replicas have connected to each other for the first
+/// time, a node that lost its disk looks like a new node, and Paxos then waits for an operator.
 constexpr Duration wiped_at_least = milliseconds{2500};
 constexpr std::uint32_t repeated_crash_value_bytes = 2000;  // several sectors
 constexpr Duration per_kib_drawn_max = milliseconds{2};     // half a MB a second
@@ -129,7 +129,7 @@ void Swarm::draw_load() {
   load.swaps = number(0, 30);
   load.think.high = random_.between(Duration{}, milliseconds{10});
   load.timeout = random_.between(milliseconds{20}, milliseconds{300});
-  // Few clients may give up, because a history with many unknown results is hard to judge.
+  // Clients should rarely give up, because a history with many unknown results is hard to check.
   load.patience = load.timeout * number(3, 12);
   const auto pace = load.think.high / 2 + milliseconds{1};
   const auto each = static_cast<std::uint64_t>(horizon_ / pace);
@@ -218,7 +218,8 @@ void Swarm::draw_kinds() {
   if (kinds_.empty()) {
     kinds_.push_back(FaultKind::crash);
   }
-  rots_ = random_.chance(0.3) && !protocol_.members_change;  // see draw_losses()
+  // If an operator replaces members, draw_losses() decides which disks are damaged.
+  rots_ = random_.chance(0.3) && !protocol_.members_change;
 }
 
 Fault Swarm::draw_fault() {
@@ -266,7 +267,8 @@ Fault Swarm::draw_fault() {
     case FaultKind::burst:
     case FaultKind::damage:
     case FaultKind::flood:
-      check(false);  // draw_delays() and with_ailments() draw these
+      // Unreachable: only draw_delays() and with_ailments() draw these kinds of faults.
+      check(false);
   }
   return fault;
 }
@@ -313,7 +315,7 @@ void Swarm::draw_repeated_crashes() {
     Fault& first = scenario_.faults[i];
     if (first.kind != FaultKind::crash || first.damage != DiskDamage::none ||
         first.who == "leader") {
-      continue;  // the leader may be another node by then
+      continue;  // the second crash could hit another node, because the leader may change
     }
     first.point = random.chance(0.5) ? CrashPoint::after_write : CrashPoint::sync_fails;
     Fault again = first;
@@ -374,13 +376,14 @@ void Swarm::draw_member_faults() {
 }
 
 /// Draws how many disks are lost. Usually the operator's smallest cluster could survive losing them
-/// all at once. Runs with more losses are often excused, so they are drawn rarely.
+/// all at once. More losses are drawn rarely, because such a cluster often need not recover, and
+/// the run then proves little.
 void Swarm::draw_losses(Random& random) {
   const std::uint32_t least = draw_habits(scenario_.nodes, seed_).members_least;
   const std::uint32_t spare = protocol_.one_disk_is_enough ? least - 1 : (least - 1) / 2;
   const auto drawn = static_cast<std::uint32_t>(random.between(std::min(spare, 1U), spare));
-  // If writes need all members, the operator removes missing members early, and so has fewer left.
-  // Such runs get losses less often.
+  // If writes need all members, the operator removes missing members early, and so has fewer
+  // members left. Such runs lose disks less often.
   const double often = protocol_.one_disk_is_enough ? 0.55 : 0.8;
   const std::uint32_t tolerated = random.chance(often) ? drawn : 0;
   const std::uint32_t losses = tolerated + (random.chance(0.01) ? 1 : 0);
@@ -468,10 +471,12 @@ void Swarm::draw_last_deaths(Random& random, std::uint32_t deaths) {
 }
 
 /// Lets a node, often the first founder, return on an older copy of its disk or on an empty disk.
-/// Later its process crashes once more. Everything else works meanwhile: the lost disk's earlier
-/// messages still count until the loss is noticed, so the other nodes must have received them all.
+/// Later its process crashes once more. No other fault strikes meanwhile, because the other nodes
+/// must have received all messages that the node sent before the loss: these still count until the
+/// loss is noticed.
 void Swarm::draw_quiet_loss(Random& random) {
-  if (random.chance(0.3)) {  // on a reliable network, a founder's old flags must do no harm
+  // Make the network reliable. Then even a restart with a founder's old flags must do no harm.
+  if (random.chance(0.3)) {
     scenario_.weather.loss = scenario_.weather.flip = scenario_.weather.late = {};
   }
   Fault first;
@@ -518,8 +523,9 @@ void Swarm::draw_refusals() {
 
 void Swarm::draw_clock(Fault& fault) {
   fault.who = any_node();
-  // A wrong clock excuses a run that removes a living member. So in most such runs, the clocks stay
-  // accurate enough for leases.
+  // If the operator removes a living member while a clock is too inaccurate for leases, wrong
+  // answers are allowed, and the run proves nothing. So most such runs keep their clocks accurate
+  // enough.
   const bool fit_leases =
       protocol_.removes_the_living && Random{wire::checksum("clocks", seed_)}.chance(0.85);
   if (const std::uint64_t off = (fit_leases ? percent(5) : protocol_.clock_off_max).ppm; off != 0) {

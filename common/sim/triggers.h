@@ -15,8 +15,8 @@ namespace kv::sim {
 
 class Triggers final : public NoteSink {
  public:
-  /// Triggers see only lines of this level and above. Lower levels exist only with --log, and a run
-  /// must be the same without that flag.
+  /// Triggers see only log lines of this level and above. Lower levels exist only with --log, and
+  /// that flag must not change the run.
   static constexpr Level level_least = Level::info;
 
   /// Passes every call on to `next`, which may be null.

@@ -105,7 +105,7 @@ std::uint32_t World::enclose(NodeId from, const Send& send, std::uint64_t msg) {
   envelope.frame.clear();
   wire::append_frame(envelope.frame,
                      {.from = from, .to = send.to, .msg = msg, .body = send.message});
-  // The header has the checksum.
+  // Only the header goes into the fingerprint, because it contains the checksum of the rest.
   witness(ByteView{envelope.frame}.substr(0, wire::frame_header_bytes));
   envelope.flipped = envelope.is_local = false;
   return item;

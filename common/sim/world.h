@@ -73,7 +73,7 @@ class NoteSink {
 
 /// Counts what happened in a run.
 struct Counts {
-  std::uint64_t steps = 0;  // events
+  std::uint64_t steps = 0;  // the number of events that were handled
   std::uint64_t calls = 0;  // calls of a replica; its invariants are checked after each
   std::uint64_t messages = 0;
   std::uint64_t messages_lost = 0;
@@ -84,16 +84,20 @@ struct Counts {
   std::uint64_t records = 0;
   std::uint64_t syncs = 0;
   std::uint64_t snapshots = 0;
-  std::uint64_t snapshots_put_off = 0;  // the replica could not begin one
+  /// How often a snapshot was due, but the replica could not begin it.
+  std::uint64_t snapshots_put_off = 0;
   std::uint64_t crashes = 0;
   std::uint64_t torn_tails = 0;
   std::uint64_t refused_starts = 0;
   std::uint64_t operations = 0;
   std::uint64_t operations_unknown = 0;
-  std::uint64_t histories_not_judged = 0;  // the checker could not decide
-  std::uint64_t operations_left_out = 0;  // too few nodes could serve them, or the run ended before
-  std::uint64_t faults_skipped = 0;       // no node had the fault's role, or the run ended before
-  std::uint64_t requests_grouped = 0;     // requests that a replica got as part of a group
+  /// Histories for which the linearizability checker reached no verdict.
+  std::uint64_t histories_not_judged = 0;
+  /// Operations not played, because too few nodes were left or the run ended first.
+  std::uint64_t operations_left_out = 0;
+  /// Faults not played, because no node had the fault's role or the run ended first.
+  std::uint64_t faults_skipped = 0;
+  std::uint64_t requests_grouped = 0;  // requests that a replica got as part of a group
 
   bool operator==(const Counts&) const = default;
   static void fields(auto& self, auto& visit) {
@@ -125,8 +129,8 @@ struct Counts {
 /// a refusal adds `REASON;`.
 using Marks = std::set<std::string, std::less<>>;
 
-/// The largest sizes that any node has seen so far. The size of a planned volume is computed from
-/// them.
+/// The largest sizes that any node has seen so far. If a scenario sets DiskSpec::planned, the size
+/// of its volumes is computed from them.
 struct PeakSizes {
   std::uint64_t state_bytes = 0;
   std::uint64_t write_bytes = 0;  // the most that one request has written
@@ -158,14 +162,15 @@ struct Envelope {
   Bytes frame;
   bool flipped = false;
   bool is_local = false;  // the receiver's own transport made the message, so it needs no link
-  std::uint64_t connection = 0;  // see Connections; 0 if the run does not simulate connections
+  /// The simulated connection that carries the message; 0 if the run simulates no connections.
+  std::uint64_t connection = 0;
 };
 
 /// A client's request in flight.
 struct Ask {
   RequestId id;
   Command command;
-  /// if set, the request is this change instead of `command`.
+  /// If set, the request is this change of the members, and `command` is unused.
   std::optional<MemberChange> change;
 };
 
@@ -251,7 +256,8 @@ class World {
   Marks marks;
   PeakSizes peaks;
   bool hosts_drop_messages = true;  // if false, the hosts' message queues have a server's size
-  /// Returns the stamp that a host adds to a command. Without guests, the stamp has no time.
+  /// Returns the timestamp that a host adds to a command. By default it has no time; the Redis
+  /// clients of common/sim/dialects supply one.
   std::function<Stamp()> stamp = [] { return Stamp{}; };
   /// Receives a node's changes, as HostDriver::publish() does. `is_first` is true for the first
   /// call of each process of the node.
@@ -276,12 +282,13 @@ class World {
   Duration door_delay(RequestId id);
 
   std::uint64_t seed_;
-  Duration reads_every_;  // copied from HostSpec
+  /// How often a host reads its clients' sockets; a copy of HostSpec::reads_every.
+  Duration reads_every_;
   NoteSink* notes_;
   Instant now_{};
   EventQueue queue_;
   Random random_;
-  std::vector<Instant> last_arrivals_;  // for each sender
+  std::vector<Instant> last_arrivals_;  // for each sender, the latest arrival time of its messages
   std::uint64_t fingerprint_ = 0;
   std::uint64_t last_msg_ = 0;
   std::optional<Violation> violation_;

@@ -11,7 +11,7 @@ namespace {
 
 constexpr const char* increment_script = "return redis.call('incr', KEYS[1])";
 constexpr Duration increment_pause_max = std::chrono::milliseconds{20};
-/// The replicas compare their data twice in this time.
+/// How long the clients keep incrementing. The replicas compare their data twice in this time.
 constexpr Duration counting_lasts = std::chrono::milliseconds{500};
 
 }  // namespace
@@ -32,7 +32,8 @@ Counters::Counters(sim::World& world, Doors& doors, const sim::Scenario& scenari
   }
 }
 
-/// The last increment begins after `until`, so its answer shows all earlier ones.
+/// Sends the next increment. The last increment begins after `counter.until`, so its answer must
+/// include all earlier increments.
 void Counters::increment(Counter& counter) {
   const bool is_last = world_.now() >= counter.until;
   const auto then = [this, &counter, is_last](const std::vector<Answer>& answers) {

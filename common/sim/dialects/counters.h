@@ -29,7 +29,7 @@ class Counters {
     Doors::Connection* connection = nullptr;
     std::string key;
     Instant until;
-    std::uint64_t least = 0;  // the value in the last answer
+    std::uint64_t least = 0;  // the counter's value in the last answer
     std::uint64_t most = 0;   // the number of increments that may have taken effect
   };
 

@@ -162,7 +162,7 @@ Doors::Doors(sim::World& world, std::uint32_t nodes)
   world.see_host = [this](NodeId node, const host::HostCore* host) {
     processes_[node] = {host, processes_[node].number + 1};
   };
-  // Nodes that an operator adds have no door.
+  // Nodes that an operator adds later have no front door, so their changes are not published.
   world.publish = [this](NodeId node, bool is_first, std::vector<ChangeBatch>& changes) {
     if (node.value <= skews_.size()) {
       Door& door = *doors_[node.value - 1];
@@ -235,8 +235,8 @@ void Doors::handle(const sim::Event& event) {
   finish(told.id.value, told.reply);
 }
 
-/// Computes a stamp from the clocks of all nodes, which report at once, each with a little jitter.
-/// Sometimes the time is unknown, as if too few clocks had reported.
+/// Returns the timestamp for a command. It is computed from the clocks of all nodes, each read with
+/// a little jitter. Sometimes the stamp has no time, as if too few nodes had reported their clocks.
 Stamp Doors::stamp() {
   if (random_.chance(0.02)) {
     return {.now_ms = Stamp::time_unknown};

@@ -1,5 +1,6 @@
-// The front doors of a simulated cluster. They run the production code of common/dialects: a Runner
-// for each node, and a RespConversation for each client. They also supply the nodes' time of day.
+// The front doors of a simulated cluster: the part of each server that talks to Redis clients. They
+// run the production code of common/dialects: a Runner for each node, and a RespConversation for
+// each client. They also supply the nodes' time of day.
 #pragma once
 
 #include <cstdint>
@@ -16,7 +17,7 @@
 
 namespace kv::commands_sim {
 
-/// An answer in RESP2.
+/// An answer in RESP2, Redis's wire protocol.
 struct Answer {
   char kind = 0;  // the answer's first byte, or 0 for a null answer
   std::string text;
@@ -34,7 +35,7 @@ class Doors {
   /// Correct clocks differ by at most this much. A minority of the clocks may be wrong by up to two
   /// days.
   static constexpr Duration skew_max = std::chrono::milliseconds{4};
-  /// A command without a reply ends as unknown after this time.
+  /// If a command has no reply after this time, it ends with Status::unknown.
   static constexpr Duration timeout = std::chrono::seconds{2};
 
   class Connection;
@@ -67,7 +68,7 @@ class Doors {
   /// These two functions implement sim::Guests.
   void handle(const sim::Event& event);
   bool wind_down();
-  /// Whether a script has run at the first feature level.
+  /// Whether any script has run while the cluster was at feature level 1, the oldest level.
   bool has_met_first_level() const { return has_met_first_level_; }
   bool has_run_script() const { return has_run_script_; }
 
@@ -83,7 +84,7 @@ class Doors {
   commands::Server server_;
   ClusterClock clock_;
   std::vector<Duration> skews_;  // the error of each node's clock
-  std::size_t wrong_clocks_;     // the clocks of this many first nodes jump now and then
+  std::size_t wrong_clocks_;     // the clocks of nodes 1 to this number jump now and then
   std::vector<std::unique_ptr<Door>> doors_;  // one for each node, then those of connect_alone()
   std::vector<std::unique_ptr<Connection>> connections_;
   std::map<std::uint32_t, std::function<void()>> tasks_;

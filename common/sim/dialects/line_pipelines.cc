@@ -132,8 +132,8 @@ class LinePipelines::Client final : public sockets::LineOwner {
   Revision highest_ = 0;
 };
 
-/// Clients come in pairs, so that the reads of one meet the writes of the other. A slow pair is
-/// likely to meet a fault, and a fast one has many requests in flight.
+/// Clients come in pairs, so that one client's reads overlap with the other client's writes. A slow
+/// pair is likely to be hit by a fault, and a fast pair has many requests in flight.
 LinePipelines::LinePipelines(sim::World& world, Doors& doors, std::uint32_t nodes,
                              Duration duration)
     : world_(world), doors_(doors), random_(world.random_for("lines", 0)) {

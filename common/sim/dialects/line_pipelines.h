@@ -39,7 +39,8 @@ class LinePipelines {
   Doors& doors_;
   Random random_;
   std::vector<std::unique_ptr<Client>> clients_;
-  std::map<std::string, Revision> revisions_;  // for each value; 0 if its write was refused
+  /// The revision of each written value; 0 if its write was refused.
+  std::map<std::string, Revision> revisions_;
   std::uint64_t last_request_ = 0;
   std::optional<std::string> wrong_;
 };

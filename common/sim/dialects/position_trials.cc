@@ -11,9 +11,9 @@ namespace {
 
 constexpr int asks_in_a_run = 8;
 constexpr int races_in_a_run = 4;
-constexpr int reads_in_a_race = 3;  // at each node
-/// The revision that a past cluster of the first feature level had counted up to. No run counts
-/// that far.
+constexpr int reads_in_a_race = 3;  // how often each node is read in one race
+/// Each run pretends that an earlier cluster existed, at feature level 1. This is the revision
+/// which that cluster had reached. No run writes enough to reach it.
 constexpr Revision counted_in_the_past = 1'000'000;
 
 constexpr const char* unchanged_key = "past:unchanged";
@@ -51,8 +51,9 @@ std::vector<std::string> neighbours_of(ByteView key) {
     store.commit({.revision = revision, .writes = {{other, std::nullopt, revision}}});
     return store.find(key).revision == revision;
   };
-  // An absent key's revision rises only when all its cells in the table of erasures have risen.
-  // Each round finds a key that raises the last of these cells.
+  // A store remembers erasures in a small hash table, in which each key has several cells. An
+  // absent key's revision rises only when all its cells have risen. Each round finds another key
+  // whose erasure raises one more of these cells.
   while (std::ranges::none_of(neighbours, raises)) {
     int number = 0;
     while (!raises("n" + std::to_string(number))) {
@@ -85,7 +86,7 @@ Doors::Connection& PositionTrials::any_of(const Connections& connections) {
   return *connections[random_.below(connections.size())];
 }
 
-// --- other histories -----------------------------------------------------------------------------
+// --- positions from earlier clusters -------------------------------------------------------------
 
 void PositionTrials::draw_past(std::uint32_t nodes) {
   Stamp stamp;
@@ -174,10 +175,10 @@ void PositionTrials::ask_after_unchanged(int asks_left) {
   doors_.ask(any_of(askers_), reading(unchanged_key, {"SET", unchanged_key, "now", "NX"}), watch);
 }
 
-// --- an absent key beside erasures ---------------------------------------------------------------
+// --- the revision of an absent key while other keys are erased -----------------------------------
 
-/// One client creates the contested key. Meanwhile another client erases its neighbours, and then
-/// the key is read at all replicas.
+/// Runs one race: a client creates `contested_key`, while another client erases the keys that raise
+/// its revision (`neighbours_`). Then the key is read at all replicas.
 void PositionTrials::race(int races_left) {
   const auto end = [=, this] {
     if (--racers_ == 0) {
@@ -221,7 +222,8 @@ void PositionTrials::judge_race(int races_left) {
   doors_.ask(any_of(creators_), reading(contested_key), [=, this](const auto& answers) {
     const KeyState state = state_in(answers);
     world_.witness(state.revision);
-    // At the first feature level, a new cluster counts from 1, so it need not exceed the past.
+    // At feature level 1, a new cluster counts its revisions from 1. So its revisions need not
+    // exceed those of the earlier clusters in `past_`.
     const Revision least = std::max(
         absent_highest_, state.revision < counted_in_the_past ? Revision{0} : past_.back());
     if (state.exists && state.revision <= least) {

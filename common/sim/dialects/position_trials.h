@@ -33,7 +33,7 @@ class PositionTrials {
   /// `world` and `doors` must outlive this object. The trials begin within `duration`.
   PositionTrials(sim::World& world, Doors& doors, std::uint32_t nodes, Duration duration);
 
-  /// Implements sim::Guests::backup().
+  /// Returns the backup from which the run's cluster is restored, or null if the cluster is new.
   const RestoredState* backup() const { return is_restored_ ? &backup_ : nullptr; }
 
  private:
@@ -59,12 +59,13 @@ class PositionTrials {
   Connections creators_;
   Connections erasers_;
 
-  std::vector<Revision> past_;  // the revisions of the invented past, in rising order
+  std::vector<Revision> past_;  // the revisions of the invented earlier clusters, in rising order
   std::vector<Bytes> backup_chunks_;
   RestoredState backup_;
   bool is_restored_ = false;
 
-  std::vector<std::string> neighbours_;  // neighbours_of() the contested key
+  /// The keys whose erasure raises the contested key's revision.
+  std::vector<std::string> neighbours_;
   /// The highest revision that the contested key has shown in this race while it was absent.
   Revision absent_highest_ = 0;
   std::size_t racers_ = 0;  // the clients of this race that have not finished

@@ -28,7 +28,7 @@ constexpr milliseconds lock_life{150};
 constexpr Duration lock_slack = Doors::skew_max + milliseconds{2};
 constexpr std::size_t field_bytes = 300;  // so long that hashes and sets are split into pages
 
-/// Reads its declared key and an undeclared one, and then appends to the declared key by SET.
+/// Reads KEYS[1] and the undeclared key ARGV[2], and then appends ARGV[1] to KEYS[1] by SET.
 constexpr const char* append_script =
     "local old = redis.call('get', KEYS[1]) or '' local other = redis.call('get', ARGV[2]) "
     "redis.call('set', KEYS[1], old .. ARGV[1]) return {old, other}";
@@ -66,7 +66,8 @@ ObjectRead list_read(const std::string& key, const Answer& value) {
   return {key, numbers_in(value.text)};
 }
 
-/// Builds the read of a set from the names of its members, each of which ends with a token.
+/// Converts the member names that a read of a set returned into an ObjectRead. Each name ends with
+/// the token_of() the transaction that added it.
 ObjectRead set_read(const std::string& object, const Answer& names) {
   std::string tokens;
   for (const Answer& name : names.elements) {
@@ -151,10 +152,12 @@ void RespClients::start(sim::World& world, const sim::Scenario& scenario) {
   watchers_ = std::make_unique<Watchers>(world, *doors_, scenario.nodes, pause_max_ * rounds / 6);
   trials_ = std::make_unique<ScriptTrials>(world, *doors_, scenario.nodes, pause_max_ * rounds / 8);
   counters_ = std::make_unique<Counters>(world, *doors_, scenario);
-  // Where every request must succeed, the load stays light. Otherwise it overruns the few KiB of
-  // log that a simulated leader keeps, and a follower behind a slow link needs a snapshot.
+  // If the scenario expects every request to succeed, the load stays light. A heavy load would
+  // overrun the few KiB of log that a simulated leader keeps, and a follower behind a slow link
+  // would then need a snapshot.
   is_light_ = scenario.expect.successes_after.has_value();
-  if (!is_light_ && !scenario.follows_restore) {  // these trials invent a past for the cluster
+  // PositionTrials invent earlier clusters, which would contradict a real restore.
+  if (!is_light_ && !scenario.follows_restore) {
     positions_ =
         std::make_unique<PositionTrials>(world, *doors_, scenario.nodes, pause_max_ * rounds / 8);
   }
@@ -365,7 +368,9 @@ RespClients::Step RespClients::members_step() {
           }};
 }
 
-/// Each transaction that appends to `changes` sets the flag. Some erase it again.
+/// Returns a transaction that tests atomicity with two keys. Each transaction that appends to the
+/// list `changes` also sets a flag key, and some erase the flag again. So a reader can tell from
+/// the list whether the flag must exist.
 RespClients::Step RespClients::flag_step() {
   if (random_->chance(0.3)) {
     const std::size_t number = open({});
@@ -385,7 +390,7 @@ RespClients::Step RespClients::flag_step() {
     step.commands.push_back({"DEL", "flag"});
   }
   if (random_->chance(0.3)) {
-    step.commands.push_back({"PING"});  // with PING, the transaction runs at the front door
+    step.commands.push_back({"PING"});  // PING makes the server's front door run the transaction
   }
   step.commands.push_back({"EXEC"});
   return step;
@@ -415,7 +420,7 @@ void RespClients::watch(Client& client) {
       }
     };
     std::vector<Step> steps{{number, {{"MULTI"}, write, {"EXEC"}}, on_success}};
-    // With PING, the transaction runs at the front door, behind a script's writes.
+    // PING makes the server's front door run the transaction, behind a script's writes.
     if (random_->chance(0.5)) {
       steps[0].commands.insert(steps[0].commands.begin() + 1, Words{"PING"});
       steps.insert(steps.begin(), script_step());

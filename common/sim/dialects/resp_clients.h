@@ -22,7 +22,7 @@ namespace kv::commands_sim {
 inline constexpr const char* flag_help =
     "further clients send Redis's commands, and some clocks are wrong";
 
-/// Adds these clients to the protocol as its guests, if `wanted` is true.
+/// If `wanted` is true, adds the Redis clients to the protocol's runs, as Protocol::guests.
 std::unique_ptr<sim::Protocol> with_resp_clients(std::unique_ptr<sim::Protocol> protocol,
                                                  bool wanted);
 /// Adds the rare branches that runs with these clients must reach, if `wanted` is true.

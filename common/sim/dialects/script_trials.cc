@@ -8,9 +8,9 @@ namespace kv::commands_sim {
 namespace {
 
 constexpr int trials = 2;
-constexpr int puts_max = 400;  // for each trial
-/// A script may need one read barrier, three more for undecided keys, and a few more for views that
-/// a crash has lost.
+constexpr int puts_max = 400;  // the most puts in one trial
+/// The most reads that one script may send to the cluster. A script may need one read barrier,
+/// three more for keys whose last write is undecided, and a few more after a crash.
 constexpr int reads_max = 7;
 constexpr int losses_max = 20;
 

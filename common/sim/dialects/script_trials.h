@@ -35,9 +35,9 @@ class ScriptTrials {
   Doors::Connection& connection_;
 
   int trials_ended_ = 0;
-  /// A failed script may leave its reservation behind, and the next script must wait until that
-  /// ends. A restarted host does not know of the reservation, so puts pass meanwhile. Until this
-  /// time, such puts don't count as losses.
+  /// A script that has failed may leave its keys reserved, and the next script must wait until that
+  /// reservation ends. A restarted node does not know of the reservation, so it lets puts through
+  /// meanwhile. Until this time, such puts don't count in `losses_`.
   Instant reserved_until_{};
   // The state of the current trial:
   bool writes_ = false;

@@ -98,8 +98,9 @@ class Orders {
     }
   }
 
-  /// Searches depth first for a cycle, and writes its lines to `cycle`. While some of these lines
-  /// are still missing, it returns the transaction at which the cycle closes.
+  /// Searches depth first for a cycle of transactions, and describes it in `cycle`, one line for
+  /// each transaction. While the recursion unwinds through the cycle, the function returns the
+  /// transaction at which the cycle closes. Otherwise it returns nothing.
   std::optional<std::size_t> walk(std::size_t from, std::vector<Mark>& marks, std::string& cycle) {
     if (marks[from] != Mark::fresh) {
       return marks[from] == Mark::open ? std::optional{from} : std::nullopt;

@@ -17,8 +17,9 @@ inline constexpr Tick no_tick = UINT64_MAX;
 
 struct Published {
   std::string channel;
-  /// False if the message's transaction also writes a key. Phase 3 orders only transactions that
-  /// share a lock.
+  /// Whether all subscribers must get this message in the same order. False if the message's
+  /// transaction also writes a key, because two-phase commit orders only transactions that share a
+  /// lock.
   bool is_ordered = true;
   Tick began = 0;
   Tick done = no_tick;  // when the PUBLISH was answered with success
@@ -34,7 +35,8 @@ struct Subscribed {
   Tick confirmed = no_tick;
   Tick left = no_tick;            // when the client asked to leave, or the connection closed
   Tick left_confirmed = no_tick;  // when UNSUBSCRIBE, RESET or QUIT was answered
-  Tick uncounted = no_tick;       // from then on, no replica may count this subscription
+  /// From this time on, no replica may include this subscription in a subscriber count.
+  Tick uncounted = no_tick;
   std::vector<std::size_t> got{};
 
   bool fits(const std::string& channel) const;
@@ -51,18 +53,20 @@ struct SubscriberHistory {
     bool has_patterns = false;
     std::size_t process = 0;
     Tick began = 0;
-    /// No fault hides a replica, so the count must be exact for the other replicas' subscribers
-    /// too.
+    /// True if no fault can have hidden a replica from the others. The subscriber count must then
+    /// include the subscribers of all replicas.
     bool is_certain = false;
   };
   struct Bounds {
-    std::size_t own = 0;  // the part of `least` that is at the process which was asked
+    /// How many of the `least` subscribers are connected to the process that was asked.
+    std::size_t own = 0;
     std::size_t least = 0;
     std::size_t most = 0;
   };
   Bounds bounds_of(const Count& count) const;
 
-  std::deque<Published> messages;  // a message's text is its index here
+  /// All published messages; each message's text is its index in this list.
+  std::deque<Published> messages;
   std::deque<Subscribed> subscriptions;
 };
 

@@ -15,8 +15,10 @@ constexpr int publisher_count = 2;
 constexpr int subscriber_steps = 24;
 constexpr std::array channel_names{"a", "b1", "b2"};
 constexpr std::array pattern_names{"b*", "*2"};
-constexpr std::size_t long_value_bytes = 3000;  // two such values overflow a short history
-/// Counts may be wrong for this long after a fault, and for close_settles after a connection ends.
+// Two such values overflow a replica's history of changes, if that history is short.
+constexpr std::size_t long_value_bytes = 3000;
+/// Subscriber counts may be wrong for `counts_settle` after a fault, and for `close_settles` after
+/// a connection ends.
 constexpr Duration counts_settle = std::chrono::seconds{4};
 constexpr Duration close_settles = std::chrono::seconds{1};
 
@@ -138,7 +140,8 @@ bool Subscribers::wind_down() {
   return std::ranges::all_of(clients_, [](const Client& client) { return client.command.empty(); });
 }
 
-/// Nodes that an operator adds have no door.
+/// Called when a process of the node begins or ends. Nodes that an operator adds later have no
+/// front door, and are ignored.
 void Subscribers::handle_process(NodeId node, std::shared_ptr<SubscriberCounts> counts) {
   if (node.value > running_.size()) {
     return;
@@ -357,7 +360,7 @@ void Subscribers::end_publish(std::size_t number, const SubscriberHistory::Count
   }
 }
 
-// --- counts --------------------------------------------------------------------------------------
+// --- subscriber counts ---------------------------------------------------------------------------
 
 void Subscribers::count(const std::string& channel) {
   const std::optional<std::size_t> process = any_process();

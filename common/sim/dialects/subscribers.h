@@ -33,7 +33,7 @@ class Subscribers {
   Subscribers& operator=(const Subscribers&) = delete;
   ~Subscribers();
 
-  /// Implements sim::Guests::wind_down().
+  /// Stops the clients from beginning new steps. Returns true once they have finished.
   bool wind_down();
   std::optional<std::string> judge() const;
 
@@ -43,7 +43,8 @@ class Subscribers {
     NodeId node;
     std::shared_ptr<SubscriberCounts> counts;
     commands::Server server{};
-    Tick gap_at = 0;  // when the process's feed of changes last began anew
+    /// When the process's feed of changes last restarted, which may have lost messages.
+    Tick gap_at = 0;
   };
   struct Client {
     Socket* socket = nullptr;

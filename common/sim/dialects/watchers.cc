@@ -205,7 +205,8 @@ std::optional<std::string> Watchers::find_broken_chain(const Span& span) const {
         before != last.end() && !can_follow(before->second, change)) {
       return "got " + described(change) + " right after " + described(before->second);
     }
-    // Each transaction appends to a list once.
+    // A transaction appends to a list only once. So two changes of a list with the same revision
+    // come from two transactions, which is an error.
     if (const auto before = last.find(change.key);
         before != last.end() && is_list(change.key) && !doors_.has_met_first_level() &&
         before->second.position.revision == change.position.revision) {
@@ -216,7 +217,8 @@ std::optional<std::string> Watchers::find_broken_chain(const Span& span) const {
   return std::nullopt;
 }
 
-/// A span must contain every change between its positions that any watcher has seen or read.
+/// Describes a change that the span's watcher has missed, if any. A watcher must get every change
+/// between its first and last position that any watcher has seen or read.
 std::optional<std::string> Watchers::find_missed(const Span& span) const {
   const auto is_inside = [&span](const Change& change) {
     return (span.key.empty() || span.key == change.key) && change.position > span.from &&

@@ -31,7 +31,8 @@ class Watchers {
   std::optional<std::string> judge() const;
 
  private:
-  /// The changes that one watcher got between two positions, with no GONE in between.
+  /// An unbroken series of changes that one watcher got between two positions. The answer GONE,
+  /// which says that a watcher has fallen too far behind, ends a span.
   struct Span {
     std::string key;  // empty if the watcher watches all keys
     Position from;
@@ -48,9 +49,10 @@ class Watchers {
   struct Poller {
     NodeId node;
     Doors::Connection* connection = nullptr;
-    std::string position{};       // empty if the poller has no position yet
-    std::uint64_t histories = 0;  // how many histories its replica has begun
-    std::uint64_t asked_in = 0;   // the value of `histories` when the poller asked for `position`
+    std::string position{};  // empty if the poller has no position yet
+    /// How often the poller's replica has begun a new history of changes.
+    std::uint64_t histories = 0;
+    std::uint64_t asked_in = 0;  // the value of `histories` when the poller asked for `position`
   };
 
   void begin_polling(NodeId node);

@@ -54,9 +54,10 @@ class DelayDraws {
     return {.kind = FaultKind::busy, .at = at, .lasts = lasts, .who = std::move(who)};
   }
 
-  /// A long read keeps one node busy. A long write keeps all nodes busy, one shortly after the
-  /// other. If the protocol has a leader, that leader must stay. Otherwise all requests of the only
-  /// client must succeed, so the turns are shorter.
+  /// Draws a scenario whose only faults are long turns, in which a node is too busy to take new
+  /// input. A long read keeps one node busy, and a long write keeps all nodes busy, one shortly
+  /// after the other. If the protocol has a leader, the leader must not change. Otherwise the turns
+  /// are shorter, and all requests of the only client must succeed.
   void only_long_turns() {
     const bool elects = protocol_.elects_leader;
     clear(elects ? 3 : 1);
@@ -81,8 +82,9 @@ class DelayDraws {
     }
   }
 
-  /// A single client's requests must all succeed. Several clients may lose conflicts, so they only
-  /// have to get an answer in the end.
+  /// Draws a scenario whose only fault is one slow link. With a single client, all requests must
+  /// succeed. Several clients may conflict with each other, so they only have to get an answer in
+  /// the end.
   void only_one_slow_link() {
     const bool is_alone = random_.chance(0.5);
     clear(is_alone ? 1 : 3);
@@ -95,8 +97,8 @@ class DelayDraws {
                                 .to = std::to_string(other + 1),
                                 .delay = delay});
     if (is_alone) {
-      // If a round trip takes about as long as the timeout of one second, the replicas must measure
-      // it before they allow for it.
+      // If a round trip takes about as long as the timeout of one second, requests may fail until
+      // the replicas have measured the round trip and extended their timeouts.
       const bool is_long = 2 * delay > milliseconds{900};
       scenario_.expect.successes_after = settled_at + (is_long ? 3 * delay : Duration{});
     } else {

@@ -13,15 +13,16 @@
 namespace kv::sim {
 namespace {
 
-/// A seed draws these only if no flag names a feature.
+/// A seed chooses among these features only if the command line names no feature.
 constexpr Features workloads{Feature::commands, Feature::operated, Feature::restores,
                              Feature::volumes, Feature::ailing};
 constexpr double workload_chance = 0.2;
 constexpr double defaults_chance = 0.7;
 constexpr double full_load_chance = 0.1;
 constexpr double faults_chance = 0.85;
-/// Disk faults add a scenario after the restore. Most runs go without, because the restore alone is
-/// short, and most of its bugs need many seeds.
+/// The chance that a run with a restore also gets disk faults, which need a second scenario after
+/// the restore. The chance is low, because a restore alone is quick to run, and most of its bugs
+/// need many seeds.
 constexpr double disk_faults_after_restore_chance = 0.2;
 constexpr double threads_without_defaults_chance = 0.2;
 
@@ -59,8 +60,8 @@ NetworkConfig without_faults(const NetworkConfig& network) {
   return {.delay = network.delay, .late_by = network.late_by};
 }
 
-/// Whether a scenario follows the restore drill. The drill has few clients and loses disks itself,
-/// so the other features can only come after it.
+/// Whether a normal scenario follows the restore from a backup. The restore has few clients and
+/// loses disks itself, so the other features can only be tested after it.
 bool continues_after_restore(Features features) {
   return features.has(Feature::restores) &&
          features.has_any({Feature::commands, Feature::operated, Feature::volumes, Feature::ailing,
@@ -74,8 +75,8 @@ ProtocolTraits traits_of_run(const DrawOptions& options, Features features) {
                                            : usual;
 }
 
-/// Shortens long values, and limits the operations after the last fault. Both take most of a run's
-/// time, and find few bugs.
+/// Makes a run cheaper: shortens long values, and limits the operations after the last fault. These
+/// two take most of a run's time, and find few bugs.
 void lighten(Scenario& scenario, Features features) {
   constexpr std::uint32_t after_max = 15;
   constexpr std::uint32_t long_value_bytes = 16 * 1024;
@@ -85,7 +86,7 @@ void lighten(Scenario& scenario, Features features) {
   if (!features.has_any({Feature::defaults, Feature::volumes})) {
     return;
   }
-  // These runs scale their limits down further, so the values still exceed them.
+  // Shorter values still reach the size limits, because these runs scale the limits down too.
   load.value_bytes /= load.value_bytes > long_value_bytes ? shorter_by : 1;
   for (Asked& asked : scenario.asked) {
     asked.padded_bytes /= shorter_by;
@@ -154,16 +155,17 @@ DrawnRun draw_run(const DrawOptions& options, std::uint64_t seed) {
   }
   scenario.follows_restore = continues_after_restore(features);
 
-  // A run counts only for the faults that it really has.
+  // The summary counts a run under a kind of fault only if its scenario really has such a fault.
   features.set(Feature::network_faults, std::ranges::any_of(scenario.faults, strikes_network) ||
                                             scenario.weather != without_faults(scenario.weather));
   features.set(Feature::disk_faults, std::ranges::any_of(scenario.faults, strikes_disk));
   return {features, std::move(scenario)};
 }
 
-/// In a protocol without a leader, a client can lose conflicts to guests that lock all keys. That
-/// is likely while slow links, slow disks or a burst of reads make transactions long. So such runs
-/// only require answers, and no successes.
+/// Guests are the additional Redis clients, and they sometimes lock all keys. In a protocol without
+/// a leader, that can abort a normal client's request, above all while slow links, slow disks or a
+/// burst of reads make transactions long. So such runs require that requests are answered, but not
+/// that they succeed.
 Scenario beside_guests(Scenario scenario, const ProtocolTraits& traits) {
   const auto slows_down = [](const Fault& fault) {
     return fault.kind == FaultKind::slow || fault.kind == FaultKind::disk ||

@@ -15,11 +15,11 @@ struct DrawOptions {
   /// Returns the faults that the protocol survives in a run with these features.
   std::function<ProtocolTraits(Features)> traits;
   bool has_fixed_members = false;  // rules out the features `operated` and `restores`
-  /// A server runs its roles on separate threads by default, so the feature `defaults` implies
-  /// `apart`.
+  /// True if a server of this protocol runs its roles on separate threads by default. A run with
+  /// Feature::defaults then gets Feature::apart too.
   bool has_role_threads = false;
-  /// If not empty, each run has these features. Besides them, a run draws only `defaults` and the
-  /// faults.
+  /// The features that the command line names. If there are any, each run has all of them, and its
+  /// seed may add only Feature::defaults and the kinds of faults.
   Features named{};
 };
 

@@ -16,7 +16,7 @@ enum class Feature : std::uint8_t {
   volumes,   // disks of a limited size
   ailing,    // slow disks, overload, a burst of reads, or damaged memory
   apart,     // a replica's roles run as on separate threads
-  defaults,  // the servers' snapshot rule and digests
+  defaults,  // replicas take snapshots and compare their data as real servers do by default
   network_faults,
   disk_faults,
 };

@@ -15,8 +15,12 @@ struct RunnerOptions;
 struct RunSource {
   /// The traits of all runs together, for logs, scenario files and the summary.
   ProtocolTraits traits;
-  Features named{};    // the features named by flags that RunnerOptions::program does not contain
-  Features counted{};  // the features that the summary counts; `reach_all` requires each pair
+  /// The features that flags have named, except for flags that are already in
+  /// RunnerOptions::program.
+  Features named{};
+  /// The features that the summary counts; with --reach-all, each pair of them must occur in some
+  /// run.
+  Features counted{};
   std::function<DrawnRun(std::uint64_t seed)> draw;
   std::function<std::unique_ptr<Protocol>(Features)> make;
 };

@@ -15,8 +15,8 @@ namespace {
 using std::chrono::milliseconds;
 using std::chrono::seconds;
 
-/// An overload run moves as many bytes as a real server, so it takes as long as dozens of other
-/// runs.
+/// Overload runs are rare, because each moves as many bytes as a real server, and so takes as long
+/// as dozens of other runs.
 constexpr double overload_chance = 0.04;
 
 class AilmentDraws {
@@ -40,7 +40,8 @@ class AilmentDraws {
   /// The disks of all nodes, or of some, are as slow as the manual allows.
   Scenario slow_disks() {
     const bool are_all_slow = add_slow_disks(seconds{20});
-    // Without a leader, writes of one key would wait for each other's syncs.
+    // A protocol without a leader gets many keys, because its writes of the same key would wait for
+    // each other's syncs.
     scenario_.load.keys = elects_ ? 5 : 100'000;
     Expectations& expect = scenario_.expect;
     if (elects_ && scenario_.nodes >= 3 && random_.chance(0.4)) {
@@ -76,7 +77,8 @@ class AilmentDraws {
         .segment_bytes = storage::SegmentSizes::bytes_max_default,
         .first_segment_bytes = storage::SegmentSizes::first_bytes_default,
         .snapshot_least = static_cast<std::uint32_t>(host::SnapshotRule{}.journal_bytes_least)};
-    // Messages keep their order, as over TCP. Otherwise their repetitions would limit the capacity.
+    // A fixed delay keeps the messages in order, as over TCP. Reordered messages would be sent
+    // again, which would limit the capacity.
     const Duration delay = random_.between(Duration{50}, Duration{1000});
     scenario_.weather.delay = {delay, delay};
     const auto factor =
@@ -97,8 +99,8 @@ class AilmentDraws {
     return scenario_;
   }
 
-  /// Damages one replica's memory. Simulator::judge_damage() checks the verdicts when the fault
-  /// ends.
+  /// Draws a scenario that damages one replica's memory. When the fault ends,
+  /// Simulator::judge_damage() checks that the replicas have noticed the damage.
   Scenario damage() {
     put_value(0);
     scenario_.load.timeout = milliseconds{500};
@@ -111,21 +113,25 @@ class AilmentDraws {
     scenario_.weather.loss = elects_ && random_.chance(0.3) ? percent(1) : Share{};
     const std::string last = std::to_string(scenario_.nodes);
     const std::uint64_t percentile = random_.below(100);
-    if (percentile < 30 && elects_) {  // the digests tie until the paused nodes return
+    // Pause a minority, so that the sound replicas lack a majority until the paused nodes return.
+    if (percentile < 30 && elects_) {
       for (std::uint32_t node = 1; node <= (scenario_.nodes - 1) / 2; ++node) {
         add(FaultKind::pause, std::to_string(node), begins - milliseconds{500}, seconds{6});
       }
       add(FaultKind::damage, last, begins + seconds{1}, seconds{random_.chance(0.5) ? 4 : 9});
-    } else if (percentile < 60) {  // the damaged node restarts, before or after the verdict
+    } else if (percentile < 60) {
+      // The damaged node restarts, before or after the replicas have noticed the damage.
       add(FaultKind::damage, last, begins, seconds{6});
       const Duration later = random_.between(milliseconds{50}, milliseconds{1000});
       add(FaultKind::crash, last, begins + later, milliseconds{200});
-      if (elects_ && random_.chance(0.5)) {  // a lagging node may ask for its snapshot
+      // Cut off node 1, so that it lags and may ask the damaged node for a snapshot.
+      if (elects_ && random_.chance(0.5)) {
         add(FaultKind::partition, "1", begins - milliseconds{500}, milliseconds{700} + later)
             .shape = Shape::alone;
       }
     } else {
-      // No operator can replace a replica while a tie lasts.
+      // With two nodes, no majority can say which one is damaged. An operator could not repair such
+      // a tie, so only runs without an operator get two nodes.
       scenario_.nodes = random_.chance(0.1) && !has_operator_ ? 2 : scenario_.nodes;
       add(FaultKind::damage, victim(), begins, seconds{3});
     }
@@ -143,14 +149,14 @@ class AilmentDraws {
     }
     scenario_.weather = drawn.weather;
     for (Fault fault : drawn.faults) {
-      // Leave out lost disks. They are harmless only if the other nodes have received the disk's
-      // last messages in time.
+      // Leave out faults that lose a disk. Such a loss is harmless only if the other nodes have
+      // received the node's last messages in time.
       if (fault.lasts && fault.damage == DiskDamage::none) {
         fault.at += begins;
         scenario_.faults.push_back(std::move(fault));
       }
     }
-    scenario_.load.timeout = seconds{1};  // the network loses requests
+    scenario_.load.timeout = seconds{1};  // retry soon, because the network loses requests
     scenario_.expect.answers_within = seconds{30};
     return scenario_;
   }

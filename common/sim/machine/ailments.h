@@ -17,11 +17,12 @@ inline constexpr std::string_view ailing_key = "ailing";
 /// The client number of the requests that these faults send. Their answers are ignored.
 inline constexpr std::uint32_t ailing_client = 0x7ffffd;
 
-/// Makes the scenario's replicas compare their data. No fault may then cause a false alarm.
+/// Makes the scenario's replicas compare their data regularly. The run fails if they report a
+/// difference although no memory was damaged.
 Scenario with_audit(Scenario scenario);
 
-/// For most seeds, replaces the scenario's faults by an ailment. For all seeds, applies
-/// with_audit().
+/// For most seeds, replaces the scenario's faults by an ailment: slow disks, a burst of reads, or
+/// damaged memory. For all seeds, applies with_audit().
 Scenario with_ailments(const Scenario& scenario, const ProtocolTraits& protocol,
                        std::uint64_t seed);
 

@@ -21,7 +21,8 @@ constexpr Duration link_silence_max = std::chrono::seconds{2};
 constexpr std::uint64_t second_cluster_id = 0x5ec0d;
 constexpr double second_cluster_chance = 0.3;
 constexpr double old_machine_boots_chance = 0.6;
-constexpr double stranger_boots_chance = 0.05;  // at each look_interval
+// The chance, in each look_interval, that a machine from outside the cluster boots.
+constexpr double stranger_boots_chance = 0.05;
 
 std::string address_of_machine(const std::string& name, std::size_t number) {
   return name + std::to_string(number) + ":7111";
@@ -113,8 +114,9 @@ Connections::Machine Connections::draw_second_cluster() {
   return stranger;
 }
 
-/// A stranger has no replica, and so can't take part in a protocol. Therefore it boots only when
-/// some node has a member list that excludes it.
+/// Boots strangers: machines that are not members, but dial this cluster. A stranger has no
+/// replica, and so can't take part in a protocol. Therefore it boots only when some node has a
+/// member list that excludes it.
 void Connections::boot_strangers() {
   std::erase_if(strangers_, [this](const Machine& stranger) {
     const auto is_without_it = [&stranger](const Machine& machine) {
@@ -160,7 +162,8 @@ void Connections::close(NodeId node) {
   for (auto& [address, process] : running_) {
     const auto link = process.dials.find(node);
     if (link != process.dials.end() && link->second.connection != 0) {
-      link->second.due = {};  // the kernel of the ended process closes the connection
+      // Redial at once, because the kernel closes the connections of an ended process.
+      link->second.due = {};
     }
   }
 }
@@ -252,8 +255,8 @@ Connections::Process* Connections::process_at(const std::string& address) {
   return found == running_.end() ? nullptr : &found->second;
 }
 
-/// Whether the two processes can reach each other. The scenario's faults strike only nodes, and
-/// never strangers.
+/// Whether the two processes can reach each other. The scenario's faults strike only the cluster's
+/// own nodes, and never a machine from outside (`is_stranger`).
 bool Connections::has_path(const Process& one, const Process& other) const {
   if (!other.is_stranger && callbacks_.is_paused(other.node)) {
     return false;
@@ -374,8 +377,8 @@ void Connections::introduce(const Process& to, const Process& from) {
 
 // --- invariants ----------------------------------------------------------------------------------
 
-/// Delivers the hello, and checks that a caller whom the callee's list excludes does not change the
-/// addresses that the callee dials.
+/// Delivers the caller's hello to the callee. If the callee's member list excludes the caller, the
+/// run fails if the hello changes the addresses that the callee dials.
 PeerTable::Verdict Connections::say_hello(const Process& caller, Process& callee,
                                           Connection connection) {
   const bool is_excluded = caller.is_stranger && !callee.is_stranger &&
@@ -391,8 +394,9 @@ PeerTable::Verdict Connections::say_hello(const Process& caller, Process& callee
   return verdict;
 }
 
-/// Checks that the callee may listen to this caller, and can answer it. The callee has accepted a
-/// poll, so the caller would now send its messages.
+/// Called when the callee has accepted the caller's poll, so that the caller would now send
+/// messages. The run fails if the callee accepts messages from another cluster, or from a member
+/// that it has no connection to answer on.
 void Connections::check_polled(const Process& caller, const Process& callee,
                                Connection connection) {
   if (callee.is_stranger || !admits(callee.node, caller.node, connection, {})) {

@@ -63,7 +63,8 @@ class Connections {
   void forget_flags(NodeId node) { machines_.at(node.value - 1).flags.clear(); }
   /// Moves the node, which must be down, to another address. The old machine may boot again.
   void replace_machine(NodeId node);
-  /// Sets how the directory for the node's next start was created: see descent.h.
+  /// Sets how the data directory for the node's next start was created: for a founder or for a
+  /// joining node, and from which backup, if any.
   void set_descent(NodeId node, bool is_founder, std::string restored_from);
   /// Returns why the last attempt of `from` to connect to `to` failed. The text is empty if `from`
   /// is connected, or down.
@@ -122,7 +123,7 @@ class Connections {
   const Callbacks callbacks_;
   Random random_;
   std::vector<Machine> machines_;    // one for each node
-  std::vector<Machine> strangers_;   // the strangers that have not booted yet
+  std::vector<Machine> strangers_;   // machines from outside the cluster that have not booted yet
   std::vector<std::string> unused_;  // addresses that no node has
   std::map<std::string, Process> running_;
   Connection last_connection_ = 0;

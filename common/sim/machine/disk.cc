@@ -231,8 +231,8 @@ void Disk::crash_file(File& file, Loss loss, Random& random) {
   file.seen = std::move(medium);
 }
 
-/// Simulates a power failure during the write of this sector's unit. The unit keeps its content, or
-/// reads as all zeros or all ones.
+/// Simulates a power failure while the disk writes the unit (eight sectors) that contains `sector`.
+/// The unit keeps its content, or reads as all zeros or all ones.
 void Disk::cut_off(Content& medium, std::size_t sector, Random& random) {
   const std::size_t begin = sector * sector_bytes / unit_bytes * unit_bytes;
   const std::size_t end = std::min(begin + unit_bytes, medium.length);

@@ -47,7 +47,7 @@ class Disk {
     return std::min(file->seen.length, file->hole_begins);
   }
   void sync(const FileRef& file);
-  /// Syncs the file, and durably cuts off its end or appends zeros.
+  /// Syncs the file, and durably sets its length, by cutting off its end or by appending zeros.
   void resize(const FileRef& file, std::size_t length);
 
   /// Writes `bytes` and then `zeros` zero bytes, and creates the file if necessary. `offset` must
@@ -60,7 +60,8 @@ class Disk {
 
   bool holds(const std::string& name) const { return folder_.contains(name); }
   ByteView read(const std::string& name);  // the result is valid until the next write to the file
-  std::vector<std::string> names(std::string_view prefix = {}) const;  // sorted
+  /// Returns the names of the files that begin with `prefix`, sorted.
+  std::vector<std::string> names(std::string_view prefix = {}) const;
   std::uint64_t used_bytes() const;  // the space that all files take
 
   /// Simulates the end of the process or the machine: decides for each unsynced sector whether it
@@ -105,8 +106,8 @@ class Disk {
     Content medium() const;
   };
   struct FolderChange {
-    std::string removed;  // a removed name; may be empty
-    std::string added;    // a new name; may be empty
+    std::string removed;  // the file name that the change removes; may be empty
+    std::string added;    // the file name that the change adds; may be empty
     FileRef file;
   };
   using Folder = std::map<std::string, FileRef, std::less<>>;

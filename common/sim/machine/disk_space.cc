@@ -17,7 +17,8 @@ std::uint64_t part_of(std::uint64_t bytes, Share share) {
   return bytes * share.ppm / percent(100).ppm;
 }
 
-/// Returns the bytes of a write as the manual counts them: without values that are only compared.
+/// Returns the size of a write as the manual's formula for disk space counts it. Values that the
+/// command only compares don't count.
 std::uint64_t bytes_written_by(const Command& command) {
   if (command.verb != Verb::batch) {
     return changes_something(command.verb) ? command.key.size() + command.value.size() : 0;

@@ -27,20 +27,23 @@ class DiskSpace {
   void see_replica(const Replica& replica);
   void see_state(std::uint64_t bytes);
 
-  /// Reports the journal's size. `awaits_snapshot` is true if a snapshot is being written, or can't
-  /// begin. That state lasts until see_snapshot().
+  /// Reports how many bytes the journal has written. `awaits_snapshot` is true if a snapshot is
+  /// being written, or is due but can't begin. Once true, it counts as true until see_snapshot() is
+  /// called.
   void see_journal(std::uint64_t written_bytes, bool awaits_snapshot);
   void see_snapshot();
   void see_dead_role() { had_dead_role_ = true; }
 
-  /// From now on, a neighbour needs all the space that the files leave, so they must not grow.
+  /// From now on, another program that shares the quota needs all remaining space. So the node's
+  /// files must not grow any more.
   void leave_rest_to_neighbour() { has_neighbour_ = true; }
   /// Checks that the files' peak size since the last call is within the manual's limit. `is_new` is
   /// true if the node has no record yet.
   std::optional<Violation> judge_files(bool is_new);
 
-  /// Begins a fault for which takes_space() is true. If several faults make the volume `small`, the
-  /// smallest size counts. The files of several neighbours add up.
+  /// Begins a fault that takes disk space away; `number` identifies the fault. If several faults
+  /// shrink the volume, the smallest size counts. If several faults add other programs' files,
+  /// their sizes add up.
   void take_space(std::uint32_t number, const Fault& fault);
   void return_space(std::uint32_t number);
   bool has_faults() const { return !small_sizes_.empty() || !neighbour_bytes_.empty(); }
@@ -53,10 +56,12 @@ class DiskSpace {
   PeakSizes& peaks_;
   const Disk& disk_;
   MountedDisk& mounted_;
-  std::map<std::uint32_t, Share> small_sizes_;  // by the fault's number
+  /// For each active fault that shrinks the volume, by its number: the share of the volume that is
+  /// left.
+  std::map<std::uint32_t, Share> small_sizes_;
   std::map<std::uint32_t, std::uint64_t> neighbour_bytes_;
 
-  // For judge_files():
+  // judge_files() computes the allowed size of the files from the following fields.
   std::uint64_t unapplied_bytes_max_ = 0;
   std::uint64_t journal_bytes_ = 0;
   bool awaits_snapshot_ = false;

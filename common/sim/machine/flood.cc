@@ -13,8 +13,8 @@ using std::chrono::seconds;
 
 /// The clients that measure the capacity keep about this many bytes of writes in flight.
 constexpr std::uint32_t measuring_bytes = 8 * 1024 * 1024;
-/// A key is used again only after this many bytes of other writes, when its locks are certainly
-/// free.
+/// A key is written again only after this many bytes of other writes. By then, the locks of its
+/// previous write are certainly released.
 constexpr std::uint32_t key_space_bytes = 3 * measuring_bytes;
 /// If the cluster is faster than this, the flood ends without a verdict, because the run would take
 /// hours. That happens, for example, after shrinking has removed the slow disks.
@@ -30,7 +30,8 @@ struct Promise {
 };
 constexpr Promise with_leader{
     .capacity_kept = 0.8, .unknown_max = 0.01, .recovery_max = seconds{3}};
-/// Phase 3 usually recovers within 4 s. With long values, a few seeds take up to 5 s.
+/// The limits for two-phase commit, which has no leader. It usually recovers from an overload
+/// within 4 s. With long values, a few seeds take up to 5 s.
 constexpr Promise without_leader{
     .capacity_kept = 0.6, .unknown_max = 0.02, .recovery_max = seconds{6}};
 

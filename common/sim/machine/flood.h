@@ -16,7 +16,7 @@
 
 namespace kv::sim {
 
-/// The target of a flood's events.
+/// The client number that a flood's events have as their target.
 inline constexpr std::uint32_t flood_client = 0x7ffffc;
 
 class Flood {

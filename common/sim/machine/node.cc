@@ -20,7 +20,8 @@ using std::chrono::hours;
 using std::chrono::microseconds;
 
 constexpr Duration wake_ahead_max = hours{24};
-/// link signals come from the transport, and have no message number.
+/// The message number of a signal about a link's state. The transport makes such signals itself, so
+/// they have no real number.
 constexpr std::uint64_t link_signal_msg = 0;
 
 }  // namespace
@@ -98,7 +99,7 @@ void Node::receive(const Envelope& envelope) {
     return;
   }
   if (frame.msg == link_signal_msg && process_->core->members() == nullptr) {
-    return;  // such a protocol only knows its own messages
+    return;  // a protocol without a member list understands no signals about links
   }
   if (!world_.hosts_drop_messages) {
     process_->queue.set_message_bytes_max(HostSpec{}.input_bytes);
@@ -159,7 +160,8 @@ void Node::take_turn() {
 void Node::take_input() {
   process_->queue.take(process_->input);
   for (host::WaitingRequest& request : process_->input.requests) {
-    request.submitted = now();  // a paused process has not read its sockets
+    // The request's timeout starts now, because a paused process has not read its sockets.
+    request.submitted = now();
   }
 }
 
@@ -187,8 +189,8 @@ void Node::begin_long_turn() {
   }
 }
 
-/// Does what a server's thread `busy` does: while the turn lasts, it tells the peers that this node
-/// is busy.
+/// While a long turn lasts, tells the peers that this node is busy and not dead. In a server, the
+/// thread named `busy` does that.
 void Node::monitor_long_turn() {
   Process& process = *process_;
   process.monitor_planned = process.long_turn_at.has_value();
@@ -272,7 +274,7 @@ void Node::schedule(EventKind kind, Duration delay) {
   world_.after(delay, {.boot = boot_, .kind = kind, .target = self_.value});
 }
 
-// --- what the core asks for ----------------------------------------------------------------------
+// --- calls from the HostCore to its driver -------------------------------------------------------
 
 void Node::send(std::vector<Send>& sends) {
   for (const Send& send : sends) {
@@ -318,8 +320,8 @@ void Node::answer(RequestId id, const Reply& reply, const Service::Done& /*done*
   world_.answer({id, reply});
 }
 
-/// Call it before an effect leaves that waited for the disk. Returns true if the process has died
-/// by then.
+/// Call it before sending a message or an answer that has waited for the disk. A crash that is
+/// planned for this point may strike here. Returns true if the process has died.
 bool Node::dies_releasing() {
   if (is_armed(CrashPoint::during_send) && random_.chance(0.5)) {
     dies_at(CrashPoint::during_send);
@@ -328,8 +330,9 @@ bool Node::dies_releasing() {
   return process_->struck.has_value();
 }
 
-/// Checks rule 4 of common/replica/members/disk_identity.h: a refused disk never founds a cluster.
-/// Only a message that waited for the records shows what the disk holds.
+/// Checks rule 4 of common/replica/members/disk_identity.h: a disk that the other nodes have
+/// refused never founds a cluster. Only handshakes that were sent after the journal's sync are
+/// checked, because only these show what the disk holds.
 void Node::check_standing(const Send& send) {
   const auto said = send.after_records ? wire::introduction_in(send.message) : std::nullopt;
   if (said && said->standing == DiskStanding::waiting) {
@@ -339,8 +342,8 @@ void Node::check_standing(const Send& send) {
   }
 }
 
-/// Reports an outage at random. A server can only suspect an outage, so its answers must be correct
-/// whenever it suspects one.
+/// Claims at random that too many replicas are missing (an outage). A real server can only suspect
+/// an outage, so its answers must be correct even if the suspicion is wrong.
 host::Outage Node::outage() {
   if (!may_be_in_outage() || random_.below(percent(100).ppm) >= scenario_.host.outages.ppm) {
     return {};
@@ -348,8 +351,8 @@ host::Outage Node::outage() {
   return {.why = "replicas seem to be missing", .refuses = random_.chance(0.5)};
 }
 
-/// A fatal error of the files breaks an invariant, unless the power has failed. With power, the
-/// simulated disk gives only temporary errors.
+/// Called on a fatal error of the journal or the snapshot files. Such an error fails the run,
+/// unless the power has failed: while it has power, the simulated disk gives only temporary errors.
 void Node::fail(const std::string& why) {
   if (!mounted_.lost_power()) {
     world_.fail("the_files_work_on_a_sound_disk", why);
@@ -360,8 +363,8 @@ void Node::note(Level level, std::string_view fields) {
   if (!process_->struck) {
     world_.note(self_, level, fields);
   }
-  // Only lost disks can excuse a contradicted replica, and a run with that excuse has already
-  // ended.
+  // A replica logs `why_contradicted` if a peer contradicts its data. Only lost disks could justify
+  // that, and a run that has lost too many disks has already ended. So the line reveals a bug.
   if (level == Level::error && fields.find(why_contradicted) != std::string_view::npos) {
     world_.fail("no_replica_is_contradicted", "node " + std::to_string(self_.value));
   }

@@ -55,15 +55,15 @@ class Node final : private host::HostDriver, private storage::DiskDriver {
   // Faults:
   void start();
   /// Begins the crash fault with the number `fault`. The node crashes now, or when it reaches
-  /// `point`, and stays down until lift(). Several faults may be armed at once.
+  /// `point`, and stays down until lift(). Several such faults may be pending at once.
   void arm(std::uint32_t fault, CrashPoint point, DiskDamage damage);
-  /// Ends that fault, whether it has struck or not. The node restarts if no other fault keeps it
-  /// down.
+  /// Ends the crash fault with this number, whether it has struck or not. The node restarts if no
+  /// other fault keeps it down.
   void lift(std::uint32_t fault);
   void pause() { ++pauses_; }
   void resume();
-  /// Makes the node's next turn last until end_busy(). The turn begins a new command at the
-  /// interval `command`, or never if that is 0.
+  /// Makes the node's next turn (one round of processing input) last until end_busy(). `command` is
+  /// how long each command of that turn takes; 0 means one endless command.
   void begin_busy(Duration command);
   void end_busy();
   void set_clock_rate(Share rate);
@@ -80,7 +80,8 @@ class Node final : private host::HostDriver, private storage::DiskDriver {
   bool damage();
   /// Lets this node recognize the victim's damaged value, which a snapshot may bring here.
   void expect_damage_of(const Node& victim) { damaged_value_ = victim.damaged_value_; }
-  /// Sends the write of damage() again. No digest shows the damage until that write is executed.
+  /// Sends again the write whose result depends on the value that damage() has changed. The
+  /// replicas can't notice the damage until that write is executed.
   void repeat_dependent_write();
 
   bool up() const { return process_ != nullptr; }
@@ -91,7 +92,8 @@ class Node final : private host::HostDriver, private storage::DiskDriver {
   bool refused() const { return refused_; }
   const Replica* replica() const { return up() ? process_->replica.get() : nullptr; }
   bool plays(std::string_view role) const;
-  /// Checks the node's free space and the size of its files. Call it after a rest: see volumes.h.
+  /// Checks the node's free space and the size of its files. Call it only after the node has been
+  /// idle for `volumes_rest`, so that it has had time to free space.
   std::optional<Violation> judge_volume() const;
   void leave_rest_to_neighbour() { space_.leave_rest_to_neighbour(); }
   std::uint64_t disk_syncs() const { return mounted_.syncs(); }
@@ -99,7 +101,8 @@ class Node final : private host::HostDriver, private storage::DiskDriver {
   bool is_damaged() const;
   bool was_damaged() const { return was_damaged_; }
   bool has_executed_dependent_write() const;
-  /// True while the node is damaged, and has no reason yet to withhold its snapshots.
+  /// True while the node's data is damaged but the node does not suspect it yet, so that it may
+  /// still send damaged snapshots to its peers.
   bool may_spread_damage() const;
   DataVerdict verdict() const;
   NodeId id() const { return self_; }
@@ -123,32 +126,35 @@ class Node final : private host::HostDriver, private storage::DiskDriver {
     std::unique_ptr<storage::Journal> journal;
     std::unique_ptr<storage::SnapshotFiles> snapshot_files;
     std::unique_ptr<storage::SnapshotWriter> snapshot_writer;
-    std::shared_ptr<SubscriberCounts> subscribers;  // guests keep these after the process ends
+    /// Shared, because the Redis clients keep the subscriber counts after the process ends.
+    std::shared_ptr<SubscriberCounts> subscribers;
     /// Lets a change of `subscribers` wake the node while the process lives.
     std::shared_ptr<Node*> wakes;
     std::unique_ptr<host::HostCore> core;
     host::InputQueue queue;
     host::TurnInput input;
 
-    /// The time, by the node's clock, at which a long turn has taken `input`. The turn runs only
-    /// when its fault ends, and its clock shows this time until it has produced its effects.
+    /// Set during a long turn: the time, by the node's clock, at which the turn began and took
+    /// `input`. The simulator runs the turn only when the `busy` fault ends, and the node's clock
+    /// shows this time until the turn has produced its effects.
     std::optional<Instant> long_turn_at;
     Instant command_began_at{};
     bool runs_long_turn = false;
     host::WorkMeter meter;
-    std::uint64_t read_work = 0;  // the store's read work at the last turn
+    std::uint64_t read_work = 0;  // the store's count of work for reads, as of the last turn
     Instant reads_until{};  // costly reads keep the node busy until then, by the world's clock
 
     bool run_planned = false;
     bool monitor_planned = false;  // a reading of `meter` is scheduled
     Instant wake_planned = never;
     std::array<JobState, storage::disk_jobs> jobs{};
-    /// For each job, the syncs whose time has not passed yet. A step runs at once, and its job then
-    /// waits for the time of these syncs, one after the other.
+    /// For each disk job, the number of syncs whose virtual time has not passed yet. A step of the
+    /// job is executed at once, and the job then waits for the duration of each of these syncs.
     std::array<std::uint64_t, storage::disk_jobs> owed_syncs{};
     bool records_wait = false;  // the journal may have a batch to write
     bool syncing = false;       // a batch is written and not synced
-    bool released = false;      // effects that waited for the disk have left in this event
+    /// During this event, messages or answers that waited for the disk were sent.
+    bool released = false;
     bool has_published = false;
     bool was_damaged = false;
     Instant unconfirmed_until{};  // set if the process has started from damaged files
@@ -156,12 +162,12 @@ class Node final : private host::HostDriver, private storage::DiskDriver {
     /// an effect.
     std::optional<Armed> struck;
 
-    /// the requests that the replica has not answered yet.
+    /// The requests that the replica has not answered yet.
     boost::unordered_flat_set<std::uint64_t> unanswered;
     std::map<std::uint64_t, std::string> ops;  // the operation of each such request, for the log
   };
 
-  // node.cc: input, turns, and what the core asks for.
+  // Defined in node.cc: input, turns, and the calls from the HostCore.
   void receive(const Envelope& envelope);
   void accept(Ask& ask);
   void plan_run();
@@ -255,15 +261,18 @@ class Node final : private host::HostDriver, private storage::DiskDriver {
   std::uint64_t boot_ = 0;
   std::uint32_t pauses_ = 0;
   std::uint32_t busy_faults_ = 0;
-  Duration command_length_{};  // set by the last busy fault
+  /// How long each command of a long turn takes; set by the last `busy` fault.
+  Duration command_length_{};
   DiskState disk_state_ = DiskState::healthy;
   std::uint32_t disk_factor_ = 1;
   Share clock_rate_ = percent(100);
-  Instant clock_anchor_{};  // when this node's clock showed local_anchor_
+  Instant clock_anchor_{};  // the run's time at which this node's clock showed local_anchor_
   Instant local_anchor_{};
-  /// A fault has filled the disk, so the node may have dropped its spare copy.
+  /// A fault has filled the disk. So the node may have freed space by deleting its spare copy: the
+  /// older snapshot and journal that can replace a damaged snapshot.
   bool was_filled_ = false;
-  bool lost_only_copy_ = false;  // a snapshot without a spare copy has rotted
+  /// A bit has flipped in a snapshot that the other files can't replace.
+  bool lost_only_copy_ = false;
   bool refused_ = false;
   bool awaits_disk_ = false;  // the node's start failed, because the disk is full or read-only
   bool disk_waited_ = false;  // the node has told its peers that its disk waits to become a member
@@ -271,7 +280,7 @@ class Node final : private host::HostDriver, private storage::DiskDriver {
   std::optional<Bytes> damaged_value_;
   std::optional<Command> dependent_write_;  // the write whose result depends on damaged_value_
   bool was_damaged_ = false;                // some process on this disk has held the damaged value
-  bool was_marked_ = false;                 // this disk has been marked as damaged
+  bool was_marked_ = false;  // the replica has recorded on this disk that its data is damaged
   std::unique_ptr<Process> process_;
 };
 

@@ -56,9 +56,10 @@ void Node::charge_reads() {
   }
 }
 
-/// Flips a bit of the value, and sends a compare-and-set that expects the old value. The sound
-/// replicas execute that write, and this replica finds a conflict. From then on, it gives all keys
-/// other revisions. The fault is skipped below feature level 3, where no majority would judge it.
+/// Flips a bit of the value of `ailing_key`, and sends a compare-and-set that expects the old
+/// value. The undamaged replicas execute that write, but this replica finds a conflict. From then
+/// on, its revisions differ from theirs for all keys. The fault is skipped below feature level 3,
+/// where the replicas don't vote on which of them is damaged.
 bool Node::damage() {
   const ByteView value = ailing_value().value_or("");
   if (value.empty() || process_->core->feature_level() < third_feature_level) {
@@ -100,9 +101,9 @@ bool Node::may_spread_damage() const {
          world_.now() >= process_->unconfirmed_until;
 }
 
-/// A damaged process may tell its guests anything, and their scripts would copy that to the other
-/// replicas. So the guests get neither its replies nor its changes. The scenario's own clients use
-/// no revisions, so their answers must still be right.
+/// Whether the guests (the Redis clients) get neither replies nor changes from this process. A
+/// damaged process may tell them anything, and their scripts would copy that to the other replicas.
+/// The scenario's own clients use no revisions, so their answers must still be right.
 bool Node::hides_from_guests() const {
   return process_->was_damaged || is_damaged();
 }

@@ -28,7 +28,7 @@ void Node::set_disk(DiskState state, std::uint32_t factor) {
   was_filled_ = was_filled_ || state == DiskState::full;
   mounted_.set_read_only(state == DiskState::read_only);
   if (awaits_disk_ && !held_down()) {
-    start();  // as a supervisor would
+    start();  // retry the failed start, as a supervisor such as systemd would
   }
   continue_held_jobs();
 }
@@ -82,7 +82,7 @@ void Node::wake(DiskJob job) {
 }
 
 void Node::tell_progress(bool /*at_rest*/) {
-  if (!process_->syncing) {  // sync_records() takes the turn itself
+  if (!process_->syncing) {  // during a sync, sync_records() runs the next turn itself
     plan_run();
   }
 }
@@ -106,7 +106,8 @@ void Node::plan_after(DiskJob job, DiskStep step) {
   }
 }
 
-/// Schedules the held jobs again. If a job must still wait, take_step() holds it again.
+/// Schedules again the disk jobs that had to wait, for example for a hung disk or a paused process.
+/// If a job must still wait, take_step() puts it on hold again.
 void Node::continue_held_jobs() {
   for (const DiskJob job : {DiskJob::records, DiskJob::segments, DiskJob::snapshot}) {
     if (up() && state_of(job) == JobState::held) {
@@ -140,7 +141,8 @@ DiskStep Node::run_step(DiskJob job, Step step) {
   if (scenario_.disk.timed_syncs == TimedSyncs::all) {
     owed_syncs(job) += count_syncs() - before;
   }
-  // The job for records needs no extra step: it waits for these syncs before the batch's own sync.
+  // The journal's job for records needs no extra step to wait for these syncs. It waits for them
+  // before the sync of its batch.
   if (owed_syncs(job) > 0 && job != DiskJob::records) {
     plan_step(job, Duration{1});
   }
@@ -148,8 +150,9 @@ DiskStep Node::run_step(DiskJob job, Step step) {
 }
 
 void Node::take_step(DiskJob job) {
-  // A long turn holds a job only if the job's thread could have taken that turn. No thread takes a
-  // turn in the middle of a step, and the thread for segments never takes one.
+  // In a server, a disk job's thread may also run the replica's turn, and the job then waits until
+  // a long turn ends. That can't happen in the middle of a job's step, or to the thread that
+  // prepares segments. In these two cases the job continues.
   const bool works_on = owed_syncs(job) > 0 ||
                         (job == DiskJob::segments && scenario_.disk.timed_syncs == TimedSyncs::all);
   const bool awaits_turn = process_->long_turn_at && !works_on;
@@ -166,7 +169,7 @@ void Node::take_step(DiskJob job) {
     return sync_records();
   }
   if (job == DiskJob::records) {
-    wake(job);  // a retry
+    wake(job);  // try to write the records again
   } else if (job == DiskJob::segments) {
     plan_after(job, run_step(job, [this] { return process_->journal->prepare_segments(); }));
   } else {
@@ -185,7 +188,8 @@ void Node::write_records() {
   }
   const bool has_records = journal.durable_records() < journal.next_record();
   if (has_records && is_armed(CrashPoint::after_write)) {
-    // up to 14 changes, which are enough to create a new, longer segment.
+    // The power fails after up to 14 changes of the disk, which are enough to create a new, longer
+    // segment.
     plan_power_loss(CrashPoint::after_write, 1, 14);
     journal.write();
     journal.prepare_segments();
@@ -244,8 +248,9 @@ void Node::write_snapshot() {
   if (!writer.finishes_next()) {
     return plan_after(DiskJob::snapshot, run_step(DiskJob::snapshot, write));
   }
-  // The last step writes, cuts a reserved file to its length, syncs, renames, and syncs the folder.
-  // If both crash points are armed, the earlier one wins.
+  // The last step of a snapshot writes, cuts a reserved file to its length, syncs, renames, and
+  // syncs the folder. If crashes are planned both before and after the rename, the earlier crash
+  // happens.
   const std::uint64_t until_renamed = snapshot_rule_of(scenario_.disk) ? 4 : 3;
   plan_power_loss(CrashPoint::after_rename, until_renamed, until_renamed);
   plan_power_loss(CrashPoint::before_rename, 0, until_renamed - 1);

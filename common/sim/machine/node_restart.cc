@@ -18,8 +18,8 @@ using std::chrono::milliseconds;
 
 constexpr std::int64_t million = 1'000'000;
 constexpr const char* data_directory = "data";
-/// The next chunk is fetched only when the previous one is written, so a snapshot stays open for
-/// long.
+/// Only one chunk of a snapshot may wait to be written. That makes snapshots slow, so that more
+/// happens while one is unfinished.
 constexpr std::size_t chunks_waiting_max = 1;
 
 bool is_snapshot_file(const std::string& file) {
@@ -39,8 +39,8 @@ bool may_be_rolled_back(const Scenario& scenario, NodeId node) {
   });
 }
 
-/// Whether the host should watch the time of its syncs. If no sync can be slow, that would only add
-/// empty turns.
+/// Whether any sync of the scenario can be slow. Only then does the host monitor how long its syncs
+/// take, because the monitoring adds empty turns.
 bool may_have_slow_syncs(const Scenario& scenario) {
   const auto is_slow = [&](std::uint32_t factor) {
     return scenario.disk.sync.high * factor > host::SlowDisks::fast_sync_max;
@@ -177,8 +177,8 @@ Result<host::HostCore::Recovery> Node::recover() {
 }
 
 host::HostCore::Options Node::core_options() {
-  // Count the bytes of the records, because most of the size on the disk is padding here. A large
-  // snapshot is only worthwhile after at least as many bytes of changes.
+  // The snapshot interval counts the bytes of the records, because a simulated journal's files are
+  // mostly padding. A large snapshot is only worthwhile after at least as many bytes of changes.
   const std::function<bool(const host::JournalGrowth&)> is_due =
       [after = std::uint64_t{scenario_.disk.snapshot_after}](const host::JournalGrowth& growth) {
         return after > 0 && growth.record_bytes + growth.batches * wire::journal_block_bytes >=
@@ -276,7 +276,7 @@ void Node::crash(const Armed& armed) {
     note_event(Level::warn, "crash", "point", name_of(armed.point));
     end_process();
     disk_.crash(random_);
-    // otherwise the operator has stopped the node.
+    // The crash comes either from a fault of the scenario, or from the operator who stops the node.
     const bool is_planned = armed.fault < scenario_.faults.size();
     for (std::uint32_t peer = 1; is_planned && peer <= scenario_.nodes; ++peer) {
       if (peer != self_.value) {
@@ -301,10 +301,10 @@ void Node::crash(const Armed& armed) {
   }
 }
 
-/// Flips a bit on the disk, and notes whether that hit a snapshot without a spare copy. Such damage
-/// loses the disk, as damage to the journal does. The spare copy may be missing in only two cases:
-/// the servers' snapshot rule has dropped it because space can run short, or the directory was
-/// restored.
+/// Flips a bit on the disk, and notes whether that hit a snapshot which no older snapshot and
+/// journal (the spare copy) can replace. Such damage loses the disk, as damage to the journal does.
+/// The spare copy may be missing in only two cases: the node has deleted it because space can run
+/// short, or the directory was restored from a backup.
 void Node::rot_disk() {
   const DiskSpec& spec = scenario_.disk;
   const bool may_lack_spare =
@@ -314,8 +314,8 @@ void Node::rot_disk() {
   note_event(Level::warn, "disk_rot", "file", file);
 }
 
-/// Destroys the process without power, so that its destructors change nothing on the disk. An
-/// unfinished snapshot therefore stays.
+/// Cuts the disk's power and then destroys the process, so that its destructors change nothing on
+/// the disk. An unfinished snapshot therefore stays there, as after a real crash.
 void Node::end_process() {
   mounted_.lose_power_after(0);
   process_.reset();

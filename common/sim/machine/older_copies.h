@@ -1,5 +1,6 @@
-// Checks rule 5 of common/replica/members/disk_identity.h. A replica that has met a disk never
-// accepts an older copy of it, and a disk that lost nothing is never mistaken for a copy.
+// Checks rule 5 of common/replica/members/disk_identity.h. A replica that knows a peer's disk never
+// accepts an older copy of that disk, and a disk that lost nothing is never mistaken for an older
+// copy.
 #pragma once
 
 #include <cstdint>
@@ -61,7 +62,7 @@ class OlderCopies {
 
  private:
   std::map<NodeId, DiskStart> own_;
-  /// For each node, the last start that it knows of each damaged node.
+  /// For each node, the last start that it knows of each node whose disk was lost or rolled back.
   std::map<NodeId, std::map<NodeId, DiskStart>> known_;
   std::set<NodeId> damaged_;
   std::set<std::uint64_t> lost_;  // the IDs of starts that their nodes' disks no longer have

@@ -29,12 +29,12 @@ class RecordLedger {
   void forget();
 
  private:
-  /// The checksum of each record. After forget(), those of earlier records are unknown.
+  /// The checksum of each record. After forget(), the checksums of earlier records are unknown.
   std::vector<std::optional<std::uint64_t>> checksums_;
   /// The checksums of the records that this recovery has found.
   std::vector<std::uint64_t> recovered_;
   std::uint64_t synced_ = 0;
-  bool accepts_next_recovery_ = false;  // the ledger accepts whatever the next recovery finds
+  bool accepts_next_recovery_ = false;  // set by forget(): the next recovery may find any records
 };
 
 }  // namespace kv::sim

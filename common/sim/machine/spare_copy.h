@@ -1,4 +1,5 @@
-// Finds out from a node's files alone whether the node has a spare copy of its newest snapshot.
+// Finds out from a node's files alone whether the node has a spare copy: older files from which it
+// can rebuild its state if its newest snapshot is damaged.
 #pragma once
 
 #include <string>

@@ -14,7 +14,7 @@ namespace {
 using std::chrono::milliseconds;
 using std::chrono::seconds;
 
-/// All sizes are a server's, divided by this.
+/// These runs divide all sizes of a real server by this factor.
 constexpr std::uint32_t volumes_scale = 64;
 
 constexpr std::uint32_t scaled(std::uint64_t bytes) {
@@ -58,8 +58,8 @@ class VolumeDraws {
     if (load == VolumeLoad::kept || needs_its_load(scenario_)) {
       return;
     }
-    // No disk may fill up during a restore, which needs sound disks. The same holds if the leader
-    // must stay, because a leader with a full disk steps down.
+    // No disk may fill up during a restore, which needs working disks. Disks also keep free space
+    // if the scenario forbids a change of leader, because a leader with a full disk steps down.
     const bool may_fill = !protocol_.restores && !scenario_.expect.same_leader_after;
     const bool grows = may_fill && random_.chance(0.25);
     if (grows) {
@@ -86,8 +86,8 @@ class VolumeDraws {
     }
   }
 
-  /// Draws a store that is larger than the fixed part of the planned size, and that is overwritten
-  /// about ten times.
+  /// Draws a load that overwrites the store about ten times. The store is so large that it exceeds
+  /// the constant term in the manual's formula for the volume's size.
   void draw_large_store() {
     Load& load = scenario_.load;
     load.value_bytes = number(scaled(value_bytes_max) / 2, scaled(value_bytes_max));
@@ -154,8 +154,8 @@ class VolumeDraws {
     scenario_.expect.successes_after = begins;
     draw_large_store();
     Load& load = scenario_.load;
-    // A follower forwards one such value at a time, so more clients would time out on any volume.
-    // Without a leader, several clients would lose conflicts.
+    // Use few clients. A follower forwards one long value at a time, so more clients would time out
+    // on any volume. Without a leader, even two clients would abort each other's writes.
     load.clients = protocol_.elects_leader ? number(2, 4) : 1;
     load.think = {{}, 2 * begins * load.clients / (4 * load.keys)};
     load.operations += 4 * load.keys;  // these operations fill the store before the disks slow down
@@ -175,7 +175,8 @@ std::optional<host::SnapshotRule> snapshot_rule_of(const DiskSpec& disk) {
   if (disk.snapshot_least == 0) {
     return std::nullopt;
   }
-  // work_least is so low that some of the clients' plain writes reach it before the limit of bytes.
+  // A snapshot is due after enough bytes of journal, or after enough work. work_least is so low
+  // that the work of plain writes sometimes triggers the snapshot first.
   return host::SnapshotRule{.journal_bytes_least = disk.snapshot_least,
                             .work_least = disk.snapshot_least / 32,
                             .idle_after = volumes_rest / 3};

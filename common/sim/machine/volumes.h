@@ -16,10 +16,11 @@
 
 namespace kv::sim {
 
-/// The time that the nodes rest before their volumes are checked. A real server gets 30 s.
+/// How long the nodes stay idle before their volumes are checked. A real server gets 30 s.
 inline constexpr Duration volumes_rest = std::chrono::seconds{3};
 
-/// Returns nothing if the nodes take snapshots at a fixed interval.
+/// Returns the rule by which real servers decide when to take a snapshot, with this disk's sizes.
+/// Returns nothing if the scenario takes snapshots at a fixed interval instead.
 std::optional<host::SnapshotRule> snapshot_rule_of(const DiskSpec& disk);
 
 /// Returns how many bytes of a real server one simulated byte stands for. The result is 1 without
@@ -38,7 +39,8 @@ enum class VolumeLoad : std::uint8_t {
   kept,    // the load, the faults and the expectations stay
 };
 
-/// Like with_snapshot_rule(), but on volumes or under quotas of the planned size.
+/// Works like with_snapshot_rule(), but also limits each node's disk space to the size that the
+/// manual recommends, by a volume or by a quota.
 Scenario on_volumes(Scenario scenario, const ProtocolTraits& protocol, std::uint64_t seed,
                     VolumeLoad load = VolumeLoad::alone);
 

@@ -41,7 +41,8 @@ void ExcuseFinder::see(NodeId node, const Replica* replica) {
   if (!seen.lists.empty() && seen.standing == DiskStanding::member) {
     look_for_removal(seen.lists.back(), lists.back());
   }
-  // After a restart, a replica with a log may not know yet what it knew to be committed.
+  // With majorities, `oldest` never falls: a restarted replica may not know yet which member lists
+  // it knew to be committed before.
   seen.oldest = std::max(lists.front().version, protocol_.needs_majority() ? seen.oldest : 0);
   if (seen.standing == DiskStanding::member && lists.front().version > newest_.version) {
     newest_ = lists.front();
@@ -82,9 +83,9 @@ void ExcuseFinder::replace_directory(NodeId node) {
   }
 }
 
-/// Notes which replaced founders may found a second cluster. The other founders refuse a node's
-/// second disk, as long as enough of them have met its first disk and still have their own.
-/// Otherwise the node is stopped only by a member that reaches it in time.
+/// Notes whether this founder, if it has a new directory, may found a second cluster. The other
+/// founders refuse a node's second disk, as long as enough of them know its first disk and still
+/// have their own. Otherwise only a member that connects to the node in time can stop it.
 void ExcuseFinder::start_as_founder(NodeId node, bool is_reached) {
   const std::size_t refused_up_to = founders_ == 1 || cluster_ == 0 ? 0 : majority(founders_ - 1);
   if (!is_reached && replaced_founders_.size() > refused_up_to) {
@@ -121,9 +122,9 @@ void ExcuseFinder::look_for_removal(const DisksOfCluster& before, const DisksOfC
   }
 }
 
-/// Excuses the run if members that were down during a forced change run again, are at least two,
-/// and make up half of their old list. They then grant each other's leases, because to them the
-/// other members merely seem to be down.
+/// Excuses the run if members return that were down while --force removed them, provided that they
+/// are at least two and make up half of their old member list. They then grant each other's leases,
+/// because to them the other members merely seem to be down.
 void ExcuseFinder::look_for_return() {
   const auto have_returned = [this](const DisksOfCluster& list, const DisksOfCluster& forced) {
     const auto is_unaware = [&](const DiskOfMember& member) {
@@ -168,8 +169,8 @@ void ExcuseFinder::look_for_lost_data(const Seen& seen) {
   }
 }
 
-/// Whether an older copy can bring this outdated list back into force. That needs a quorum of the
-/// list's members that knows no later list.
+/// Whether an older copy of a disk can bring this outdated member list back into force. That needs
+/// a quorum of the list's members that knows no later list.
 bool ExcuseFinder::may_be_revived(const DisksOfCluster& list) const {
   const auto knows_no_later = [&](const DiskOfMember& member) {
     const Seen* const holder = holder_of(member);
@@ -196,9 +197,9 @@ bool ExcuseFinder::is_lost(const DiskOfMember& member) const {
   return member.disk == 0 ? lost_founders_.contains(member.node) : lost_.contains(member.disk);
 }
 
-/// Whether losses have left this list too few disks. A founder's disk becomes a member's disk only
-/// with the help of the other founders. So after a loss, it counts only if it has already become
-/// one.
+/// Whether too few disks of this member list are left. A founder's disk becomes a member's disk
+/// only with the help of the other founders. So after a loss, a founder's disk counts only if it is
+/// a member's disk already.
 bool ExcuseFinder::lacks_disks(const DisksOfCluster& list) const {
   std::size_t left = 0;
   std::size_t members_left = 0;
@@ -215,8 +216,8 @@ bool ExcuseFinder::lacks_disks(const DisksOfCluster& list) const {
   return has_loss && (left < disks_needed(list) || members_left == 0);
 }
 
-/// Returns the version of the oldest list that still matters. Older lists don't, because a
-/// remaining disk knows their successor.
+/// Returns the version of the oldest member list that still matters. An older list no longer
+/// matters, because a remaining disk knows the list that replaced it.
 std::uint64_t ExcuseFinder::oldest_version_in_use() const {
   std::uint64_t version = 0;
   for (const auto& [node, seen] : seen_) {

@@ -1,4 +1,5 @@
-// Watches an operated run for the events of excuse.h. It sees everything, and changes nothing.
+// Watches a run with an operator for excuses: events after which the cluster need not recover
+// (excuse.h lists them). It sees the state of all nodes, and changes nothing.
 //
 // Only faults count as losing a disk. If the operator empties a directory after the cluster has
 // removed it, and the cluster then still needs that directory, the run has no excuse.
@@ -24,14 +25,17 @@ class ExcuseFinder {
   void see(NodeId node, const Replica* replica);
   /// A fault has emptied, damaged or rolled back the node's disk, or its machine is dead.
   void lose_disk(NodeId node, bool is_rolled_back);
-  /// The operator empties the node's directory. The disk counts as lost only if no member list in
-  /// use has it. Such a disk's last messages may still be in flight, and get it added to a list.
+  /// Call it when the operator empties the node's directory. The old disk counts as lost only if no
+  /// member list in use has it, because its last messages may still be in flight, and may still get
+  /// it added to a list.
   void give_up_disk(NodeId node);
   /// The node's directory is replaced, by a fault or by the operator.
   void replace_directory(NodeId node);
-  /// The node starts with a founder's flags. For `is_reached`, see Protocol::will_be_reached().
+  /// Call it when the node starts with a founder's flags. `is_reached` is true if a running member
+  /// knows the node's former disk, and will connect to the node at once.
   void start_as_founder(NodeId node, bool is_reached);
-  /// The operator has used --force, or a clock is too wrong for a lease.
+  /// Call it when leases can no longer be trusted: the operator has used --force, or a clock is too
+  /// inaccurate.
   void void_leases() { leases_are_void_ = true; }
 
   /// Returns the disk ID of the node's directory, or 0 if it has none yet.
@@ -74,8 +78,9 @@ class ExcuseFinder {
   std::set<std::uint64_t> rolled_back_;
   std::set<NodeId> lost_founders_;      // founders that have lost a disk through a fault
   std::set<NodeId> replaced_founders_;  // founders that no longer run on their first directory
-  DisksOfCluster newest_;               // the newest list that has been in force at a member
-  std::vector<DisksOfCluster> forced_;  // lists that kept no majority of the previous list
+  DisksOfCluster newest_;  // the newest member list that has been in force at any member
+  /// Member lists that kept no majority of the previous list's members.
+  std::vector<DisksOfCluster> forced_;
   std::uint64_t cluster_ = 0;
   bool leases_are_void_ = false;
   Excuse for_wrong_answers_ = Excuse::none;

@@ -176,9 +176,9 @@ DisksOfCluster OperatedCluster::newest_list() const {
   return newest;
 }
 
-/// Checks a change that was answered with ok. The replica that answered must show the change, and
-/// no newer list may have undone it before it was asked. An `add` may succeed with an emptied disk
-/// only if that disk's last messages were still in flight.
+/// Checks a change of the members that was answered with ok. The replica that answered must show
+/// the change, and no newer member list may have undone the change before it was requested. An
+/// `add` may succeed with an emptied disk only if that disk's last messages were still in flight.
 void OperatedCluster::check_done(const Change& change) {
   const auto* const replica = dynamic_cast<const Members*>(node(change.at).replica());
   if (replica == nullptr || moves_leadership(change.what.verb)) {
@@ -216,9 +216,9 @@ void OperatedCluster::record_excuse(Excuse excuse) {
               wire::LogFields{}.add("event", "excused").add("why", name_of(excuse)).text());
 }
 
-/// Chooses the flags for a node's start. The manual prescribes --join for a new directory. Using a
-/// founder's old flags is a mistake, which is drawn more often in the cases where it must do no
-/// harm.
+/// Chooses the flags for a node's start. The manual prescribes --join for a new directory, but the
+/// operator sometimes uses a founder's old flags by mistake. The simulator makes that mistake more
+/// often where the cluster promises to survive it.
 OperatedProtocol::Flags OperatedCluster::flags_of(NodeId self, std::uint64_t seed) {
   Machine& starting = machine(self);
   const bool is_reached = std::exchange(starting.is_reached, false);
@@ -294,7 +294,7 @@ void OperatedCluster::start(NodeId id) {
 }
 
 void OperatedCluster::start_empty(NodeId id) {
-  // tells the protocol's invariants about the loss.
+  // This call only tells the protocol's invariants that the disk is lost, so its result is ignored.
   static_cast<void>(protocol_.may_lose_disk(id));
   node(id).arm(stopped_by_operator, CrashPoint::now, DiskDamage::wiped);
   callbacks_.after_step(id);
@@ -340,8 +340,8 @@ void OperatedCluster::change(NodeId at, std::uint64_t number, const MemberChange
 /// so the scenario's own faults rarely strike during one.
 void OperatedCluster::strike_during_change(NodeId at, const MemberChange& change) {
   using std::chrono::microseconds;
-  // If one disk is enough for a repair, the hardest case is losing the only member that was to
-  // stay.
+  // If the protocol can repair a cluster from one disk, the hardest case is to lose the only member
+  // that would remain after this change.
   const auto voters =
       std::ranges::count(status(at).members, MemberStanding::voter, &Member::standing);
   const bool strikes_last =

@@ -29,8 +29,9 @@ class OperatedCluster final : public OperatorDriver, private Console {
                   const std::vector<std::unique_ptr<Node>>& nodes, const OperatorHabits& habits,
                   Callbacks callbacks);
 
-  /// Takes over the stopped cluster that `drill` has left. `drill` must outlive this object. The
-  /// operator's habits must have neither founders nor addresses.
+  /// Takes over the stopped cluster that `drill` has restored from a backup. `drill` must outlive
+  /// this object. The drill has chosen the founders and addresses, so OperatorHabits::founders must
+  /// be 0, and has_addresses must be false.
   void take_over(RestoreDrill& drill);
 
   void handle(const Event& event) override;
@@ -46,7 +47,7 @@ class OperatedCluster final : public OperatorDriver, private Console {
  private:
   enum class Flags : std::uint8_t { undecided, founder, join, restored };
   struct Machine {
-    Flags flags = Flags::undecided;  // the flags belong to the node's current directory
+    Flags flags = Flags::undecided;  // which flags the node's current directory is started with
     Flags flags_at_last_start = Flags::undecided;
     std::uint64_t first_seed = 0;
     std::uint64_t emptied_disk = 0;  // the disk ID of the node's directory before it was emptied
@@ -60,7 +61,8 @@ class OperatedCluster final : public OperatorDriver, private Console {
     NodeId at;
     MemberChange what;
     Instant asked{};
-    DisksOfCluster newest;  // the newest member list that was committed when it was asked
+    /// The newest member list that was committed when the change was requested.
+    DisksOfCluster newest;
   };
 
   NodeStatus status(NodeId id) const override;
@@ -96,8 +98,9 @@ class OperatedCluster final : public OperatorDriver, private Console {
   std::unique_ptr<Connections> own_connections_;
   Connections* connections_ = nullptr;  // own_connections_, those of the drill, or null
   bool awaits_damage_ = habits_.awaits_damage;
-  const bool strikes_;      // in this run, nodes crash during changes of the members
-  bool strike_loses_disk_;  // one of these crashes is still to wipe its disk
+  const bool strikes_;  // in this run, nodes crash during changes of the members
+  /// True until one of the crashes during a change of the members has wiped a disk, if one should.
+  bool strike_loses_disk_;
   Change last_change_;
   Instant repair_until_ = never;
   Excuse excuse_ = Excuse::none;

@@ -23,17 +23,18 @@ class OperatedProtocol : public Protocol {
   /// If `operated` is false, the run has no operator.
   explicit OperatedProtocol(bool operated) : operated_(operated), changes_members_(operated) {}
   bool operated() const { return operated_; }
-  /// Makes a RestoreDrill the run's operator. Call it before the run.
+  /// Makes the run's operator a RestoreDrill, which restores a lost cluster from a backup. Call it
+  /// before the run.
   void operate_by_restores() { operated_ = restores_ = true; }
   bool restores() const { return restores_; }
-  /// The RestoreDrill has ended, and the run continues on its cluster.
+  /// Call it when the RestoreDrill has ended, and the run continues on the restored cluster.
   void end_restores() { restores_ = false; }
   /// Whether the protocol was created for an operator who keeps changing the members.
   bool changes_members() const { return changes_members_; }
   void take_flags_from(FlagsOf flags_of) { flags_of_ = std::move(flags_of); }
 
-  // The next three functions help to decide whether a run is excused. The operator never sees their
-  // results.
+  // The next three functions help to decide whether a run's faults were so severe that the cluster
+  // need not recover (see excuse.h). The operator never sees their results.
 
   /// Returns each list of voters whose quorum this replica needs or may come to need, oldest first.
   /// The result is empty if the replica can't tell. It changes only when Members::members_version()
@@ -41,11 +42,12 @@ class OperatedProtocol : public Protocol {
   virtual std::vector<DisksOfCluster> voters_in_use(const Replica& replica) const = 0;
   /// Returns false if a single disk has all data, and its member can force the other members out.
   virtual bool needs_majority() const { return true; }
-  /// Whether the replica would answer from its own copy, as long as it has a lease.
+  /// Whether the replica would answer reads from its own store without asking its peers, as long as
+  /// it has a lease.
   virtual bool reads_alone(const Replica&) const { return false; }
 
  protected:
-  /// Whether new processes may get limits so small that clients reach them.
+  /// Whether new processes may get random limits that are so small that the clients reach them.
   bool has_drawn_limits() const { return changes_members_ || restores_; }
 
   /// Returns a node's flags. Call it from make(), with the same arguments. Without an operator, all

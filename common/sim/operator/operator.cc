@@ -20,8 +20,9 @@ constexpr Duration repair_command_timeout = std::chrono::seconds{2};
 /// After the last fault, the operator considers a machine dead if it is down for this long.
 constexpr Duration dead_after = std::chrono::seconds{1};
 
-/// The low bits of a request's number encode its purpose. They are 0 for a change of the members.
-/// For a test of a member, they hold the member's number, and a lowest bit that is set for a write.
+/// This many low bits of a request's number say what the request is for. They are 0 for a change of
+/// the members. For a read or write that tests a member, they hold the member's number, followed by
+/// a lowest bit that is 1 for a write.
 constexpr unsigned purpose_bits = 8;
 
 bool has_no_process(const NodeStatus& status) {
@@ -95,8 +96,8 @@ bool Operator::may_lead(NodeId node) const {
   return seen.status.state == State::running && seen.status.leader == node && !seen.is_removed;
 }
 
-/// Chooses the node that gets the operator's commands, usually the same one as before. A node that
-/// may have been removed is the last choice. Returns false if there is none.
+/// Chooses the node that gets the operator's commands, usually the same node as before. A node that
+/// may have been removed is the last choice. Returns false if no node can take commands.
 bool Operator::choose_leader() {
   const auto is_doubtful = [this](NodeId node) {
     return known(node).unfinished == MemberVerb::remove;
@@ -158,10 +159,12 @@ void Operator::repair(NodeId node) {
   const bool is_lost = is_dead || seen.status.state == State::damaged;
   if (is_lost && seen.failures >= failures_max) {
     seen.failures = 0;
-    return console_.start_empty(node);  // phase 3 may need to hear that the disk is gone
+    // An empty start shows two-phase commit that the old disk is gone.
+    return console_.start_empty(node);
   }
   if (seen.status.state == State::refused && std::exchange(seen.is_refused_removal, false)) {
-    return console_.stop(node);  // phase 3 forces out only a node that has stopped
+    // Two-phase commit removes a node by force only after it has stopped.
+    return console_.stop(node);
   }
   if (std::exchange(seen.is_blamed, false) && !has_no_process(seen.status)) {
     return console_.stop(node);  // the node is then missing, and is removed like any other
@@ -212,8 +215,8 @@ void Operator::upgrade() {
   }
 }
 
-/// Moves the leadership by a transfer, or by a resignation as after SIGTERM. Often another member
-/// gets that signal at the same time.
+/// Moves the leadership by a transfer, or by a resignation as after SIGTERM. Often a second member
+/// is asked to resign at the same time.
 void Operator::move_leader() {
   const NodeId other = nodes_[random_.below(nodes_.size())];
   const bool is_follower =
@@ -247,7 +250,7 @@ void Operator::add(NodeId node) {
     return ask(MemberVerb::remove, node);
   }
   if (seen.is_removed && seen.status.state != State::damaged && random_.chance(0.3)) {
-    console_.start(node);  // by mistake
+    console_.start(node);  // a mistake: the operator starts the node on its old directory
     seen.has_old_directory = true;
   } else if (seen.is_removed) {
     console_.start_empty(node);
@@ -273,7 +276,8 @@ void Operator::ask(MemberVerb verb, NodeId node) {
     known(node).unfinished = verb;
     ++known(node).failures;
   }
-  // A leader that lags may list a removed node, so a repair can add it again, on its old directory.
+  // A leader that lags may still list a removed node. A repair then adds that node again, although
+  // the node still has its old directory.
   if (verb == MemberVerb::add && std::exchange(known(node).is_removed, false)) {
     known(node).has_old_directory = true;
   }
@@ -289,8 +293,8 @@ void Operator::ask(MemberVerb verb, NodeId node) {
   console_.change(leader_, open_->number, change);
 }
 
-/// Returns the nodes without a process, as `quintet ctl` reports them. No list at all means
-/// --force.
+/// Returns the nodes without a process, which `quintet ctl` reports along with a removal. Returns
+/// std::nullopt if the operator uses --force instead.
 std::optional<std::vector<NodeId>> Operator::dead_for(NodeId removed) {
   if (std::exchange(known(removed).is_refused_removal, false) && habits_.forces && !repairs_) {
     return std::nullopt;
@@ -315,7 +319,8 @@ void Operator::try_members() {
     waits_for_ = std::string{writes ? "a write" : "a read"} + " at node " +
                  std::to_string(node.value) + "; the last refusal: " + last_refusal_;
     if (now_ < seen.try_ends) {
-      continue;  // more writes of the key would only queue behind that one
+      // Wait for the open request, because further writes of the key would only queue behind it.
+      continue;
     }
     seen.try_ends = now_ + repair_command_timeout;
     Command command;
@@ -327,8 +332,9 @@ void Operator::try_members() {
   }
 }
 
-/// Notes the node that a refusal names as blocking the change. That counts only during the repair,
-/// because while faults strike, the unfinished change may still end by itself.
+/// If the refusal `why` names a node that blocks the change, notes that node. Such blame counts
+/// only during the repair, because while faults strike, the unfinished change may still end by
+/// itself.
 void Operator::find_blamed_node(const std::string& why) {
   for (const NodeId node : nodes_) {
     known(node).is_blamed |= repairs_ && why.starts_with(node_text(node) + ' ') &&

@@ -32,11 +32,11 @@ struct NodeStatus {
     down,
     damaged,  // the node refuses to start
     silent,   // the node's process does not answer
-    refused,  // the node's disk does not belong to any member
+    refused,  // the cluster refuses the node, because its disk is not a member's disk
     running,
   };
   State state = State::down;
-  NodeId leader;  // in phase 3 each member names itself
+  NodeId leader;  // the leader as this node sees it; in two-phase commit each member names itself
   std::vector<Member> members;
   std::vector<NodeId> missing;  // the nodes that this node can't reach
 };
@@ -83,7 +83,8 @@ class Operator {
     bool has_old_directory = false;  // the node was removed, and then started on its old directory
     bool has_written = false;
     bool has_read = false;
-    Instant try_ends{};  // the operator waits until then for the answer to that write or read
+    /// Until then, the operator waits for the answer to its test write or read at this node.
+    Instant try_ends{};
   };
   struct Open {  // the command that waits for its answer
     std::uint64_t number = 0;
@@ -122,8 +123,9 @@ class Operator {
   bool moves_leader_ = false;  // the operator will move the leader again, as in a rolling restart
   std::vector<NodeId> stopping_;  // the nodes that were asked to resign
   std::uint64_t commands_ = 0;
-  std::size_t next_repair_ = 0;  // rotates through the nodes that need repair
-  bool has_installed_ = false;   // during an upgrade: the new program is installed
+  /// The index of the node to repair next, so that all nodes get their turn.
+  std::size_t next_repair_ = 0;
+  bool has_installed_ = false;  // during an upgrade: the new program is installed
   bool has_raised_ = false;
   bool repairs_ = false;
   bool is_done_ = false;

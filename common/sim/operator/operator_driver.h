@@ -26,7 +26,8 @@ constexpr RequestId operators_request(std::uint64_t number) {
 class OperatorDriver {
  public:
   struct Callbacks {
-    std::function<void(NodeId)> after_step;  // the operator has stopped or started that node
+    /// Called after the operator has stopped or started a node.
+    std::function<void(NodeId)> after_step;
     std::function<void(bool serves)> after_repair;
     std::function<void(const Fault&)> add_fault;
   };
@@ -39,13 +40,15 @@ class OperatorDriver {
   virtual void see(NodeId node) = 0;
   /// Called just before the scenario's fault with this index strikes that node.
   virtual void see_fault(std::uint32_t index, const Fault& fault, NodeId node) = 0;
-  /// See Protocol::will_be_reached().
+  /// Called if the node has lost its disk's latest state, and a running member that knows the
+  /// former disk will connect to it at once.
   virtual void will_be_reached(NodeId) {}
   /// Called when the last fault has ended. `within` is the time that one answer to a client may
   /// take.
   virtual void begin_repair(Duration within) = 0;
 
-  /// If false, each message goes straight to its node, and can outlive a connection.
+  /// Whether the run simulates connections between nodes. If not, each message goes straight to its
+  /// node, even if a real connection would have closed meanwhile.
   virtual bool has_connections() const = 0;
   virtual Excuse excuse() const { return Excuse::none; }
   /// True if answers may be wrong from now on, so that the run must end.

@@ -23,7 +23,7 @@ struct OperatorHabits {
   /// raises the level.
   bool upgrades = false;
   /// The operator changes nothing until a replica reports damaged data. Before that, a new member
-  /// could copy the damage, and a removal could cause a tie.
+  /// could copy the damage, and a removal could leave the undamaged replicas without a majority.
   bool awaits_damage = false;
 };
 

@@ -290,7 +290,8 @@ bool RestoreDrill::follow_advice() {
   return cluster.empty() ? found_anew() : bring_into(cluster);
 }
 
-/// The refusal offers two remedies: restore again with --peers, or begin alone and add the others.
+/// Reacts to a node that has refused to start. Its error message offers two remedies: restore again
+/// with --peers, or start alone and add the other nodes.
 bool RestoreDrill::follow_refusal_of_start(NodeId id) {
   if (random_.chance(0.8)) {
     restore_correctly(id);
@@ -369,7 +370,8 @@ bool RestoreDrill::bring_into(const std::vector<NodeId>& cluster) {
   return false;
 }
 
-/// Follows the advice when no cluster is left. All such advice is about restoring again.
+/// Follows the replicas' advice when no working cluster is left. All such advice is about restoring
+/// the backup again.
 bool RestoreDrill::found_anew() {
   for (const NodeId id : all_) {
     const std::optional<MemberList> seen = status(id);
@@ -403,7 +405,7 @@ std::string RestoreDrill::mismatch_at(NodeId id) const {
   return printed;
 }
 
-/// Returns nothing if the node does not answer.
+/// Returns the node's member list, or nothing if the node does not answer.
 std::optional<MemberList> RestoreDrill::status(NodeId id) const {
   const auto* const replica = dynamic_cast<const Members*>(node(id).replica());
   return replica == nullptr || node(id).paused() ? std::nullopt : std::optional{replica->members()};

@@ -60,7 +60,7 @@ class RestoreDrill final : public OperatorDriver {
  private:
   enum class Mistake : std::uint8_t {
     none,
-    no_peers,  // the restore lacks --peers, at some founders or at all
+    no_peers,  // the operator forgets --peers when restoring some or all of the founders
     two_backups,
     one_member_alone,
     forgets_a_machine,
@@ -119,8 +119,8 @@ class RestoreDrill final : public OperatorDriver {
   Connections connections_;
   StoreProbes probes_;
   const bool hands_over_;
-  /// The operator waits this long before reading advice. That is longer than a redial and an
-  /// election, so the advice describes the present state.
+  /// The operator waits this long before reading the advice that the replicas print. That is longer
+  /// than a redial and an election, so the advice describes the present state.
   const Duration reads_advice_after_;
   bool has_stopped_all_ = false;
   const Mistake mistake_;

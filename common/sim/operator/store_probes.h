@@ -28,7 +28,7 @@ class StoreProbes {
   void see_directory(NodeId node, std::optional<std::string> backup);
   /// Sends the node's next request, unless one is under way.
   void ask(NodeId node);
-  /// Ignores answers to other requests.
+  /// Handles the answer to a request of ask(). Answers to other requests are ignored.
   void on_answer(const Told& told);
   /// Returns a new ID for a request of operator_client.
   RequestId next_id();

@@ -14,12 +14,15 @@ namespace kv::sim {
 
 /// A protocol, as configured by its own flags.
 struct ChosenProtocol {
-  /// SimulatorProgram adds the features of its flags to `draw.named`. The branches in the traits
-  /// must be those of runs with an operator.
+  /// The options for drawing runs. SimulatorProgram adds the features that the command line names
+  /// to `draw.named`. The traits must list the rare branches of runs with an operator.
   DrawOptions draw;
-  /// Must return an OperatedProtocol. SimulatorProgram adds the guests and the restore.
+  /// Creates the protocol for a run, which must be an OperatedProtocol. SimulatorProgram itself
+  /// adds the Redis clients and the restore from a backup.
   std::function<std::unique_ptr<Protocol>(Features)> make;
-  std::string flags{};  // the flags for the command that repeats a failure: " --leader none"
+  /// The protocol's own flags, such as " --leader none", for the printed command that repeats a
+  /// failure.
+  std::string flags{};
 };
 
 class SimulatorProgram {
@@ -29,7 +32,7 @@ class SimulatorProgram {
   /// Add the protocol's own flags here, before parse(). Unless you begin a new topic, the help
   /// lists them under the features.
   host::Flags& flags() { return flags_; }
-  /// Works like host::Flags::parse().
+  /// Parses the command line. Returns an exit status if the program should end now.
   std::optional<int> parse(int argc, const char* const* argv);
   bool writes_logs() const { return !options_.log.empty(); }
 

@@ -52,7 +52,8 @@ Fate Network::fate(Instant now, Link link, std::size_t bytes) {
   fate.per_part = line.per_kib * Duration::rep{link_part_kib};
   fate.flipped = happens(weather_.flip);
   if (happens(weather_.repeat)) {
-    fate.repeated = queue + passing + draw_delay(line);  // a copy is no faster than the link
+    // The duplicate needs as long to cross the link as the original.
+    fate.repeated = queue + passing + draw_delay(line);
   }
   return fate;
 }

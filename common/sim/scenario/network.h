@@ -63,7 +63,7 @@ class Network {
     std::uint32_t cuts = 0;
     Duration delay{};
     Duration per_kib{};
-    Instant free_at{};  // when the link has finished carrying the earlier messages
+    Instant free_at{};  // the time at which the link has finished carrying the earlier messages
   };
 
   bool happens(Share share) { return share.ppm > 0 && random_.below(1'000'000) < share.ppm; }

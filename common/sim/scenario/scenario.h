@@ -47,21 +47,26 @@ struct Load {
   std::uint32_t clients = 3;
   std::uint32_t operations = 1000;  // the total for all clients
   std::uint32_t keys = 5;
-  std::uint32_t value_bytes = 16;  // the least size; a value also contains its writer's name
-  std::uint32_t gets = 40;         // this and the next three fields are the weights of the mix
+  /// A value's minimum size; a value also contains its writer's name.
+  std::uint32_t value_bytes = 16;
+  /// gets, puts, deletes and swaps are the relative frequencies of these operations.
+  std::uint32_t gets = 40;
   std::uint32_t puts = 40;
   std::uint32_t deletes = 10;
-  std::uint32_t swaps = 10;  // compare and set
+  std::uint32_t swaps = 10;  // a swap is a compare-and-set
   Span think{std::chrono::milliseconds{0}, std::chrono::milliseconds{2}};
-  Duration timeout = std::chrono::milliseconds{200};  // for one attempt; then the client retries
-  Duration patience = std::chrono::seconds{2};  // then the client gives up: the outcome is unknown
+  /// How long a client waits for one attempt before it retries.
+  Duration timeout = std::chrono::milliseconds{200};
+  /// How long a client tries an operation before it gives up with an unknown outcome.
+  Duration patience = std::chrono::seconds{2};
   Share once;  // the share of the operations that are sent only once, without a retry
   /// The share of the puts that write several keys at once. Some of these batches require that one
   /// key still has the value that was read before.
   Share batches;
   /// The most operations that each client begins after the last fault. 0 means all that are left.
   std::uint32_t after = 0;
-  /// The share of the writes after an unknown outcome that reuse that operation's ID by mistake.
+  /// After an operation with an unknown outcome, this share of the next writes reuses that
+  /// operation's ID, to simulate a client's mistake.
   Share reuses;
   /// If not 0, the load alternates: this many operations write normal values, and then as many
   /// write only short ones.
@@ -91,9 +96,11 @@ struct Load {
 /// The faults that every link applies to every message. Different delays reorder the messages.
 struct NetworkConfig {
   Span delay{std::chrono::microseconds{50}, std::chrono::milliseconds{1}};
-  Share loss;  // also applies to requests and answers: the client's connection breaks
+  /// The share of the messages that are lost; for a client's request or answer, its connection
+  /// breaks.
+  Share loss;
   Share repeat;
-  Share flip;  // one bit of the frame changes
+  Share flip;  // the share of the messages in which one bit flips
   Share late;  // the share of the messages that are delayed by up to `late_by` more
   Duration late_by = std::chrono::milliseconds{100};
 
@@ -136,12 +143,13 @@ struct DiskSpec {
   std::uint32_t snapshot_after = 256 * 1024;
   Span snapshot_piece{std::chrono::microseconds{20}, std::chrono::microseconds{500}};
   std::uint32_t first_segment_bytes = 0;  // segments grow from this to segment_bytes; 0: no growth
-  /// If not 0, the servers' snapshot rule replaces snapshot_after, and this is its smallest
-  /// interval.
+  /// If not 0, snapshots are taken by the same rule as in real servers, and snapshot_after is
+  /// ignored. This is then the least number of journal bytes between two snapshots.
   std::uint32_t snapshot_least = 0;
   std::uint32_t volume_bytes = 0;  // the limit for all files together; 0: unlimited
-  /// If not 0, this replaces volume_bytes. The limit is then this share of the size that the manual
-  /// plans for the run's largest state and longest write so far. It needs snapshot_least.
+  /// If not 0, this replaces volume_bytes. The limit is then this share of the disk size that the
+  /// manual recommends for the run's largest state and longest write so far. snapshot_least must be
+  /// set too.
   Share planned{};
   SpaceLimit limit = SpaceLimit::volume;
   TimedSyncs timed_syncs = TimedSyncs::records;
@@ -169,18 +177,21 @@ struct HostSpec {
   std::uint32_t requests = 64 * 1024;
   /// The most bytes of waiting requests, and the most bytes of waiting messages.
   std::uint32_t input_bytes = 64 * 1024 * 1024;
-  /// The most bytes that wait for the disk. At this limit, all input waits too.
+  /// The most bytes that may wait to be written to the disk. At this limit, the host takes no new
+  /// input.
   std::uint32_t journal_bytes = 16 * 1024 * 1024;
   std::uint32_t turn_requests = 512;  // the most requests that one turn takes
   std::uint32_t turn_bytes = 1024 * 1024;
-  Duration timeout = std::chrono::seconds{5};  // then the host answers a request itself
+  /// If the replica has not answered a request after this time, the host answers it.
+  Duration timeout = std::chrono::seconds{5};
   Share outages;  // the share of the turns in which the host believes that replicas are missing
   /// If not 0, the host reads its clients' sockets only at this interval, so their requests arrive
   /// together.
   Duration reads_every{};
   Duration compares_every{};  // how often the replicas compare their data; 0: never
   Duration read_kib{};        // how long a turn takes for each KiB that its reads return
-  /// The host always lets at least this many bytes of writes into its protocol.
+  /// The host limits the bytes of writes that its protocol handles at once. This is the lowest
+  /// value of that limit.
   std::uint32_t window_bytes = 1024 * 1024;
 
   bool operator==(const HostSpec&) const = default;
@@ -207,7 +218,7 @@ enum class FaultKind : std::uint8_t {
   partition,  // many links are cut, by groups or by shape
   slow,       // a link is slower
   storm,      // all links get another NetworkConfig
-  disk,       // see DiskState
+  disk,       // the node's disk is slow, hangs or lacks space: see DiskState
   kill,       // one role of a node ends; it restarts after the fault
   busy,       // the node's next turn lasts until the fault ends: long commands, or a hung thread
   burst,      // many clients send the node one read of a long value each, and hang up
@@ -222,12 +233,13 @@ constexpr FaultKind last_of(FaultKind) {
 /// it reaches that point.
 enum class CrashPoint : std::uint8_t {
   now,
-  before_write,     // the effects of a batch are known, and none has left
-  after_write,      // the records are written, but not synced
-  sync_fails,       // a sync fails, so the process must end
-  after_sync,       // the records are durable, but the effects are not sent
-  during_send,      // some of the effects that waited for the disk have left
-  after_send,       // all these effects have left, and nothing else was done
+  before_write,  // the replica has decided on its records and messages, but none is written or sent
+  after_write,   // the records are written, but not synced
+  sync_fails,    // a sync fails, so the process must end
+  after_sync,    // the records are durable, but the effects are not sent
+  during_send,   // some of the messages and answers that waited for the disk are sent
+  /// All messages and answers that waited for the disk are sent, and nothing else was done.
+  after_send,
   before_rename,    // a snapshot is written and synced under its temporary name
   after_rename,     // the snapshot has its final name, but the folder is not synced
   before_truncate,  // the snapshot is durable, and the old journal still exists
@@ -242,7 +254,7 @@ enum class DiskDamage : std::uint8_t {
   none,   // the disk only loses unsynced data, as in every crash
   rot,    // a synced bit changes
   wiped,  // all data is lost
-  older,  // an old copy of the disk returns, from before the process that ends now
+  older,  // the disk is replaced by a copy from the start of the process that now crashes
 };
 constexpr DiskDamage last_of(DiskDamage) {
   return DiskDamage::older;
@@ -255,7 +267,7 @@ enum class DiskState : std::uint8_t {
   full,
   read_only,
   small,    // the volume or quota has only a share of its size
-  crowded,  // a neighbour's file takes a share of the space that is free when the fault begins
+  crowded,  // another program's file takes a share of the space that is free when the fault begins
 };
 constexpr DiskState last_of(DiskState) {
   return DiskState::crowded;
@@ -311,8 +323,10 @@ struct Fault {
   Share refusals{};
   Duration command{};         // busy: how long each command of the turn takes; 0: there is only one
   std::uint32_t reads = 600;  // burst: the number of reads
-  Share size = percent(50);   // disk small, disk crowded: the share that DiskState describes
-  std::uint32_t times = 2;    // flood: the load, as a multiple of the capacity
+  /// disk small: the share of the volume that is left; disk crowded: the share of the free space
+  /// that is taken.
+  Share size = percent(50);
+  std::uint32_t times = 2;          // flood: the load, as a multiple of the capacity
   std::uint32_t bytes = 1'000'000;  // flood: the size of each value
   std::uint32_t nodes = 1;          // flood: how many nodes share the writes
 
@@ -326,7 +340,7 @@ struct Asked {
   Verb verb = Verb::get;
   std::string key;
   std::string value;  // only for a put
-  Trigger when;       // as in Fault::when
+  Trigger when;       // if not empty, the operation waits for this trigger, from `at` on
   /// A put's value is padded to this size. If one value can't hold that much, the put becomes a
   /// batch that writes several keys.
   std::uint32_t padded_bytes = 0;
@@ -340,7 +354,8 @@ struct Expectations {
   /// within this time. If it is empty, no answers are required.
   std::optional<Duration> answers_within = std::chrono::seconds{10};
   std::vector<NodeId> answers_from;  // the nodes that must answer; empty: every node
-  /// The node that leads at this time must lead until the end. If none leads, the next leader must.
+  /// The node that leads at this time must lead until the end. If no node leads then, the next
+  /// leader must lead until the end.
   std::optional<Duration> same_leader_after{};
   /// No request that a client sends from this time on is refused, aborted or left unknown.
   std::optional<Duration> successes_after{};
@@ -363,7 +378,8 @@ struct Scenario {
   HostSpec host;
   /// The protocol uses a server's timeouts, and keeps as much of its log as a server does.
   bool has_default_timeouts = false;
-  /// The run begins with a RestoreDrill. All times but `ends` count from the drill's end.
+  /// The run begins by restoring a lost cluster from a backup (see RestoreDrill). All times except
+  /// `ends` count from the end of that restore.
   bool follows_restore = false;
 
   bool operator==(const Scenario&) const = default;

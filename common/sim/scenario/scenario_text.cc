@@ -74,13 +74,14 @@ class Parser {
   std::uint32_t line_ = 0;
   std::string_view rest_;           // the rest of the current line, from its next word on
   std::uint32_t trigger_line_ = 0;  // the last line with `when` or `until`
-  std::vector<std::string> seen_;   // directives that may appear only once
+  std::vector<std::string> seen_;   // the directives seen so far that may appear only once
   bool says_something_ = false;     // the text has more than a title
   struct Named {
     NodeId node;
     std::uint32_t line;
   };
-  std::vector<Named> named_;  // checked at the end, because the line `nodes` may come later
+  // The node numbers in the text; checked at the end, because the line `nodes` may come later.
+  std::vector<Named> named_;
 };
 
 std::variant<Scenario, ScenarioError> Parser::parse(std::string_view text) {
@@ -311,7 +312,8 @@ void Parser::parse_fault_words(Fault& fault) {
       parse_partition(fault);
       return;
     case FaultKind::storm:
-      fault.weather = scenario_.weather;  // the storm's settings change only what they name
+      // Settings that the storm does not name keep the scenario's values.
+      fault.weather = scenario_.weather;
       return;
     case FaultKind::disk: {
       fault.who = take("a node");

@@ -23,7 +23,7 @@ struct Unit {
   std::string_view name;
   std::int64_t micros;
 };
-/// "s" comes last, because the other names end with it too.
+/// The units of time, in microseconds. "s" comes last, because "us" and "ms" end with it too.
 inline constexpr Unit units[] = {{"us", 1}, {"ms", 1'000}, {"s", 1'000'000}};
 
 inline bool read_integer(std::string_view text, std::uint64_t& value) {

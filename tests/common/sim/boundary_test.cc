@@ -13,8 +13,9 @@
 namespace kv {
 namespace {
 
-/// A replica that answers a write when its message to itself confirms that the record is durable.
-/// All writes of one moment share that message, because an immediate tick sends it.
+/// A replica that answers a write only after a message to itself has confirmed that the write's
+/// record is durable. The message is sent by a tick that follows at once, so all writes that arrive
+/// together share one message.
 class SelfSender final : public Replica {
  public:
   SelfSender(NodeId self, bool refuses) : self_(self), refuses_(refuses) {}

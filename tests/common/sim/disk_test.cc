@@ -50,7 +50,7 @@ BOOST_AUTO_TEST_CASE(a_copy_of_a_disk_does_not_see_later_writes) {
   BOOST_TEST(copy.read("f") == "first");
 }
 
-BOOST_AUTO_TEST_CASE(a_crash_leaves_each_unsynced_sector_old_or_new_or_wipes_the_whole_unit) {
+BOOST_AUTO_TEST_CASE(after_a_crash_an_unsynced_sector_is_old_or_new_or_wiped_with_its_block) {
   std::set<std::string> mixtures;
   for (std::uint64_t seed = 0; seed < 500; ++seed) {
     const Bytes bytes = after_crash(seed);
@@ -67,7 +67,7 @@ BOOST_AUTO_TEST_CASE(a_crash_leaves_each_unsynced_sector_old_or_new_or_wipes_the
   BOOST_TEST(mixtures.contains(std::string(4, '\xff')));
 }
 
-BOOST_AUTO_TEST_CASE(a_power_loss_can_destroy_synced_data_only_in_the_unit_being_written) {
+BOOST_AUTO_TEST_CASE(a_power_loss_can_destroy_synced_data_only_in_the_block_being_written) {
   std::set<Bytes> left;
   for (std::uint64_t seed = 0; seed < 100; ++seed) {
     sim::Disk disk;
@@ -114,7 +114,7 @@ BOOST_AUTO_TEST_CASE(a_crash_keeps_a_rename_completely_or_not_at_all) {
   BOOST_TEST((outcomes == std::set<std::string>{"1+", "2"}));
 }
 
-BOOST_AUTO_TEST_CASE(rot_flips_one_bit_and_marks_the_file_as_rotten) {
+BOOST_AUTO_TEST_CASE(bit_rot_flips_one_bit_and_the_disk_lists_the_file_as_damaged) {
   sim::Disk disk;
   Random random{3};
   BOOST_TEST(disk.rot(random) == "");
@@ -149,7 +149,7 @@ BOOST_AUTO_TEST_CASE(half_of_all_flipped_bits_are_in_the_data_that_was_synced_la
   BOOST_TEST(last < 125U);
 }
 
-BOOST_AUTO_TEST_CASE(rot_picks_another_file_if_the_last_synced_file_was_removed) {
+BOOST_AUTO_TEST_CASE(bit_rot_hits_another_file_if_the_last_synced_file_was_removed) {
   for (std::uint64_t seed = 0; seed < 20; ++seed) {
     sim::Disk disk;
     Random random{seed};

@@ -39,7 +39,7 @@ std::vector<sim::DrawnRun> runs_of(const sim::DrawOptions& options) {
   return runs;
 }
 
-BOOST_AUTO_TEST_CASE(seeds_without_flags_cover_each_pair_of_features_and_each_workload_alone) {
+BOOST_AUTO_TEST_CASE(by_default_the_seeds_cover_each_feature_pair_and_each_workload_alone) {
   const std::vector<sim::DrawnRun> runs = runs_of(naming({}));
   sim::FeaturePairs pairs{sim::possible_features(naming({}))};
   for (const sim::DrawnRun& run : runs) {
@@ -55,7 +55,7 @@ BOOST_AUTO_TEST_CASE(seeds_without_flags_cover_each_pair_of_features_and_each_wo
   }
 }
 
-BOOST_AUTO_TEST_CASE(most_seeds_use_the_snapshot_rule_digests_and_role_threads_of_a_server) {
+BOOST_AUTO_TEST_CASE(most_random_runs_use_the_default_settings_of_a_real_server) {
   const auto has_defaults = [](const sim::DrawnRun& run) {
     return run.scenario.disk.snapshot_least > 0 &&
            run.scenario.host.compares_every == host::audit_interval &&
@@ -74,7 +74,7 @@ BOOST_AUTO_TEST_CASE(with_feature_flags_each_run_has_exactly_the_named_workloads
   }
 }
 
-BOOST_AUTO_TEST_CASE(each_kind_of_ailment_is_drawn_together_with_all_other_features) {
+BOOST_AUTO_TEST_CASE(slow_disks_read_bursts_and_memory_damage_combine_with_all_other_features) {
   const std::vector<sim::DrawnRun> runs = runs_of(naming(all_workloads));
   for (const auto kind : {sim::FaultKind::disk, sim::FaultKind::burst, sim::FaultKind::damage}) {
     const auto has_it = [kind](const sim::DrawnRun& run) {
@@ -85,7 +85,7 @@ BOOST_AUTO_TEST_CASE(each_kind_of_ailment_is_drawn_together_with_all_other_featu
   }
 }
 
-BOOST_AUTO_TEST_CASE(a_protocol_with_fixed_members_gets_no_operator) {
+BOOST_AUTO_TEST_CASE(runs_of_a_protocol_with_fixed_members_have_no_operator_and_no_restore) {
   sim::DrawOptions options = naming({});
   options.has_fixed_members = true;
   for (const sim::DrawnRun& run : runs_of(options)) {

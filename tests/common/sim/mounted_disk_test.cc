@@ -158,8 +158,8 @@ struct Machine final : storage::DiskDriver {
   std::string ledger_error;
 };
 
-/// In journal format 1, the marker shares its unit of the disk with the last batches, so a power
-/// loss can wipe them. Only the next segment reveals that loss.
+/// In journal format 1, a segment's end marker shares a write unit of the disk with the last
+/// batches of records, so a power loss can wipe them all. Only the next segment reveals that loss.
 bool has_lost_batches_of_version_1(Disk& disk, const std::vector<std::string>& segments) {
   wire::SegmentReader first{disk.read(segments.at(0))};
   while (first.next()) {
@@ -233,7 +233,7 @@ BOOST_AUTO_TEST_CASE(recovery_refuses_a_missing_segment_unless_it_held_no_needed
     }
     const std::vector<std::string> segments = machine.disk.names("data/segment-");
     if (segments.size() < 2) {
-      continue;  // with no segment left, the disk looks empty: see DiskIdentity
+      continue;  // with no segment left, the disk looks new; DiskIdentity detects that case
     }
     if (has_lost_batches_of_version_1(machine.disk, segments)) {
       BOOST_TEST(!machine.open().has_value());
@@ -248,7 +248,7 @@ BOOST_AUTO_TEST_CASE(recovery_refuses_a_missing_segment_unless_it_held_no_needed
   BOOST_TEST(refused > 300U);
 }
 
-BOOST_AUTO_TEST_CASE(the_ledger_notices_a_lost_record_that_the_journal_does_not_report) {
+BOOST_AUTO_TEST_CASE(the_simulator_notices_a_lost_record_that_recovery_does_not_report) {
   Machine machine;
   machine.start();
   BOOST_TEST(machine.append_synced(1));
@@ -286,7 +286,7 @@ BOOST_AUTO_TEST_CASE(a_read_only_disk_is_reported_as_full_while_a_segment_waits_
   BOOST_TEST(storage::Journal::has_space(machine.journal->space()));
 }
 
-BOOST_AUTO_TEST_CASE(a_snapshot_is_the_only_copy_once_the_older_snapshot_or_journal_is_gone) {
+BOOST_AUTO_TEST_CASE(a_snapshot_is_irreplaceable_once_the_older_snapshot_or_journal_is_gone) {
   Machine machine;
   machine.start();
   const auto snapshots = [&machine] { return machine.disk.names("data/snapshot-"); };

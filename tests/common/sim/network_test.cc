@@ -32,14 +32,14 @@ std::size_t sees(const std::set<Link>& cut, std::uint32_t nodes, NodeId node) {
 
 BOOST_AUTO_TEST_SUITE(sim_network)
 
-BOOST_AUTO_TEST_CASE(the_shape_alone_cuts_off_one_node_and_keeps_the_others_connected) {
+BOOST_AUTO_TEST_CASE(the_partition_shape_alone_cuts_off_one_node_and_no_other_link) {
   const auto cut = cut_by(Shape::alone, 5, {2});
   for (std::uint32_t node = 1; node <= 5; ++node) {
     BOOST_TEST(sees(cut, 5, {node}) == (node == 2 ? 0 : 3));
   }
 }
 
-BOOST_AUTO_TEST_CASE(the_shape_halves_separates_a_minority_from_a_majority) {
+BOOST_AUTO_TEST_CASE(the_partition_shape_halves_separates_a_minority_from_a_majority) {
   std::multiset<std::size_t> seen;
   const auto cut = cut_by(Shape::halves, 5);
   for (std::uint32_t node = 1; node <= 5; ++node) {
@@ -48,7 +48,7 @@ BOOST_AUTO_TEST_CASE(the_shape_halves_separates_a_minority_from_a_majority) {
   BOOST_TEST((seen == std::multiset<std::size_t>{1, 1, 2, 2, 2}));
 }
 
-BOOST_AUTO_TEST_CASE(in_a_ring_each_node_reaches_a_different_majority) {
+BOOST_AUTO_TEST_CASE(in_a_ring_partition_each_node_reaches_a_different_majority) {
   const auto cut = cut_by(Shape::ring, 5);
   std::set<std::set<std::uint32_t>> views;
   for (std::uint32_t node = 1; node <= 5; ++node) {
@@ -64,7 +64,7 @@ BOOST_AUTO_TEST_CASE(in_a_ring_each_node_reaches_a_different_majority) {
   BOOST_TEST(views.size() == 5);
 }
 
-BOOST_AUTO_TEST_CASE(a_bridge_node_reaches_both_halves_which_do_not_reach_each_other) {
+BOOST_AUTO_TEST_CASE(in_a_bridge_partition_only_one_node_reaches_both_halves) {
   const auto cut = cut_by(Shape::bridge, 5, {4});
   BOOST_TEST(sees(cut, 5, {4}) == 4);
   for (const std::uint32_t node : {1U, 2U, 3U, 5U}) {
@@ -72,7 +72,7 @@ BOOST_AUTO_TEST_CASE(a_bridge_node_reaches_both_halves_which_do_not_reach_each_o
   }
 }
 
-BOOST_AUTO_TEST_CASE(the_shape_one_way_lets_the_chosen_node_send_but_not_receive) {
+BOOST_AUTO_TEST_CASE(a_one_way_partition_lets_the_chosen_node_send_but_not_receive) {
   const auto cut = cut_by(Shape::one_way, 3, {1});
   BOOST_TEST((cut == std::set<Link>{{{2}, {1}}, {{3}, {1}}}));
 }
@@ -98,7 +98,7 @@ BOOST_AUTO_TEST_CASE(a_link_that_was_cut_twice_must_be_healed_twice) {
   BOOST_TEST(network.open(link));
 }
 
-BOOST_AUTO_TEST_CASE(a_narrow_link_carries_one_message_after_the_other) {
+BOOST_AUTO_TEST_CASE(a_link_with_limited_bandwidth_carries_one_message_after_the_other) {
   sim::Network network{sim::NetworkConfig{.delay = {}}, Random{1}};
   const Link link{{1}, {2}};
   const Duration second = std::chrono::seconds{1};

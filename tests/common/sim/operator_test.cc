@@ -44,7 +44,7 @@ const sim::ProtocolTraits counted_traits{
 
 }  // namespace
 
-BOOST_AUTO_TEST_CASE(all_disks_can_be_lost_one_after_another_without_an_excuse) {
+BOOST_AUTO_TEST_CASE(the_cluster_recovers_if_all_its_disks_are_lost_one_after_another) {
   const OperatedRun run = run_operated(
       "at 1s for 100ms crash 1 disk=wiped\nat 5s for 100ms crash 2 disk=wiped\nat 9s crash 3\n");
   BOOST_TEST(!run.outcome.violation.has_value());
@@ -52,20 +52,20 @@ BOOST_AUTO_TEST_CASE(all_disks_can_be_lost_one_after_another_without_an_excuse) 
   BOOST_TEST(run.marks.contains("event=disk_wiped;"));
 }
 
-BOOST_AUTO_TEST_CASE(losing_the_disks_of_a_majority_at_once_excuses_the_run) {
+BOOST_AUTO_TEST_CASE(the_cluster_need_not_recover_if_a_majority_loses_its_disks_at_once) {
   const OperatedRun run =
       run_operated("at 1s for 100ms crash 1 disk=wiped\nat 1s for 100ms crash 2 disk=wiped\n");
   BOOST_TEST(!run.outcome.violation.has_value());
   BOOST_TEST(name_of(run.outcome.excuse) == "disks_lost");
 }
 
-BOOST_AUTO_TEST_CASE(a_run_fails_if_the_cluster_is_stuck_and_has_no_excuse) {
+BOOST_AUTO_TEST_CASE(a_run_fails_if_the_cluster_stays_stuck_although_no_disk_was_lost) {
   const OperatedRun run = run_operated("at 1s cut 1 2\nat 1s cut 1 3\nat 1s cut 2 3\n");
   BOOST_TEST(run.outcome.violation.value_or(sim::Violation{}).invariant ==
              "every_member_answers_after_the_repair");
 }
 
-BOOST_AUTO_TEST_CASE(coverage_is_too_low_if_more_than_one_run_in_twenty_is_excused) {
+BOOST_AUTO_TEST_CASE(coverage_is_too_low_if_over_5_percent_of_the_runs_need_not_recover) {
   sim::Coverage coverage{counted_traits};
   for (int run = 0; run < 1000; ++run) {
     coverage.add(run < 50 ? sim::Excuse::disks_lost : sim::Excuse::none, 0);

@@ -145,11 +145,11 @@ void a_flaw_is_found_and_shrunk(Flaw flaw, std::string_view invariant) {
 
 }  // namespace
 
-BOOST_AUTO_TEST_CASE(a_lost_record_is_found_and_shrinks_to_a_crash_and_a_few_operations) {
+BOOST_AUTO_TEST_CASE(a_bug_that_loses_a_record_is_found_and_its_scenario_is_shrunk) {
   a_flaw_is_found_and_shrunk(Flaw::forgets_records, "a_new_life_is_where_the_last_one_was");
 }
 
-BOOST_AUTO_TEST_CASE(a_failed_check_ends_only_the_child_process_and_is_shrunk_too) {
+BOOST_AUTO_TEST_CASE(a_run_that_aborts_in_a_check_is_reported_and_shrunk_like_other_failures) {
   a_flaw_is_found_and_shrunk(Flaw::fails_a_check, "check failed: tests/common/sim/runner_test.cc");
 }
 
@@ -199,7 +199,7 @@ BOOST_AUTO_TEST_CASE(a_run_without_faults_plays_all_operations) {
   options.scenario = folder.path / "calm.scn";
   std::ofstream{options.scenario} << "load clients=1 operations=400 keys=1\nexpect linearizable\n";
   const Ran ran = run(Flaw::none, options);
-  // 400 and a final read.
+  // The load has 400 operations, and one final read follows.
   BOOST_TEST(ran.said.find(" operations=401 ") != std::string::npos, ran.said);
 }
 

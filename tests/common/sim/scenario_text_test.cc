@@ -90,7 +90,7 @@ BOOST_AUTO_TEST_CASE(every_drawn_scenario_can_be_written_and_read_again) {
   }
 }
 
-BOOST_AUTO_TEST_CASE(some_seeds_draw_growing_segments_and_others_draw_a_fixed_size) {
+BOOST_AUTO_TEST_CASE(journal_segments_grow_in_some_random_scenarios_and_not_in_others) {
   const sim::ProtocolTraits traits{.name = "any", .context = "", .cluster_sizes = {3}};
   int growing = 0;
   for (std::uint64_t seed = 0; seed < 200; ++seed) {
@@ -167,7 +167,7 @@ BOOST_AUTO_TEST_CASE(keys_and_values_with_any_bytes_survive_formatting_and_parsi
   }
 }
 
-BOOST_AUTO_TEST_CASE(quotes_are_special_only_after_the_word_quoted) {
+BOOST_AUTO_TEST_CASE(quotation_marks_delimit_a_key_or_value_only_after_the_keyword_quoted) {
   BOOST_TEST(good(R"(at 1s ask 1 put k "a\n")").asked.at(0).value == R"("a\n")");
   BOOST_TEST(good(R"(at 1s ask 1 put k "a#b")").asked.at(0).value == "\"a");
   BOOST_TEST(good(R"(at 1s ask 1 quoted put "k" "a#\n" # b)").asked.at(0).value == "a#\n");

@@ -80,7 +80,7 @@ BOOST_AUTO_TEST_CASE(a_simulator_accepts_a_temporary_scenario) {
   BOOST_TEST(simulator.counts().crashes == 1U);
 }
 
-BOOST_AUTO_TEST_CASE(an_endless_fault_before_the_replicas_have_met_skips_no_operations) {
+BOOST_AUTO_TEST_CASE(a_permanent_fault_while_the_cluster_starts_does_not_cancel_the_load) {
   const auto protocol = raft::make_simulated_raft(Level::error, false);
   sim::Simulator simulator{*protocol,
                            scenario_of("nodes 3\nload operations=50\nat 5ms disk 2 slow"), 1};
@@ -88,7 +88,7 @@ BOOST_AUTO_TEST_CASE(an_endless_fault_before_the_replicas_have_met_skips_no_oper
   BOOST_TEST(simulator.counts().operations_left_out == 0U);
 }
 
-BOOST_AUTO_TEST_CASE(adding_events_during_a_run_equals_having_them_from_the_beginning) {
+BOOST_AUTO_TEST_CASE(events_added_during_a_run_act_as_if_the_scenario_had_always_had_them) {
   const Scenario whole = scenario_of(
       "load clients=2 operations=100000\nat 20ms for 30ms crash 1\nat 25ms ask 1 put a b\n"
       "at 80ms ask 1 get a\nat 90ms for 5ms pause 1\nend 200ms\nexpect linearizable");
@@ -174,7 +174,8 @@ BOOST_AUTO_TEST_CASE(a_process_can_die_at_every_crash_point) {
 BOOST_AUTO_TEST_CASE(a_full_disk_refuses_writes_and_serves_reads_until_space_returns) {
   const Scenario scenario = scenario_of(
       "nodes 1\nload operations=2000 clients=2 gets=1 puts=1 deletes=0 swaps=0 patience=20ms\n"
-      "disk segment_bytes=16384\n"  // so its free space is used up within 10 ms
+      // Small segments, so that the full disk refuses writes within 10 ms.
+      "disk segment_bytes=16384\n"
       "at 50ms for 200ms disk 1 full\n"
       "expect answers within=100ms\n");
   sim::JournalingProtocol protocol;
@@ -193,7 +194,7 @@ BOOST_AUTO_TEST_CASE(a_full_disk_refuses_writes_and_serves_reads_until_space_ret
   BOOST_TEST(refused > 5);
 }
 
-BOOST_AUTO_TEST_CASE(a_node_waits_out_a_read_only_disk_both_while_running_and_at_its_start) {
+BOOST_AUTO_TEST_CASE(a_running_or_starting_node_waits_until_its_read_only_disk_is_writable) {
   Notes notes;
   run(scenario_of("nodes 1\nload operations=600\nat 50ms for 200ms disk 1 read_only\n"
                   "at 100ms for 10ms crash 1\nexpect linearizable\nexpect answers within=100ms\n"),
@@ -202,7 +203,7 @@ BOOST_AUTO_TEST_CASE(a_node_waits_out_a_read_only_disk_both_while_running_and_at
   BOOST_TEST(notes.contain("event=refused"));
 }
 
-BOOST_AUTO_TEST_CASE(the_host_answers_a_write_itself_when_its_timeout_ends) {
+BOOST_AUTO_TEST_CASE(the_host_answers_a_write_itself_if_the_replica_does_not_answer_in_time) {
   sim::JournalingProtocol protocol;
   sim::Simulator simulator{protocol,
                            scenario_of("load operations=0\nhost timeout=50ms requests=1\n"
@@ -215,7 +216,7 @@ BOOST_AUTO_TEST_CASE(the_host_answers_a_write_itself_when_its_timeout_ends) {
   BOOST_TEST((history[0].result == Status::unknown));
   BOOST_TEST((history[0].returned > Instant{milliseconds{70}}));
   BOOST_TEST((history[0].returned < Instant{milliseconds{71}}));
-  // the first request used up the limit of one.
+  // The host takes only one request at a time, and the first request is still open.
   BOOST_TEST((history[1].result == Status::unavailable));
 }
 
@@ -227,7 +228,8 @@ BOOST_AUTO_TEST_CASE(the_history_records_a_batch_as_one_operation_for_each_key) 
   sim::JournalingProtocol protocol;
   sim::Simulator simulator{protocol, scenario, 1};
   BOOST_TEST(!simulator.run().violation);
-  std::map<std::string, std::set<std::string>> keys;  // by value
+  // For each written value, the keys that got it.
+  std::map<std::string, std::set<std::string>> keys;
   std::size_t guarded = 0;
   for (const sim::Operation& operation : simulator.history()) {
     if (operation.verb != Verb::get) {
@@ -251,13 +253,14 @@ BOOST_AUTO_TEST_CASE(writes_wait_for_a_hung_disk_and_are_all_answered_when_it_re
   BOOST_TEST((outcome.ended > Instant{milliseconds{1050}}));
 }
 
-BOOST_AUTO_TEST_CASE(an_older_copy_of_a_disk_holds_the_state_from_the_start_of_the_last_boot) {
+BOOST_AUTO_TEST_CASE(a_rolled_back_disk_holds_the_state_that_it_had_at_the_previous_boot) {
   const Scenario scenario = scenario_of(
       "nodes 1\nload operations=300 clients=1 gets=0 puts=1 deletes=0 swaps=0 keys=1 timeout=20ms\n"
       "at 100ms for 1ms crash 1\nat 250ms for 1ms crash 1 disk=older\n");
   sim::JournalingProtocol protocol;
   sim::Simulator simulator{protocol, scenario, 1};
-  std::vector<std::uint64_t> applied;  // before the first crash, before the second, and after it
+  // The count of applied records before the first crash, before the second crash, and after it.
+  std::vector<std::uint64_t> applied;
   for (const milliseconds at : {milliseconds{99}, milliseconds{249}, milliseconds{252}}) {
     simulator.run_until(Instant{at});
     const auto* replica = dynamic_cast<const sim::JournalingReplica*>(simulator.replica({1}));

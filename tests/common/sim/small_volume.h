@@ -22,7 +22,8 @@ namespace kv::small_volume {
 using storage::DiskStep;
 
 inline constexpr std::uint64_t scaled_mib = 16 * 1024;
-inline constexpr std::size_t long_value = 15'000;  // a batch with this value takes one scaled MiB
+/// A batch with this value takes 1/64 MiB, which stands for one MiB of a server.
+inline constexpr std::size_t long_value = 15'000;
 inline constexpr host::SnapshotRule scaled_rule{.journal_bytes_least = 8 * scaled_mib};
 
 /// One replica on a simulated volume. Each step() runs one turn, and one step of each job of the
@@ -183,7 +184,7 @@ inline std::uint64_t planned_bytes(int keys) {
 inline void run_short(Host& host) {
   BOOST_REQUIRE(host.write(200, 40) == 200);
   BOOST_REQUIRE(host.snapshots >= 2);
-  host.restart();  // a restart removes the spare segment files
+  host.restart();  // a restart deletes the segment files that were kept for reuse
   host.leave_free(scaled_mib);
 }
 

@@ -23,7 +23,7 @@ void fill_as_release_0_4(Host& host) {
 
 BOOST_AUTO_TEST_SUITE(sim_small_volume)
 
-BOOST_AUTO_TEST_CASE(a_fixed_snapshot_interval_fills_a_volume_and_the_snapshot_rule_does_not) {
+BOOST_AUTO_TEST_CASE(snapshots_at_a_fixed_interval_fill_a_volume_but_adaptive_ones_do_not) {
   sim::Scenario scenario{.load = {.operations = 900, .keys = 1, .value_bytes = long_value},
                          .disk = {.segment_bytes = 32 * scaled_mib,
                                   .snapshot_after = 256 * scaled_mib,
@@ -53,7 +53,7 @@ BOOST_AUTO_TEST_CASE(no_write_is_refused_on_the_smallest_volume_that_the_manual_
   }
 }
 
-BOOST_AUTO_TEST_CASE(no_write_is_refused_under_a_quota_of_the_planned_size_despite_restarts) {
+BOOST_AUTO_TEST_CASE(no_write_is_refused_under_a_quota_of_the_recommended_size_across_restarts) {
   for (const bool allocates : {true, false}) {
     for (const int keys : {1, 20, 80, 400}) {
       Host host{0};
@@ -69,7 +69,7 @@ BOOST_AUTO_TEST_CASE(no_write_is_refused_under_a_quota_of_the_planned_size_despi
   }
 }
 
-BOOST_AUTO_TEST_CASE(a_busy_replica_rarely_reaches_its_quota_and_an_idle_one_never_does) {
+BOOST_AUTO_TEST_CASE(the_files_rarely_hit_the_disk_quota_under_load_and_never_while_idle) {
   Host host{0};
   host.limit(planned_bytes(100), true);
   int refused_rounds = 0;
@@ -85,7 +85,7 @@ BOOST_AUTO_TEST_CASE(a_busy_replica_rarely_reaches_its_quota_and_an_idle_one_nev
   BOOST_TEST(host.mounted.take_peak_bytes() == 0U);
 }
 
-BOOST_AUTO_TEST_CASE(the_spare_copy_returns_after_a_quota_has_grown) {
+BOOST_AUTO_TEST_CASE(a_replica_keeps_its_older_snapshot_again_after_its_quota_has_grown) {
   Host host{0};
   host.limit(planned_bytes(60), true);
   BOOST_REQUIRE(host.write(400, 60) == 400);
@@ -104,15 +104,16 @@ BOOST_AUTO_TEST_CASE(a_new_replica_takes_disk_space_only_for_its_first_two_segme
   BOOST_TEST(host.disk.names().size() == 2U);
 }
 
-BOOST_AUTO_TEST_CASE(with_ample_space_a_large_store_soon_snapshots_at_the_usual_interval) {
+BOOST_AUTO_TEST_CASE(with_ample_disk_space_a_large_store_takes_no_extra_snapshots_for_long) {
   constexpr int keys = 600;
   Host host{20'000};
   BOOST_REQUIRE(host.write(16 * keys, keys) == 16 * keys);
-  // the usual interval gives 7 snapshots, and that for the planned size gives 20.
+  // The usual interval gives 7 snapshots. The interval for a volume of the minimum size would give
+  // 20.
   BOOST_TEST(host.snapshots <= 9);
 }
 
-BOOST_AUTO_TEST_CASE(writes_succeed_again_once_a_volume_or_quota_grows_to_the_planned_size) {
+BOOST_AUTO_TEST_CASE(writes_succeed_again_once_a_volume_or_quota_has_the_recommended_size) {
   for (const bool by_quota : {false, true}) {
     Host host{0};
     for (std::uint64_t mib = 80; mib * scaled_mib < planned_bytes(60); mib += 20) {
@@ -173,7 +174,7 @@ BOOST_AUTO_TEST_CASE(snapshots_do_not_reduce_how_many_new_keys_fit_on_a_volume) 
   }
 }
 
-BOOST_AUTO_TEST_CASE(a_filled_volume_takes_writes_again_after_a_power_loss_at_any_point) {
+BOOST_AUTO_TEST_CASE(a_replica_recovers_from_a_full_volume_despite_a_power_loss_at_any_point) {
   bool was_cut = true;
   for (std::uint64_t changes = 0; was_cut; ++changes) {
     Host host{90, std::nullopt};
@@ -190,7 +191,7 @@ BOOST_AUTO_TEST_CASE(a_filled_volume_takes_writes_again_after_a_power_loss_at_an
   }
 }
 
-BOOST_AUTO_TEST_CASE(a_clean_stop_restores_the_full_length_of_trimmed_segments) {
+BOOST_AUTO_TEST_CASE(a_clean_stop_regrows_the_segment_files_that_were_shortened_to_free_space) {
   Host host{90, std::nullopt};
   fill_as_release_0_4(host);
   for (int steps = 0; !has_short_segment(host); ++steps) {
@@ -221,7 +222,7 @@ BOOST_AUTO_TEST_CASE(a_shrunk_store_frees_its_disk_space_and_survives_a_damaged_
   BOOST_TEST((host.logged("event=snapshot_damaged") && host.has_all()));
 }
 
-BOOST_AUTO_TEST_CASE(dropping_the_spare_copy_for_lack_of_space_is_safe_at_any_power_loss) {
+BOOST_AUTO_TEST_CASE(a_power_loss_while_the_older_snapshot_is_being_deleted_loses_no_write) {
   bool was_cut = true;
   for (std::uint64_t changes = 0; was_cut; changes += 1 + changes / 8) {
     Host host{2000};
@@ -239,7 +240,7 @@ BOOST_AUTO_TEST_CASE(dropping_the_spare_copy_for_lack_of_space_is_safe_at_any_po
   }
 }
 
-BOOST_AUTO_TEST_CASE(a_damaged_snapshot_is_deleted_only_if_the_spare_copy_is_intact) {
+BOOST_AUTO_TEST_CASE(a_damaged_snapshot_is_deleted_only_if_intact_files_can_replace_it) {
   for (const std::string also : {"", "snapshot", "segment"}) {
     Host host{2000};
     run_short(host);
@@ -252,7 +253,7 @@ BOOST_AUTO_TEST_CASE(a_damaged_snapshot_is_deleted_only_if_the_spare_copy_is_int
     BOOST_TEST(host.logged(also.empty() ? "event=snapshot_dropped" : "event=snapshot_kept"), also);
     if (!also.empty()) {
       BOOST_TEST(host.disk.names("d/snapshot-") == snapshots);
-      host.leave_free(60 * scaled_mib);  // for a new snapshot
+      host.leave_free(60 * scaled_mib);  // enough space for a new snapshot
       host.rest();
     }
     BOOST_TEST(!host.disk.holds(snapshots.back()));
@@ -276,7 +277,7 @@ BOOST_AUTO_TEST_CASE(after_a_read_error_no_file_is_deleted_even_if_a_new_snapsho
   BOOST_TEST(host.write(200, 40) == 200);
 }
 
-BOOST_AUTO_TEST_CASE(with_ample_space_the_spare_copy_stays_and_the_files_stay_within_bounds) {
+BOOST_AUTO_TEST_CASE(with_ample_space_a_replica_keeps_two_snapshots_in_bounded_disk_space) {
   Host host{2000};
   for (int round = 0; round < 10; ++round) {
     BOOST_REQUIRE(host.write(60, 60) == 60);
@@ -285,7 +286,7 @@ BOOST_AUTO_TEST_CASE(with_ample_space_the_spare_copy_stays_and_the_files_stay_wi
   BOOST_TEST((host.disk.names("d/snapshot-").size() == 2 && !host.logged("dropped")));
 }
 
-BOOST_AUTO_TEST_CASE(enough_work_makes_a_snapshot_due_even_if_the_journal_is_short) {
+BOOST_AUTO_TEST_CASE(a_snapshot_is_taken_when_replay_gets_costly_even_if_the_journal_is_short) {
   Host host{2000, host::SnapshotRule{.work_least = 5000}};
   BOOST_REQUIRE(host.write(300, 1, 1) == 300);
   host.restart();
@@ -306,7 +307,7 @@ BOOST_AUTO_TEST_CASE(overwriting_a_store_reuses_the_files_of_old_journal_segment
   BOOST_TEST(files.size() < 35U);  // the writes have filled 85 segments
 }
 
-BOOST_AUTO_TEST_CASE(reads_overtake_the_writes_that_wait_for_a_segment) {
+BOOST_AUTO_TEST_CASE(reads_are_answered_while_writes_wait_for_a_new_journal_segment) {
   Host host{2000};
   host.rest();
   host.makes_segments = false;
@@ -321,7 +322,7 @@ BOOST_AUTO_TEST_CASE(reads_overtake_the_writes_that_wait_for_a_segment) {
   BOOST_TEST(host.ask({.verb = Verb::get, .key = "0"}).value == "second");
 }
 
-BOOST_AUTO_TEST_CASE(a_journal_read_starts_at_its_record_and_skips_earlier_damage) {
+BOOST_AUTO_TEST_CASE(reading_the_journal_from_a_later_record_skips_damage_before_that_record) {
   for (const bool restarts : {false, true}) {
     Host host{2000, std::nullopt};
     BOOST_REQUIRE(host.write(35, 1) == 35);

@@ -27,7 +27,7 @@ BOOST_AUTO_TEST_CASE(without_fallocate_acknowledged_writes_survive_a_power_loss_
   }
 }
 
-BOOST_AUTO_TEST_CASE(a_start_survives_a_damaged_header_in_the_spare_copy) {
+BOOST_AUTO_TEST_CASE(a_replica_starts_despite_a_damaged_header_in_an_old_journal_segment) {
   for (const std::size_t segment : {0U, 2U}) {
     Host host{2000};
     BOOST_REQUIRE(host.write(200, 40) == 200);
@@ -38,14 +38,15 @@ BOOST_AUTO_TEST_CASE(a_start_survives_a_damaged_header_in_the_spare_copy) {
                host.log);
     BOOST_TEST((host.has_all() && !host.disk.holds(damaged) && !host.logged("must not continue")));
 
-    BOOST_REQUIRE(host.write(100, 40) == 100);  // so that there is a spare copy again
+    // Write enough for a new snapshot, so that the replica has older files to fall back on again.
+    BOOST_REQUIRE(host.write(100, 40) == 100);
     host.damage(host.disk.names("d/snapshot-").back(), 50);
     host.restart();
     BOOST_TEST(host.has_all());
   }
 }
 
-BOOST_AUTO_TEST_CASE(a_start_survives_damage_to_the_segment_that_ends_at_the_snapshot) {
+BOOST_AUTO_TEST_CASE(a_replica_starts_despite_damage_to_the_last_segment_before_its_snapshot) {
   Host host{2000};
   while (host.snapshots < 2) {
     BOOST_REQUIRE(host.write(1, 1) == 1);
@@ -67,7 +68,7 @@ BOOST_AUTO_TEST_CASE(a_start_survives_damage_to_the_segment_that_ends_at_the_sna
   BOOST_TEST((host.logged("event=spare_copy_damaged") && host.has_all()));
 }
 
-BOOST_AUTO_TEST_CASE(a_refused_start_changes_no_file) {
+BOOST_AUTO_TEST_CASE(a_replica_that_refuses_to_start_on_damaged_files_changes_none_of_them) {
   for (const std::string lost : {"segment's name", "snapshot's name", "header and snapshot"}) {
     Host host{2000};
     run_short(host);
@@ -76,7 +77,8 @@ BOOST_AUTO_TEST_CASE(a_refused_start_changes_no_file) {
     if (lost == "segment's name") {
       host.disk.rename(segments.back(), "d/spare-99");
     } else if (lost == "snapshot's name") {
-      host.disk.remove(snapshots.front());  // as when space runs short
+      // A replica deletes its older snapshot when space runs short.
+      host.disk.remove(snapshots.front());
       host.disk.rename(snapshots.back(), "d/unfinished-snapshot");
     } else {
       host.damage(segments.at(2), 0);
@@ -89,7 +91,7 @@ BOOST_AUTO_TEST_CASE(a_refused_start_changes_no_file) {
   }
 }
 
-BOOST_AUTO_TEST_CASE(a_start_removes_an_unfinished_snapshot) {
+BOOST_AUTO_TEST_CASE(a_starting_replica_deletes_an_unfinished_snapshot_file) {
   Host host{2000};
   host.disk.write("d/unfinished-snapshot", 0, "its beginning");
   host.disk.sync_folder();

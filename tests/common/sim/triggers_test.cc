@@ -55,7 +55,7 @@ BOOST_AUTO_TEST_CASE(faults_and_operations_begin_after_the_log_lines_that_they_w
   BOOST_TEST(times.operations == std::vector{times.elections[1] + 5'000});
 }
 
-BOOST_AUTO_TEST_CASE(a_triggered_run_equals_a_run_with_fixed_times_and_a_run_without_a_log) {
+BOOST_AUTO_TEST_CASE(a_run_with_triggers_is_the_same_with_fixed_times_or_without_logging) {
   Times times;
   const std::uint64_t fingerprint = play_raft(leader_dies, &times).fingerprint;
   BOOST_TEST_REQUIRE((times.faults.size() == 2 && times.operations.size() == 1));

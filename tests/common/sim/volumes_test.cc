@@ -50,8 +50,9 @@ Instant time_of(std::string_view words, const std::string& text) {
   return search.found;
 }
 
-/// Returns by how many syncs the log line with `words` is delayed if all syncs take time. `text`
-/// must end with its line `disk`.
+/// Returns how much later the log line with `words` appears if all syncs take time, and not only
+/// the syncs of records. The unit is the duration of one sync. `text` must end with its `disk`
+/// line.
 std::int64_t further_syncs(std::string_view words, const std::string& text) {
   const Duration later =
       time_of(words, text + " sync=100ms timed_syncs=all") - time_of(words, text + " sync=100ms");
@@ -62,7 +63,7 @@ std::int64_t further_syncs(std::string_view words, const std::string& text) {
 
 BOOST_AUTO_TEST_SUITE(sim_volumes)
 
-BOOST_AUTO_TEST_CASE(a_quota_refuses_growth_and_does_not_show_in_the_free_space) {
+BOOST_AUTO_TEST_CASE(a_file_cannot_grow_beyond_a_quota_that_the_free_space_does_not_show) {
   LimitedDisk node{{.volume_bytes = 1000, .limit = SpaceLimit::quota}};
   BOOST_TEST(!node.file->reserve(1000));
   BOOST_TEST(node.file->write_at(1000, "x").value() == EDQUOT);
@@ -79,7 +80,7 @@ BOOST_AUTO_TEST_CASE(without_fallocate_a_file_takes_its_space_when_it_is_written
   BOOST_TEST(node.file->write_at(600, Bytes(600, 'x')).value() == ENOSPC);
 }
 
-BOOST_AUTO_TEST_CASE(files_that_grow_beyond_the_limit_of_the_manual_break_an_invariant) {
+BOOST_AUTO_TEST_CASE(a_run_fails_if_the_files_grow_larger_than_the_manual_allows) {
   LimitedDisk node{{.segment_bytes = 65536, .snapshot_least = 65536}};
   const auto broken_by = [&node](std::uint64_t bytes, bool is_new) {
     BOOST_REQUIRE(!node.file->reserve(bytes));
@@ -94,7 +95,7 @@ BOOST_AUTO_TEST_CASE(files_that_grow_beyond_the_limit_of_the_manual_break_an_inv
   BOOST_TEST(broken_by(1, false) == "an_idle_node_leaves_the_quota_to_its_neighbour");
 }
 
-BOOST_AUTO_TEST_CASE(a_volume_grows_as_the_faults_that_made_it_small_end) {
+BOOST_AUTO_TEST_CASE(a_volume_regains_its_size_step_by_step_as_the_faults_that_shrank_it_end) {
   LimitedDisk node{{.volume_bytes = 1000}};
   node.space.take_space(0, {.state = DiskState::small, .size = percent(0)});
   node.space.take_space(1, {.state = DiskState::small, .size = percent(60)});
@@ -105,7 +106,7 @@ BOOST_AUTO_TEST_CASE(a_volume_grows_as_the_faults_that_made_it_small_end) {
   BOOST_TEST(node.free_bytes() == 1000U);
 }
 
-BOOST_AUTO_TEST_CASE(the_file_of_a_neighbour_takes_a_share_of_the_free_space_only_once) {
+BOOST_AUTO_TEST_CASE(another_programs_file_keeps_its_size_when_the_node_frees_space) {
   LimitedDisk node{{.volume_bytes = 1000}};
   BOOST_TEST(!node.file->reserve(600));
   node.space.take_space(0, {.state = DiskState::crowded, .size = percent(75)});
@@ -116,7 +117,7 @@ BOOST_AUTO_TEST_CASE(the_file_of_a_neighbour_takes_a_share_of_the_free_space_onl
   BOOST_TEST(node.free_bytes() == 1000U);
 }
 
-BOOST_AUTO_TEST_CASE(a_planned_volume_is_sized_for_the_largest_state_and_the_longest_write) {
+BOOST_AUTO_TEST_CASE(a_volume_gets_the_size_that_the_largest_state_and_longest_write_need) {
   LimitedDisk node{{.snapshot_least = 65536, .planned = percent(100)}};
   node.space.see_state(500'000);
   node.space.see_state(10);
@@ -126,21 +127,21 @@ BOOST_AUTO_TEST_CASE(a_planned_volume_is_sized_for_the_largest_state_and_the_lon
   BOOST_TEST(node.free_bytes() == rule.volume_bytes_enough(500'000, 50'000));
 }
 
-BOOST_AUTO_TEST_CASE(a_node_has_space_again_when_the_fault_that_took_it_ends) {
+BOOST_AUTO_TEST_CASE(a_node_serves_again_when_the_fault_that_filled_its_disk_ends) {
   const std::string text =
       "disk volume_bytes=9000000\nat 10ms for 1s disk 1 crowded size=100%\n"
       "at 20ms for 10ms disk 1 slow\nexpect answers within=5s";
   BOOST_TEST((time_of("event=disk_full", text) < Instant{} + milliseconds{1010}));
 }
 
-BOOST_AUTO_TEST_CASE(the_first_batch_of_a_segment_waits_for_three_more_syncs) {
+BOOST_AUTO_TEST_CASE(a_write_that_needs_a_new_journal_segment_waits_for_three_more_syncs) {
   const std::string put =
       "load operations=0\nend 5s\nat 1s ask 1 put a v\nat 2s ask 1 put k v bytes=";
   BOOST_TEST(further_syncs("key=k result=ok", put + "10\ndisk") == 0);
   BOOST_TEST(further_syncs("key=k result=ok", put + "70000\ndisk") == 3);
 }
 
-BOOST_AUTO_TEST_CASE(a_scaled_snapshot_syncs_as_often_as_a_snapshot_of_the_full_size) {
+BOOST_AUTO_TEST_CASE(a_scaled_down_snapshot_takes_as_many_syncs_as_a_full_size_snapshot) {
   constexpr std::uint64_t value_bytes = 400'000;
   std::string text = "load operations=0\nend 20s\n";
   for (const std::string at : {"1s", "2s", "3s"}) {
@@ -150,11 +151,11 @@ BOOST_AUTO_TEST_CASE(a_scaled_snapshot_syncs_as_often_as_a_snapshot_of_the_full_
   text += "disk snapshot_least=131072 sync=100ms timed_syncs=all";
   const Duration took = time_of("event=snapshot ", text) - (Instant{} + milliseconds{3000});
   BOOST_TEST(took / milliseconds{100} >= syncs);
-  // 4 for the last write, 2 to finish the snapshot.
+  // Six more syncs are allowed: four for the last write, and two to finish the snapshot.
   BOOST_TEST(took / milliseconds{100} <= syncs + 6);
 }
 
-BOOST_AUTO_TEST_CASE(every_kind_of_volume_is_drawn_and_can_be_written_as_text) {
+BOOST_AUTO_TEST_CASE(random_scenarios_cover_every_kind_of_disk_limit_and_parse_back_unchanged) {
   ProtocolTraits traits = JournalingProtocol::traits();
   traits.survives_delays = true;
   std::set<std::string> missing{"limit=quota", "reserves=length", " small ", " crowded ",
