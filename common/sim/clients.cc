@@ -300,7 +300,7 @@ void Clients::choose_node(Client& client) {
   if (calm_ && !from.empty()) {
     client.node = from[client.random.below(from.size())];
     check_argument(client.node.value >= 1 && client.node.value <= scenario_.nodes,
-                   "`answers_from` has a node that the scenario does not have");
+                   "each node in `answers_from` must be from 1 to the scenario's `nodes`");
   } else if (calm_ && !first) {
     client.node = {client.node.value % scenario_.nodes + 1};
   } else if (!first || client.random.chance(0.1)) {
@@ -372,7 +372,8 @@ void Clients::give_up_or_retry(std::uint32_t number, Client& client) {
 void Clients::check_answer_time(std::uint32_t number, const Client& client) {
   if (world_.now() - std::max(client.called, calm_since_) > *within_) {
     world_.fail("every_client_is_answered_after_the_last_fault",
-                "client " + std::to_string(number) + " waits for its " +
+                "client " + std::to_string(number) +
+                    " has had no answer in the allowed time, and still waits for its " +
                     std::string{name_of(client.command.verb)} + " of " + client.command.key);
   }
 }

@@ -27,9 +27,10 @@ std::optional<Violation> JournalingProtocol::check(std::span<const Replica* cons
   applied_ = replica->applied();
   const auto [known, fresh] = checksums_.try_emplace(applied_, replica->checksum());
   if (!fresh && known->second != replica->checksum()) {
-    return Violation{
-        .invariant = "a_new_life_is_where_the_last_one_was",
-        .detail = "after " + std::to_string(applied_) + " records the state is not what it was"};
+    return Violation{.invariant = "a_new_life_is_where_the_last_one_was",
+                     .detail = "after " + std::to_string(applied_) +
+                               " records, the restarted replica's state differs from its earlier "
+                               "state at the same record"};
   }
   return std::nullopt;
 }

@@ -85,8 +85,9 @@ class Runner {
       }
       add(report, run.features);
       if (report.log_lost) {
-        host::print_message(log_folder(seed),
-                            "the log cannot be written there: is it a folder, with free space?");
+        host::print_message(
+            log_folder(seed),
+            "cannot write the log; --log must name a writable folder with free space");
       }
       if (report.broken) {
         // Let Ctrl-C end the shrinking at once; the failure is printed before it.
@@ -143,7 +144,8 @@ bool Runner::load_scenario() {
   const Bytes text{std::istreambuf_iterator<char>{file}, {}};
   if (!file.is_open() || file.bad()) {
     host::print_message(options_.scenario,
-                        folder ? "is a folder; name a scenario file in it" : "cannot be read");
+                        folder ? "is a folder; name a scenario file in it"
+                               : "cannot be read; --scenario must name a readable scenario file");
     return false;
   }
   auto parsed = parse_scenario(wire::plain_text(text), source_.traits.roles);
@@ -292,7 +294,8 @@ void Runner::report_crash(int status, const std::string& errors, Report& report)
   put_text(report.invariant, signal == SIGABRT   ? "check"
                              : signal == SIGALRM ? "a_run_ends"
                                                  : "a_run_does_not_crash");
-  const std::string cause = errors.empty() ? "ended by signal " + std::to_string(signal) : errors;
+  const std::string cause =
+      errors.empty() ? "the run's process was ended by signal " + std::to_string(signal) : errors;
   put_text(report.detail, std::string_view{cause}.substr(0, cause.find('\n')));
 }
 
@@ -342,7 +345,7 @@ void Runner::shrink_and_print(const DrawnRun& run, std::uint64_t seed, const Rep
     print_unwrapped(fmt::format("repeat: {}{} --seed {} --scenario {}\n", options_.program,
                                 flags_of(run.features & features_beside_scenario), seed, path));
   } else {
-    print("{} could not be written\n", path);
+    print("the shrunk scenario could not be written to {}\n", path);
   }
 }
 
@@ -375,7 +378,8 @@ void Runner::print_left_out() const {
       "operations not played, because too few nodes were left to serve, no node had the role that "
       "they ask, or the run ended before");
   left_out(sum_.histories_not_judged,
-           "histories not judged, because too many outcomes are unknown");
+           "histories not judged for linearizability, because too many operations have an unknown "
+           "outcome");
 }
 
 void Runner::add(const Report& report, Features features) {

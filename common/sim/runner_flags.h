@@ -11,23 +11,25 @@ namespace kv::sim {
 // host's headers.
 
 void add_seed_flags(auto& flags, RunnerOptions& options) {
-  flags.add("--seed", options.seed, {}, "the first seed");
-  flags.add("--seeds", options.seeds, {.least = 1}, "how many seeds, one after the other");
-  flags.add("--scenario", options.scenario, "plays this file instead of drawing from the seed",
+  flags.add("--seed", options.seed, {}, "the random seed of the first run");
+  flags.add("--seeds", options.seeds, {.least = 1},
+            "how many runs to play, with consecutive seeds");
+  flags.add("--scenario", options.scenario, "plays this scenario file instead of a random scenario",
             "FILE");
   flags.add("--log", options.log, "writes the log of every node into this folder", "DIR");
-  flags.add("--shrink", options.shrink_runs_max, {}, "how many runs a failure may take to shrink");
+  flags.add("--shrink", options.shrink_runs_max, {},
+            "the most runs to spend on making a failing scenario smaller");
   flags.add_switch("--reach-all", options.reach_all,
-                   "fails if no seed reaches a counted limit, rare branch or pair of features");
+                   "fails unless each limit, rare branch and pair of features occurs in some run");
 }
 
 void add_machine_flags(auto& flags, RunnerOptions& options) {
   flags.add_switch(
       "--volumes", options.volumes,
-      "the store grows, churns and shrinks on small volumes, with the servers' rule for snapshots");
+      "limits each node's disk space, while the store grows, is overwritten and shrinks");
   flags.add_switch(
       "--ailing", options.ailing,
-      "slow disks, overload, bursts of costly reads, and a replica whose memory is damaged");
+      "adds slow disks, overload, bursts of costly reads, or damage to a replica's memory");
   flags.finally([&options]() -> std::string {
     if (options.ailing && !options.scenario.empty()) {
       return "--ailing: can't be combined with --scenario, because it draws its own faults";

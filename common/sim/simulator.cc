@@ -54,7 +54,7 @@ bool is_in_reach(Duration time) {
 
 void check_time(Duration at, Instant now) {
   check_argument(is_in_reach(at) && Instant{} + at >= now,
-                 "`at` must not be in the past, or above Duration::max() / 4");
+                 "the time `at` must be between the run's current time and Duration::max() / 4");
 }
 
 /// Checks that the node `who` exists. `who` may also be a role, or empty. If the event may never
@@ -63,7 +63,7 @@ void check_node(std::string_view who, const auto& event, const Scenario& scenari
   const bool will_happen = event.when.empty() && (!scenario.ends || event.at <= *scenario.ends);
   if (NodeId node; will_happen && text::read_node(who, node)) {
     check_argument(node.value <= scenario.nodes,
-                   "`who` or `to` is a node that the scenario does not have");
+                   "a node number in `who` or `to` must not exceed the scenario's `nodes`");
   }
 }
 
@@ -83,8 +83,9 @@ void check_playable(const Fault& fault, const Scenario& scenario, Instant now) {
 
 /// Validates the scenario, because a program can build one that parse_scenario() would refuse.
 Scenario playable(Scenario scenario) {
-  check_argument(scenario.nodes > 0, "a scenario needs a node");
-  check_argument(scenario.ends || !has_triggers(scenario), "a scenario with triggers needs `ends`");
+  check_argument(scenario.nodes > 0, "a scenario's `nodes` must be at least 1");
+  check_argument(scenario.ends || !has_triggers(scenario),
+                 "a scenario that uses `when` or `until` must set its end time, `ends`");
   for (const Fault& fault : scenario.faults) {
     check_playable(fault, scenario, {});
   }
@@ -231,9 +232,9 @@ void Simulator::plan_triggered() {
 
 std::uint32_t Simulator::add(const Fault& fault) {
   check_argument(scenario_.faults.size() < faults_max,
-                 "a scenario may have at most `faults_max` faults");
+                 "a scenario may have at most 10,000 faults (`faults_max`)");
   check_argument(fault.when.empty() && fault.until.empty(),
-                 "a fault that is added during a run can't have a trigger");
+                 "a fault that is added during a run can't use `when` or `until`");
   check_playable(fault, scenario_, now());
   const auto index = static_cast<std::uint32_t>(scenario_.faults.size());
   scenario_.faults.push_back(fault);
@@ -244,8 +245,9 @@ std::uint32_t Simulator::add(const Fault& fault) {
 
 void Simulator::end(std::uint32_t fault, Duration at) {
   Fault& ending = scenario_.faults.at(fault);
-  check_argument(!ending.lasts && ending.when.empty() && ending.until.empty() && at > ending.at,
-                 "end() needs a fault that has no end and no trigger, and begins before `at`");
+  check_argument(
+      !ending.lasts && ending.when.empty() && ending.until.empty() && at > ending.at,
+      "end() can only end a fault that begins before `at`, and has no `lasts`, `when` or `until`");
   check_time(at, now());
   ending.lasts = at - ending.at;
   plan_end(fault);
@@ -253,9 +255,8 @@ void Simulator::end(std::uint32_t fault, Duration at) {
 
 void Simulator::add(const Asked& asked) {
   check_argument(scenario_.asked.size() < asked_max,
-                 "a scenario may have at most `asked_max` operations in `asked`");
-  check_argument(asked.when.empty(),
-                 "an operation that is added during a run can't have a trigger");
+                 "a scenario may have at most 10,000 operations in `asked` (`asked_max`)");
+  check_argument(asked.when.empty(), "an operation that is added during a run can't use `when`");
   check_playable(asked, scenario_, now());
   const auto index = static_cast<std::uint32_t>(scenario_.asked.size());
   scenario_.asked.push_back(asked);
@@ -409,8 +410,11 @@ void Simulator::check_leader() {
   }
   for (const auto& each : nodes_) {
     if (each->plays("leader") != (each->id() == lasting_leader_)) {
-      world_.fail("the_leader_stays", "node " + std::to_string(each->id().value) +
-                                          (each->plays("leader") ? " leads" : " steps down"));
+      world_.fail(
+          "the_leader_stays",
+          "node " + std::to_string(each->id().value) +
+              (each->plays("leader") ? " has become leader, although the leader must not change"
+                                     : " has stepped down, although the leader must not change"));
     }
   }
 }

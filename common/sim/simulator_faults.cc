@@ -241,7 +241,7 @@ void Simulator::heal_link(const Healing& healing) {
 NodeId Simulator::resolve(const std::string& who) {
   if (NodeId id; text::read_node(who, id)) {
     check_argument(id.value <= scenario_.nodes,
-                   "`who` or `to` is a node that the scenario does not have");
+                   "a node number in `who` or `to` must not exceed the scenario's `nodes`");
     return id;
   }
   if (who == "any") {

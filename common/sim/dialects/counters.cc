@@ -58,8 +58,8 @@ void Counters::on_answer(Counter& counter, const Answer& answer) {
   const std::uint64_t count = wire::integer_of<std::uint64_t>(answer.text).value_or(0);
   if (count <= counter.least || count > counter.most) {
     world_.fail("an_acknowledged_increment_counts_once",
-                fmt::format("{} is {}, not {} to {}", counter.key, answer.text, counter.least + 1,
-                            counter.most));
+                fmt::format("an increment of {} returned {}, but the result must be from {} to {}",
+                            counter.key, answer.text, counter.least + 1, counter.most));
   }
   counter.least = count;
 }

@@ -143,7 +143,10 @@ void PositionTrials::ask_after_past(int asks_left) {
     world_.witness(answers.front().text);
     if (answers.front().kind != '-') {
       world_.fail("a_position_belongs_to_one_history",
-                  "a watch of " + words[1] + " continues after " + position);
+                  "a watch of " + words[1] +
+                      " was not refused with GONE, although it resumes from a position of an "
+                      "earlier cluster: " +
+                      position);
     } else if (answers.front().text.starts_with("GONE")) {
       world_.marks.emplace("a position of the past is gone;");
     }
@@ -227,8 +230,10 @@ void PositionTrials::judge_race(int races_left) {
     const Revision least = std::max(
         absent_highest_, state.revision < counted_in_the_past ? Revision{0} : past_.back());
     if (state.exists && state.revision <= least) {
-      world_.fail("a_revision_rises", "a key was created with " + std::to_string(state.revision) +
-                                          ", after " + std::to_string(least));
+      world_.fail("a_revision_rises", "a key was created with revision " +
+                                          std::to_string(state.revision) +
+                                          ", but its revision must be above the earlier revision " +
+                                          std::to_string(least));
     }
     doors_.ask(any_of(creators_), {{"DEL", contested_key}}, next);
   });

@@ -379,7 +379,10 @@ RespClients::Step RespClients::flag_step() {
               const std::vector<std::size_t> changes = numbers_in(answer.elements.at(0).text);
               const bool is_set = !changes.empty() && !flag_erasers_.contains(changes.back());
               if (is_set != (answer.elements.at(1).kind != 0)) {
-                world_->fail("a_transaction_is_whole", "the flag after " + answer.elements[0].text);
+                world_->fail("a_transaction_is_whole",
+                             "the key `flag` is written together with the list `changes`, but does "
+                             "not match that list: " +
+                                 answer.elements[0].text);
               }
             }};
   }
@@ -468,7 +471,8 @@ std::optional<std::string> RespClients::find_wrong_lock() const {
       return seen.holder == taker && history_[seen.number].call > over;
     };
     if (gone < taken.call + lock_life - lock_slack || std::ranges::any_of(locks_, is_late)) {
-      return "the lock of " + std::to_string(taker) + " ends early, or is seen after its end";
+      return "the lock that transaction " + std::to_string(taker) +
+             " took has expired too early, or was still seen after its expiry";
     }
   }
   return std::nullopt;

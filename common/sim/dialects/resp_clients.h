@@ -20,7 +20,7 @@
 namespace kv::commands_sim {
 
 inline constexpr const char* flag_help =
-    "further clients send Redis's commands, and some clocks are wrong";
+    "adds clients that send Redis commands, and makes some nodes' clocks wrong";
 
 /// If `wanted` is true, adds the Redis clients to the protocol's runs, as Protocol::guests.
 std::unique_ptr<sim::Protocol> with_resp_clients(std::unique_ptr<sim::Protocol> protocol,

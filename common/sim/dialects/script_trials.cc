@@ -76,8 +76,9 @@ void ScriptTrials::observe(const Command& command, const Reply& reply) {
   }
   reads_ = command.verb == Verb::view ? reads_ + 1 : 0;
   if (reads_ > reads_max) {
-    world_.fail("a_script_reads_its_own_replica",
-                "it has read " + std::to_string(reads_) + " times");
+    world_.fail("a_script_reads_its_own_replica", "one script has sent " + std::to_string(reads_) +
+                                                      " reads to the cluster; the limit is " +
+                                                      std::to_string(reads_max));
   }
   if (writes_ && world_.now() < reserved_until_) {
     return;
@@ -89,7 +90,8 @@ void ScriptTrials::observe(const Command& command, const Reply& reply) {
   }
   if (losses_ > (writes_ ? losses_max : 0)) {
     world_.fail(writes_ ? "a_writing_script_gets_its_turn" : "a_reading_script_never_loses",
-                "puts have overtaken it " + std::to_string(losses_) + " times");
+                "a script had to run again " + std::to_string(losses_) +
+                    " times, because other clients' puts changed the keys that it had read");
   }
 }
 

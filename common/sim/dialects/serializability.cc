@@ -49,7 +49,11 @@ class Orders {
     for (std::size_t first = 0; first < history_.size() && cycle.empty(); ++first) {
       walk(first, marks, cycle);
     }
-    return cycle.empty() ? std::nullopt : std::optional{"each must come before the next:" + cycle};
+    return cycle.empty()
+               ? std::nullopt
+               : std::optional{
+                     "these transactions form a cycle, in which each must come before the next:" +
+                     cycle};
   }
 
  private:
@@ -65,16 +69,17 @@ class Orders {
 
   kv::Result<> add_read(const ObjectRead& read) {
     if (std::set(read.numbers.begin(), read.numbers.end()).size() != read.numbers.size()) {
-      return Error{"has a transaction twice"};
+      return Error{"contains the write of one transaction twice"};
     }
     for (std::size_t i = 0; i < read.numbers.size(); ++i) {
       const std::size_t writer = read.numbers[i];
       if (!adds_to(writer, read.object) || history_[writer].result == Result::not_done) {
-        return Error{"has a write that was refused, or never asked for"};
+        return Error{"contains a write that was refused, or that no client has sent"};
       }
       took_effect_[writer] = true;
       if (read.is_ordered && i > 0) {
-        later_[read.numbers[i - 1]].emplace(writer, "the order of " + read.object);
+        later_[read.numbers[i - 1]].emplace(writer,
+                                            "their writes have this order in " + read.object);
       }
     }
     return {};
@@ -84,16 +89,18 @@ class Orders {
     const Observed& first = history_[one];
     if (first.result == Result::done &&
         (first.returned < history_[other].call || history_[other].follows == one)) {
-      later_[one].emplace(other, "real time, or the order of a pipeline");
+      later_[one].emplace(
+          other, "it ended before the next transaction began, or precedes it in a pipeline");
     }
     for (const ObjectRead& read : first.reads) {
       if (!adds_to(other, read.object)) {
         continue;
       }
       if (std::ranges::count(read.numbers, other) > 0) {
-        later_[other].emplace(one, "the next has seen it in " + read.object);
+        later_[other].emplace(one, "the next transaction has read its write to " + read.object);
       } else {
-        later_[one].emplace(other, "it has not seen the next in " + read.object);
+        later_[one].emplace(other,
+                            "it has not seen the next transaction's write to " + read.object);
       }
     }
   }

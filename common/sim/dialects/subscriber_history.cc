@@ -24,13 +24,13 @@ std::optional<std::string> find_unwanted(const Subscribed& subscribed, const Mes
       return got + " twice";
     }
     if (message.is_refused || !subscribed.fits(message.channel)) {
-      return got + ", which was refused or is for others";
+      return got + ", whose PUBLISH was refused or went to another channel";
     }
     if (message.done < subscribed.asked && !allows_early) {
-      return got + ", which was answered before it subscribed";
+      return got + ", whose PUBLISH was answered before the subscription began";
     }
     if (message.is_ordered && message.done < latest_began) {
-      return got + " after a later one";
+      return got + " after a message that was published later";
     }
     latest_began = std::max(latest_began, message.is_ordered ? message.began : 0);
   }
@@ -48,7 +48,8 @@ std::optional<std::string> find_lost(const Subscribed& subscribed, const Message
                          (message.is_ordered && message.done < latest_began);
     if (is_owed && message.began > subscribed.confirmed && subscribed.fits(message.channel) &&
         !has_got(subscribed, number)) {
-      return "lacks message " + std::to_string(number);
+      return "never got message " + std::to_string(number) +
+             ", which was published during its subscription";
     }
   }
   return std::nullopt;
@@ -76,7 +77,7 @@ std::optional<std::string> SubscriberHistory::find_wrong_message(bool allows_ear
     wrong = wrong ? wrong : find_lost(one, messages);
     for (const Subscribed& other : subscriptions) {
       if (!wrong && shared_with(one, other, messages) != shared_with(other, one, messages)) {
-        wrong = "has another order than a subscriber of " + other.name;
+        wrong = "got its messages in a different order than a subscriber of " + other.name;
       }
     }
     if (wrong) {

@@ -235,7 +235,8 @@ void Subscribers::ask(Client& client, const Words& words, std::vector<Subscribed
   const Duration limit = 2 * commands::Listener::step_time_max + 2 * Doors::timeout + 4 * step_;
   doors_.after(limit, [this, &client, asked_at = world_.now()] {
     if (!client.command.empty() && client.asked_at == asked_at) {
-      world_.fail("every_request_ends", client.command + " has no answer");
+      world_.fail("every_request_ends",
+                  "the command " + client.command + " got no answer within its time limit");
     }
   });
 }
@@ -275,7 +276,7 @@ void Subscribers::handle_message(Client& client, const Answer& answer) {
   });
   if (found == client.subscriptions.end()) {
     return world_.fail("subscribers_get_their_messages",
-                       "message " + text + " came outside of a subscription of " + name);
+                       "a client got message " + text + " while it was not subscribed to " + name);
   }
   (*found)->got.push_back(wire::integer_of<std::size_t>(text).value_or(SIZE_MAX));
   if ((*found)->left != no_tick) {
@@ -291,7 +292,9 @@ void Subscribers::handle_close(Client& client) {
   const bool is_out = !client.command.empty() && world_.now() >= client.asked_at + tries_for;
   if (!has_gap && !is_out) {
     world_.fail("a_subscriber_is_closed_for_a_reason",
-                "at node " + std::to_string(processes_[client.process].node.value));
+                "node " + std::to_string(processes_[client.process].node.value) +
+                    " closed a subscriber's connection, although its history of changes had no gap "
+                    "and no command had timed out");
   }
   disconnect(client);
 }
@@ -382,8 +385,9 @@ void Subscribers::judge_count(const SubscriberHistory::Count& count, const Answe
   if (reported < bounds.least || reported > bounds.most) {
     world_.fail("subscribers_are_counted",
                 "node " + std::to_string(processes_[count.process].node.value) + " counts " +
-                    answer.text + " for " + count.channel + ", not " +
-                    std::to_string(bounds.least) + " to " + std::to_string(bounds.most));
+                    answer.text + " subscribers of " + count.channel +
+                    ", but the count must be from " + std::to_string(bounds.least) + " to " +
+                    std::to_string(bounds.most));
   }
   if (bounds.least > bounds.own) {
     world_.marks.emplace("a count had to include another replica;");

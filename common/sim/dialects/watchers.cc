@@ -93,7 +93,9 @@ void Watchers::poll() {
       poller_.asked_in = asked_in;
     } else if (answer.text.starts_with("GONE")) {
       if (poller_.asked_in == poller_.histories) {
-        world_.fail("other_keys_end_no_watch", "after " + poller_.position + ": " + answer.text);
+        world_.fail("other_keys_end_no_watch",
+                    "a watch of keys that nobody writes was ended at position " + poller_.position +
+                        ": " + answer.text);
       }
       poller_.position.clear();
     }
@@ -199,7 +201,7 @@ std::optional<std::string> Watchers::find_broken_chain(const Span& span) const {
   Position position = span.from;
   for (const Change& change : span.changes) {
     if (change.position <= std::exchange(position, change.position) || position > span.to) {
-      return "got this out of order: " + described(change);
+      return "got this change out of order: " + described(change);
     }
     if (const auto before = last.find(change.key);
         before != last.end() && !can_follow(before->second, change)) {
@@ -210,7 +212,7 @@ std::optional<std::string> Watchers::find_broken_chain(const Span& span) const {
     if (const auto before = last.find(change.key);
         before != last.end() && is_list(change.key) && !doors_.has_met_first_level() &&
         before->second.position.revision == change.position.revision) {
-      return "got two transactions in one revision: " + described(change);
+      return "got the changes of two transactions with the same revision: " + described(change);
     }
     last[change.key] = change;
   }
@@ -229,7 +231,7 @@ std::optional<std::string> Watchers::find_missed(const Span& span) const {
       const auto own =
           std::ranges::lower_bound(span.changes, change.position, {}, &Change::position);
       if (is_inside(change) && (own == span.changes.end() || *own != change)) {
-        return "lacks what another got: " + described(change);
+        return "missed a change that another watcher got: " + described(change);
       }
     }
   }
@@ -240,7 +242,7 @@ std::optional<std::string> Watchers::find_missed(const Span& span) const {
     };
     if (is_inside(read) && span.from.revision < read.position.revision &&
         std::ranges::none_of(span.changes, shows_it)) {
-      return "lacks what was read: " + described(read);
+      return "missed a change that a read has shown: " + described(read);
     }
   }
   return std::nullopt;

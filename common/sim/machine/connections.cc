@@ -271,10 +271,10 @@ void Connections::dial(Process& caller, NodeId node, Dial& link) {
   const bool is_silent = callee != nullptr && !has_path(caller, *callee);
   const auto try_to_connect = [&]() -> Result<> {
     if (callee == nullptr || is_silent) {
-      return Error{"nothing answers"};
+      return Error{"no process answers at the peer's address"};
     }
     if (callee->node != node) {
-      return Error{"another node answers"};
+      return Error{"a different node answers at the peer's address"};
     }
     return shake_hands(caller, *callee, link);
   };
@@ -335,12 +335,12 @@ void Connections::poll(Process& caller, NodeId node, Dial& link) {
   Process* const callee = process_at(link.address());
   if (callee != nullptr && !has_path(caller, *callee)) {
     if (world_.now() - link.answered >= link_silence_max) {
-      drop_link(caller, node, link, "it is silent");
+      drop_link(caller, node, link, "the peer has not answered for too long");
     }
     return;
   }
   if (callee == nullptr) {
-    return drop_link(caller, node, link, "it has closed the connection");
+    return drop_link(caller, node, link, "the peer has closed the connection");
   }
   link.answered = world_.now();
   const char* why = callee->table.on_poll(world_.now(), link.connection, caller.table.own(),
@@ -389,7 +389,9 @@ PeerTable::Verdict Connections::say_hello(const Process& caller, Process& callee
                                                            caller.table.own(), caller.address);
   if (dials() != before) {
     world_.fail("only_a_listed_disk_moves_an_address",
-                "node " + std::to_string(callee.node.value) + " follows " + caller.address);
+                "node " + std::to_string(callee.node.value) +
+                    " changed the addresses that it dials after a hello from a non-member at " +
+                    caller.address);
   }
   return verdict;
 }
@@ -403,7 +405,8 @@ void Connections::check_polled(const Process& caller, const Process& callee,
     return;
   }
   const Introduction& its = caller.table.own();
-  const std::string what = "node " + std::to_string(callee.node.value) + " hears " + caller.address;
+  const std::string what =
+      "node " + std::to_string(callee.node.value) + " accepts messages from " + caller.address;
   if (its.list.cluster == second_cluster_id) {
     world_.fail("a_replica_hears_only_its_own_cluster", what);
   } else if (its.standing == DiskStanding::member && !callee.table.uses_link(caller.node) &&

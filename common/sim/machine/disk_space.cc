@@ -93,7 +93,9 @@ std::optional<Violation> DiskSpace::judge_files(bool is_new) {
   }
   if (has_neighbour_) {
     return Violation{"an_idle_node_leaves_the_quota_to_its_neighbour",
-                     fmt::format("its files grow to {} bytes", peak)};
+                     fmt::format("the idle node's files grow to {} bytes, although another program "
+                                 "needs the rest of the quota",
+                                 peak)};
   }
   const storage::SegmentSizes sizes{
       spec_.first_segment_bytes == 0 ? spec_.segment_bytes : spec_.first_segment_bytes,
@@ -106,7 +108,8 @@ std::optional<Violation> DiskSpace::judge_files(bool is_new) {
   if (peak > allowed) {
     return Violation{
         "the_files_stay_within_the_manual",
-        fmt::format("its files grow to {} bytes, and the manual allows {}", peak, allowed)};
+        fmt::format("the node's files grow to {} bytes, but the manual allows only {} bytes", peak,
+                    allowed)};
   }
   return std::nullopt;
 }

@@ -74,10 +74,12 @@ void Flood::handle(const Event& event) {
   }
   if (event.kind == EventKind::patience) {
     return fail("every_write_of_a_flood_is_answered",
-                fmt::format("{} have no answer", open_.size()));
+                fmt::format("{} writes still have no answer long after the overload has ended",
+                            open_.size()));
   }
   if (measured_ == 0) {
-    return fail("a_few_clients_are_served", "no write succeeded");
+    return fail("a_few_clients_are_served",
+                "no write succeeded under the light load before the overload");
   }
   if (world_.now() >= ends_) {
     write_.value = "probe";
@@ -129,7 +131,8 @@ void Flood::on_answer(const Told& told) {
   if (told.id == probe_) {
     if (now - ends_ > (has_leader_ ? with_leader : without_leader).recovery_max) {
       return fail("a_write_succeeds_soon_after_overload",
-                  fmt::format("none has after {} ms", (now - ends_) / milliseconds{1}));
+                  fmt::format("{} ms after the overload ended, writes had not recovered yet",
+                              (now - ends_) / milliseconds{1}));
     }
     has_recovered_ = is_ok;
     if (!is_ok) {
@@ -146,9 +149,10 @@ void Flood::judge() {
   const Promise& promise = has_leader_ ? with_leader : without_leader;
   const double capacity = per_second(measured_, overload_begins_ - begins_);
   const double served = per_second(served_, (ends_ - overload_begins_) / 3 * 2);
-  const std::string metrics =
-      fmt::format("{:.1f} of {:.1f} writes a second succeed, and {} of {} are unknown", served,
-                  capacity, unknown_, offered_);
+  const std::string metrics = fmt::format(
+      "under overload, {:.1f} writes a second succeed, compared with {:.1f} before; {} of {} "
+      "writes have an unknown outcome",
+      served, capacity, unknown_, offered_);
   if (served < promise.capacity_kept * capacity) {
     fail("overload_keeps_the_capacity", metrics);
   } else if (static_cast<double>(unknown_) > promise.unknown_max * static_cast<double>(offered_)) {

@@ -82,7 +82,8 @@ void Node::receive(const Envelope& envelope) {
   const bool whole = wire::take_frame(stream, frame) == wire::FrameVerdict::whole;
   if (envelope.flipped) {
     if (whole) {
-      return world_.fail("the_frame_catches_every_flipped_bit", "a damaged frame was accepted");
+      return world_.fail("the_frame_catches_every_flipped_bit",
+                         "a message with a flipped bit passed the check of its frame");
     }
     ++world_.counts.flips_caught;
     return world_.trace(self_, Level::debug,
@@ -338,7 +339,9 @@ void Node::check_standing(const Send& send) {
   if (said && said->standing == DiskStanding::waiting) {
     disk_waited_ = true;
   } else if (said && said->standing == DiskStanding::founding && disk_waited_) {
-    world_.fail("a_refused_disk_founds_nothing", "node " + std::to_string(self_.value));
+    world_.fail("a_refused_disk_founds_nothing",
+                "node " + std::to_string(self_.value) +
+                    " tries to found a cluster, although its disk was waiting to be added to one");
   }
 }
 
@@ -366,7 +369,9 @@ void Node::note(Level level, std::string_view fields) {
   // A replica logs `why_contradicted` if a peer contradicts its data. Only lost disks could justify
   // that, and a run that has lost too many disks has already ended. So the line reveals a bug.
   if (level == Level::error && fields.find(why_contradicted) != std::string_view::npos) {
-    world_.fail("no_replica_is_contradicted", "node " + std::to_string(self_.value));
+    world_.fail("no_replica_is_contradicted",
+                "node " + std::to_string(self_.value) +
+                    " has stopped, because a peer contradicts what it has committed");
   }
 }
 
@@ -439,8 +444,9 @@ void Node::see_effects(const Effects& effects) {
   }
   for (const Answer& answer : effects.answers) {
     if (process_->unanswered.erase(answer.request.value) == 0) {
-      world_.fail("each_request_is_answered_once",
-                  "request " + std::to_string(answer.request.value) + " is answered again");
+      world_.fail("each_request_is_answered_once", "request " +
+                                                       std::to_string(answer.request.value) +
+                                                       " got a second answer from the replica");
     }
   }
 }
@@ -452,10 +458,13 @@ void Node::see_snapshot(host::SnapshotEvent event) {
   }
   world_.counts.snapshots_put_off += event == host::SnapshotEvent::deferred ? 1 : 0;
   if (event == host::SnapshotEvent::taken && verdict() >= DataVerdict::disputed) {
-    world_.fail("a_distrusted_replica_takes_no_snapshot", "node " + std::to_string(self_.value));
+    world_.fail("a_distrusted_replica_takes_no_snapshot",
+                "node " + std::to_string(self_.value) +
+                    " took a snapshot, although it knows that its data may be damaged");
   }
   if (event == host::SnapshotEvent::damaged && disk_.rotten().empty()) {
-    world_.fail("what_a_crash_leaves_is_recovered", "a snapshot is damaged");
+    world_.fail("what_a_crash_leaves_is_recovered",
+                "a snapshot is damaged, although no fault has flipped a bit on this disk");
   }
 }
 

@@ -46,8 +46,9 @@ std::optional<Violation> Node::judge_volume() const {
   }
   const std::optional<Footprint> footprint = process_->replica->footprint();
   const std::uint64_t state = footprint ? footprint->state_bytes + footprint->unapplied_bytes : 0;
-  const std::string detail = fmt::format("node {} has {} bytes of files for a state of {} bytes",
-                                         self_.value, disk_.used_bytes(), state);
+  const std::string detail =
+      fmt::format("after an idle period, node {} still uses {} bytes of disk for {} bytes of data",
+                  self_.value, disk_.used_bytes(), state);
   if (process_->journal->space() != storage::Journal::Space::free) {
     return Violation{"no_volume_stays_full", detail};
   }

@@ -42,7 +42,8 @@ class OlderCopies {
       known_.erase(node);  // the node's role has restarted
     } else if (before.disk != own.disk && !damaged_.contains(node)) {
       return Violation{.invariant = "an_intact_disk_is_no_older_copy",
-                       .detail = "node " + std::to_string(node.value)};
+                       .detail = "node " + std::to_string(node.value) +
+                                 " changed its disk ID, although its disk has lost nothing"};
     }
     for (const NodeId other : damaged_) {
       const DiskStart now = other == node ? DiskStart{} : start_of(other);
@@ -50,7 +51,8 @@ class OlderCopies {
       if (lost_.contains(last.id) && now.disk == last.disk && !lost_.contains(now.id)) {
         return Violation{.invariant = "an_older_copy_is_refused",
                          .detail = "node " + std::to_string(node.value) +
-                                   " accepts the copy of node " + std::to_string(other.value)};
+                                   " accepts an older copy of the disk of node " +
+                                   std::to_string(other.value)};
       }
     }
     return std::nullopt;

@@ -20,17 +20,20 @@ Result<> RecordLedger::end_recovery(std::uint64_t from) {
   const std::uint64_t end = from + recovered_.size();
   if (end < synced_) {
     return Error{
-        fmt::format("records {} to {} were synced and are not recovered", end, synced_ - 1)};
+        fmt::format("journal records {} to {} were synced, but are missing after the recovery", end,
+                    synced_ - 1)};
   }
   if (!std::exchange(accepts_next_recovery_, false) && end > checksums_.size()) {
-    return Error{fmt::format("record {} was recovered, but none was written", end - 1)};
+    return Error{
+        fmt::format("the recovery found journal record {}, which was never written", end - 1)};
   }
   checksums_.resize(static_cast<std::size_t>(end));
   synced_ = end;
   auto number = static_cast<std::size_t>(from);
   for (const std::uint64_t checksum : recovered_) {
     if (std::exchange(checksums_[number], checksum).value_or(checksum) != checksum) {
-      return Error{fmt::format("record {} was recovered, but another was written", number)};
+      return Error{fmt::format(
+          "the recovered journal record {} differs from the record that was written", number)};
     }
     ++number;
   }

@@ -103,8 +103,10 @@ void OperatedCluster::look() {
     world_.hosts_drop_messages = false;
   }
   if (world_.now() > repair_until_) {
-    return world_.fail("every_member_answers_after_the_repair",
-                       "the operator waits: " + operator_.waits_for());
+    return world_.fail(
+        "every_member_answers_after_the_repair",
+        "the repair of the cluster did not finish in time; the operator still waits for " +
+            operator_.waits_for());
   }
   world_.after(pause, {.kind = EventKind::operate});
 }
@@ -128,7 +130,9 @@ void OperatedCluster::see(NodeId node) {
   finder_.see(node, stepped.replica());
   if (const std::uint64_t old = machine(node).emptied_disk;
       old != 0 && finder_.disk_of(node) == old) {
-    world_.fail("an_empty_disk_gets_a_new_id", "node " + std::to_string(node.value));
+    world_.fail("an_empty_disk_gets_a_new_id",
+                "node " + std::to_string(node.value) +
+                    " still has its old disk ID after its directory was emptied");
   }
   if (stepped.refused() && !machine(node).was_refused) {
     finder_.lose_disk(node, false);
@@ -186,7 +190,8 @@ void OperatedCluster::check_done(const Change& change) {
   }
   if (change.what.verb == MemberVerb::raise) {
     if (replica->feature_level() < change.what.feature_level) {
-      world_.fail("a_change_that_is_ok_is_done", "raise");
+      world_.fail("a_change_that_is_ok_is_done",
+                  "`raise` was answered with ok, but the feature level has not risen");
     }
     return;
   }
@@ -205,8 +210,10 @@ void OperatedCluster::check_done(const Change& change) {
   const bool is_outdated = change.newest.version > list.introduction.list.version &&
                            (change.newest.find(changed) != nullptr) != adds;
   if (!is_shown || is_outdated) {
-    world_.fail("a_change_that_is_ok_is_done", std::string{command_of(change.what.verb)} +
-                                                   " of node " + std::to_string(changed.value));
+    world_.fail("a_change_that_is_ok_is_done",
+                std::string{command_of(change.what.verb)} + " of node " +
+                    std::to_string(changed.value) +
+                    " was answered with ok, but the member list does not show that change");
   }
 }
 

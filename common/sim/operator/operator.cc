@@ -53,7 +53,7 @@ Duration Operator::look(Instant now) {
     return soon;
   }
   if (!choose_leader()) {
-    waits_for_ = "no replica takes a change of the members";
+    waits_for_ = "a replica that accepts changes of the members";
     return soon;
   }
   std::vector<NodeId> troubled;
@@ -284,8 +284,8 @@ void Operator::ask(MemberVerb verb, NodeId node) {
   for (Known& each : known_) {
     each.has_written = each.has_read = false;
   }
-  waits_for_ =
-      std::string{command_of(verb)} + " of " + name + "; the last refusal: " + last_refusal_;
+  waits_for_ = std::string{command_of(verb)} + " of " + name +
+               " to succeed; the last refused request got the answer: " + last_refusal_;
   open_ = Open{.number = ++commands_ << purpose_bits,
                .verb = verb,
                .node = node,
@@ -317,7 +317,8 @@ void Operator::try_members() {
     is_done_ = false;
     const bool writes = !seen.has_written;
     waits_for_ = std::string{writes ? "a write" : "a read"} + " at node " +
-                 std::to_string(node.value) + "; the last refusal: " + last_refusal_;
+                 std::to_string(node.value) +
+                 " to succeed; the last refused request got the answer: " + last_refusal_;
     if (now_ < seen.try_ends) {
       // Wait for the open request, because further writes of the key would only queue behind it.
       continue;

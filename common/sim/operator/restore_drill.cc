@@ -156,7 +156,9 @@ void RestoreDrill::see(NodeId id) {
 
 void RestoreDrill::see_fault(std::uint32_t /*index*/, const Fault& fault, NodeId /*id*/) {
   if (harms_disk_or_lasts(fault)) {
-    world_.fail("the_scenario_suits_restores", "each fault must end, and spare the disks");
+    world_.fail(
+        "the_scenario_suits_restores",
+        "in a run with --restores, each fault must have an end, and must not damage a disk");
   }
 }
 
@@ -231,7 +233,10 @@ void RestoreDrill::look() {
     return hands_over_ ? hand_over() : callbacks_.after_repair(true);
   }
   if (now > repair_until_) {
-    return world_.fail("the_advice_leads_to_a_cluster", "the last command: " + last_command_);
+    return world_.fail("the_advice_leads_to_a_cluster",
+                       "following the replicas' advice did not give a working cluster in time; the "
+                       "operator's last command was: " +
+                           last_command_);
   }
   if (now >= acts_at_ && !plan_.empty()) {
     plan_.front()();
@@ -241,7 +246,10 @@ void RestoreDrill::look() {
   } else if (now >= acts_at_ && repairs && follow_advice()) {
     acts_at_ = now + reads_advice_after_;
     if (mistake_ == Mistake::none) {
-      world_.fail("a_restore_works_in_any_order", "the operator needs " + last_command_);
+      world_.fail("a_restore_works_in_any_order",
+                  "the restore was done without a mistake, but the operator still needed a further "
+                  "command: " +
+                      last_command_);
     }
   }
   for (const NodeId id : all_) {

@@ -83,7 +83,8 @@ void StoreProbes::on_answer(const Told& told) {
       probe->step = Step::write;
       if (probe->backup && reply.value != *probe->backup) {
         world_.fail("a_founder_serves_its_own_backup",
-                    node_text(node) + " has `" + reply.value + "`, not `" + *probe->backup + "`");
+                    node_text(node) + " serves the data of `" + reply.value +
+                        "`, but was restored from `" + *probe->backup + "`");
       }
       break;
     case Step::write:
@@ -99,7 +100,8 @@ void StoreProbes::on_answer(const Told& told) {
 void StoreProbes::see_name(NodeId node, const std::string& name) {
   if (!name_.empty() && name != name_) {
     world_.fail("one_store_serves_under_one_set_of_flags",
-                node_text(named_at_) + " has " + name_ + ", " + node_text(node) + " has " + name);
+                "two different stores serve: " + node_text(named_at_) + " serves the store named " +
+                    name_ + ", and " + node_text(node) + " serves the store named " + name);
   }
   name_ = name;
   named_at_ = node;

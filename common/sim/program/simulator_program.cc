@@ -73,8 +73,8 @@ int SimulatorProgram::run(ChosenProtocol protocol) const {
   draw.named = draw.named | named_features();
   const bool draws = options_.scenario.empty();
   if (draws && draw.has_fixed_members && (operated_ || options_.restores)) {
-    std::fprintf(stderr, "%s: %s: the members can't change with%s\n", name_.c_str(),
-                 operated_ ? "--operated" : "--restores", protocol.flags.c_str());
+    std::fprintf(stderr, "%s: %s: the members can't change with%s; leave out one of these flags\n",
+                 name_.c_str(), operated_ ? "--operated" : "--restores", protocol.flags.c_str());
     return exit_wrong_use;
   }
   const Features possible = draws ? possible_features(draw) : draw.named;

@@ -170,7 +170,9 @@ void Parser::parse_disk() {
   } else if (disk.snapshot_least != 0 && disk.snapshot_least < 65536) {
     fail("snapshot_least must be 0, or at least 65536");
   } else if (disk.planned > Share{} && (disk.snapshot_least == 0 || disk.volume_bytes > 0)) {
-    fail("planned needs snapshot_least, and can't be combined with volume_bytes");
+    fail(
+        "the disk setting 'planned' needs 'snapshot_least' too, and can't be combined with "
+        "'volume_bytes'");
   } else if (disk.limit == SpaceLimit::quota && !has_volumes(disk)) {
     fail("limit=quota needs a size: set planned or volume_bytes too");
   }
@@ -182,9 +184,11 @@ void Parser::parse_host() {
   if (std::min({host.requests, host.input_bytes, host.journal_bytes, host.turn_requests,
                 host.turn_bytes, host.window_bytes}) == 0 ||
       host.timeout == Duration{}) {
-    fail("the limits and the timeout of a host must be above 0");
+    fail(
+        "the host settings requests, input_bytes, journal_bytes, turn_requests, turn_bytes, "
+        "window_bytes and timeout must all be above 0");
   } else if (host.outages > percent(100)) {
-    fail("outages must be at most 100%");
+    fail("the setting 'outages' must be at most 100%");
   } else if (host.compares_every != Duration{} &&
              (host.compares_every < std::chrono::milliseconds{10} ||
               host.compares_every > std::chrono::milliseconds{500})) {
@@ -452,15 +456,17 @@ void Parser::check_fault(const Fault& fault) {
   } else if (fault.kind == FaultKind::disk && (fault.factor < 1 || fault.factor > 100'000)) {
     fail("a disk's factor must be from 1 to 100000");
   } else if (fault.reads > asked_max) {
-    fail("reads must be at most " + std::to_string(asked_max));
+    fail("the setting 'reads' must be at most " + std::to_string(asked_max));
   } else if (fault.kind == FaultKind::flood && !is_playable_flood(fault)) {
     fail(why_flood_is_wrong);
   } else if (fault.refusals > percent(100)) {
-    fail("refusals must be at most 100%");
+    fail("the setting 'refusals' must be at most 100%");
   } else if (fault.size > percent(100)) {
-    fail("size must be at most 100%");
+    fail("the setting 'size' must be at most 100%");
   } else if (takes_space(fault) && !has_volumes(scenario_.disk)) {
-    fail("this fault needs an earlier line 'disk' with planned or volume_bytes");
+    fail(
+        "this fault takes disk space away, so an earlier 'disk' line must limit that space with "
+        "planned= or volume_bytes=");
   }
 }
 
@@ -510,7 +516,9 @@ void Parser::check_whole() {
   }
   if (trigger_line_ != 0 && !scenario_.ends) {
     line_ = trigger_line_;
-    return fail("an event may never come, so 'when' and 'until' need a line such as 'end 5s'");
+    return fail(
+        "'when' and 'until' wait for an event that may never come, so the scenario needs an end "
+        "time: add a line such as 'end 5s'");
   }
   for (const auto& [node, line] : named_) {
     if (node.value > scenario_.nodes) {

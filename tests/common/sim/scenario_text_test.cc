@@ -186,7 +186,7 @@ BOOST_AUTO_TEST_CASE(triggers_survive_formatting_and_parsing_and_require_an_end_
   const Scenario scenario = good("nodes 2\nend 2s\n" + lines);
   BOOST_TEST(scenario.faults.at(0).when.lines.size() == 2U);
   BOOST_TEST((good(sim::format_scenario(scenario)) == scenario));
-  BOOST_TEST(bad("nodes 2\n" + lines).why.ends_with("need a line such as 'end 5s'"));
+  BOOST_TEST(bad("nodes 2\n" + lines).why.ends_with("add a line such as 'end 5s'"));
   BOOST_TEST(bad("end 2s\nat 0s when crash 1").why.starts_with("a trigger needs the fields"));
   bad("end 2s\nat 0s until event=leader ask 1 get colour");
   bad("end 2s\nat 0s for 1s until event=leader crash 1");
