@@ -8,18 +8,19 @@
 namespace kv::logs {
 namespace {
 
-/// A clock that NTP slows down loses less than this during one operation. A clock that is set back
-/// usually loses more.
+/// While NTP slows a clock down, the clock loses less than this during one operation. So a larger
+/// loss means that the clock was set back.
 constexpr Micros slewed_max = 10'000;
-/// The length of the part of an operation ID that follows the client's name and identifies its run.
-/// A session number may follow that part.
+/// The length of the part of an operation ID that follows the client's name and identifies one
+/// start of the client program. A session number may follow that part.
 constexpr std::size_t run_bytes = std::string_view{"-120000-x9qap"}.size();
 
 sim::HistoryTime history_time(Micros at) {
   return sim::HistoryTime{std::chrono::microseconds{at}};
 }
 
-/// Decodes a value into `text`. An unquoted value reuses the string's capacity.
+/// Stores a log field's value in `text`, without its quotes and escapes. For a value without
+/// quotes, `text` keeps its buffer, which saves an allocation.
 void assign_unquoted(std::string& text, std::string_view value) {
   if (value.empty() || value.front() != '"') {
     text.assign(value);
@@ -108,7 +109,8 @@ ClientLog::Heard ClientLog::request(Micros at, std::string_view client, std::str
     return complete(std::exchange(ended_, {}), found.end);
   }
   auto placed = open_.insert(std::move(ended_));
-  if (!placed.inserted) {  // a retry with the same ID: the later line counts
+  if (!placed.inserted) {
+    // The client retried with the same ID. The later request line replaces the earlier line.
     std::swap(placed.position->second, placed.node.mapped());
     ended_ = std::move(placed.node);
   }
@@ -199,7 +201,9 @@ ClientLog::Client& ClientLog::client_of(std::string_view name) {
   if (last_ == nullptr || name != last_client_) {
     auto found = clients_.find(name);
     if (found == clients_.end()) {
-      const bool has_space = clients_.size() < names_max;  // further clients share one entry
+      // Once `names_max` clients are known, all further clients share the entry with the empty
+      // name.
+      const bool has_space = clients_.size() < names_max;
       found = clients_.try_emplace(has_space ? std::string{name} : std::string{}).first;
       found->second.number = found->second.number == 0 ? clients_.size() : found->second.number;
     }
@@ -215,7 +219,8 @@ void ClientLog::pass_over(std::string_view client, std::string_view op) {
   }
 }
 
-/// Returns the counters of the client's run that `op` belongs to, or null if it has too many runs.
+/// Returns the counters of sequence numbers for the client run (one start of the client program)
+/// that sent `op`. Returns null if the client has too many runs to track another.
 ClientLog::Numbers* ClientLog::numbers_of(Client& client, std::string_view op) {
   const std::string_view begin =
       op.substr(0, std::min(op.rfind('.'), last_client_.size() + run_bytes));

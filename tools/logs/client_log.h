@@ -19,9 +19,10 @@ namespace kv::logs {
 struct ClientOperation {
   sim::Operation operation;  // with the log's times, in whole microseconds
   bool known = true;         // false if the log has only the length of a value, and not the value
-  std::size_t source = 0;    // as passed to line() with the request
-  std::uint64_t line = 0;    // the line number of the result, or else of the request; see at_line()
-  std::string_view client;   // the client's name; valid as long as the ClientLog
+  std::size_t source = 0;    // the `source` that ClientLog::line() got with the request line
+  /// The number of the log line with the result, or of the request line if there is no result.
+  std::uint64_t line = 0;
+  std::string_view client;  // the client's name; valid as long as the ClientLog
 };
 
 /// Timestamps in logs are whole microseconds, so a real time may be off by this much either way.
@@ -36,22 +37,24 @@ void widen_to_clock_grain(sim::Operation& operation);
 /// `alone_max`. Once the buffers have grown, a line causes no allocation.
 class ClientLog {
  public:
-  static constexpr std::size_t alone_max = 1'000'000;  // unmatched requests and results
-  static constexpr std::size_t names_max = 10'000;     // different clients
+  /// The limit of requests and results whose matching line has not been read yet.
+  static constexpr std::size_t alone_max = 1'000'000;
+  static constexpr std::size_t names_max = 10'000;  // the limit of different client names
 
   enum class Heard : std::uint8_t { nothing, an_end, not_understood, too_many_alone };
 
   /// Sets the line number for the next call of line().
   void at_line(std::uint64_t number) { line_ = number; }
 
-  /// Processes a line of `client` with `event`; `fields` is the rest of the line.
-  /// `an_end` means that an operation is complete: ended(), ended_op() and latency_ns() describe it
-  /// until the next call. `not_understood` means that a field is missing, as in a truncated line.
+  /// Processes one log line of `client`. `fields` is the part of the line after `event`. Returns
+  /// `an_end` if the line completes an operation: then ended(), ended_op() and latency_ns()
+  /// describe that operation until the next call. Returns `not_understood` if a field is missing,
+  /// as in a truncated line.
   Heard line(Micros at, std::string_view client, Event event, std::string_view fields,
              std::size_t source = 0);
 
-  /// Call this instead of line() for a request that went to another run, so that run_with_gap()
-  /// does not report it as missing.
+  /// Call this instead of line() for a request that went to the servers of another run. Then
+  /// run_with_gap() does not report the request as missing.
   void pass_over(std::string_view client, std::string_view op);
 
   ClientOperation& ended() { return ended_.mapped(); }
@@ -62,12 +65,14 @@ class ClientLog {
   /// numbers and durations of the client's operations reveal such a jump.
   Micros set_back() const { return set_back_; }
 
-  /// A client numbers the operations of each of its runs consecutively. Returns the ID prefix of a
-  /// run in which some numbers are missing, or an empty string.
+  /// Each time a client program runs, it numbers its operations consecutively. If the logs lack
+  /// some of these numbers, returns the prefix that the IDs of that client run share. Otherwise
+  /// returns an empty string.
   std::string run_with_gap() const;
 
-  /// Call this after the last file. `take` gets each operation without a result, which counts as
-  /// unknown. Returns "op=ID" for one of the results without a request, or an empty string.
+  /// Call this after the last file. Passes each request that has no result line to `take`; the
+  /// outcome of such an operation is unknown. If some result has no request line, returns "op=ID"
+  /// for one such result, and otherwise an empty string.
   std::string finish(const std::function<void(const std::string& op, ClientOperation& open)>& take);
 
  private:
@@ -81,13 +86,13 @@ class ClientLog {
     Micros at = 0;
     std::uint64_t line = 0;
     Status status = Status::unknown;
-    std::optional<std::string_view> value;  // exactly as in the line
+    std::optional<std::string_view> value;  // the value as written in the log, with its quotes
     std::uint64_t us = 0;
     bool known = true;
   };
   struct LoneEnd {
     End end;
-    std::string value;  // end.value points into it
+    std::string value;  // owns the bytes that `end.value` refers to
   };
   struct Numbers {  // the sequence numbers of the operations in one run of a client
     std::uint64_t last = 0;
@@ -111,13 +116,14 @@ class ClientLog {
   void check_clock(Client& client, std::string_view op, Micros at);
 
   Open open_;
-  Open::node_type ended_;  // reused for the next request
+  /// The last completed operation. The next request reuses this map node, to save an allocation.
+  Open::node_type ended_;
   std::unordered_map<std::string, LoneEnd> lone_ends_;
   std::uint64_t latency_ns_ = 0;
   std::uint64_t line_ = 0;
   std::string op_;
   std::map<std::string, Client, std::less<>> clients_;
-  std::string_view last_client_;  // a key of clients_
+  std::string_view last_client_;  // the name of the client that `last_` points to
   Client* last_ = nullptr;
   Micros set_back_ = 0;
 };

@@ -15,15 +15,16 @@ std::int64_t floor_divided(std::int64_t value, std::int64_t by) {
   return value / by - (value % by < 0 ? 1 : 0);
 }
 
-/// Returns the histogram step of a latency. There are three steps for each doubling: 1 us, 1.26 us,
-/// 1.59 us, 2 us, and so on.
+/// Returns the index of the histogram bin for a latency. There are three bins for each doubling,
+/// which begin at 1 us, 1.26 us, 1.59 us, 2 us, and so on.
 std::size_t step_of(std::uint64_t nanoseconds) {
   const double micros = std::max(1.0, static_cast<double>(nanoseconds) * 1e-3);
   const double step = std::floor(std::log2(micros) * 3);
   return std::min(Series::latency_steps - 1, static_cast<std::size_t>(step));
 }
 
-/// The chart does not draw a wait as an outage if it lasts at most this many median latencies.
+/// The chart draws a wait as an outage only if it is longer than this many times the median
+/// latency.
 constexpr std::int64_t usual_latencies_max = 10;
 
 Micros least_outage_drawn(const load::Histogram& latency) {
@@ -63,7 +64,8 @@ void Moments::widen_to_fit(Micros at) {
   }
 }
 
-/// Sets `bits`, whose lowest bit stands for `moment`. All these bits must fall into one word.
+/// Adds the times marked in the bit mask `bits`, whose lowest bit stands for `moment`. All these
+/// times must fall into one 64-bit word of the bitmap.
 void Moments::set(std::int64_t moment, std::uint64_t bits) {
   const std::int64_t number = floor_divided(moment, chunk_moments);
   if (last_ == nullptr || number != last_number_) {
@@ -121,8 +123,8 @@ void Standstills::add(const Finished& operation, bool good) {
   }
 }
 
-/// Passes each standstill to `take`, but may skip those shorter than `least`. `take` may raise
-/// `least`.
+/// Calls `take` for each standstill (a time in which clients waited and nothing succeeded), but may
+/// skip standstills shorter than `least`. `take` may raise `least` during the visit.
 template <typename Take>
 void Standstills::visit(const std::vector<Interval>& spans, const Micros& least, Take take) const {
   for (const Interval& span : spans) {
@@ -136,9 +138,9 @@ void Standstills::visit(const std::vector<Interval>& spans, const Micros& least,
   }
 }
 
-/// Finds the standstills in `gap`, the time between two successes. The first successful request was
-/// itself open at `gap.begin`. So a standstill starts there only if a request is still open right
-/// after that.
+/// Finds the standstills in `gap`, the time between two successful operations. The operation that
+/// succeeded at `gap.begin` was itself still open at that moment. So a standstill starts at
+/// `gap.begin` only if some request is still open right after it.
 template <typename Take>
 void Standstills::visit_gap(const Interval& gap, Take take) const {
   const Micros step = open_.precision();
@@ -313,8 +315,9 @@ void OperationStats::add(const Finished& operation, std::size_t source) {
   }
 }
 
-/// Samples only the writes that show whether the replicas could agree. A write that changes nothing
-/// needs no other replica, and a write that reached no server says nothing about them.
+/// Adds a write to the sample, but only if its outcome shows whether the replicas could agree. A
+/// write that changes nothing needs no other replica, and a write that reached no server shows
+/// nothing about the replicas.
 void OperationStats::sample_write(const Finished& operation) {
   const bool is_informative = operation.reached_a_server && operation.status != Status::not_found &&
                               operation.status != Status::conflict &&
@@ -335,7 +338,8 @@ void OperationStats::sample_write(const Finished& operation) {
 }
 
 /// A restarted replica serves requests a moment before the log says that it is back. So a write
-/// that was acknowledged just before the end of an outage does not count as a write during it.
+/// that was acknowledged just before the logged end of an outage does not count as made during the
+/// outage.
 std::vector<WritesMeanwhile> OperationStats::writes_during(
     const std::vector<Interval>& times, const std::vector<std::vector<Interval>>& ignored) const {
   const auto call_of = [](const SampledWrite& write) { return write.when.begin; };

@@ -44,9 +44,10 @@ class Moments {
 
   Micros width_ = 1000;  // the time that one bit stands for
   std::map<std::int64_t, Chunk> chunks_;
-  Interval added_{1, 0};  // the last interval added; the next one often lies inside it
+  /// The last interval added. The next interval often lies inside it, and then needs no work.
+  Interval added_{1, 0};
   std::int64_t last_number_ = 0;
-  Chunk* last_ = nullptr;  // the last chunk used; the next time usually falls into it too
+  Chunk* last_ = nullptr;  // a cache of the last chunk used, which the next time usually falls into
 };
 
 /// Counts and latencies over time, in at most buckets_max buckets of the same width.
@@ -64,7 +65,8 @@ class Series {
     std::array<std::uint32_t, latency_steps> latencies{};
   };
 
-  /// `latency_ns` only counts for successful operations.
+  /// Counts one operation in the bucket of time `at`. `latency_ns` is used only if the operation
+  /// succeeded (`good`).
   void add(Micros at, bool write, bool good, std::uint64_t latency_ns);
 
   /// Returns a copy whose buckets are wide enough that a time of `length` spans at most `most`
@@ -72,7 +74,8 @@ class Series {
   Series fitted(Micros length, std::int64_t most) const;
 
   Micros width() const { return width_; }
-  const std::map<std::int64_t, Bucket>& buckets() const { return buckets_; }  // index: at / width()
+  /// The buckets by number. The time `at` falls into the bucket with the number at / width().
+  const std::map<std::int64_t, Bucket>& buckets() const { return buckets_; }
 
   /// Returns a latency quantile of the bucket, with an error of about 12 %, or 0 without latencies.
   static double quantile_us(const Bucket& bucket, double share);
@@ -101,15 +104,15 @@ struct Finished {
   std::uint32_t node = 0;        // the node that the client asked; 0: not known
 };
 
-/// Finds the times without service, from when requests were open and when one succeeded. A
-/// standstill counts only while a client waits: from a request until the next success. A short
-/// pause between failed requests counts as waiting too.
+/// Finds the standstills: the times in which a client waited and no operation succeeded. A
+/// standstill lasts from a request until the next success. A short pause between failed requests
+/// counts as waiting too.
 class Standstills {
  public:
-  /// A shorter standstill is left out of the sums, and a shorter pause between a client's requests
-  /// counts as waiting.
+  /// Standstills shorter than this are left out of the total time without service. A pause between
+  /// a client's requests that is shorter than this counts as waiting.
   static constexpr Micros outage_least = 250'000;
-  /// For a longer operation, only this much time before its end counts as waiting.
+  /// If an operation lasts longer than this (an hour), only its last hour counts as waiting.
   static constexpr Micros open_max = 3'600'000'000;
 
   void add(const Finished& operation, bool good);
@@ -135,20 +138,21 @@ class Standstills {
   Moments never_ended_;  // the request times of operations whose end is unknown
 };
 
-/// Whether writes succeeded while something was down.
+/// Whether writes succeeded while a replica or link was down.
 enum class WritesMeanwhile : std::uint8_t { none_tried, failed, acknowledged };
 
 class OperationStats {
  public:
   static constexpr Micros outage_least = Standstills::outage_least;
-  /// The chart shows no shorter outage.
+  /// The report's chart draws only outages that last at least this long.
   static constexpr Micros drawn_outage_least = Series::width_least;
   /// When the sample of writes reaches this size, every second write is dropped from it.
   static constexpr std::size_t sampled_writes_max = 100'000;
 
   static constexpr std::size_t statuses = static_cast<std::size_t>(last_of(Status{})) + 1;
 
-  /// A source that sends no request for this long is idle, so no client waits during that pause.
+  /// If a source of operations (such as a client's log) has no request for this long, its clients
+  /// count as idle during that pause, and not as waiting.
   static constexpr Micros idle_least = 10'000'000;
 
   /// Starts a new source of operations, for example another file.
@@ -159,7 +163,8 @@ class OperationStats {
   void add(const Finished& operation) { add(operation, source()); }
   void add(const Finished& operation, std::size_t source);
 
-  /// Sets the sorted times in which the servers were stopped on purpose. They are not outages.
+  /// Sets the sorted times in which the servers were stopped on purpose. These times do not count
+  /// as outages.
   void switch_off(std::vector<Interval> times) { switched_off_ = std::move(times); }
 
   std::uint64_t asked() const { return asked_; }
@@ -190,19 +195,21 @@ class OperationStats {
   /// result is empty if there were no requests of that kind.
   std::optional<Micros> without_writes() const;
   std::optional<Micros> without_reads() const;
-  /// Returns the sorted times in which clients waited in vain, for the chart. They include all
-  /// outages that the totals above count, and shorter waits that are far above the usual latency.
+  /// Returns the sorted times in which clients waited and no write (or no read) succeeded, for the
+  /// chart. The times include all outages that without_writes() and without_reads() count, and
+  /// shorter waits that are far above the usual latency.
   std::vector<Interval> write_outages() const;
   std::vector<Interval> read_outages() const;
-  /// How many writes were acknowledged after `time.begin`, until `time.end`. With more than
-  /// `sampled_writes_max` writes, only a sample is counted, so use only the ratio of two counts.
+  /// Returns how many writes were acknowledged after `time.begin`, until `time.end`. In a run with
+  /// more than `sampled_writes_max` writes, only a sample is counted. So use the result only to
+  /// compare two intervals.
   std::uint64_t sampled_acknowledgements(const Interval& time) const;
   /// Returns for each of `times` whether writes succeeded during it. `ignored` holds sorted times
   /// for each node: a write that was sent to the node at such a time does not count.
   std::vector<WritesMeanwhile> writes_during(
       const std::vector<Interval>& times,
       const std::vector<std::vector<Interval>>& ignored = {}) const;
-  /// Whether a write was acknowledged before that time, and a read found a value after it.
+  /// Whether a write was acknowledged before the time `at`, and a read found a value after `at`.
   bool reads_back_across(Micros at) const { return first_written_ <= at && at <= last_found_; }
 
  private:
@@ -231,7 +238,8 @@ class OperationStats {
   Micros first_written_ = INT64_MAX;
   Micros last_found_ = INT64_MIN;
   std::vector<Interval> switched_off_;
-  /// Each source's busy time; empty until its first request.
+  /// For each source of operations, the time in which it sent requests; empty until its first
+  /// request.
   std::vector<std::optional<Interval>> sources_ = {std::nullopt};
 };
 

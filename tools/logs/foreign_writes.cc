@@ -13,7 +13,8 @@
 namespace kv::logs {
 namespace {
 
-/// A store's clock is coarser than its log's clock, so a value may seem to expire this much early.
+/// The clock that expires values is coarser than the log's clock. So by the log's timestamps, a
+/// value may expire this much too early.
 constexpr Micros expiry_slack_us = 20'000;
 
 /// Finds, among the entries of a key up to some time, the entry with the highest rank.
@@ -138,7 +139,8 @@ void ForeignWriteReader::line(Micros at, std::uint32_t node, Event event, std::s
            .visible_from = at});
   } else if (event == Event::dialect_done) {
     end(at, {node, "span " + text_in(fields, "span")}, find_field(fields, "result").value_or("ok"));
-  } else if (event == Event::started) {  // a restarted process reuses the same names
+  } else if (event == Event::started) {
+    // A restarted server reuses operation IDs and span numbers, so forget its unfinished writes.
     std::erase_if(open_, [node](const auto& each) { return each.first.first == node; });
   }
 }

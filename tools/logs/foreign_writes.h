@@ -21,8 +21,8 @@ inline Micros micros_of(sim::HistoryTime time) {
 
 struct ForeignWrite {
   enum class Source : std::uint8_t {
-    request,  // a request that only a server logged
-    dialect,  // a Redis or memcached client
+    request,  // the write is a request that a server logged, but no client
+    dialect,  // the write came from a Redis or memcached client
     expiry,
     gap,  // the servers' logs lack lines, which may hide a write
   };
@@ -31,7 +31,7 @@ struct ForeignWrite {
   Verb verb = Verb::update;  // `put` can only store a value, and `erase` can only remove one
   std::string key{};         // empty: the write may have changed any key
   Micros visible_from = 0;
-  /// A put that begins after this overwrites the write, and cancels its expiry.
+  /// A put that begins after this time overwrites the foreign write, and cancels its expiry.
   Micros done_at = INT64_MAX;
   // Clients' logs and histories are judged separately. So a write in a client's log is foreign only
   // to the histories, and a write in a history is foreign only to the logs.
@@ -51,8 +51,8 @@ std::string excuse_text(const ForeignWrite& write, const std::string& key);
 /// Collects the foreign writes from the log lines of one run's servers.
 class ForeignWriteReader {
  public:
-  /// Beyond this many writes, all further ones are merged into one write of any key that never
-  /// ends.
+  /// At most this many writes are kept one by one. All further writes are merged into a single
+  /// entry, which may have changed any key at any later time.
   static constexpr std::size_t writes_max = 100'000;
 
   struct Found {
@@ -61,23 +61,25 @@ class ForeignWriteReader {
     bool was_refused = false;
   };
 
-  /// Takes a `request` line of a write. The caller sets the verb, the key and the two `concerns_`
-  /// flags of `write`.
+  /// Processes a server's `request` line for a write. The caller sets the verb, the key and the two
+  /// `concerns_` flags of `write`.
   void request(Micros at, std::uint32_t node, ForeignWrite write, std::string_view fields);
-  /// Takes any other line. Each server's lines must come in their original order.
+  /// Processes any other line of a server. Each server's lines must come in their original order.
   void line(Micros at, std::uint32_t node, Event event, std::string_view fields);
 
   const std::vector<Found>& found() const { return found_; }
 
  private:
-  /// The node, and the operation's ID or the span.
+  /// Identifies a write in the logs: the node that took it, and the operation's ID or, for Redis
+  /// and memcached writes, the log field `span`.
   using Name = std::pair<std::uint32_t, std::string>;
 
   void begin(Micros at, const Name& name, ForeignWrite write);
   void end(Micros at, const Name& name, std::string_view result);
 
   std::vector<Found> found_;
-  std::multimap<Name, std::size_t> open_;  // indexes of found_
+  /// The writes that have not ended yet, as indexes into found_.
+  std::multimap<Name, std::size_t> open_;
 };
 
 }  // namespace kv::logs

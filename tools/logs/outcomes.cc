@@ -6,7 +6,8 @@
 
 namespace kv::logs {
 
-/// Returns null if `op` is empty, or if it is new and `most` outcomes are already kept.
+/// Returns the outcome of the operation with the ID `op`, and adds an entry if the ID is new.
+/// Returns null if `op` is empty, or if the ID is new and `most` outcomes are already kept.
 Outcome* Outcomes::find_or_add(std::string_view op, std::size_t most) {
   if (!op.empty() && outcomes_.size() < most &&
       indexes_.try_emplace(hash_of(op), outcomes_.size()).second) {
@@ -20,7 +21,8 @@ void Outcomes::add_request(Micros at, std::uint32_t node, std::string_view field
   const std::string_view op = find_field(fields, "op").value_or("");
   Outcome* outcome = find_or_add(op, size_max);
   if (outcome != nullptr && !outcome->is_from_client && outcome->is_answered) {
-    // A restarted server reuses the IDs that it gives to requests without one.
+    // This request is a new operation with an old ID. A server makes up an ID for each request that
+    // has none, and reuses these IDs after a restart.
     indexes_.erase(hash_of(op));
     outcome = find_or_add(op, size_max);
   }

@@ -19,7 +19,8 @@ namespace kv::logs {
 struct Outcome {
   Verb verb = Verb::get;
   Status status = Status::unknown;
-  Interval when;                         // ends at its request if the operation never ended
+  /// From the request to the answer. If the operation never ended, both times are the request's.
+  Interval when;
   std::uint64_t key = 0;                 // the hash of the key
   std::optional<std::uint64_t> value{};  // the hash of the value written or read, if that is logged
   std::uint32_t node = 0;                // the first node that logged the request; 0: none
@@ -30,7 +31,8 @@ struct Outcome {
 
 class Outcomes {
  public:
-  /// Only the first `size_max` operations are kept, and as many more from clients' files.
+  /// The first `size_max` operations are kept. Clients' files may add another `size_max`
+  /// operations.
   static constexpr std::size_t size_max = 100'000;
 
   void add_request(Micros at, std::uint32_t node, std::string_view fields);
@@ -45,7 +47,8 @@ class Outcomes {
   Outcome* find_or_add(std::string_view op, std::size_t most);
 
   std::vector<Outcome> outcomes_;
-  boost::unordered_flat_map<std::uint64_t, std::size_t> indexes_;  // by the hash of the ID
+  /// Maps the hash of an operation's ID to its index in outcomes_.
+  boost::unordered_flat_map<std::uint64_t, std::size_t> indexes_;
 };
 
 }  // namespace kv::logs

@@ -18,20 +18,23 @@ struct RunShare {
   static constexpr std::uint32_t elsewhere = UINT32_MAX;
 
   Files files;
-  /// The members of `files` that lie outside the run's folder. In these files, only the lines of
+  /// The paths in `files` that lie outside the run's folder. In these files, only the lines of
   /// operations listed in `stores` count.
   std::set<std::string> borrowed;
   /// Only server lines of this phase count. With 0, lines of all phases count.
   std::uint32_t phase = 0;
-  /// Maps the hash_of() an operation's ID to the store that served it, or to `elsewhere` if it went
-  /// to another run. An operation that is missing here belongs to store 0 of the folder in which
-  /// its client's log lies.
+  /// Maps the hash of an operation's ID to the number of the store that served it, or to
+  /// `elsewhere` if the operation went to another run. (A run has several stores if its servers
+  /// started with new data several times.) An operation without an entry belongs to store 0 of the
+  /// run in whose folder its client's log lies.
   boost::unordered_flat_map<std::uint64_t, std::uint32_t> stores;
   /// When each store began. A history's operation belongs to the last store that began before it.
   std::vector<Micros> store_starts;
-  /// The foreign writes, each with the number of its store.
+  /// The changes that the checked operations don't show (writes of other clients, and expiry), each
+  /// with the number of the store that it changed.
   std::vector<std::pair<ForeignWrite, std::uint32_t>> written_by_others;
-  /// The results of ServerLives::switched_off() and ServerLives::unwatched().
+  /// `switched_off` holds the times in which all servers were stopped on purpose. `unwatched` holds
+  /// made-up lines about the starts and ends of servers that ran without `quintet cluster`.
   std::vector<Interval> switched_off;
   std::vector<Step> unwatched;
 };

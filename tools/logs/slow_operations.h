@@ -25,10 +25,10 @@ struct KeyInDoubt {
 /// A long wait of a server. The server logs the wait when it is over.
 struct Wait {
   enum class Kind : std::uint8_t {
-    disk,   // until records were durable
-    queue,  // requests were queued until the replica took them
-    turn,   // 2PC: one write waited until its key was free
-    votes,  // until enough replicas had agreed
+    disk,   // the server waited until its records were on disk
+    queue,  // requests waited in a queue until the replica took them
+    turn,   // 2PC: a write waited until no other transaction held its key
+    votes,  // the server waited until enough replicas had agreed
   };
   Interval when;
   Kind kind = Kind::disk;
@@ -38,7 +38,7 @@ struct Wait {
 };
 
 struct Notable {
-  std::string what;  // "put k3"
+  std::string what;  // the operation's verb and key, such as "put k3"
   std::string op;    // the operation's ID; empty if it has none
   std::optional<std::uint64_t> client;
   Status status = Status::unknown;
@@ -63,7 +63,8 @@ class SlowOperations {
   /// Keeps `most` slow operations instead of `slowest_max`. Call this before the first operation.
   void keep_up_to(std::size_t most) { kept_max_ = most; }
 
-  /// Whether this operation should be passed to show(). The test is cheap, and usually false.
+  /// Whether this operation may be worth keeping; if so, pass it to show(). The test is cheap, and
+  /// usually false.
   bool wants(const Finished& finished, std::string_view op) const;
   void show(const Finished& finished, std::string what, std::string op, std::uint64_t client);
 
@@ -76,7 +77,8 @@ class SlowOperations {
   Interval within_{INT64_MIN, INT64_MAX};
   std::string op_;
   std::size_t kept_max_ = slowest_max;
-  std::vector<Notable> slowest_;  // a heap with the fastest on top
+  /// A heap with the fastest kept operation on top, to be replaced first.
+  std::vector<Notable> slowest_;
   std::vector<Notable> failed_;
 };
 

@@ -96,7 +96,8 @@ BOOST_AUTO_TEST_CASE(in_two_phase_commit_a_write_waits_for_the_vote_of_the_node_
   BOOST_TEST(has(std::string{parts[0].rule}, "voted yes"));
   BOOST_TEST(!parts[1].logged);
   BOOST_TEST(sum_of(parts) == 1'200'000);
-  BOOST_TEST(!run.divide(operation("get k", 5, 6.2), {}).front().logged);  // reads need no vote
+  // A read needs no vote, so no logged fault explains its delay.
+  BOOST_TEST(!run.divide(operation("get k", 5, 6.2), {}).front().logged);
 }
 
 BOOST_AUTO_TEST_CASE(a_fault_after_the_answer_is_not_blamed_for_the_operations_latency) {
@@ -108,7 +109,8 @@ BOOST_AUTO_TEST_CASE(a_fault_after_the_answer_is_not_blamed_for_the_operations_l
   }
 }
 
-BOOST_AUTO_TEST_CASE(an_election_lasts_from_the_death_of_the_leader_until_another_one_leads) {
+BOOST_AUTO_TEST_CASE(
+    a_wait_for_an_election_is_measured_from_the_leaders_crash_until_a_new_leader_is_elected) {
   const Causes run = causes(
       5, {leads(1, 2), down(5.1, 2), line(5.5, "node=4 event=candidate"), leads(5.6, 4), up(9, 2)});
   const std::string text = run.explain(operation("put k", 5, 5.7), {});
@@ -126,7 +128,8 @@ BOOST_AUTO_TEST_CASE(a_follower_that_is_down_delays_neither_paxos_nor_raft) {
   }
 }
 
-BOOST_AUTO_TEST_CASE(a_node_in_the_smaller_part_of_a_split_network_keeps_its_clients_waiting) {
+BOOST_AUTO_TEST_CASE(
+    a_delay_at_a_node_on_the_minority_side_of_a_partition_is_blamed_on_the_partition) {
   const Causes run =
       causes(5, {leads(1, 4), of_cluster(5, "fault_begins", 0, "partition 1,2|3,4,5"),
                  of_cluster(6, "fault_ends", 0, "partition 1,2|3,4,5")});
@@ -138,7 +141,8 @@ BOOST_AUTO_TEST_CASE(a_node_in_the_smaller_part_of_a_split_network_keeps_its_cli
   BOOST_TEST(asked(3).front().what == "for the leader, node 4, to have it stored");
 }
 
-BOOST_AUTO_TEST_CASE(a_read_of_a_key_in_doubt_waits_for_its_coordinator) {
+BOOST_AUTO_TEST_CASE(
+    a_slow_read_of_a_key_whose_last_write_is_undecided_is_blamed_on_that_writes_coordinator) {
   const Causes run =
       causes(3, {}, {{.when = {at(5), at(5.4)}, .key = "k", .node = 1, .coordinator = 5}});
   const std::vector<Step> steps{step(5, 1, "request", "transport=tcp")};
@@ -179,7 +183,8 @@ BOOST_AUTO_TEST_CASE(when_all_nodes_stall_together_no_single_disk_is_blamed) {
   BOOST_TEST(has(words(3), "the disks of nodes 3, 4, 5 were slow together"), words(3));
 }
 
-BOOST_AUTO_TEST_CASE(when_all_nodes_are_paused_the_one_that_was_asked_is_not_blamed) {
+BOOST_AUTO_TEST_CASE(
+    when_all_nodes_are_paused_the_delay_is_not_blamed_on_the_node_that_got_the_request) {
   std::vector<Step> pauses;
   for (std::uint32_t node = 1; node <= 5; ++node) {
     pauses.push_back(of_cluster(5, "fault_begins", node, "pause " + std::to_string(node)));
@@ -190,13 +195,13 @@ BOOST_AUTO_TEST_CASE(when_all_nodes_are_paused_the_one_that_was_asked_is_not_bla
   BOOST_TEST(part.node == 0U);
 }
 
-BOOST_AUTO_TEST_CASE(a_wait_for_votes_is_explained_even_if_no_line_names_a_phase_with_replicas) {
+BOOST_AUTO_TEST_CASE(a_logged_wait_for_votes_names_the_last_voter_even_if_the_logs_say_phase_1) {
   const Wait votes{.when = {at(5), at(5.3)}, .kind = Wait::Kind::votes, .node = 2, .last = 4};
   BOOST_TEST(causes(1, {}, {}, {votes}).divide(operation("put k", 5, 5.4), {}).front().what ==
              "for node 4's answer, the last one needed");
 }
 
-BOOST_AUTO_TEST_CASE(without_a_fault_a_write_is_said_to_have_waited_for_the_last_vote) {
+BOOST_AUTO_TEST_CASE(without_a_fault_a_writes_latency_is_explained_as_the_wait_for_the_last_vote) {
   const std::vector<Step> steps{step(5.001, 1, "request", "transport=tcp"),
                                 step(5.003, 1, "begin"),
                                 step(5.004, 1, "vote", "", 2),
@@ -231,7 +236,7 @@ BOOST_AUTO_TEST_CASE(
              "for the leader, node 2, to confirm that the read is up to date");
 }
 
-BOOST_AUTO_TEST_CASE(the_time_between_two_tries_is_explained_by_the_answer_to_the_first) {
+BOOST_AUTO_TEST_CASE(the_pause_before_a_clients_retry_is_explained_by_the_answer_to_its_first_try) {
   const std::vector<Step> steps{step(5, 1, "request", "transport=tcp"),
                                 step(5.1, 1, "answer", "transport=tcp result=unavailable"),
                                 step(5.6, 2, "request", "transport=tcp"),

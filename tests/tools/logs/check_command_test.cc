@@ -45,7 +45,7 @@ std::string log(int ms, const std::string& fields) {
 
 BOOST_AUTO_TEST_SUITE(tools_check_command)
 
-BOOST_AUTO_TEST_CASE(a_history_in_several_files_is_one_history) {
+BOOST_AUTO_TEST_CASE(a_history_split_over_several_files_is_checked_as_one_history) {
   const Files files;
   const CheckReport told = check({files.add("writer", write_a), files.add("reader", read_a)});
   BOOST_TEST(told.exit_code == 0);
@@ -53,7 +53,8 @@ BOOST_AUTO_TEST_CASE(a_history_in_several_files_is_one_history) {
   BOOST_TEST(check({files.add("reader", read_a)}).exit_code == 1);
 }
 
-BOOST_AUTO_TEST_CASE(a_history_that_is_not_linearizable_prints_its_proof) {
+BOOST_AUTO_TEST_CASE(
+    for_a_history_that_is_not_linearizable_the_operations_that_prove_it_are_printed) {
   const Files files;
   const std::string path = files.add("bad", write_a + read_nothing);
   const CheckReport told = check({path});
@@ -75,7 +76,7 @@ BOOST_AUTO_TEST_CASE(a_history_that_is_not_linearizable_prints_its_proof) {
                  "before it began, and nothing deletes the key between the two.\n");
 }
 
-BOOST_AUTO_TEST_CASE(a_proof_counts_the_lines_of_each_file_from_its_own_beginning) {
+BOOST_AUTO_TEST_CASE(line_numbers_in_a_violation_report_start_at_1_in_each_file) {
   const Files files;
   const std::string reader = files.add("reader", "\n\n" + read_nothing);
   const std::string writer = files.add("writer", "\n" + write_a);
@@ -84,7 +85,8 @@ BOOST_AUTO_TEST_CASE(a_proof_counts_the_lines_of_each_file_from_its_own_beginnin
   BOOST_TEST(output.find("(" + writer + ":2)") != std::string::npos, output);
 }
 
-BOOST_AUTO_TEST_CASE(a_proof_from_logs_names_the_line_of_the_answer_in_any_order_of_lines) {
+BOOST_AUTO_TEST_CASE(
+    a_violation_report_cites_the_log_line_of_the_answer_even_if_the_lines_are_reordered) {
   const Files files;
   const std::string writer =
       files.add("writer", log(0, "w event=request op=w.1 verb=put key=k value=a") +
@@ -111,7 +113,8 @@ BOOST_AUTO_TEST_CASE(an_unreadable_file_or_line_is_reported_with_its_name_and_li
              "quintet check: " + path + "-missing: No such file or directory\n" + odd.error);
 }
 
-BOOST_AUTO_TEST_CASE(a_pipe_is_read_once_and_judged_whole) {
+BOOST_AUTO_TEST_CASE(
+    a_history_from_a_pipe_is_checked_completely_although_it_can_be_read_only_once) {
   int ends[2];
   BOOST_REQUIRE(::pipe(ends) == 0);
   const std::string history = write_a + read_nothing;
@@ -139,13 +142,13 @@ BOOST_AUTO_TEST_CASE(the_logs_of_clients_are_judged_like_a_history) {
       check({files.add("writer", written), files.add("reader", asked + missed)});
   BOOST_TEST(bad.exit_code == 1);
   BOOST_TEST(bad.output.find("client reader get k") != std::string::npos, bad.output);
-  // A put without an answer can take effect later. So it explains the read of its value.
+  // A put without an answer may still have taken effect. So a read that finds its value is correct.
   const std::string open = log(0, "writer event=request op=w.1 verb=put key=k value=\"a b\"");
   BOOST_TEST(check({files.add("open", open + asked + read)}).exit_code == 0);
 }
 
 BOOST_AUTO_TEST_CASE(
-    a_log_with_too_little_information_gets_no_verdict_and_one_line_with_the_reason) {
+    a_client_log_that_lacks_needed_information_gives_cannot_tell_with_a_one_line_reason) {
   const Files files;
   const std::string asked = log(0, "c event=request op=w.1 verb=put key=k value_bytes=300");
   const std::string end = log(10, "c event=answer op=w.1 result=ok us=9000");
@@ -247,7 +250,8 @@ BOOST_AUTO_TEST_CASE(the_line_after_a_truncated_line_is_still_read) {
   BOOST_TEST(check({files.add("log", quoted)}).error.empty());
 }
 
-BOOST_AUTO_TEST_CASE(rotated_parts_of_a_log_are_one_log_in_any_order) {
+BOOST_AUTO_TEST_CASE(
+    the_files_of_a_rotated_log_are_checked_as_one_log_in_whatever_order_they_are_named) {
   const Files files;
   const std::string older = files.add("1", log(0, "c event=request op=c.1 verb=put key=k value=a") +
                                                log(1, "c event=answer op=c.1 result=ok us=900") +
@@ -279,7 +283,7 @@ BOOST_AUTO_TEST_CASE(a_log_whose_middle_part_is_missing_gets_no_verdict) {
       told.error);
 }
 
-BOOST_AUTO_TEST_CASE(lost_lines_prevent_a_verdict_unless_they_were_at_the_end) {
+BOOST_AUTO_TEST_CASE(lines_lost_from_a_file_prevent_a_verdict_unless_they_were_its_last_lines) {
   const Files files;
   const std::string second = log(4, "c event=request op=c-120000-x9qap.2 verb=get key=k") +
                              log(5, "c event=answer op=c-120000-x9qap.2 result=not_found us=9");
@@ -301,7 +305,7 @@ BOOST_AUTO_TEST_CASE(lost_lines_prevent_a_verdict_unless_they_were_at_the_end) {
 }
 
 BOOST_AUTO_TEST_CASE(
-    a_value_from_before_the_log_is_no_violation_but_an_unwritten_value_after_a_put_is) {
+    reading_a_value_that_no_logged_put_wrote_is_a_violation_only_after_a_put_of_that_key) {
   const Files files;
   const std::string read = log(0, "c event=request op=c.1 verb=get key=k") +
                            log(1, "c event=answer op=c.1 result=ok us=900 value=old");
@@ -329,7 +333,8 @@ BOOST_AUTO_TEST_CASE(a_truncated_value_is_never_reported_as_a_violation) {
   const CheckReport told = check({writer, reader});
   BOOST_TEST(told.exit_code == 2);
   BOOST_TEST(told.error == "quintet check: " + writer + ": line 1 is cut\n");
-  // Wherever the last line is truncated, it may have been the write that explains the read.
+  // The writer's last line may be the put that explains the reader's answer. This holds at
+  // whichever byte that line is truncated.
   const std::string first = log(0, "w event=request op=w.1 verb=delete key=city");
   const std::string second = log(1, "w event=request op=w.2 verb=put key=city value=Paris");
   const std::string read = log(3, "r event=request op=r.1 verb=delete key=city") +
@@ -383,7 +388,7 @@ BOOST_AUTO_TEST_CASE(a_history_in_which_no_operation_has_an_outcome_gets_no_verd
   BOOST_TEST(told.output.starts_with("cannot tell: no operation has an outcome"), told.output);
 }
 
-BOOST_AUTO_TEST_CASE(a_violation_on_one_key_is_reported_even_if_another_key_is_in_doubt) {
+BOOST_AUTO_TEST_CASE(a_violation_on_one_key_is_reported_even_if_another_key_cannot_be_checked) {
   const Files files;
   const std::string long_value =
       log(0, "c event=request op=c.1 verb=put key=long value_bytes=300") +

@@ -1,4 +1,4 @@
-// Tests the comparison with completely known traffic, so every column must be exact.
+// Tests `quintet compare` on small made-up logs, for which the exact value of each column is known.
 #include <fmt/format.h>
 #include <unistd.h>
 
@@ -73,7 +73,7 @@ void is_exactly(double value, double wanted) {
 
 BOOST_AUTO_TEST_SUITE(tools_compare)
 
-BOOST_AUTO_TEST_CASE(a_history_gives_counts_latencies_and_gaps_exactly) {
+BOOST_AUTO_TEST_CASE(a_history_gives_the_exact_operation_counts_latencies_and_stall_times) {
   Logs logs;
   logs.write("phase5_raft/h.jsonl",
              anchored(operation("put", 1000, 1010, "ok", "a")) +
@@ -86,15 +86,17 @@ BOOST_AUTO_TEST_CASE(a_history_gives_counts_latencies_and_gaps_exactly) {
   BOOST_TEST(row.name == "phase5_raft");
   BOOST_TEST(row.seen_by_clients);
   BOOST_TEST(row.operations == 8U);
-  is_exactly(row.per_second, 5 / 2.0);  // five answers from 1.000 to 3.000
+  is_exactly(row.per_second, 5 / 2.0);  // five answers in the 2 s from 1000 ms to 3000 ms
   BOOST_TEST(row.aborted == 1U);
   BOOST_TEST(row.unavailable == 1U);
   BOOST_TEST(row.unknown == 1U);
-  BOOST_TEST(std::abs(row.p50_us / 400'000 - 1) < 0.001);  // 10 10 400 540 990
+  // The median of the five latencies 10, 10, 400, 540 and 990 ms.
+  BOOST_TEST(std::abs(row.p50_us / 400'000 - 1) < 0.001);
   BOOST_TEST(std::abs(row.p99_us / 990'000 - 1) < 0.001);
-  is_exactly(row.longest_stall_s, 0.99);          // 2.010 to 3.000
-  is_exactly(*row.without_writes_s, 0.4 + 1.58);  // 1.020-1.420, 1.420-3.000
-  is_exactly(*row.without_reads_s, 0.54);         // 1.460-2.000
+  is_exactly(row.longest_stall_s, 0.99);  // the last put waited from 2010 ms to 3000 ms
+  // Clients waited for a successful write from 1020 to 1420 ms, and from 1420 to 3000 ms.
+  is_exactly(*row.without_writes_s, 0.4 + 1.58);
+  is_exactly(*row.without_reads_s, 0.54);  // the last get waited from 1460 ms to 2000 ms
   is_exactly(row.writes.per_second, 3 / 2.0);
   is_exactly(row.reads.per_second, 2 / 2.0);
   BOOST_TEST(std::abs(row.writes.p99_us / 990'000 - 1) < 0.001);
@@ -128,7 +130,7 @@ BOOST_AUTO_TEST_CASE(
   BOOST_TEST(!row.elections.has_value());
 }
 
-BOOST_AUTO_TEST_CASE(totals_are_added_over_replicas_and_over_their_boots) {
+BOOST_AUTO_TEST_CASE(message_and_sync_counts_are_summed_over_all_replicas_and_their_restarts) {
   Logs logs;
   logs.write("phase4_paxos/h.jsonl", anchored(operation("put", 0, 1, "ok", "a")) +
                                          operation("put", 2, 3, "ok", "b") +
@@ -170,13 +172,15 @@ BOOST_AUTO_TEST_CASE(without_client_logs_the_operations_come_from_the_servers_lo
                          i));
   }
   logs.log(file, 999, "phase=1 event=request op=x.1 from=1.2.3.4:5 transport=tcp verb=get key=k");
-  logs.log(file, 999, "phase=1 event=request op=x.1 verb=get");  // a replica's own operations
+  // A request without `transport` is the replica's own, and does not count as an operation.
+  logs.log(file, 999, "phase=1 event=request op=x.1 verb=get");
   const Row row = logs.rows().at(0);
   BOOST_TEST(!row.seen_by_clients);
   BOOST_TEST(row.operations == 11U);
   BOOST_TEST(row.unknown == 1U);
   BOOST_TEST(std::abs(row.p50_us / 500 - 1) < 0.001);
-  is_exactly(row.longest_stall_s, 0.001);  // the only time with an open request
+  // A stall counts only while a request is open, which is 1 ms at most.
+  is_exactly(row.longest_stall_s, 0.001);
   BOOST_TEST((row.linearizable.verdict == Verdict::nothing_to_judge));
   fs::copy_file(logs.root() + "/" + file, logs.root() + "/run/server-1 - Copy.log");
   BOOST_TEST(logs.rows().at(0).operations == 11U);
@@ -220,7 +224,8 @@ BOOST_AUTO_TEST_CASE(if_there_are_too_many_operations_only_some_keys_are_judged)
   BOOST_TEST(judged(100).one_key_in == 1U);
   BOOST_TEST((judged(40).verdict == Verdict::yes));
   BOOST_TEST(judged(40).one_key_in >= 4U);
-  BOOST_TEST((judged(2).verdict == Verdict::cannot_tell));  // every key has five or so
+  // Each key has about five operations, so a limit of two leaves no key to judge.
+  BOOST_TEST((judged(2).verdict == Verdict::cannot_tell));
   BOOST_TEST(to_text({{.name = "some", .linearizable = judged(40)}}).find("one key in") !=
              std::string::npos);
 }
@@ -245,7 +250,8 @@ BOOST_AUTO_TEST_CASE(a_history_line_gives_the_same_operation_with_and_without_bl
   }
 }
 
-BOOST_AUTO_TEST_CASE(phases_are_rows_in_order_and_overlapping_histories_count_their_time_once) {
+BOOST_AUTO_TEST_CASE(
+    each_phase_gets_a_row_in_order_and_its_rate_counts_overlapping_time_only_once) {
   Logs logs;
   logs.write("phase3_2pc/a.jsonl", anchored(operation("put", 0, 1000, "ok", "a")));
   logs.write("phase3_2pc/b.jsonl", anchored(operation("get", 500, 2000, "ok", "a")));
@@ -254,12 +260,12 @@ BOOST_AUTO_TEST_CASE(phases_are_rows_in_order_and_overlapping_histories_count_th
   const std::vector<Row> rows = logs.rows();
   BOOST_TEST_REQUIRE(rows.size() == 2U);
   BOOST_TEST(rows[0].name == "phase1_sockets");
-  is_exactly(rows[0].per_second, 1.0);  // clients asked for two seconds
+  is_exactly(rows[0].per_second, 1.0);  // clients sent requests for two seconds
   BOOST_TEST(rows[1].name == "phase3_2pc");
   is_exactly(rows[1].per_second, 1.0);
 }
 
-BOOST_AUTO_TEST_CASE(troubled_time_counts_only_while_clients_send_requests_and_a_fault_is_active) {
+BOOST_AUTO_TEST_CASE(the_time_under_faults_counts_only_while_clients_are_sending_requests) {
   Logs logs;
   logs.write("phase5_raft/h.jsonl", anchored(operation("put", 1000, 9000, "ok", "a")));
   const auto cluster = [&](int ms, const std::string& fields) {
@@ -291,7 +297,7 @@ BOOST_AUTO_TEST_CASE(the_table_prints_the_rounded_numbers_of_a_row) {
   BOOST_TEST(line == "phase3_2pc 1234 457 1.50 0 - 16.0 2.35 - yes");
 }
 
-BOOST_AUTO_TEST_CASE(a_missing_folder_or_one_without_operations_is_an_error) {
+BOOST_AUTO_TEST_CASE(comparing_a_missing_folder_or_a_folder_without_operations_is_an_error) {
   const auto nowhere = tools::read_groups({"/nowhere/at/all"});
   BOOST_TEST(nowhere.has_error());
   BOOST_TEST(nowhere.error().message.find("/nowhere/at/all") != std::string::npos);
@@ -300,7 +306,7 @@ BOOST_AUTO_TEST_CASE(a_missing_folder_or_one_without_operations_is_an_error) {
   BOOST_TEST(tools::read_groups({logs.root()}).has_error());
 }
 
-BOOST_AUTO_TEST_CASE(a_rotated_log_and_a_copy_of_it_are_one_log) {
+BOOST_AUTO_TEST_CASE(lines_that_appear_in_both_a_rotated_log_and_its_copy_are_counted_once) {
   Logs logs;
   const std::string client = "phase=1 client=c event=";
   logs.log("run/client.log.2", 0, client + "request op=c.1 verb=put key=k value=a");
@@ -327,12 +333,12 @@ BOOST_AUTO_TEST_CASE(a_compressed_part_of_a_log_is_not_read_and_gets_a_note) {
   BOOST_TEST((row.linearizable.verdict == Verdict::cannot_tell));
   BOOST_TEST(row.notes.at(0).find("client.log.1.gz is compressed") != std::string::npos);
   fs::remove(logs.root() + "/run/client.log");
-  // The note stays without other files.
+  // The note about the compressed file appears even if the run has no other file.
   BOOST_TEST(logs.rows().at(0).notes.at(0) == row.notes.at(0));
 }
 
 BOOST_AUTO_TEST_CASE(
-    beside_a_history_an_unreadable_history_prevents_a_verdict_but_a_server_log_does_not) {
+    an_unreadable_history_file_prevents_a_verdict_but_an_unreadable_server_log_does_not) {
   for (const auto& [missed, verdict] : {std::pair{"b.jsonl.gz", Verdict::cannot_tell},
                                         std::pair{"B.JSONL.GZ", Verdict::cannot_tell},
                                         std::pair{"a.jsonl.d/server.log.gz", Verdict::yes}}) {
@@ -353,7 +359,8 @@ BOOST_AUTO_TEST_CASE(unreadable_files_are_named_and_the_other_files_are_still_co
   logs.write("phase2_rpc/f.jsonl", operation("put", 1000, 1010, "ok", "a"));
   fs::permissions(logs.root() + "/phase1_sockets/d", fs::perms::none);
   const bool is_root = ::geteuid() == 0;
-  BOOST_TEST_REQUIRE((!is_root || ::seteuid(65534) == 0));  // root may read everything
+  // Root may read files whatever their permissions, so switch to the user "nobody".
+  BOOST_TEST_REQUIRE((!is_root || ::seteuid(65534) == 0));
   const std::vector<Row> rows = logs.rows();
   BOOST_TEST_REQUIRE((!is_root || ::seteuid(0) == 0));
   fs::permissions(logs.root() + "/phase1_sockets/d", fs::perms::owner_all);
@@ -382,7 +389,7 @@ BOOST_AUTO_TEST_CASE(a_pause_between_requests_does_not_count_as_a_stall) {
   };
   operation_at(0, 1);
   operation_at(1, 2);
-  operation_at(50, 3);  // a long pause
+  operation_at(50, 3);  // 49 s after the last request; that pause is not a stall
   operation_at(51, 4);
   const Row row = logs.rows().at(0);
   is_exactly(row.longest_stall_s, 0.001);
@@ -390,7 +397,7 @@ BOOST_AUTO_TEST_CASE(a_pause_between_requests_does_not_count_as_a_stall) {
 }
 
 BOOST_AUTO_TEST_CASE(
-    refusals_in_quick_succession_are_an_outage_but_refusals_a_second_apart_are_not) {
+    requests_refused_in_quick_succession_count_as_an_outage_but_not_if_a_second_apart) {
   for (const int pause_ms : {100, 1000}) {
     Logs logs;
     std::string history = anchored(operation("put", 0, 1, "ok", "a"));
@@ -402,7 +409,7 @@ BOOST_AUTO_TEST_CASE(
   }
 }
 
-BOOST_AUTO_TEST_CASE(aborts_that_a_retry_hides_are_counted) {
+BOOST_AUTO_TEST_CASE(aborted_writes_are_counted_even_if_a_retry_hides_them_from_the_client) {
   Logs logs;
   logs.write("run/h.jsonl", anchored(operation("put", 0, 9, "ok", "a")) +
                                 operation("put", 10, 19, "aborted", "b"));
@@ -429,7 +436,7 @@ BOOST_AUTO_TEST_CASE(a_jump_of_the_clock_does_not_count_as_an_outage) {
   }
 }
 
-BOOST_AUTO_TEST_CASE(the_line_with_the_wall_clock_time_need_not_be_the_first_of_a_history) {
+BOOST_AUTO_TEST_CASE(a_historys_wall_clock_time_is_found_even_if_it_is_not_in_the_first_line) {
   Logs logs;
   logs.write("run/h.jsonl",
              operation("get", 2, 3, "ok", "a") + anchored(operation("put", 0, 1, "ok", "a")));

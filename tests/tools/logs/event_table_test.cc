@@ -1,5 +1,5 @@
-// Checks the table of events against the servers' sources, and against what they log in the
-// simulator.
+// Checks that the table in event_table.cc declares every log event: the events in the servers'
+// source code, and the events that the servers log in the simulator.
 #include "tools/logs/model/event_table.h"
 
 #include <stdlib.h>
@@ -165,8 +165,8 @@ bool has_arrow(const std::vector<Step>& steps, std::uint32_t from, std::uint32_t
   });
 }
 
-/// Checks the trace of a write that was requested and proposed once. Returns whether it was
-/// forwarded.
+/// Checks the trace of a write that was requested once and proposed once. Returns whether a replica
+/// forwarded the write to the leader or coordinator.
 bool check_plain_write(const std::vector<Step>& steps) {
   const auto first = [&steps](Duty duty) {
     return std::ranges::find_if(steps,
@@ -183,8 +183,8 @@ bool check_plain_write(const std::vector<Step>& steps) {
   return asked != leads;
 }
 
-/// Checks that a scene names only existing nodes, and that a successful write shows its decision
-/// before its answer.
+/// Checks that a scene (one block of the step-by-step output) names only existing nodes, and that a
+/// successful write shows its decision before its answer.
 void check_scene(const Scene& scene) {
   const std::string text = terminal_text(scene);
   const std::vector<SceneRow> rows = rows_of(scene);
@@ -204,7 +204,8 @@ void check_scene(const Scene& scene) {
 
 }  // namespace
 
-BOOST_AUTO_TEST_CASE(in_simulated_runs_each_message_has_a_name_and_each_write_a_decision) {
+BOOST_AUTO_TEST_CASE(
+    in_simulated_runs_each_logged_message_has_a_name_and_each_write_shows_its_decision) {
   for (const std::uint32_t phase : {3U, 4U, 5U}) {
     for (std::uint64_t seed = 1; seed <= 3; ++seed) {
       const LoggedRun run{phase, true, seed};
@@ -218,7 +219,7 @@ BOOST_AUTO_TEST_CASE(in_simulated_runs_each_message_has_a_name_and_each_write_a_
   }
 }
 
-BOOST_AUTO_TEST_CASE(every_event_in_the_sources_of_a_replica_is_declared) {
+BOOST_AUTO_TEST_CASE(every_log_event_in_the_servers_source_code_is_declared_in_the_event_table) {
   const std::map<std::string, std::uint32_t> folders{{"phase3_2pc", 3},  {"phase4_paxos", 4},
                                                      {"phase5_raft", 5}, {"common/replica", 5},
                                                      {"common/os", 5},   {"replica_server", 5}};
@@ -232,7 +233,8 @@ BOOST_AUTO_TEST_CASE(every_event_in_the_sources_of_a_replica_is_declared) {
   }
 }
 
-BOOST_AUTO_TEST_CASE(in_simulated_runs_all_events_are_declared_and_each_write_shows_its_own_steps) {
+BOOST_AUTO_TEST_CASE(
+    simulated_runs_log_only_declared_events_and_a_writes_trace_has_only_its_own_steps) {
   for (const std::uint32_t phase : {3U, 4U, 5U}) {
     const LoggedRun run{phase};
     for (const std::string& event : run.undeclared) {

@@ -9,8 +9,8 @@
 namespace kv::logs {
 namespace {
 
-/// A cluster that is ready. Each call logs a line, and returns the resulting sentences, each
-/// followed by "; ".
+/// Simulates the log of a cluster that has started. Each method logs a line, and returns the
+/// sentences that the terminal shows for it, each followed by "; ".
 class ToldCluster {
  public:
   ToldCluster(int phase, int size, std::string_view choices = "") : phase_(phase) {
@@ -31,7 +31,7 @@ class ToldCluster {
 
   FaultWords words;
   Micros now = 0;
-  std::string postscript;  // the postscript of the last sentence
+  std::string postscript;  // the extra text that is shown after the last sentence
 
  private:
   std::string log(const std::string& fields) {
@@ -55,7 +55,7 @@ constexpr const char* one_from_two_and_three = "fault=partition links=1>2,1>3,2>
 
 BOOST_AUTO_TEST_SUITE(tools_fault_words)
 
-BOOST_AUTO_TEST_CASE(a_set_of_links_is_described_by_its_simplest_shape) {
+BOOST_AUTO_TEST_CASE(a_set_of_cut_links_is_summarized_by_groups_of_nodes_instead_of_link_by_link) {
   const auto cut = [](std::string_view field) { return links_fact(links_in_field(field), "cut"); };
   BOOST_TEST(cut("1>2") == "the link from node 1 to node 2 is cut");
   BOOST_TEST(cut("1>2,2>1") == "the link between node 1 and node 2 is cut");
@@ -67,7 +67,8 @@ BOOST_AUTO_TEST_CASE(a_set_of_links_is_described_by_its_simplest_shape) {
   BOOST_TEST(cut("x,>,1>") == "some links are cut");
 }
 
-BOOST_AUTO_TEST_CASE(two_phase_commit_stops_at_each_fault_and_continues_at_its_end) {
+BOOST_AUTO_TEST_CASE(
+    in_two_phase_commit_writes_are_reported_to_stop_at_each_fault_and_to_resume_at_its_end) {
   ToldCluster told{3, 3};
   const std::string stop = "writes stop: two-phase commit needs all 3 ";
   BOOST_TEST(told.kill(2) == "node 2 is down; " + stop + "replicas, and has 2; ");
@@ -82,7 +83,7 @@ BOOST_AUTO_TEST_CASE(two_phase_commit_stops_at_each_fault_and_continues_at_its_e
   BOOST_TEST(told.cluster("healed") == "");
 }
 
-BOOST_AUTO_TEST_CASE(a_dead_coordinator_stops_some_writes) {
+BOOST_AUTO_TEST_CASE(a_dead_coordinator_is_reported_to_stop_only_some_writes) {
   ToldCluster told{3, 3};
   BOOST_TEST(told.server(2, "role_died role=coordinator") ==
              "node 2: its coordinator failed; "
@@ -91,7 +92,8 @@ BOOST_AUTO_TEST_CASE(a_dead_coordinator_stops_some_writes) {
              "node 2: its coordinator restarted; writes can continue; ");
 }
 
-BOOST_AUTO_TEST_CASE(replicas_do_not_repeat_why_two_phase_commit_stops) {
+BOOST_AUTO_TEST_CASE(
+    a_replicas_advice_about_a_missing_peer_is_hidden_if_the_crash_was_already_reported) {
   ToldCluster told{3, 3};
   const std::string advice = R"(advice why="start replica 2" about=quorum missing=2)";
   BOOST_TEST(told.server(1, advice) == "node 1: start replica 2; ");
@@ -109,7 +111,8 @@ BOOST_AUTO_TEST_CASE(a_line_on_standard_error_is_shown_unless_the_log_has_the_sa
   BOOST_TEST(told.words.tell_warning(1, "phase5_server: a\x1b[2J") == "node 1: a\\x1b[2J");
 }
 
-BOOST_AUTO_TEST_CASE(random_failures_are_summed_up_after_the_first_few) {
+BOOST_AUTO_TEST_CASE(
+    after_the_first_few_random_role_failures_further_failures_are_only_summarized) {
   ToldCluster told{4, 5};
   const auto fail = [&told] {
     std::string said = told.server(2, "role_died role=acceptor by=chance");
@@ -126,7 +129,7 @@ BOOST_AUTO_TEST_CASE(random_failures_are_summed_up_after_the_first_few) {
   BOOST_TEST(told.server(1, "totals") == "meanwhile, at random: 2 acceptor failures; ");
 }
 
-BOOST_AUTO_TEST_CASE(a_failure_of_the_role_named_raft_is_worded_as_its_raft_role) {
+BOOST_AUTO_TEST_CASE(the_death_of_a_nodes_raft_thread_is_reported_as_its_raft_role_failed) {
   ToldCluster told{5, 3};
   BOOST_TEST(told.server(2, "role_died role=raft") == "node 2: its raft role failed; ");
 }
@@ -144,7 +147,7 @@ BOOST_AUTO_TEST_CASE(writes_are_reported_to_stop_only_when_faults_together_leave
              "node 2 is resumed; writes can continue; ");
 }
 
-BOOST_AUTO_TEST_CASE(losing_most_acceptors_is_reported_as_final_only_if_they_are_diskless) {
+BOOST_AUTO_TEST_CASE(losing_most_acceptors_is_reported_as_permanent_only_if_they_are_diskless) {
   ToldCluster durable{4, 3, "acceptor durable"};
   durable.server(1, "role_died role=acceptor");
   BOOST_TEST(durable.server(2, "role_died role=acceptor") ==
@@ -160,7 +163,7 @@ BOOST_AUTO_TEST_CASE(losing_most_acceptors_is_reported_as_final_only_if_they_are
   BOOST_TEST(diskless.cluster("replica_ready on=2") == "node 2 is up; ");
 }
 
-BOOST_AUTO_TEST_CASE(a_cluster_survives_lost_disks_while_they_are_replaced_in_time) {
+BOOST_AUTO_TEST_CASE(lost_disks_are_not_reported_as_permanent_loss_if_each_is_replaced_in_time) {
   ToldCluster told{5, 3};
   BOOST_TEST(told.cluster("replica_ready on=1 disk=lost") ==
              "node 1 is up; node 1 has lost its disk; ");
@@ -175,7 +178,7 @@ BOOST_AUTO_TEST_CASE(a_cluster_survives_lost_disks_while_they_are_replaced_in_ti
 }
 
 BOOST_AUTO_TEST_CASE(
-    a_killed_phase_1_server_is_reported_to_lose_its_data_but_an_orderly_stop_is_not) {
+    a_phase_1_server_is_reported_to_lose_its_data_when_killed_but_not_when_stopped_cleanly) {
   ToldCluster told{1, 1};
   BOOST_TEST(told.kill(1) ==
              "node 1 is down; node 1 has lost all data, which was only in its memory; ");
@@ -183,7 +186,8 @@ BOOST_AUTO_TEST_CASE(
   BOOST_TEST(told.cluster("replica_ended on=1 asked=yes for=stop") == "");
 }
 
-BOOST_AUTO_TEST_CASE(while_links_are_cut_the_advice_to_start_a_replica_is_replaced) {
+BOOST_AUTO_TEST_CASE(
+    while_links_are_cut_the_missing_nodes_are_named_instead_of_advice_to_start_them) {
   ToldCluster told{5, 3};
   const std::string advice = R"(advice why="start 1 of them" about=quorum missing=2,3)";
   BOOST_TEST(told.server(1, advice) == "node 1: start 1 of them; ");

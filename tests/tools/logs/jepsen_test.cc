@@ -61,7 +61,7 @@ Lines porcupine(const std::vector<std::pair<std::string, std::string>>& operatio
 }  // namespace
 
 BOOST_AUTO_TEST_CASE(
-    jepsens_column_format_is_read_bare_and_with_the_prefixes_of_old_and_new_loggers) {
+    jepsens_column_format_is_read_without_a_line_prefix_and_with_old_and_new_logger_prefixes) {
   for (const char* const logger :
        {"", "INFO  jepsen.util - ", "INFO [2026-01-02 03:04:05,678] jepsen worker 1 - jepsen.util ",
         "2026-01-02 03:04:05,678{GMT}\tINFO\t[jepsen worker 1] jepsen.print: "}) {
@@ -74,14 +74,15 @@ BOOST_AUTO_TEST_CASE(
   }
 }
 
-BOOST_AUTO_TEST_CASE(other_lines_of_a_jepsen_log_are_ignored_even_if_they_quote_an_event) {
+BOOST_AUTO_TEST_CASE(ordinary_lines_of_a_jepsen_log_are_ignored_even_if_they_quote_an_operation) {
   BOOST_TEST(exit_for({"Picked up JAVA_TOOL_OPTIONS", "INFO  jepsen.core - Running test:",
                        "{:concurrency 10,", "INFO  jepsen.util - 0 :invoke :write 3",
                        "INFO  jepsen.util - 0 :ok :write 3", "INFO  jepsen.util - Waiting for n1",
                        " {:process 1, :type :ok, :f :read, :value 9}"}) == 0);
 }
 
-BOOST_AUTO_TEST_CASE(the_error_of_a_failed_cas_decides_what_it_proves_about_the_value) {
+BOOST_AUTO_TEST_CASE(
+    the_error_text_of_a_failed_cas_decides_whether_it_proves_that_the_value_differed) {
   const auto with_cas = [](const std::string& from, const std::string& error) {
     return exit_for(after_a_write(
         {"1 :invoke :cas [" + from + " 5]", "1 :fail :cas [" + from + " 5] " + error}));
@@ -93,13 +94,13 @@ BOOST_AUTO_TEST_CASE(the_error_of_a_failed_cas_decides_what_it_proves_about_the_
   BOOST_TEST(with_cas("3", "[:temporarily-unavailable not a leader]") == 0);
 }
 
-BOOST_AUTO_TEST_CASE(in_porcupines_logs_a_failed_cas_has_found_another_value_or_none) {
+BOOST_AUTO_TEST_CASE(in_a_porcupine_log_a_failed_cas_means_that_the_value_differed_or_was_missing) {
   const Lines fails{"1 :invoke :cas [3 5]", "1 :fail :cas [3 5]"};
   BOOST_TEST(exit_for(fails, "INFO  jepsen.util - ") == 0);
   BOOST_TEST(exit_for(after_a_write(fails), "INFO  jepsen.util - ") == 1);
 }
 
-BOOST_AUTO_TEST_CASE(an_operation_that_timed_out_or_has_no_end_may_happen_later) {
+BOOST_AUTO_TEST_CASE(an_operation_that_timed_out_or_never_ended_may_take_effect_later) {
   for (const char* const end : {"1 :info :write :timed-out", ""}) {
     BOOST_TEST(exit_for(after_a_write({"1 :invoke :write 4", end, "2 :invoke :read nil",
                                        "2 :ok :read 3", "2 :invoke :read nil", "2 :ok :read 4"})) ==
@@ -109,7 +110,8 @@ BOOST_AUTO_TEST_CASE(an_operation_that_timed_out_or_has_no_end_may_happen_later)
                                      "2 :invoke :read nil", "2 :ok :read 4"})) == 1);
 }
 
-BOOST_AUTO_TEST_CASE(maps_may_have_keys_tags_comments_many_lines_and_a_list_around_them) {
+BOOST_AUTO_TEST_CASE(
+    jepsens_map_format_may_have_keys_tags_comments_line_breaks_and_an_enclosing_list) {
   const auto with_read_of = [](const std::string& key) {
     return exit_for(
         {"; from Maelstrom",
@@ -131,7 +133,8 @@ BOOST_AUTO_TEST_CASE(the_time_fields_order_the_events_even_if_the_lines_are_in_a
                        "{:time 2 :type :ok :process 1 :f :read :value nil}"}) == 0);
 }
 
-BOOST_AUTO_TEST_CASE(porcupines_keys_begin_empty_and_a_proof_names_the_missing_write) {
+BOOST_AUTO_TEST_CASE(
+    in_a_porcupine_history_keys_start_empty_and_a_wrong_read_is_reported_with_the_missed_write) {
   BOOST_TEST(exit_for(porcupine({{":get", ""},
                                  {":append", "a"},
                                  {":append", "a"},
@@ -150,7 +153,7 @@ BOOST_AUTO_TEST_CASE(porcupines_keys_begin_empty_and_a_proof_names_the_missing_w
                 "An impossible read");
 }
 
-BOOST_AUTO_TEST_CASE(each_file_is_a_history_of_its_own) {
+BOOST_AUTO_TEST_CASE(each_jepsen_file_is_checked_as_a_separate_history) {
   const HistoryFiles files;
   const std::string text =
       "0 :invoke :read nil\n0 :ok :read nil\n0 :invoke :write 1\n0 :ok :write 1\n";

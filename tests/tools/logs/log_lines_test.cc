@@ -29,7 +29,8 @@ std::vector<std::size_t> lengths_of_lines(const std::string& text, FileTally& ta
 
 BOOST_AUTO_TEST_SUITE(tools_log_lines)
 
-BOOST_AUTO_TEST_CASE(every_line_is_read_even_if_it_spans_chunks_or_has_no_line_end) {
+BOOST_AUTO_TEST_CASE(
+    every_line_is_read_even_if_it_spans_two_read_buffers_or_lacks_a_final_newline) {
   std::string text;
   std::vector<std::size_t> wanted;
   for (std::size_t i = 0; text.size() < 5'000'000; ++i) {
@@ -59,7 +60,7 @@ BOOST_AUTO_TEST_CASE(reading_a_missing_file_fails_with_a_message) {
   BOOST_TEST(!read.error().message.empty());
 }
 
-BOOST_AUTO_TEST_CASE(a_time_is_read_to_the_microsecond) {
+BOOST_AUTO_TEST_CASE(a_timestamp_is_parsed_with_microsecond_precision) {
   TimeReader reader;
   BOOST_TEST(reader.read("1970-01-01T00:00:01.000002Z info").value() == 1'000'002);
   BOOST_TEST(reader.read("2026-11-20T12:00:00.123456Z info").value() == 1'795'176'000'123'456);
@@ -83,7 +84,7 @@ BOOST_AUTO_TEST_CASE(every_value_that_logfmt_writes_is_read_back_unchanged) {
   }
 }
 
-BOOST_AUTO_TEST_CASE(parsing_malformed_fields_terminates) {
+BOOST_AUTO_TEST_CASE(parsing_malformed_log_fields_never_loops_forever) {
   for (const std::string_view text : {"a=\"never closed", "=", "a", "a=\"\\", "\"=\""}) {
     std::string_view rest = text;
     Field field;

@@ -24,7 +24,7 @@
 namespace kv::logs {
 namespace {
 
-// An operation counts as slow if it overlaps the fault this long.
+// An operation counts as delayed by the fault if it overlaps the fault for at least this long.
 constexpr Micros slow_least = 40'000;
 constexpr std::uint32_t nodes = 5;
 
@@ -67,7 +67,8 @@ class RunWriter final : public sim::NoteSink {
               ? std::string{"process=cluster event="} + (begins ? "replica_ended" : "replica_ready")
               : "process=cluster event=" + event + " what=\"" + fault_ + "\"";
       line += " on=" + text("on");
-      if (text("fault") == "disk" && event == "fault_ends") {  // as a host logs it
+      if (text("fault") == "disk" && event == "fault_ends") {
+        // A real server logs `slow_disk` when a slow sync ends, so write that line instead.
         const NodeId slow{static_cast<std::uint32_t>(number_of(text("on")).value_or(0))};
         return files_.line(at, slow, level, "event=slow_disk us=400000");
       }
@@ -176,7 +177,7 @@ std::vector<Delay> delays_of(std::uint32_t phase, std::uint32_t one, std::uint32
 BOOST_AUTO_TEST_SUITE(tools_named_causes)
 
 BOOST_AUTO_TEST_CASE(
-    at_least_95_percent_of_injected_delays_are_blamed_on_the_right_node_and_none_on_another) {
+    at_least_95_percent_of_injected_delays_are_blamed_on_the_faulty_node_and_none_on_another) {
   const char* const text = std::getenv("CAUSES_SEEDS");
   const std::uint64_t seeds = text == nullptr ? 1 : number_of(text).value_or(1);
   std::string folder = (std::filesystem::temp_directory_path() / "quintet-causes-XXXXXX").string();

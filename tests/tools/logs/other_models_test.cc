@@ -1,4 +1,5 @@
-// `quintet check` refuses histories of other models than registers.
+// Tests that `quintet check` refuses histories of data types other than registers (single values
+// that are read and overwritten), such as counters, queues and sets.
 #include <string>
 #include <vector>
 
@@ -23,8 +24,8 @@ CheckReport report_on(const std::string& text) {
   return check_files({files.add("history", text)}, {});
 }
 
-/// Checks these calls, run one after the other, in three formats: as maps, as columns and as a log.
-/// Call N is in the lines 2N - 1 and 2N.
+/// Expects `exit_code` for these calls, run one after the other, in three formats of Jepsen: as
+/// maps, as columns and as a log. The Nth call takes the lines 2N - 1 and 2N of the file.
 void expect_in_each_form(const std::vector<Call>& calls, int exit_code,
                          const std::string& why = "") {
   for (const std::string form : {"maps", "", "INFO  jepsen.util - "}) {
@@ -50,7 +51,8 @@ void expect_in_each_form(const std::vector<Call>& calls, int exit_code,
 
 }  // namespace
 
-BOOST_AUTO_TEST_CASE(a_read_of_a_collection_that_no_write_has_written_is_refused_as_another_model) {
+BOOST_AUTO_TEST_CASE(
+    a_history_that_reads_a_collection_that_was_never_written_is_refused_as_not_a_register) {
   const std::string why = ": this read returns a collection that no write has written";
   expect_in_each_form({{":read", "nil", "{0 40, 1 60}"}}, 2, "line 2" + why);
   expect_in_each_form({{":write", "7"}, {":read", "nil", "#{7}"}}, 2, "line 4" + why);
@@ -63,7 +65,7 @@ BOOST_AUTO_TEST_CASE(a_read_of_a_collection_that_no_write_has_written_is_refused
                       2, "line 6" + why);
 }
 
-BOOST_AUTO_TEST_CASE(counters_queues_and_transactions_are_refused) {
+BOOST_AUTO_TEST_CASE(histories_of_counters_queues_and_transactions_are_refused) {
   expect_in_each_form({{":add", "1"}, {":read", "nil", "1"}}, 2, ":add belongs to another model");
   expect_in_each_form({{":enqueue", "1"}, {":dequeue", "nil", "1"}}, 2, "line 1: f must be");
   expect_in_each_form({{":write", "[[:w 1 1]]"}, {":read", "[[:r 1 nil]]", "[[:r 1 1]]"}}, 2,
@@ -72,7 +74,8 @@ BOOST_AUTO_TEST_CASE(counters_queues_and_transactions_are_refused) {
                       2, "line 6: this read has asked for parts");
 }
 
-BOOST_AUTO_TEST_CASE(a_register_may_hold_collections) {
+BOOST_AUTO_TEST_CASE(
+    a_collection_that_is_written_and_read_as_a_whole_is_accepted_as_a_register_value) {
   const auto expect_for_read = [](const std::string& value, int exit_code) {
     expect_in_each_form(
         {{":write", "{:a 1 :b 1}"}, {":write", "{:a 2 :b 2}"}, {":read", "nil", value}}, exit_code);
@@ -93,7 +96,7 @@ BOOST_AUTO_TEST_CASE(a_json_history_with_a_collection_or_an_unknown_operation_is
   }
 }
 
-BOOST_AUTO_TEST_CASE(a_batch_in_a_clients_log_may_explain_a_read) {
+BOOST_AUTO_TEST_CASE(a_read_of_a_value_that_a_logged_batch_may_have_written_is_not_a_violation) {
   const auto with_batch = [](const std::string& result) {
     return report_on(
         "2026-01-01T00:00:01.000000Z info client=c event=request op=c.1 verb=put key=k value=a\n"
@@ -110,7 +113,7 @@ BOOST_AUTO_TEST_CASE(a_batch_in_a_clients_log_may_explain_a_read) {
   BOOST_TEST(with_batch("aborted").exit_code == 1);
 }
 
-BOOST_AUTO_TEST_CASE(a_batch_explains_only_answers_after_its_call) {
+BOOST_AUTO_TEST_CASE(a_batch_cannot_excuse_a_wrong_answer_that_came_before_the_batch_was_sent) {
   const auto with_batch_at = [](const std::string& second) {
     const auto at = [](const std::string& time, const std::string& event) {
       return "2026-01-01T00:00:" + time + "00000Z info client=c event=" + event + "\n";

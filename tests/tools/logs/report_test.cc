@@ -45,7 +45,7 @@ BOOST_AUTO_TEST_CASE(text_from_the_logs_is_escaped_so_that_it_cannot_end_the_scr
   BOOST_TEST(!has(json, "\x01"));
 }
 
-BOOST_AUTO_TEST_CASE(the_reports_data_has_the_steps_of_each_close_up) {
+BOOST_AUTO_TEST_CASE(the_report_data_includes_the_steps_of_each_operation_that_is_shown_in_detail) {
   const Step step{.at = 5, .node = 2, .who = "node 2", .event = "vote", .rest = "yes=1", .from = 1};
   const std::string json = json_of(row(), {{.operation = {.what = "put k", .op = "c.7"},
                                             .words = "slow",
@@ -57,7 +57,7 @@ BOOST_AUTO_TEST_CASE(the_reports_data_has_the_steps_of_each_close_up) {
       json);
 }
 
-BOOST_AUTO_TEST_CASE(the_page_has_no_placeholders_left_and_loads_nothing_from_outside) {
+BOOST_AUTO_TEST_CASE(the_report_page_has_no_unfilled_placeholders_and_loads_no_external_resources) {
   const Group group{"x"};
   const std::string page =
       report_html({{.group = &group, .row = row(), .slow = {}, .close_ups = {}}});

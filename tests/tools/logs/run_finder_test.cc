@@ -1,5 +1,5 @@
-// Tests with the logs of manual runs, where clients log to their default files, whichever phase
-// they talk to.
+// Tests how operations are assigned to runs that a user started by hand. In such runs a client logs
+// to its default file, whichever phase it talks to.
 #include "tools/logs/compare/run_finder.h"
 
 #include <fmt/format.h>
@@ -29,7 +29,8 @@ class ByHand {
     std::filesystem::remove_all(root_, unknown);
   }
 
-  /// `data` and `records` are for phases 3 to 5.
+  /// Logs the start of a server. In phases 3 to 5, `data` is its data directory, and `records` is
+  /// the number of records that it recovers.
   void start(int phase, const std::string& folder, const std::string& data = "", int records = 0) {
     server_log_ = folder + "/server-1.log";
     server_ = fmt::format("phase={}{} event=", phase, phase > 2 ? " node=1" : "");
@@ -61,7 +62,8 @@ class ByHand {
   void get(const std::string& value) {
     ask("get", "", "answer", value.empty() ? "result=not_found" : "result=ok value=" + value);
   }
-  /// Logs a put at the client that no server logs.
+  /// Logs a put that reaches no server: only the client logs it, and ends it with `event` after
+  /// `ms`.
   void put_in_vain(const std::string& event, int ms) {
     const std::string op = fmt::format("op={}.{}", client_, ++operations_);
     client_says(fmt::format("request {} verb=put key=a value=lost", op));
@@ -128,7 +130,7 @@ class ByHand {
 
 BOOST_FIXTURE_TEST_SUITE(tools_run_finder, ByHand)
 
-BOOST_AUTO_TEST_CASE(a_client_at_the_port_of_another_protocol_counts_for_no_run) {
+BOOST_AUTO_TEST_CASE(a_client_that_calls_the_port_of_another_transport_is_assigned_to_no_run) {
   start(2, "phase2_rpc");
   new_client();
   put("1");
@@ -143,7 +145,7 @@ BOOST_AUTO_TEST_CASE(a_client_at_the_port_of_another_protocol_counts_for_no_run)
 }
 
 BOOST_AUTO_TEST_CASE(
-    each_operation_of_a_client_that_outlives_a_phase_counts_for_the_server_that_logged_it) {
+    if_a_client_uses_several_phases_each_operation_counts_for_the_server_that_logged_it) {
   start(2, "phase2_rpc");
   new_client();
   put("1");
@@ -167,7 +169,7 @@ BOOST_AUTO_TEST_CASE(a_clients_log_may_have_any_name_and_lie_in_any_folder) {
   BOOST_TEST(table() == "phase4_paxos 3 yes; ");
 }
 
-BOOST_AUTO_TEST_CASE(servers_of_two_phases_in_one_folder_are_two_rows) {
+BOOST_AUTO_TEST_CASE(servers_of_two_phases_in_one_folder_get_two_rows_in_the_table) {
   for (const int phase : {2, 1}) {
     start(phase, "mine");
     new_client();
@@ -207,7 +209,7 @@ BOOST_AUTO_TEST_CASE(operations_of_a_run_that_was_moved_away_are_left_out_with_a
   BOOST_TEST(notes().find("tcp_client.log: 2 operations are left out") != std::string::npos);
 }
 
-BOOST_AUTO_TEST_CASE(a_log_that_is_older_than_the_servers_beside_it_is_left_out) {
+BOOST_AUTO_TEST_CASE(a_client_log_from_before_the_servers_in_its_folder_started_is_left_out) {
   log_requests(false);
   new_client("phase2_rpc/tcp_client.log");
   put("1");
@@ -220,7 +222,8 @@ BOOST_AUTO_TEST_CASE(a_log_that_is_older_than_the_servers_beside_it_is_left_out)
   BOOST_TEST(notes().find("1 operation is left out") != std::string::npos, notes());
 }
 
-BOOST_AUTO_TEST_CASE(a_server_that_is_stopped_by_hand_has_no_outage_and_begins_a_new_store) {
+BOOST_AUTO_TEST_CASE(
+    a_clean_stop_is_not_an_outage_and_the_restarted_server_is_checked_as_a_new_store) {
   start(1, "phase1_sockets");
   new_client();
   put("1");
@@ -236,7 +239,7 @@ BOOST_AUTO_TEST_CASE(a_server_that_is_stopped_by_hand_has_no_outage_and_begins_a
   BOOST_TEST(notes().find("each store is judged alone") != std::string::npos);
 }
 
-BOOST_AUTO_TEST_CASE(a_diskless_server_that_is_killed_and_forgets_is_recommended_for_caches) {
+BOOST_AUTO_TEST_CASE(a_diskless_server_that_loses_its_data_when_killed_is_recommended_for_caches) {
   start(1, "phase1_sockets");
   new_client();
   put("1");
@@ -246,7 +249,8 @@ BOOST_AUTO_TEST_CASE(a_diskless_server_that_is_killed_and_forgets_is_recommended
   BOOST_TEST(advice_of(row()).trust.starts_with("caches"));
 }
 
-BOOST_AUTO_TEST_CASE(each_data_directory_is_judged_as_one_store_until_it_starts_empty_again) {
+BOOST_AUTO_TEST_CASE(
+    all_runs_on_a_data_directory_are_checked_together_until_the_directory_starts_empty_again) {
   const auto run = [this](const std::string& data, int records, const std::string& found) {
     start(5, "phase5_raft", data, records);
     new_client();
@@ -259,7 +263,7 @@ BOOST_AUTO_TEST_CASE(each_data_directory_is_judged_as_one_store_until_it_starts_
   run("one", 7, "one");
   run("two", 0, "");
   BOOST_TEST(table() == "phase5_raft 8 yes; ");
-  run("one", 9, "");  // this store has lost a write
+  run("one", 9, "");  // the first data directory again, but now it has lost a write
   BOOST_TEST(table() == "phase5_raft 10 NO; ");
 }
 
@@ -272,7 +276,8 @@ BOOST_AUTO_TEST_CASE(a_value_written_by_a_client_without_a_log_is_not_reported_a
   BOOST_TEST(table() == "phase5_raft 2 ?; ");
 }
 
-BOOST_AUTO_TEST_CASE(the_advice_claims_only_what_was_tried_while_a_replica_was_down) {
+BOOST_AUTO_TEST_CASE(
+    the_recommendation_covers_only_the_operations_that_were_tried_while_a_replica_was_down) {
   const auto trust = [this] { return table().empty() ? "" : advice_of(row()).trust; };
   for (const int records : {0, 9}) {
     cluster_says("cluster_started replicas=3");
@@ -299,7 +304,7 @@ BOOST_AUTO_TEST_CASE(the_advice_claims_only_what_was_tried_while_a_replica_was_d
   BOOST_TEST(trust().ends_with("must stay writable"));
 }
 
-BOOST_AUTO_TEST_CASE(a_lost_majority_is_not_held_against_the_protocol) {
+BOOST_AUTO_TEST_CASE(writes_that_fail_while_a_majority_is_down_do_not_count_against_the_protocol) {
   cluster_says("cluster_started replicas=5");
   start(5, "phase5_raft", "data/node1");
   new_client();

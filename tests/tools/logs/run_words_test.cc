@@ -48,7 +48,8 @@ BOOST_AUTO_TEST_CASE(a_run_without_faults_or_without_a_verdict_gets_no_recommend
   }
 }
 
-BOOST_AUTO_TEST_CASE(a_wrong_answer_is_excused_for_one_killed_process_but_not_for_replicas) {
+BOOST_AUTO_TEST_CASE(
+    a_wrong_answer_after_a_crash_is_expected_of_a_single_server_but_not_of_replicas) {
   Row one = replicated(1.5);
   one.elections.reset();
   BOOST_TEST(says(advice_of(one), "one process", "no copy"));

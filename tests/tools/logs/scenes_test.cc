@@ -50,7 +50,8 @@ const std::string put_returns = "client=c event=answer op=c.1 result=ok";
 
 BOOST_AUTO_TEST_SUITE(tools_scenes)
 
-BOOST_AUTO_TEST_CASE(a_repeated_request_is_shown_as_a_repetition_and_not_as_a_second_store) {
+BOOST_AUTO_TEST_CASE(
+    a_repeated_request_is_shown_as_a_repetition_and_not_as_storing_the_value_again) {
   const std::string text = narrated(
       with_client("steps=yes", {put_asked, put_arrives, put_answered, put_arrives,
                                 "phase=2 event=repetition op=c.1", put_answered, put_returns}));
@@ -58,14 +59,16 @@ BOOST_AUTO_TEST_CASE(a_repeated_request_is_shown_as_a_repetition_and_not_as_a_se
   BOOST_TEST(times_in(text, " repetition ") == 1, text);
 }
 
-BOOST_AUTO_TEST_CASE(if_repetitions_are_not_logged_only_the_first_answer_is_shown_as_a_store) {
+BOOST_AUTO_TEST_CASE(
+    if_the_log_does_not_mark_repeated_requests_only_the_first_is_shown_to_store_the_value) {
   const std::string text = narrated(with_client(
       "", {put_asked, put_arrives, put_answered, put_arrives, put_answered, put_returns}));
   BOOST_TEST(times_in(text, " store ") == 1, text);
   BOOST_TEST(times_in(text, "repetition") == 0, text);
 }
 
-BOOST_AUTO_TEST_CASE(the_stub_is_said_to_return_an_answer_only_if_the_client_received_it) {
+BOOST_AUTO_TEST_CASE(
+    the_rpc_stub_is_shown_to_return_an_answer_only_if_the_client_received_the_answer) {
   BOOST_TEST(
       times_in(narrated(with_client("", {put_asked, put_arrives, put_answered, put_returns})),
                "the stub returns it") == 1);
@@ -84,7 +87,7 @@ BOOST_AUTO_TEST_CASE(
   BOOST_TEST(times_in(text, "far") == 0, text);
 }
 
-BOOST_AUTO_TEST_CASE(a_reply_is_never_merged_into_a_row_above_its_request) {
+BOOST_AUTO_TEST_CASE(a_reply_is_never_shown_in_a_row_above_the_request_that_it_answers) {
   const auto sends = [](int from, int to, std::string_view what) {
     return fmt::format("phase=5 node={} event=send msg=1 to={} term=2 name={}", from, to, what);
   };
@@ -97,7 +100,8 @@ BOOST_AUTO_TEST_CASE(a_reply_is_never_merged_into_a_row_above_its_request) {
   BOOST_TEST(text.rfind("appended") > text.find("index 3 to 4"), text);
 }
 
-BOOST_AUTO_TEST_CASE(a_heartbeat_that_left_before_a_read_does_not_hide_its_confirmation) {
+BOOST_AUTO_TEST_CASE(
+    a_read_is_shown_with_the_heartbeat_round_that_confirms_it_and_not_with_an_earlier_round) {
   const std::string text =
       narrated({"phase=5 node=1 event=leader term=1 members=1,2,3",
                 "phase=5 node=1 event=request op=c.1 verb=get key=k",
@@ -110,7 +114,8 @@ BOOST_AUTO_TEST_CASE(a_heartbeat_that_left_before_a_read_does_not_hide_its_confi
   BOOST_TEST(times_in(text, "cost: 3 messages") == 1, text);
 }
 
-BOOST_AUTO_TEST_CASE(each_slot_has_its_own_voters_also_if_an_old_list_is_logged_last) {
+BOOST_AUTO_TEST_CASE(
+    each_paxos_slot_keeps_its_own_voters_even_if_an_old_member_list_is_logged_last) {
   Members members;
   members.see(step_of(1, "phase=4 node=1 event=members from_slot=20 members=1,2,3,4.2,5.3"));
   members.see(step_of(2, "phase=4 node=2 event=members from_slot=2 members=1,2,3"));
@@ -120,7 +125,8 @@ BOOST_AUTO_TEST_CASE(each_slot_has_its_own_voters_also_if_an_old_list_is_logged_
   BOOST_TEST(members.voters(1, 3, 20).is_majority({1, 4, 5}));
 }
 
-BOOST_AUTO_TEST_CASE(a_leader_of_an_earlier_release_counts_the_members_of_its_start) {
+BOOST_AUTO_TEST_CASE(
+    if_an_old_leader_line_lists_no_members_the_members_logged_at_the_nodes_start_are_used) {
   Members members;
   members.see(step_of(1, R"(phase=5 node=1 event=raft_start members="1,2,3 learners 4")"));
   members.see(step_of(2, "phase=5 node=1 event=leader term=3 votes=2 of=3"));
@@ -128,13 +134,14 @@ BOOST_AUTO_TEST_CASE(a_leader_of_an_earlier_release_counts_the_members_of_its_st
   BOOST_TEST(!members.voters(1, 3, 0).is_majority({1, 4}));
 }
 
-BOOST_AUTO_TEST_CASE(the_lock_step_says_that_the_thread_had_to_wait) {
+BOOST_AUTO_TEST_CASE(the_step_for_a_lock_event_says_that_the_thread_waited_for_the_lock) {
   const std::string text = narrated(with_client(
       "", {put_arrives, "phase=2 event=lock op=c.1 shard=3 shards=8 waited=yes", put_answered}));
   BOOST_TEST(times_in(text, "shard 3 of 8: it had to wait") == 1, text);
 }
 
-BOOST_AUTO_TEST_CASE(a_refusal_shows_a_reason_only_if_the_replica_logged_one) {
+BOOST_AUTO_TEST_CASE(
+    a_refused_message_is_shown_with_a_reason_only_if_the_replica_logged_the_reason) {
   const std::string refusal =
       "phase=5 node=2 event=send msg=1 to=1 name=appended mismatch=4 term=3";
   const std::string why = "phase=5 node=2 event=append_refused term=3 for=1 previous=4 why=";
@@ -143,14 +150,16 @@ BOOST_AUTO_TEST_CASE(a_refusal_shows_a_reason_only_if_the_replica_logged_one) {
   BOOST_TEST(times_in(narrated({why + "mismatch", refusal}), "go back") == 1);
 }
 
-BOOST_AUTO_TEST_CASE(a_leader_line_of_an_earlier_release_shows_that_it_finishes_earlier_ballots) {
+BOOST_AUTO_TEST_CASE(
+    a_leader_line_in_an_old_log_format_still_shows_that_the_leader_finishes_earlier_ballots) {
   const std::string text =
       narrated({"phase=4 node=2 event=leader ballot=3.2.1 chosen=4 adopted=1"});
   BOOST_TEST(times_in(text, "node 2 is the leader") == 1, text);
   BOOST_TEST(times_in(text, "earlier ballots") == 1, text);
 }
 
-BOOST_AUTO_TEST_CASE(a_promise_is_shown_after_the_restart_of_its_acceptor) {
+BOOST_AUTO_TEST_CASE(
+    an_acceptors_restart_is_shown_before_the_promise_that_it_sends_after_the_restart) {
   const std::string text =
       narrated({"phase=4 node=2 event=role_died role=acceptor",
                 "phase=4 node=1 event=send msg=1 to=2 name=prepare ballot=3.1.1 from_slot=6",
@@ -160,7 +169,7 @@ BOOST_AUTO_TEST_CASE(a_promise_is_shown_after_the_restart_of_its_acceptor) {
   BOOST_TEST(text.find("its acceptor restarted") < text.find("promise"), text);
 }
 
-BOOST_AUTO_TEST_CASE(a_key_cannot_control_the_terminal_or_reverse_its_text) {
+BOOST_AUTO_TEST_CASE(control_and_text_direction_characters_in_a_key_never_reach_the_terminal) {
   const std::string text = narrated(with_client(
       "", {R"(phase=2 event=request op=c.1 verb=get key="\u001b\u00ff\u00e2\u0080\u00ae")",
            put_answered}));
@@ -169,7 +178,7 @@ BOOST_AUTO_TEST_CASE(a_key_cannot_control_the_terminal_or_reverse_its_text) {
              text);
 }
 
-BOOST_AUTO_TEST_CASE(long_and_wide_values_fit_each_terminal) {
+BOOST_AUTO_TEST_CASE(long_values_and_wide_characters_are_fitted_to_every_terminal_width) {
   std::string value(150, 'x');
   for (int i = 0; i < 30; ++i) {
     value += "色";

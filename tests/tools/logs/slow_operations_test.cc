@@ -6,7 +6,7 @@
 namespace kv::logs {
 BOOST_AUTO_TEST_SUITE(tools_slow_operations)
 
-BOOST_AUTO_TEST_CASE(the_slowest_operations_and_the_first_failed_ones_are_kept) {
+BOOST_AUTO_TEST_CASE(the_slowest_operations_and_the_earliest_failed_operations_are_kept) {
   SlowOperations slow;
   for (std::uint64_t i = 1; i <= 1000; ++i) {
     const bool failed = i % 2 == 0;
@@ -28,7 +28,8 @@ BOOST_AUTO_TEST_CASE(the_slowest_operations_and_the_first_failed_ones_are_kept) 
       BOOST_TEST(each.call <= 200);
     }
   }
-  BOOST_TEST(fastest == 1000 - 2 * SlowOperations::slowest_max + 1);  // among the odd latencies
+  // Only every second operation succeeded, so the kept latencies are 2 ns apart.
+  BOOST_TEST(fastest == 1000 - 2 * SlowOperations::slowest_max + 1);
 }
 
 BOOST_AUTO_TEST_CASE(only_operations_that_overlap_the_requested_interval_are_kept) {

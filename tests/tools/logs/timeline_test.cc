@@ -10,8 +10,8 @@ BOOST_AUTO_TEST_SUITE(tools_timeline)
 
 namespace {
 
-/// Builds a model from lines that each have a time and the fields from the event on. A line with
-/// the field `on` counts as the cluster's.
+/// Builds a RunLog from pairs of a time and a log line's text, which begins with the event's name.
+/// A line with the field `on` is taken to come from the cluster's log, and others from a server's.
 RunLog finished(const std::vector<std::pair<Micros, std::string>>& lines) {
   RunLog run;
   for (const auto& [at, event] : lines) {
@@ -40,7 +40,8 @@ std::string text_of(const std::vector<Trouble>& troubles) {
 
 }  // namespace
 
-BOOST_AUTO_TEST_CASE(a_crash_lasts_from_its_signal_and_other_faults_until_they_end_or_are_healed) {
+BOOST_AUTO_TEST_CASE(
+    each_fault_lasts_from_its_first_log_line_until_it_ends_or_heals_or_the_node_is_ready) {
   const RunLog run = finished({{70, "replica_ended on=1"},
                                {10, R"(fault_begins on=5 what="crash 5")"},
                                {13, "replica_ended on=5"},
@@ -55,7 +56,7 @@ BOOST_AUTO_TEST_CASE(a_crash_lasts_from_its_signal_and_other_faults_until_they_e
   BOOST_TEST(text_of(run.timeline().faults({40, 50})) == "cut 1 2 50-60; ");
 }
 
-BOOST_AUTO_TEST_CASE(a_paused_leader_is_back_when_its_node_is_resumed_by_its_number) {
+BOOST_AUTO_TEST_CASE(a_pause_of_the_leader_ends_when_that_node_is_resumed_by_its_node_number) {
   const RunLog run = finished({{10, R"(fault_begins on=3 what="pause leader")"},
                                {20, R"(fault_ends on=3 what="pause 3")"},
                                {30, R"(fault_begins on=3 what="pause 3")"},
@@ -68,7 +69,8 @@ BOOST_AUTO_TEST_CASE(a_paused_leader_is_back_when_its_node_is_resumed_by_its_num
              "pause leader 10-20; pause 3 30-40; pause 3 35-50; pause 4 60-70; down 70-; ");
 }
 
-BOOST_AUTO_TEST_CASE(a_dead_role_is_listed_apart_from_faults_and_ends_with_its_process) {
+BOOST_AUTO_TEST_CASE(
+    a_dead_role_is_not_listed_as_a_fault_and_its_entry_ends_when_the_process_ends) {
   const RunLog run = finished({{10, "role_died role=acceptor"},
                                {20, "role_born role=acceptor"},
                                {30, "role_died role=acceptor"},
@@ -82,7 +84,7 @@ BOOST_AUTO_TEST_CASE(a_dead_role_is_listed_apart_from_faults_and_ends_with_its_p
 }
 
 BOOST_AUTO_TEST_CASE(
-    a_removed_node_gets_no_new_troubles_and_a_cluster_restart_keeps_the_earlier_ones) {
+    faults_of_a_removed_node_are_ignored_and_earlier_faults_survive_a_cluster_restart) {
   const RunLog run = finished({{1, "replica_ready on=1"},
                                {2, "replica_ready on=2"},
                                {3, "cluster_ready on=0"},
@@ -96,7 +98,8 @@ BOOST_AUTO_TEST_CASE(
   BOOST_TEST(run.timeline().members_at(20, 0).size() == 1U);
 }
 
-BOOST_AUTO_TEST_CASE(a_gap_ends_at_its_notice_but_lines_can_be_missing_only_until_the_quiet_time) {
+BOOST_AUTO_TEST_CASE(
+    a_log_gap_ends_at_the_skipped_lines_event_but_no_lines_are_missing_in_its_last_quiet_us) {
   const RunLog run = finished({{5, "started"},
                                {10, "skips_lines of=info"},
                                {30, "skipped_lines of=info quiet_us=10"},

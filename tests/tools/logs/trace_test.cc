@@ -60,7 +60,8 @@ std::string path_of(const std::vector<Step>& steps) {
   return path;
 }
 
-/// Returns the arrows as "2:forwarded>1:propose", with "?" for a step that no line shows.
+/// Returns the messages as "SENDER:event>RECEIVER:event", such as "2:forwarded>1:propose". A "?"
+/// stands for an event that no log line shows.
 std::string messages_of(const std::vector<Step>& steps) {
   std::string text;
   for (const Arrow& arrow : arrows_of(steps)) {
@@ -75,7 +76,7 @@ std::string messages_of(const std::vector<Step>& steps) {
 
 BOOST_AUTO_TEST_SUITE(tools_trace)
 
-BOOST_AUTO_TEST_CASE(only_the_first_commit_that_covers_an_entry_is_its_commit) {
+BOOST_AUTO_TEST_CASE(a_trace_shows_only_the_first_commit_line_that_covers_the_entrys_index) {
   const auto steps = steps_of("a.1", log_of(5, {"node=1 event=commit term=1 index=5 from=1",
                                                 "node=1 event=propose op=a.1 index=7 term=1",
                                                 "node=1 event=commit term=1 index=6 from=2",
@@ -114,7 +115,8 @@ BOOST_AUTO_TEST_CASE(an_entry_that_survives_an_election_is_committed_by_the_next
              "3:append>2:acknowledged ");
 }
 
-BOOST_AUTO_TEST_CASE(another_value_that_an_earlier_ballot_had_in_the_slot_is_left_out) {
+BOOST_AUTO_TEST_CASE(
+    a_trace_leaves_out_the_steps_of_another_value_that_an_earlier_ballot_put_in_the_same_slot) {
   const auto steps = steps_of(
       "a.1",
       log_of(4,
@@ -126,7 +128,8 @@ BOOST_AUTO_TEST_CASE(another_value_that_an_earlier_ballot_had_in_the_slot_is_lef
   BOOST_TEST(path_of(steps) == "2:propose 3:accept 2:accepted 2:chosen 2:apply");
 }
 
-BOOST_AUTO_TEST_CASE(a_forwarded_write_goes_to_the_leader_and_back_and_a_lost_copy_is_marked) {
+BOOST_AUTO_TEST_CASE(
+    a_trace_shows_a_forwarded_write_going_to_the_leader_and_back_and_marks_a_lost_forward) {
   const auto steps = steps_of(
       "a.1", log_of(5, {"node=2 event=forwarded op=a.1 to=3", "node=2 event=forwarded op=a.1 to=1",
                         "node=1 event=propose op=a.1 index=7 term=2",
@@ -136,13 +139,13 @@ BOOST_AUTO_TEST_CASE(a_forwarded_write_goes_to_the_leader_and_back_and_a_lost_co
              "2:forwarded~3:? 2:forwarded>1:propose 1:apply>2:forward_reply ");
 }
 
-BOOST_AUTO_TEST_CASE(many_copies_of_a_message_in_a_row_are_folded_into_two_steps) {
+BOOST_AUTO_TEST_CASE(a_message_that_is_resent_many_times_in_a_row_is_shown_as_only_two_steps) {
   const auto steps = steps_of("a.1", log_of(4, {6, "node=2 event=read_query op=a.1 to=3"}));
   BOOST_TEST_REQUIRE(steps.size() == 2U);
   BOOST_TEST(steps[0].rest == "to=3 times=5");
 }
 
-BOOST_AUTO_TEST_CASE(only_the_fields_before_its_event_say_who_wrote_a_line) {
+BOOST_AUTO_TEST_CASE(the_author_of_a_log_line_is_taken_only_from_the_fields_before_its_event) {
   const auto steps = steps_of(
       "a.1", log_of(1, {"client=cluster event=request op=a.1 value=\"a process=cluster b\"",
                         "client=b event=request op=b.1 value=\"a process=cluster b\"",
@@ -151,7 +154,8 @@ BOOST_AUTO_TEST_CASE(only_the_fields_before_its_event_say_who_wrote_a_line) {
   BOOST_TEST(steps[0].who == "client cluster");
 }
 
-BOOST_AUTO_TEST_CASE(lines_of_another_phase_are_no_steps_even_in_the_same_file) {
+BOOST_AUTO_TEST_CASE(
+    a_trace_leaves_out_the_lines_of_another_phase_even_if_they_are_in_the_same_file) {
   const std::string raft =
       log_of(5, {"node=1 event=propose op=a.1 index=7 term=1", "node=1 event=totals",
                  "node=1 event=apply op=a.1 index=7 term=1"});
@@ -161,7 +165,7 @@ BOOST_AUTO_TEST_CASE(lines_of_another_phase_are_no_steps_even_in_the_same_file) 
 }
 
 BOOST_AUTO_TEST_CASE(
-    a_trace_has_the_operations_lines_its_transactions_lines_and_the_faults_during_it) {
+    a_trace_has_the_lines_of_the_operation_and_its_transaction_and_the_faults_at_that_time) {
   std::string events;
   for (const Step& step : steps_of("c.7")) {
     events += step.who + ":" + step.event + " ";
@@ -193,7 +197,7 @@ BOOST_AUTO_TEST_CASE(the_sender_of_an_accept_is_taken_from_the_ballot) {
 }
 
 BOOST_AUTO_TEST_CASE(
-    only_the_first_raft_append_and_acknowledgement_that_cover_the_index_are_steps) {
+    a_raft_trace_shows_only_the_first_append_and_acknowledgement_that_cover_the_entrys_index) {
   const std::string at = "2026-11-20T12:00:00.0001";
   const std::string raft =
       at + "00Z debug phase=5 node=1 event=propose op=a.1 index=7 term=1\n" + at +
@@ -238,7 +242,8 @@ BOOST_AUTO_TEST_CASE(an_operation_that_is_in_no_log_has_no_steps) {
   BOOST_TEST(steps_of("c.9").empty());
 }
 
-BOOST_AUTO_TEST_CASE(the_page_holds_the_steps_and_nothing_that_could_end_its_script) {
+BOOST_AUTO_TEST_CASE(
+    the_html_page_of_a_trace_has_the_steps_and_no_text_that_could_end_its_script_element) {
   std::vector<Step> steps = steps_of("c.7");
   steps.front().rest = "value=</script><script>";
   const std::string page = trace_html("c.7", "why", steps, 3);

@@ -119,8 +119,8 @@ int check_command(int argc, const char* const* argv) {
   const CheckReport report = check_files(files, limits);
   std::fputs(report.output.c_str(), stdout);
   std::fputs(report.error.c_str(), stderr);
-  return host::exit_when_printed("quintet check", report.exit_code,
-                                 exit_cannot_tell);  // because 1 would mean "not linearizable"
+  // If printing fails, exit with "cannot tell", because exit code 1 means "not linearizable".
+  return host::exit_when_printed("quintet check", report.exit_code, exit_cannot_tell);
 }
 
 }  // namespace kv::tools

@@ -10,8 +10,8 @@ namespace kv::tools {
 
 /// The output and the exit code of `quintet check`.
 struct CheckReport {
-  /// 0: linearizable. 1: not linearizable, and `output` has the fewest operations that prove it. 2:
-  /// undecided.
+  /// 0 if the history is linearizable. 1 if it is not; then `output` lists the fewest operations
+  /// that prove the violation. 2 if the check could not decide.
   int exit_code = 0;
   std::string output;  // the verdict
   std::string error;   // notes, and the reason why a file can't be read

@@ -14,10 +14,12 @@ namespace kv::logs {
 namespace {
 
 constexpr std::uint32_t first_durable_phase = 3;
-/// A server accepts connections a moment before it logs that, and answers until it has stopped.
+/// The margin around a server's logged start and stop. A server accepts connections a moment before
+/// it logs its start, and keeps answering until it has stopped.
 constexpr Micros life_slack_us = 100'000;
 
-/// A fast test for a client's line. It may give false positives, but no false negatives.
+/// Quickly tests whether a client may have written this log line. The result is true for every line
+/// of a client, and for a few other lines.
 bool names_a_client(std::string_view line) {
   constexpr std::string_view name = "client=";
   return ::memmem(line.data(), line.size(), name.data(), name.size()) != nullptr;
@@ -28,7 +30,7 @@ std::string_view client_in_id(std::string_view id) {
   return id.substr(0, id.rfind('.'));
 }
 
-/// Adds each HOST:PORT of a text such as "tcp a:1,b:2".
+/// Appends to `addresses` each HOST:PORT in a text such as "tcp a:1,b:2".
 void add_addresses(std::vector<std::string>& addresses, std::string_view text) {
   while (!text.empty()) {
     const std::string_view word = text.substr(0, text.find_first_of(" ,"));
@@ -54,8 +56,8 @@ bool arrives_at(std::string_view called, std::string_view listened) {
           is_here(host_of(called)) && is_here(host_of(listened)));
 }
 
-/// Whether this server listens at one of the client's addresses, with the client's transport. A
-/// client that calls the port of another transport belongs to no server.
+/// Whether this server listens at one of the client's addresses, for the transport (TCP, UDP or
+/// RPC) that the client uses. A TCP client that calls a server's RPC port does not match.
 bool listens_to(const ServerLife& life, const auto& client) {
   for (std::size_t i = 0; i < life.addresses.size(); ++i) {
     const auto arrives = [&](const auto& called) { return arrives_at(called, life.addresses[i]); };
@@ -96,7 +98,8 @@ void ClientJoin::read_clients(const std::string& path, std::uint32_t folder) {
     }
   };
   FileTally unused;
-  static_cast<void>(read_lines(path, take, unused));  // the run that reads it reports a failure
+  // A read error is ignored here, because Group::read() reads the file again and reports it.
+  static_cast<void>(read_lines(path, take, unused));
 }
 
 void ClientJoin::history_line(std::string_view line, std::size_t number) {
@@ -214,8 +217,8 @@ void ClientJoin::request_line(Micros at, std::uint32_t servers, std::uint32_t no
     if (operation.answered && !operation.logged) {
       here.clock_skew = std::max({here.clock_skew, operation.at - at, at - operation.answered_at});
     }
-    // A copy of a run has the same IDs. Then each client's log belongs to the run in whose folder
-    // it lies.
+    // If a run's folder was copied, the servers of both folders have logged the same operation IDs.
+    // Then prefer the servers in the folder that holds the client's log.
     if (!operation.logged || files_[operation.file].folder == here.folder) {
       operation.logged = true;
       operation.logged_at = at;
@@ -289,8 +292,9 @@ void ClientJoin::assign_all_of(Client& client) {
   }
 }
 
-/// Returns the store of the server process that logged the operation. If its node had two processes
-/// at that time, the client's target address decides.
+/// Returns the number of the store (see server_lives.h) of the server process that logged the
+/// operation. If two processes with that node number ran at the time, picks the process at the
+/// address that the client called.
 std::uint32_t ClientJoin::store_of(const Operation& logged) const {
   std::optional<std::uint32_t> store;
   const std::vector<ServerLife>& lives = servers_[logged.servers].lives.all();
@@ -309,8 +313,10 @@ std::uint32_t ClientJoin::store_of(const Operation& logged) const {
   return store.value_or(0);
 }
 
-/// Returns the neighbour's servers and store, if that store was being served at the time of
-/// `operation`. The neighbour also shows how far the clocks of client and server differ.
+/// `neighbour` is the same client's previous or next operation, which a server has logged. Returns
+/// the neighbour's servers and store, if they were running at the time of `operation`. The
+/// neighbour's two timestamps correct for the difference between the client's and the server's
+/// clock.
 std::optional<ClientJoin::Destination> ClientJoin::by_neighbour(const Operation* neighbour,
                                                                 const Operation& operation) const {
   if (neighbour == nullptr) {
@@ -325,8 +331,9 @@ std::optional<ClientJoin::Destination> ClientJoin::by_neighbour(const Operation*
   return served ? std::optional{Destination{neighbour->servers, neighbour->store}} : std::nullopt;
 }
 
-/// Whether `at` lies between `life` and the same server's next life, which is searched up to `end`.
-/// Returns false if a client got an answer in that time, because then another run had the address.
+/// Whether the server was down and waiting for its restart at time `at`: after its process `life`
+/// ended, and before its next process in the range up to `end` began. Returns false if a client got
+/// an answer in that time, because then the servers of another run were using the address.
 bool ClientJoin::awaits_restart(Micros at, const ServerLife* life, const ServerLife* end) const {
   const ServerLife* const next =
       std::ranges::find(life + 1, end, life->writer, &ServerLife::writer);
@@ -339,7 +346,8 @@ bool ClientJoin::awaits_restart(Micros at, const ServerLife* life, const ServerL
 /// started last wins. A cluster whose servers log no addresses matches any address.
 std::optional<ClientJoin::Destination> ClientJoin::by_address(const Operation& operation) const {
   std::optional<Destination> destination;
-  // Whether the best server certainly ran then, and when it started.
+  // The rank of the best match so far: whether that server was certainly running at the time of the
+  // operation, and when it started.
   std::pair<bool, Micros> best{false, INT64_MIN};
   for (std::uint32_t servers = 0; servers < servers_.size(); ++servers) {
     const std::vector<ServerLife>& lives = servers_[servers].lives.all();

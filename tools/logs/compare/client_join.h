@@ -27,11 +27,12 @@ namespace kv::logs {
 
 class ClientJoin {
  public:
-  /// Operations beyond this limit count for the folder of their log. Each operation takes about 100
-  /// bytes.
+  /// At most this many operations are matched with servers, at about 100 bytes each. Each further
+  /// operation is assigned to the run in whose folder its client's log lies.
   static constexpr std::size_t operations_max = 2'000'000;
   static constexpr std::size_t foreign_writes_max = ForeignWriteReader::writes_max;
-  /// A history is assigned to a run as a whole, by looking up this many of its first IDs.
+  /// All operations of a history file belong to one run. To find that run, this many of the file's
+  /// first operation IDs are looked up in the servers' logs.
   static constexpr std::size_t history_ids_max = 100;
   static constexpr std::uint32_t none = UINT32_MAX;
 
@@ -53,10 +54,11 @@ class ClientJoin {
   struct Operation {
     std::uint64_t id = 0;  // the hash of the operation's ID
     Micros at = 0;
-    Micros logged_at = 0;  // by the server's clock
+    Micros logged_at = 0;  // when a server logged the request, by the server's clock
     std::uint32_t file = 0;
-    std::uint32_t client = 0;      // the index of the client process
-    std::uint32_t same_id = none;  // the previous operation with this ID, in another file
+    std::uint32_t client = 0;  // the index of the client process
+    /// The index of the previous operation with the same ID, which comes from another file.
+    std::uint32_t same_id = none;
     std::uint32_t servers = none;
     std::uint32_t node = 0;
     std::uint32_t store = 0;
@@ -65,12 +67,14 @@ class ClientJoin {
     Micros answered_at = INT64_MAX;
   };
 
-  /// Step 1: call this for every file. The caller numbers the folders. An unreadable file is
-  /// skipped.
+  /// Step 1: collects the clients' operations from one file. Call this for every file. `folder` is
+  /// a number that the caller has chosen for the file's folder. An unreadable file is skipped.
   void read_clients(const std::string& path, std::uint32_t folder);
-  /// Step 2: call this once for each folder that may hold logs of servers.
+  /// Step 2: looks for the collected operations in the servers' logs. Call this once for each
+  /// folder that may hold such logs.
   void read_servers(std::uint32_t folder);
-  /// Step 3: assigns the operations that no server logged, and finds each operation's store.
+  /// Step 3: picks servers for the operations that no server logged, and finds the store (see
+  /// server_lives.h) that each operation went to.
   void finish();
 
   const std::vector<File>& files() const { return files_; }
@@ -80,7 +84,7 @@ class ClientJoin {
  private:
   struct Client {
     std::vector<std::string> addresses;
-    std::string door;  // tcp, udp or rpc; empty: not known
+    std::string door;  // the client's transport: tcp, udp or rpc; empty if unknown
     std::vector<std::uint32_t> operations;
   };
   struct Destination {
@@ -105,13 +109,13 @@ class ClientJoin {
   std::vector<File> files_;
   std::deque<Servers> servers_;
   std::vector<Client> clients_;
-  /// The key is the folder and the client's name.
+  /// Maps a folder's number and a client's name to the client's index in clients_.
   std::map<std::pair<std::uint32_t, std::string>, std::uint32_t> client_by_name_;
   std::vector<Operation> operations_;
-  std::vector<Micros> answered_calls_;  // sorted
+  std::vector<Micros> answered_calls_;  // the request times of all answered operations, sorted
   boost::unordered_flat_map<std::uint64_t, std::uint32_t> last_with_id_;
-  // Hashes of the keys and client names in the clients' files. A history's line counts only if it
-  // has an ID.
+  // Hashes of the keys that occur in clients' logs, and of the keys and client names that occur in
+  // histories. History lines without an operation ID are left out.
   boost::unordered_flat_set<std::uint64_t> log_keys_;
   boost::unordered_flat_set<std::uint64_t> history_keys_;
   boost::unordered_flat_set<std::uint64_t> history_clients_;

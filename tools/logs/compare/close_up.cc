@@ -36,7 +36,8 @@ std::vector<Notable> unusual_among(std::vector<Notable> all) {
   return chosen;
 }
 
-/// Returns the times in which a fault was active, or a server skipped lines that a close-up needs.
+/// Returns the times in which a fault was active, or in which a server left lines out of its log.
+/// An operation in such a time is unsuitable as an example of the usual case.
 std::vector<Interval> unusual_times(const Group& group) {
   std::vector<Interval> times = transformed(group.log().timeline().troubles(), &Trouble::when);
   for (const Level level : {Level::debug, Level::info}) {
@@ -45,8 +46,8 @@ std::vector<Interval> unusual_times(const Group& group) {
   return united(std::move(times));
 }
 
-/// Returns the operations with this verb that met no fault, sorted by latency. If there are many,
-/// returns an evenly spaced sample.
+/// Returns the operations with this verb that overlap none of the `unusual` times, sorted by
+/// latency. If there are more than `sample_max`, returns an evenly spaced sample.
 std::vector<Notable> fault_free_among(const std::vector<Notable>& all, std::string_view verb,
                                       const std::vector<Interval>& unusual) {
   constexpr std::size_t sample_max = 63;
@@ -72,8 +73,9 @@ bool is_forwarded(const CloseUp& close_up) {
   });
 }
 
-/// Picks the median of the operations that went straight to the leader or coordinator, so that the
-/// phases are comparable. If all were forwarded, picks the median of all.
+/// Picks the operation with the median latency among those that a client sent straight to the
+/// leader or coordinator, so that the phases are comparable. If all operations were forwarded by
+/// another replica, picks the median of all.
 CloseUp usual_among(std::vector<CloseUp> fault_free) {
   const bool has_direct = !std::ranges::all_of(fault_free, is_forwarded);
   if (has_direct) {
@@ -167,7 +169,8 @@ Result<std::vector<CloseUp>> read_close_ups(const std::string& folder) {
     return looked;
   }
   std::vector<CloseUp> close_ups;
-  std::map<bool, std::vector<CloseUp>> fault_free;  // the key is true for reads
+  // The close-ups of operations without a fault: reads under `true`, and writes under `false`.
+  std::map<bool, std::vector<CloseUp>> fault_free;
   for (std::size_t i = 0; i < looked->size(); ++i) {
     if (CloseUp& each = (*looked)[i]; has_protocol_steps(each)) {
       (i < unusual ? close_ups : fault_free[each.operation.what.starts_with("get ")])

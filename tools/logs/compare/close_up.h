@@ -16,12 +16,12 @@ namespace kv::logs {
 
 struct CloseUp {
   Notable operation;
-  Part cause;           // the longest wait
-  std::string words;    // a description of all its waits
+  Part cause;           // the longest of the operation's waits, and its reason
+  std::string words;    // a description of all waits of the operation
   std::string command;  // the command that prints its trace; empty if the operation has no ID
   std::uint32_t nodes = 1;
   std::vector<Step> steps;
-  bool is_usual = false;  // see read_close_ups()
+  bool is_usual = false;  // true for the example of a typical put or get without faults
 };
 
 /// Finds the steps of `operations` in the logs of their run. If only an operation's ID is given,
@@ -30,9 +30,9 @@ struct CloseUp {
 Result<std::vector<CloseUp>> look_closely(const Group& run, const std::vector<Notable>& operations,
                                           std::optional<Micros> zero = {});
 
-/// Returns close-ups of the run in `folder`: its slowest operations, one or two that were refused
-/// or ended unknown, and last the usual put and get. The usual operation has the median latency
-/// among those during which no replica, role or link had a fault.
+/// Returns close-ups of these operations of the run in `folder`: the slowest operations, one or two
+/// that were refused or have an unknown outcome, and last a typical put and a typical get. A
+/// typical operation has the median latency among those that overlap no fault.
 ///
 /// The result is empty if the folder is missing, or if the servers did not log at level debug.
 /// Fails if a file can't be read.

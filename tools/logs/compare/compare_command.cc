@@ -25,10 +25,12 @@ namespace {
 namespace fs = std::filesystem;
 
 constexpr int exit_nothing = 1;
-/// How many runs are read at once. Each may keep logs::Group::judged_max operations.
+/// How many runs are read at once. This limits memory, because each run may hold up to
+/// logs::Group::judged_max operations.
 constexpr std::size_t readers_max = 4;
 
-/// Reads and judges one run. Each file that can't be read becomes a note of the run.
+/// Reads one run's files, and checks whether the run is linearizable. For each file that can't be
+/// read, the run gets a note.
 void read_one(logs::Group& run) {
   const logs::Files files = run.files();
   for (const std::string& file : files.readable) {
@@ -70,7 +72,8 @@ std::vector<logs::Group> groups_of(std::vector<logs::FoundRun> runs) {
   return groups;
 }
 
-/// Returns the folder of a phase's extra run, such as close_up/phase3_2pc for phase3_2pc.
+/// Returns the folder of the extra run that `make demo` records for a phase to show single
+/// operations step by step: for example, close_up/phase3_2pc for phase3_2pc.
 fs::path close_up_of(const logs::Group& group, std::string_view ending = "") {
   const fs::path run = (fs::path{group.folder()} / "").lexically_normal().parent_path();
   const fs::path above = run.parent_path();
@@ -78,9 +81,9 @@ fs::path close_up_of(const logs::Group& group, std::string_view ending = "") {
          run.filename().concat(ending);
 }
 
-/// Reads the extra runs in which acceptors fail at random. They get no row in the table, so that
-/// the comparison stays fair. A manual run has no such extra run: a folder beside it is left from
-/// an earlier demo.
+/// Reads the extra runs of `make demo` in which Paxos acceptors fail at random. These runs get no
+/// row in the table, because the other phases did not have such faults. Manual runs are skipped: an
+/// extra run found beside a manual run is left over from an earlier demo.
 std::vector<logs::Group> read_lessons(const std::vector<logs::Group>& groups,
                                       const std::vector<logs::Row>& rows) {
   std::vector<logs::Group> lessons;
@@ -94,8 +97,9 @@ std::vector<logs::Group> read_lessons(const std::vector<logs::Group>& groups,
   return lessons;
 }
 
-/// Finds the usual write and read of a run. The demo's load has a history but logs no steps, so the
-/// demo plays a script in a separate run, which is read instead.
+/// Finds a typical write and a typical read of a run, with their protocol steps. The main run of
+/// `make demo` (which has a history file) logs no steps. So the demo also plays a short script in a
+/// separate run, and the operations are taken from that run.
 Result<logs::UsualOperations> usual_operations_of(const logs::Group& group) {
   if (group.phase() == 0 || group.is_foreign()) {
     return logs::UsualOperations{};
@@ -109,7 +113,7 @@ Result<logs::UsualOperations> usual_operations_of(const logs::Group& group) {
   return logs::usual_operations_in(logs::logs_among(run.files().readable), run.log());
 }
 
-/// Finds the usual operations of each run. Each file that can't be read adds a note.
+/// Finds a typical write and read of each run. Each file that can't be read adds a note to `notes`.
 std::vector<logs::UsualOperations> read_usual(const std::vector<logs::Group>& groups,
                                               std::vector<std::string>& notes) {
   std::vector<logs::UsualOperations> all;
@@ -134,7 +138,7 @@ Result<> write_page(const std::string& path, const std::vector<logs::Group>& gro
       return slow.error();
     }
     for (logs::CloseUp& each : *slow) {
-      each.steps = {};  // the page shows only the description
+      each.steps = {};  // the report shows only the description of a slow operation
     }
     auto close_ups = logs::read_close_ups(close_up_of(groups[i]));
     if (!close_ups) {

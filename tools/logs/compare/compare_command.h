@@ -11,8 +11,8 @@
 
 namespace kv::tools {
 
-/// Returns the runs in `folders`, as find_runs() finds them. Each has its name and its list of
-/// files, but has not read them yet.
+/// Returns the runs in `folders`, as find_runs() finds them. Each returned Group has its name and
+/// its list of files, but has not read the files yet.
 std::vector<logs::Group> runs_in(const std::vector<std::string>& folders);
 
 struct JudgedRuns {
@@ -24,7 +24,8 @@ struct JudgedRuns {
 /// any depth. Fails if there is nothing to read.
 Result<JudgedRuns> read_groups(const std::vector<std::string>& folders);
 
-/// Writes the page of `--html`, without the extra runs in which acceptors fail.
+/// Writes the HTML report to `path`, as `quintet compare --html` does, but leaves out the demo's
+/// extra runs in which acceptors fail at random.
 Result<> write_report(const std::string& path, const JudgedRuns& runs,
                       std::optional<logs::ReportSubject> subject = {});
 

@@ -15,7 +15,8 @@
 namespace kv::logs {
 namespace {
 
-/// By the log's timestamps, an operation may take this much longer than its own `us` field says.
+/// The timestamps of an operation's request and answer may be this much further apart than the
+/// duration that the client measured (the field `us`).
 constexpr Micros clock_slack = 10'000;
 
 std::optional<Wait::Kind> wait_of(Event event) {
@@ -27,14 +28,15 @@ std::optional<Wait::Kind> wait_of(Event event) {
              : std::nullopt;
 }
 
-/// Whether this event is added up, so that its duplicates from a copied log must be skipped.
+/// Whether lines with this event go into counts or sums. If a log was copied, the duplicates of
+/// such lines must be skipped, or they would count twice.
 bool counts_once(Event event) {
   return event == Event::request || event == Event::answer || event == Event::retry ||
          event == Event::totals;
 }
 
-/// Returns the node that a client of the judge asked, or 0 if the line names none. The judge's "n0"
-/// is node 1.
+/// Returns the number of the node to which a client of `quintet judge` sent this history line's
+/// operation, or 0 if the line names no node. The judge's name "n0" means node 1.
 std::uint32_t judged_node_in(std::string_view text) {
   const std::string_view name = json_text_in(text, R"("node")");
   const auto number = name.starts_with('n') ? number_of(name.substr(1)) : std::nullopt;
@@ -62,7 +64,8 @@ std::optional<std::int64_t> wall_time_of(const std::string& path) {
   if (!wall && has_history_name(path)) {
     FileTally unused;
     const auto take = [&wall](std::string_view text) { wall = wall ? wall : wall_in(text); };
-    static_cast<void>(read_lines(path, take, unused));  // the next reader reports a failure
+    // A read error is ignored here, because Group::read() reads the file again and reports it.
+    static_cast<void>(read_lines(path, take, unused));
   }
   return wall;
 }
@@ -107,7 +110,8 @@ Result<> Group::read(const std::string& path) {
 void Group::finish(const sim::CheckLimits& limits) {
   end_reading();
   for (const auto& [why, of_a_history] : missed_) {
-    // If the clients wrote histories, an unreadable log is a server's, and hides no operation.
+    // If the clients wrote history files, an unreadable log is taken to be a server's log. Such a
+    // log cannot hide any operation of the histories.
     histories_.doubt({.why = why, .hides = of_a_history});
     logged_.doubt({.why = why, .hides = !of_a_history && logged_.held() > 0});
   }
@@ -135,7 +139,7 @@ void Group::end_reading() {
   }
   log_.finish();
   end_doubts();
-  // Requests without an answer in any file: the result is unknown.
+  // Add the requests that have no answer in any file, as operations with an unknown outcome.
   const std::string lone_end =
       client_log_.finish([&](const std::string& op, ClientOperation& open) {
         const sim::Operation& operation = open.operation;
@@ -153,7 +157,8 @@ void Group::end_reading() {
     logged_.doubt({.why = "some operations of " + run + " are in no file: name its other logs too",
                    .hides = true});
   }
-  // A request that no server's log answers means that its server died, unless lines were skipped.
+  // If a server logged a request but no answer, the server died, and the outcome is unknown. This
+  // conclusion holds only if the servers left no lines out of their logs.
   const std::vector<Interval> spans = servers_.spans();
   const bool are_whole = !spans.empty() && log_.gaps(Level::info).empty();
   for (std::uint64_t i = servers_.asked(); i < server_requests_ && are_whole; ++i) {
@@ -161,8 +166,9 @@ void Group::end_reading() {
   }
 }
 
-/// Ends each open doubt at its node's next crash, because a restarted node does not log how its
-/// earlier doubts ended.
+/// Two-phase commit: a key is in doubt while a participant waits for a transaction's outcome. If no
+/// line logs the end of that wait, the wait ends at the node's next crash, because a restarted node
+/// does not log how its earlier waits ended.
 void Group::end_doubts() {
   for (const auto& [name, number] : std::exchange(open_doubts_, {})) {
     KeyInDoubt& open = doubts_[number];
@@ -188,7 +194,9 @@ void Group::line(std::string_view text) {
   if (text.find('\0') != text.npos) {
     const std::string why =
         file_and_line() + " has zero bytes, as after a power cut: lines are lost";
-    const bool hides = !tally_.unfinished;  // lines lost at the very end came after all others
+    // Lines lost at the very end of the file are later than all lines that were read, so they
+    // cannot hide a violation among those lines.
+    const bool hides = !tally_.unfinished;
     histories_.doubt({.why = why, .hides = hides && histories_.held() > 0});
     return logged_.doubt({.why = why, .hides = hides && logged_.held() > 0});
   }
@@ -218,8 +226,8 @@ void Group::line(std::string_view text) {
   odd_line(text);
 }
 
-/// Handles a line that belongs to neither a log nor a history. In a log, such a line is harmless
-/// unless it looks like a client's line.
+/// Handles a line that has neither the format of a log nor that of a history. Such a line does not
+/// affect a log's verdict, unless it looks like a client's request or answer.
 void Group::odd_line(std::string_view text) {
   ++not_understood_;
   const bool has_end = text.find("event=answer") != text.npos;
@@ -248,7 +256,9 @@ void Group::log_line(Micros at, std::string_view text) {
     file_.has_event = !head.rest.empty();
     if (!seen_.again(text)) {
       client_line(at, head.name, head.id, head.rest);
-    } else if (!file_.is_borrowed && !file_.is_default_log) {  // client.log copies default logs
+    } else if (!file_.is_borrowed && !file_.is_default_log) {
+      // The line is a duplicate. Duplicates in a client's default log are expected, so they are
+      // not counted here: client.log holds copies of those lines.
       ++repeated_;
     }
   }
@@ -270,10 +280,12 @@ void Group::run_line(Micros at, std::string_view text, const LineHead& head) {
   }
   if (head.author == Author::server) {
     server_line(at, head.node, head.id, head.rest);
-  } else if (head.id == Event::cannot_tell) {  // the judge knows more than its history shows
+  } else if (head.id == Event::cannot_tell) {
+    // `quintet judge` has logged a reason, not visible in its history, why no verdict is possible.
     histories_.doubt({.why = text_in(head.rest, "why"), .hides = true});
   } else if (head.id == Event::cluster_stopped && find_field(head.rest, "messages_sent")) {
-    totals_.line(at, 0, head.rest);  // the judge counts the messages for its nodes
+    // `quintet judge` logs one message count for all nodes together, so the count goes to node 0.
+    totals_.line(at, 0, head.rest);
   }
 }
 
@@ -364,7 +376,8 @@ void Group::server_line(Micros at, std::uint32_t node, Event event, std::string_
     server_answer(at, fields);
   } else if (event == Event::request && find_field(fields, "transport") &&
              find_field(fields, "verb")) {
-    // Requests without these fields are the replica's own, or are not operations of the store.
+    // Count only the clients' operations on the store. A request line without the fields tested
+    // above is a replica's internal request, or not a store operation.
     ++server_requests_;
     outcomes_.add_request(at, node, fields);
   } else if (event == Event::totals) {
@@ -394,8 +407,9 @@ void Group::wait_line(Micros at, std::uint32_t node, Wait::Kind kind, std::strin
   }
 }
 
-/// A participant logs `in_doubt` repeatedly while it waits, and logs the outcome once. A short
-/// doubt has only the line with the outcome.
+/// Two-phase commit: records how long a participant waited for a transaction's outcome. The
+/// participant logs `in_doubt` repeatedly while it waits, and then logs the outcome once. After a
+/// short wait, the log has only the line with the outcome.
 void Group::doubt_line(Micros at, std::uint32_t node, Event event, std::string_view fields) {
   const auto us =
       static_cast<Micros>(number_in(fields, event == Event::in_doubt ? "age_us" : "in_doubt_us"));
@@ -492,7 +506,8 @@ void Group::history_line(std::string_view text) {
   add_clients(finished, clients_.source(), operation_, id_);
 }
 
-/// Parses into operation_ and id_. Lines in the load generator's format need no JSON parser.
+/// Parses a history line into operation_ and id_. Lines in the load generator's exact format take a
+/// fast path without the JSON parser.
 Result<> Group::read_operation(std::string_view text) {
   if (const auto plain = sim::read_plain(text); plain && sim::take(*plain, operation_)) {
     id_.assign(plain->id);

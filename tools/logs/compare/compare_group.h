@@ -33,7 +33,8 @@ namespace kv::logs {
 
 class Group {
  public:
-  /// The most operations that are kept for judging; see JudgedHistory.
+  /// The most operations that are kept for the linearizability check. Beyond this limit, only some
+  /// of the keys are checked.
   static constexpr std::size_t judged_max = 1'000'000;
   static constexpr std::size_t doubts_max = 20'000;
   static constexpr std::size_t waits_max = 100'000;
@@ -44,17 +45,17 @@ class Group {
         histories_(JudgedHistory::Before::nothing, held_max),
         logged_(JudgedHistory::Before::unknown, held_max) {}
 
-  /// Limits the run to the files and lines of `share`. Without a share, all lines count. Call this
-  /// before the first file.
+  /// Limits the run to the files and log lines that `share` assigns to it. Without this call, all
+  /// lines in the folder count. Call this before reading the first file.
   void restrict_to(std::shared_ptr<const RunShare> share) { share_ = std::move(share); }
   const std::shared_ptr<const RunShare>& share() const { return share_; }
-  /// The files to read: those of the share, or else those in the folder.
+  /// Returns the files to read: the files given to restrict_to(), or else all files in the folder.
   Files files() const;
 
   /// Reads a log or a history. Fails if the file can't be read.
   Result<> read(const std::string& path);
-  /// Returns an error message for the first line of the last file that is neither a history's nor a
-  /// log's line. It is empty if there is no such line, or if the file is a log.
+  /// If the file read last has a line in an unknown format, returns an error message about the
+  /// first such line. Returns an empty string otherwise, and always for a log.
   std::string odd_line() const { return file_.is_log ? std::string{} : file_.first_odd; }
   /// Records that a file of this run can't be read.
   void miss(const MissedFile& file) { missed_.push_back({file.why, has_history_name(file.path)}); }
@@ -77,13 +78,14 @@ class Group {
   const Outcomes& outcomes() const { return outcomes_; }
   /// The model of the run, which is complete after end_reading().
   const RunLog& log() const { return log_; }
-  /// Returns the sorted times in which operations() is incomplete: the clients logged nothing, and
-  /// the servers logged only a sample.
+  /// Returns the sorted times in which operations() is incomplete, because the clients logged
+  /// nothing and the servers logged only a sample of the requests.
   std::vector<Interval> unseen_times() const;
   const ServerTotals& server_totals() const { return totals_; }
   bool has_totals() const { return totals_.any(); }
   Totals totals() const { return totals_.sum(); }
-  /// Aborts that no client's log or history shows, because the write was tried again.
+  /// Returns the number of aborted writes that no client's log or history shows, because the write
+  /// was retried.
   std::uint64_t hidden_aborts() const;
   std::uint64_t elections() const { return elections_; }
   bool is_foreign() const { return log_.facts().is_foreign; }
@@ -93,13 +95,14 @@ class Group {
   const std::vector<KeyInDoubt>& doubts() const { return doubts_; }
   const std::vector<Wait>& waits() const { return waits_; }
   const SlowOperations& slow() const { return slow_; }
-  /// Filters slow(), as SlowOperations::look_for() does. Call this before the first file.
+  /// Makes slow() keep only operations that overlap `within`, and only the operation with the ID
+  /// `op` unless `op` is empty. Call this before the first file.
   void look_for(const Interval& within, std::string op) { slow_.look_for(within, std::move(op)); }
   /// Makes slow() keep all successful operations, up to `judged_max`. Call this before the first
   /// file.
   void keep_all_operations() { slow_.keep_up_to(judged_max); }
-  /// The time from the first request to the last answer, including all pauses. Times that are shown
-  /// to people count from its start.
+  /// The time from the first request to the last answer, including all pauses. The table and the
+  /// report show times relative to the start of this span.
   Interval load_span() const;
   std::uint64_t lines_not_understood() const { return not_understood_; }
   const Judgement& judgement() const { return judgement_; }
@@ -117,11 +120,14 @@ class Group {
     bool is_log = false;      // the file has a line with a timestamp
     bool is_history = false;  // the file has an operation in JSON
     bool is_servers = false;
-    bool is_borrowed = false;     // see RunShare
-    bool is_default_log = false;  // the file is one of `default_client_logs`
+    /// The file lies outside the run's folder, so only the operations that went to this run count.
+    bool is_borrowed = false;
+    bool is_default_log = false;  // the file has a name that clients log to by default
     bool has_event = false;       // the last line was a client's, with fields after its event
-    std::string first_odd;        // see odd_line()
-    std::optional<sim::JepsenReader> jepsen;  // once set, this reader gets all further lines
+    std::string first_odd;        // the error message about the first line in an unknown format
+    /// Set once the file turns out to be in a Jepsen format. The reader then gets all further
+    /// lines.
+    std::optional<sim::JepsenReader> jepsen;
   };
   struct MissedLines {
     std::string why;
@@ -172,7 +178,8 @@ class Group {
   bool has_history_ = false;
   std::vector<KeyInDoubt> doubts_;
   std::vector<Wait> waits_;
-  std::map<std::string, std::size_t> open_doubts_;  // by node and transaction
+  /// The entries of doubts_ that have not ended yet: maps a node and transaction to the index.
+  std::map<std::string, std::size_t> open_doubts_;
   SlowOperations slow_;
   File file_;
   SeenLines seen_;

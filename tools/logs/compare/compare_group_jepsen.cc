@@ -7,8 +7,8 @@
 namespace kv::logs {
 namespace {
 
-/// Gives each Jepsen file its own keys, because each is a separate history: it has its own clock,
-/// and begins with an empty store.
+/// Appends the file's number to the key, so that different Jepsen files share no keys. Each file is
+/// a separate history: it has its own clock, and begins with an empty store.
 std::string key_in_jepsen_file(std::string key, std::uint64_t file) {
   if (file > 1) {
     key += " (file " + std::to_string(file) + ")";
@@ -18,8 +18,9 @@ std::string key_in_jepsen_file(std::string key, std::uint64_t file) {
 
 }  // namespace
 
-/// Starts the Jepsen reader if this line is in one of Jepsen's formats. Quintet's own logs and
-/// histories never start it, because they may quote such a line in a value.
+/// Starts the Jepsen reader if this line is in one of Jepsen's formats. A file that is already
+/// known to be a Quintet log or history never starts the reader, because a stored value may quote a
+/// Jepsen line.
 bool Group::begins_jepsen(std::string_view text) {
   const auto form =
       file_.is_log || file_.is_history ? std::nullopt : sim::JepsenReader::form_of(text);
@@ -28,7 +29,8 @@ bool Group::begins_jepsen(std::string_view text) {
   }
   file_.jepsen.emplace(*form, std::bind_front(&Group::add_jepsen, this));
   if (form == sim::JepsenReader::Form::log) {
-    file_.first_odd.clear();  // the earlier lines were other output, such as the build tool's
+    // The earlier lines were other output, such as a build tool's, so they are not errors.
+    file_.first_odd.clear();
   }
   ++jepsen_files_;
   return true;

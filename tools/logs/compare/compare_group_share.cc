@@ -1,4 +1,5 @@
-// How a Group handles its share of the logs (see RunShare), and logs that are only a sample.
+// The methods of Group that pick the run's own part of the logs (see RunShare), and that handle
+// servers that logged only a sample of their requests.
 #include <algorithm>
 #include <utility>
 
@@ -46,13 +47,14 @@ std::uint32_t Group::store_at(Micros at) const {
   return static_cast<std::uint32_t>(std::max<std::ptrdiff_t>(begun - 1, 0));
 }
 
-/// Gives each store its own keys. Keys are judged independently, so the stores then are too.
+/// Appends the store's number to the key, if the run's servers started with new data several times.
+/// The checker treats each key independently, so each store is then checked on its own.
 std::string Group::key_in_store(std::string key, std::uint32_t store) {
   return store == 0 ? std::move(key) : key + " (store " + std::to_string(store + 1) + ")";
 }
 
-/// Passes the step to the model, but drops a server's orderly exit while the whole cluster is being
-/// stopped, because that is not a crash.
+/// Passes the step to the run's RunLog. A server's orderly exit while the whole cluster is being
+/// stopped is dropped, so that it does not count as a crash.
 void Group::keep(Step step) {
   const auto is_near = [&step](const Interval& off) {
     return step.at + shutdown_max_us >= off.begin && step.at < off.end;
@@ -76,8 +78,9 @@ void Group::allow_for_foreign_writes() {
   if (!share_) {
     return;
   }
-  // If the servers logged fewer than half of a history's writes, its clients spoke Redis or
-  // memcached. Then the writes in those protocols are not foreign to the history.
+  // If the servers logged fewer than half of a history's writes as requests, the history's clients
+  // used the Redis or memcached protocol. Then the writes in those protocols are the history's own,
+  // and must not count as writes of other clients.
   const bool history_speaks_dialect =
       gaps.empty() && 2 * servers_.writes_asked() < clients_.writes_answered();
   const Micros offset = std::max<Micros>(wall_ns_ / 1000, 0);

@@ -14,22 +14,27 @@
 namespace kv::logs {
 namespace {
 
-/// Below this rate of writes, heartbeats make up much of the servers' traffic.
+/// Below this rate of writes, heartbeats make up so much of the servers' traffic that the total
+/// traffic says little about the cost of a write.
 constexpr double busy_writes_per_second = 100;
-/// The cost of a write is still shown if there is at most one unlogged write for this many logged
-/// ones.
+/// The average cost of a write is shown only if, for this many logged writes, the servers had at
+/// most one write that no log shows.
 constexpr std::uint64_t unlogged_one_in = 10;
-/// With fewer writes, the resends caused by a fault or by failed writes distort the average cost.
+/// In a run with fewer writes than this, the messages resent after faults or failed writes distort
+/// the average cost of a write.
 constexpr double writes_that_outweigh_faults = 300;
-/// Even with so few writes, one in this many may fail without a large effect on the average cost.
+/// Even in such a short run, one write in this many may fail without distorting the average cost.
 constexpr std::uint64_t failed_one_in = 20;
-/// A note is added if the row lacks more than one in this many operations.
+/// A run gets a note if more than one in this many of its servers' operations is missing from the
+/// clients' logs.
 constexpr std::uint64_t missing_without_note_one_in = 5;
-/// A run without a history counts as a load if it reaches all three of these minimums.
+/// A run without a history file counts as "under load", not as "by hand", if it reaches all three
+/// of these minimums.
 constexpr std::uint64_t load_operations_least = 200;
 constexpr double load_per_second_least = 10;
 constexpr Micros load_us_least = 500'000;
-/// A shorter outage may end before the replicas have elected a leader.
+/// The time allowed for an election. An outage shorter than this may end before the replicas have a
+/// new leader, so writes may fail throughout it.
 constexpr Micros election_us_max = 2'000'000;
 /// Nodes with higher numbers are ignored when checking which nodes reach a majority.
 constexpr std::uint32_t reach_nodes_max = 64;
@@ -41,7 +46,7 @@ double troubled_seconds(const Group& group) {
   return static_cast<double>(total_length(spans) - total_length(without(spans, faults))) * 1e-6;
 }
 
-/// Whether this node reaches a majority of members that can vote, while these troubles last.
+/// Whether this node can reach a majority of working members while the faults in `troubles` last.
 bool reaches_majority(const NodeSet& members, std::uint32_t node,
                       const std::vector<const Trouble*>& troubles) {
   NodeSet lost;
@@ -64,8 +69,8 @@ bool reaches_majority(const NodeSet& members, std::uint32_t node,
 /// The times in which no protocol could have written. All lists are sorted.
 struct HopelessTimes {
   std::vector<Interval> everywhere;  // no replica reached a majority
-  /// For each node: when it had failed or reached no majority, or a storm delayed all links. Index
-  /// 0 is unused.
+  /// For each node: the times in which it had failed or could reach no majority, or a `storm` fault
+  /// delayed all links. Index 0 is unused.
   std::vector<std::vector<Interval>> at_node;
 };
 
@@ -113,8 +118,8 @@ HopelessTimes hopeless_times_of(const Group& group) {
   return {merged(times.everywhere), transformed(times.at_node, merged)};
 }
 
-/// Whether every write that failed or was slow in this outage had gone to a replica that could not
-/// have written.
+/// Whether the protocol is blameless for this outage: every write that failed or was slow had been
+/// sent to a replica that had failed or could reach no majority.
 bool is_excused(const Group& group, const Interval& outage, const HopelessTimes& hopeless) {
   bool any = false;
   for (const Outcome& write : group.outcomes().all()) {
@@ -135,7 +140,7 @@ bool is_excused(const Group& group, const Interval& outage, const HopelessTimes&
   return any;
 }
 
-/// The nodes that could not write during all of this time.
+/// Returns the nodes that could not write at any moment of `time`.
 NodeSet lost_throughout(const Interval& time, const HopelessTimes& hopeless) {
   NodeSet lost;
   for (std::uint32_t node = 1; node < hopeless.at_node.size(); ++node) {
@@ -146,7 +151,8 @@ NodeSet lost_throughout(const Interval& time, const HopelessTimes& hopeless) {
   return lost;
 }
 
-/// Returns the nodes that were lost throughout one of these faults while a write still succeeded.
+/// Returns the nodes that the cluster has shown it can write without. Each was down or cut off
+/// throughout one of these faults, and a write still succeeded during that fault.
 NodeSet dispensable_nodes(const Group& group, const std::vector<Interval>& faults,
                           const HopelessTimes& hopeless) {
   const std::vector<Interval> outages = without(faults, hopeless.everywhere);
@@ -161,13 +167,15 @@ NodeSet dispensable_nodes(const Group& group, const std::vector<Interval>& fault
   return dispensable;
 }
 
-/// Counts the outages that test the protocol, and those in which it kept writing. A slow link stops
-/// no phase, and a lost majority stops all phases, so neither is a test. A write at a node that is
-/// cut off says nothing about the majority.
+/// Counts the outages that test the protocol's fault tolerance, and those in which writes still
+/// succeeded. A slow link stops no phase, and a lost majority stops all phases, so neither counts.
+/// Writes sent to a node that is cut off are ignored, because they don't show whether the majority
+/// could write.
 void count_outages(const Group& group, Row& row) {
   const HopelessTimes hopeless = hopeless_times_of(group);
   std::vector<Interval> faults;
-  // Faults of whole replicas or links, without those of a single role.
+  // The times of faults that hit a whole replica or a link. Failures of a single role, such as an
+  // acceptor, are left out.
   std::vector<Interval> of_replicas;
   NodeSet crashed;  // the nodes that crashed between a write and a read
   const Timeline& timeline = group.log().timeline();
@@ -222,9 +230,9 @@ Speed speed_of(const OperationStats& operations, const load::Histogram& latency)
           .p99_us = quantile_in_us(latency, 0.99)};
 }
 
-/// Returns the number of writes by which the servers' totals must be divided. The totals cover all
-/// clients, also those without a log. Returns nothing if the servers took many writes that no log
-/// shows, such as those of Redis clients.
+/// Returns the number of writes by which to divide the servers' message and sync counts, to get the
+/// cost of one write. Those counts cover all clients, including clients without a log. Returns
+/// nothing if the servers took many writes that no log shows, such as writes of Redis clients.
 std::optional<double> writes_behind_totals(const Group& group) {
   const OperationStats& known = group.operations();
   const OperationStats& logged = group.operations_at_servers();
@@ -236,8 +244,8 @@ std::optional<double> writes_behind_totals(const Group& group) {
   return static_cast<double>(writes);
 }
 
-/// Whether faults distort the average cost of so few writes. The totals don't separate a write's
-/// own messages from those of failed writes, resends and repairs.
+/// Whether the run has so few writes that faults distort their average cost. The servers' counts
+/// don't separate a write's own messages from those of failed writes, resends and repairs.
 bool faults_outweigh(const Group& group, double writes) {
   if (!group.has_replicas() || writes >= writes_that_outweigh_faults) {
     return false;
@@ -273,7 +281,7 @@ void count_costs(const Group& group, Row& row) {
   std::optional<WriteCosts> costs;
   if (counts.counts_writes_apart()) {
     costs = counts.write_costs(group.operations(), group.log().timeline().faults());
-  } else if (group.is_foreign() ||  // the judge keeps its nodes busy
+  } else if (group.is_foreign() ||  // `quintet judge` always keeps its nodes busy
              (counted_s > 0 && *writes >= busy_writes_per_second * counted_s)) {
     row.costs_are_bounds = true;
     costs = WriteCosts{static_cast<double>(totals.messages), static_cast<double>(totals.bytes),
@@ -291,7 +299,8 @@ void count_costs(const Group& group, Row& row) {
   row.syncs_per_write = group.is_foreign() ? std::nullopt : std::optional{costs->syncs / *writes};
 }
 
-/// Returns how many operations only the servers logged, or 0 if they are too few for a note.
+/// Returns how many operations the servers logged but no client did. Returns 0 if their share is
+/// too small to deserve a note.
 std::uint64_t operations_of_others(const Group& group) {
   const std::uint64_t all = group.operations_at_servers().answered();
   const std::uint64_t others = all - std::min(all, group.operations().answered());

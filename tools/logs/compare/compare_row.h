@@ -37,7 +37,7 @@ struct Row {
   std::uint64_t retried = 0;  // aborts that clients did not see, because the write was tried again
   std::uint64_t unavailable = 0;
   std::uint64_t unknown = 0;
-  std::uint64_t refused = 0;  // invalid or too long
+  std::uint64_t refused = 0;  // requests refused as invalid or too long
   bool has_replicas = false;
   std::optional<std::uint64_t> elections;
   double longest_stall_s = 0;
@@ -45,33 +45,38 @@ struct Row {
   std::optional<double> without_reads_s;
   /// How long a replica or link was down or paused while clients sent requests.
   double troubled_s = 0;
-  /// Outages of replicas or links during which a write was tried.
+  /// The number of outages of replicas or links during which a client tried to write.
   std::uint64_t outages_with_writes = 0;
-  std::uint64_t outages_survived = 0;  // those outages in which a write was acknowledged
-  /// A write failed while no majority could run. Such a time is not in `outages_with_writes`.
+  std::uint64_t outages_survived = 0;  // how many of those outages had an acknowledged write
+  /// True if a write failed while no majority of the replicas was running and connected. Such an
+  /// outage is not counted in `outages_with_writes`.
   bool lacked_majority = false;
-  std::uint64_t acceptors_failed = 0;  // how often an acceptor died, as by --fail
-  bool went_down = false;              // a process was killed
+  /// How often a Paxos acceptor died, for example because of --fail.
+  std::uint64_t acceptors_failed = 0;
+  bool went_down = false;  // a process was killed
   Judgement linearizable;
   std::uint64_t not_understood = 0;  // how many lines were not understood
-  std::vector<std::string> notes;    // how those lines and unreadable files affect the verdict
-  std::uint32_t phase = 0;           // 0: no server's line names the phase
-  /// The operations come from the servers' logs, which hold only a sample. Then the counts are too
-  /// low, and rates and outages are unknown.
+  /// Remarks for the user, such as how unreadable lines or files affect the verdict.
+  std::vector<std::string> notes;
+  std::uint32_t phase = 0;  // 0: no server's line names the phase
+  /// True if the operations come from servers' logs that hold only a sample of the requests. Then
+  /// the counts are too low, and rates and outages are unknown.
   bool is_sample = false;
-  /// The costs of a write are upper bounds: they include reads and idle traffic, because the logs
-  /// don't count those separately.
+  /// True if the costs of a write are only upper bounds. They then include reads and idle traffic,
+  /// because the logs don't count those separately.
   bool costs_are_bounds = false;
   std::optional<double> other_messages_per_second;  // messages that no write caused
-  /// The run was manual, without a load, so the rates only show how fast the user typed.
+  /// True if a user typed the requests by hand. Then the rates only show how fast the user typed.
   bool is_by_hand = false;
-  Experiment experiment{};  // filled only for a manual run
+  Experiment experiment{};  // what the user's operations did around a crash; only if `is_by_hand`
   /// Why the costs of a write are missing; empty if they are known, or nothing was written.
   std::string why_no_costs{};
-  /// A connected majority acknowledged no write in an outage that was long enough for an election.
+  /// True if a majority was running and connected, but acknowledged no write during an outage that
+  /// was long enough for an election.
   bool majority_stood_still = false;
-  /// The logs don't show which node leads. So the two flags below are set only if their test has
-  /// succeeded for every node.
+  /// True if the replicas are another program than Quintet, whose logs don't show the leader. Then
+  /// any node may hold the only copy of the data, so each of the two flags below is set only if its
+  /// condition was met for every node.
   bool is_opaque = false;
   bool wrote_without_replica = false;  // a write succeeded while a replica was down or cut off
   bool read_after_crash = false;       // a replica crashed between a write and a successful read

@@ -17,10 +17,11 @@ namespace kv::logs {
 namespace {
 
 constexpr std::string_view nothing = "-";
-/// A run with a longer name gets a separate line for that name.
+/// If a run's name is wider than this, the name gets a line of its own above the run's cells.
 constexpr std::size_t name_columns_max = 16;
 constexpr std::size_t gap_columns_max = 4;
-/// A cell that would be wider gets one line for each of its outcomes.
+/// If a cell's outcomes, such as "2 done" and "1 refused", need more columns than this, each
+/// outcome gets its own line.
 constexpr std::size_t outcomes_columns_max = 17;
 
 /// The cells of one line, or the lines of one column.
@@ -64,8 +65,8 @@ std::string name_text(const Row& row) {
   return row.name + (row.seen_by_clients ? "" : " *");
 }
 
-/// Returns one block for each heading. A block's lines have equal widths, and hold the heading, the
-/// column titles, and then the cells of each run.
+/// Formats the columns under each heading as one block of text lines with equal widths. A block has
+/// a line for the heading, a line for the column titles, and then a line for each run.
 std::vector<Cells> blocks_of(const std::vector<Column>& columns, const std::vector<Cells>& lines,
                              Side side) {
   const auto align = [side](Cells& cells) {
@@ -94,8 +95,8 @@ std::vector<Cells> blocks_of(const std::vector<Column>& columns, const std::vect
   return blocks;
 }
 
-/// Returns the start of a line: the name, padded to exactly `columns`. A wider name is appended to
-/// `text` as its own line, and the result is blank.
+/// Returns the start of a table line: the run's name, padded to exactly `columns`. If the name is
+/// too wide, appends it to `text` as a line of its own, and returns only blanks.
 std::string line_begun_with(const std::string& name, std::size_t columns, std::string& text) {
   const bool fits = columns_of(name) <= columns;
   text += fits ? "" : paragraph(name);
@@ -157,8 +158,8 @@ std::string experiment_table(const std::vector<Row>& rows) {
                     lines, Side::left);
 }
 
-/// Tells the user what to type to fill the "not tried" cells, either for the clusters or for the
-/// single servers.
+/// Returns the commands that the user should type to fill the table's "not tried" cells. Covers the
+/// runs with replicas if `of_clusters` is true, and otherwise the runs with a single server.
 std::string missing_steps_text(std::vector<Row> rows, bool of_clusters) {
   std::erase_if(rows, [of_clusters](const Row& row) {
     return row.experiment.is_complete() || row.has_replicas != of_clusters;
@@ -167,7 +168,8 @@ std::string missing_steps_text(std::vector<Row> rows, bool of_clusters) {
     const auto lacks = [cell](const Row& row) { return (row.experiment.*cell).empty(); };
     return std::ranges::any_of(rows, lacks) ? steps : "";
   };
-  const std::string node = of_clusters ? " 2`" : " 1`";  // the student's client talks to node 1
+  // In a cluster, kill node 2, because the user's client talks to node 1.
+  const std::string node = of_clusters ? " 2`" : " 1`";
   const std::string steps =
       unless_tried(&Experiment::earlier_writes, "`PUT a 1`, then ") + "`quintet ctl kill" + node +
       unless_tried(&Experiment::reads, ", then `GET a`") +
@@ -269,9 +271,9 @@ std::string advice_text(const std::vector<Row>& rows, Details details) {
 
 // --- both ----------------------------------------------------------------------------------------
 
-/// Reformats a proof for the table's width. A proof has a line for each operation, and then
-/// sentences. In an operation's line, two blanks precede the file name, which is moved to a line of
-/// its own.
+/// Reformats the proof that a run is not linearizable, to fit the table's width. The proof has a
+/// line for each operation, followed by an explanation. Each operation's line ends with two blanks
+/// and a file name, and that name is moved to a line of its own.
 std::string proof_text(const Judgement& judgement) {
   constexpr std::string_view wrong = "  <- wrong";
   constexpr std::size_t indent = 6;

@@ -12,8 +12,8 @@ namespace kv::logs {
 
 /// Where the details go: the reasons for the advice, and the proofs that phases 1 and 2 lost data.
 enum class Details : std::uint8_t {
-  here,       // the text has them
-  in_report,  // the text leaves them to the HTML report
+  here,       // the printed text includes the details
+  in_report,  // only the HTML report has the details
 };
 
 // All functions below return whole lines of at most `comparison_columns` columns.

@@ -8,10 +8,10 @@
 namespace kv::logs {
 namespace {
 
-/// The writes of one key so far, which decide what a read may find.
+/// A summary of one key's writes so far, from which follows what a read of the key may find.
 struct KeyState {
   const Outcome* put = nullptr;  // the last acknowledged write, if it stored a value
-  // The latest times at which another write may have stored or erased the key:
+  // The latest times at which a write other than `put` may have stored a value, or erased the key.
   Micros stored_until = INT64_MIN;
   Micros erased_until = INT64_MIN;
 
@@ -44,8 +44,8 @@ std::string_view failure_of(const Outcome& operation) {
                                                          : "no server";
 }
 
-/// Returns the operation's outcome while that server was down, or an empty string if the operation
-/// says nothing about that time.
+/// Returns the word for the operation's outcome while a server was down (the time `down`). Returns
+/// an empty string if the operation shows nothing about that time.
 std::string_view outcome_during(const Trouble& down, const Outcome& operation) {
   const Interval& when = operation.when;
   if (!is_good(operation.status)) {
@@ -56,14 +56,15 @@ std::string_view outcome_during(const Trouble& down, const Outcome& operation) {
     const Micros waited = back_at - std::max(when.begin, down.when.begin);
     return when.end >= back_at && waited >= OperationStats::outage_least ? "waited" : "";
   }
-  // A 2PC replica can answer a write that changes nothing without asking the other replicas.
+  // A write that changes nothing gets its own word, because a 2PC replica can answer such a write
+  // without asking the other replicas.
   return !changes_something(operation.verb) ? "answered"
          : operation.status == Status::ok   ? "done"
                                             : "no change";
 }
 
-/// Whether this read can be explained by a change that has no Outcome: a write of a Redis client, a
-/// batch, or an expiry.
+/// Whether the read's answer can be explained by a change that is missing from the run's list of
+/// operations: a write of a Redis client, a batch, or an expiry.
 bool is_explained_by_others(const Group& run, const Outcome& put, const Outcome& read) {
   const auto explains = [&](const auto& of_store) {
     const ForeignWrite& write = of_store.first;

@@ -13,20 +13,23 @@
 namespace kv::logs {
 
 struct Experiment {
-  /// Counts how often each outcome, such as "refused", occurred. An empty cell was not tried.
+  /// One cell of the table: how often each outcome, such as "refused", occurred. The cell is empty
+  /// if the user did not try that kind of operation.
   using Cell = std::map<std::string_view, std::uint64_t>;
-  /// In a phase without a disk.
+  /// The outcome of a write that a restart lost in phase 1 or 2, which have no disk.
   static constexpr std::string_view lost_as_expected = "lost, as expected";
 
   Cell writes;
   Cell reads;
-  Cell earlier_writes;  // one count for each read, after a restart, of an earlier write
-  std::uint64_t other_failures = 0;  // failed operations that belong to no cell
+  /// Whether earlier writes survived a restart. Each read of such a write adds one count.
+  Cell earlier_writes;
+  std::uint64_t other_failures = 0;  // operations that failed while no server was down
 
   bool is_complete() const { return !writes.empty() && !reads.empty() && !earlier_writes.empty(); }
 };
 
-/// Evaluates the run. A server counts as down after a crash, and while all servers are stopped.
+/// Counts how writes and reads ended while a server was down, and whether earlier writes survived
+/// its restart. A server counts as down after a crash, and while all servers are stopped.
 Experiment experiment_in(const Group& run);
 
 /// Returns the words for a cell: {"not tried"}, or {"refused"}, or {"2 done", "1 refused"}.

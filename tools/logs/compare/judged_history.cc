@@ -15,7 +15,7 @@ namespace {
 /// The earliest answers about a key, which show whether it had a value before its first write.
 struct Earliest {
   sim::HistoryTime write = sim::never_returned;  // when the first write was requested
-  // The first answer that shows that the key had a value.
+  // When the first answer arrived that shows that the key had a value.
   sim::HistoryTime had_value = sim::never_returned;
   const sim::Operation* reader = nullptr;  // the first operation that shows the value itself
   sim::HistoryTime reader_returned = sim::never_returned;
@@ -112,7 +112,9 @@ sim::Citation JudgedHistory::cite(std::size_t index) const {
   } else if (operation.client != 0) {
     citation.client = std::to_string(operation.client);
   }
-  if (before_ == Before::unknown) {  // from a log: undo widen_to_clock_grain()
+  if (before_ == Before::unknown) {
+    // The operation comes from a client's log. Undo widen_to_clock_grain(), so that the proof shows
+    // the logged times.
     citation.call += clock_grain;
     citation.returned -= clock_grain;
   }
@@ -138,7 +140,8 @@ void JudgedHistory::may_be_cut(std::string key, std::string text, std::string wh
   cuts_.push_back({std::move(key), std::move(text), std::move(why)});
 }
 
-/// Turns each possibly truncated value into a doubt, if another line has a longer version of it.
+/// Checks the values recorded by may_be_cut(). If another operation has a longer value with the
+/// same beginning, the value was probably truncated, so its key can't be judged with certainty.
 void JudgedHistory::check_cuts() {
   for (Cut& cut : std::exchange(cuts_, {})) {
     const auto longer = [&cut](const std::string& value) {
@@ -153,8 +156,8 @@ void JudgedHistory::check_cuts() {
   }
 }
 
-/// Adds an assumed put for each key that had a value before its first requested write. Returns one
-/// of these keys, if there is any.
+/// A client's log may begin when the store already has data. For each key that had a value before
+/// the first logged write, adds a made-up put of that value. Returns one such key, if there is any.
 std::optional<std::string> JudgedHistory::assume_values_from_before() {
   std::unordered_map<std::string_view, Earliest> keys;
   for (const sim::Operation& operation : held_) {
@@ -194,8 +197,8 @@ void JudgedHistory::end_at(sim::HistoryTime end) {
   }
 }
 
-/// Drops the keys and answers whose violations could come from lines that were not understood.
-/// Returns one of the reasons, or an empty string if nothing is in doubt.
+/// Drops the keys and answers for which a seeming violation could be caused by lines that were not
+/// understood. Returns one of the reasons for dropping, or an empty string if there is none.
 std::string JudgedHistory::leave_out_doubtful() {
   std::string why = doubts_.empty() ? why_doubtful_from_ : doubts_.front();
   if (doubtful_from_ != sim::never_returned) {
@@ -212,8 +215,9 @@ std::string JudgedHistory::leave_out_doubtful() {
   return why;
 }
 
-/// Discards the answers that a foreign write can explain. Returns the reason for one of them,
-/// preferably for one in the failed `piece`, or an empty string if there are none.
+/// Discards the answers that a write of another client, or an expiry, can explain. Returns the
+/// explanation of one such answer, preferably an answer in `piece` (the operations that failed the
+/// check). Returns an empty string if no answer was discarded.
 std::string JudgedHistory::leave_out_explained(const std::vector<sim::Operation>& piece) {
   std::string why;
   if (foreign_writes_.empty()) {

@@ -1,7 +1,7 @@
 // Decides whether a run was linearizable, as far as its files show.
 //
-// A file may be truncated or missing, or the clock may have been set. So the verdict includes
-// doubts: if something that was not understood could explain a failure, or hide one, the result is
+// A file may be truncated or missing, or the clock may have been set back. Each such flaw of the
+// input is recorded as a Doubt. If a flaw could explain a violation, or hide one, the verdict is
 // "cannot tell".
 #pragma once
 
@@ -29,7 +29,8 @@ struct Judgement {
   std::string why;  // for `no`, the proof; for `cannot_tell`, the reason
   /// If this is above 1, there were too many operations, and only one in this many keys was judged.
   std::uint64_t one_key_in = 1;
-  sim::CheckResult result;  // covers the judged keys; its `piece` holds the operations of the proof
+  /// The checker's result for the judged keys. `result.piece` holds the operations of the proof.
+  sim::CheckResult result;
   std::size_t wrong = 0;    // for `no`: the index of the wrong answer in `result.piece`
   Micros clock_offset = 0;  // add this to the times in `result.piece` to get the times of the logs
 };
@@ -37,8 +38,10 @@ struct Judgement {
 /// A reason to distrust the verdict: some input was not understood, or is missing.
 struct Doubt {
   std::string why;
-  std::string key;     // the only key that the doubt concerns; empty: any key
-  bool hides = false;  // true: the doubt may hide a violation; false: it can only excuse one
+  std::string key;  // the only key that the doubt concerns; empty: any key
+  /// If true, the flaw may hide a violation, so a "yes" is uncertain. If false, the flaw can only
+  /// make a right answer look wrong.
+  bool hides = false;
 };
 
 class JudgedHistory {
@@ -54,17 +57,18 @@ class JudgedHistory {
   /// Starts the next file. Line numbers run through all files, and `lines_before` is the number of
   /// lines in the earlier files.
   void begin_file(const std::string& path, std::uint64_t lines_before);
-  /// Adds an operation. `line` is the line of its answer, or of its request if it has no answer.
-  /// `client` is the client's name in a log.
+  /// Adds an operation. `line` is the line number of its answer, or of its request if it has no
+  /// answer. `client` is the client's name, if the operation comes from a log.
   void add(const sim::Operation& operation, std::uint64_t line, std::string_view client = {});
-  /// Call this instead of add() for an operation that is not about a single key. If that operation
-  /// may have written, it can explain any answer after its request.
+  /// Call this instead of add() for an operation that is not about a single key, such as a batch.
+  /// If that operation may have written, it can explain any answer after its request.
   void pass_over(const sim::Operation& operation, std::uint64_t line);
   void doubt(Doubt doubt);
-  /// Excuses the answers that this write can explain. The write must use the operations' clock.
+  /// Registers a write that is missing from the history. Answers that this write can explain do not
+  /// count as violations. The write's times must come from the same clock as the operations' times.
   void allow_for(ForeignWrite write) { foreign_writes_.push_back(std::move(write)); }
-  /// Records that a last line, which may be truncated, has `text` as a value of `key`. This becomes
-  /// a doubt if another operation has a longer value that begins with `text`.
+  /// Records that the value `text` of `key` comes from a file's last line, which may be truncated.
+  /// If another operation has a longer value that begins with `text`, `why` becomes a Doubt.
   void may_be_cut(std::string key, std::string text, std::string why);
 
   std::size_t held() const { return held_.size(); }
@@ -84,7 +88,7 @@ class JudgedHistory {
     std::string name;
     std::uint64_t lines_before = 0;
   };
-  static constexpr std::size_t doubts_max = 20;  // how many reasons are kept
+  static constexpr std::size_t doubts_max = 20;  // how many reasons for doubt are kept
 
   bool is_judged(const sim::Operation& operation) const;
   void drop_if(const std::function<bool(const sim::Operation&)>& is_dropped);
@@ -98,18 +102,21 @@ class JudgedHistory {
   const Before before_;
   const std::size_t held_max_;
   std::vector<sim::Operation> held_;
-  /// The line of each operation in held_; 0: the operation is only assumed.
+  /// The line number of each operation in held_, or 0 for a put that assume_values_from_before()
+  /// added.
   std::vector<std::uint64_t> lines_;
   std::vector<File> files_;
   std::map<std::uint64_t, std::string> clients_;  // the clients' names, by number
-  std::uint64_t one_key_in_ = 1;                  // a power of two
+  std::uint64_t one_key_in_ = 1;  // only one key in this many is judged; a power of two
   std::vector<std::string> doubts_;
-  std::string hidden_;  // why a violation may be hidden; empty if none can be
+  /// Why the input may hide a violation. Empty if there is no such reason.
+  std::string hidden_;
   bool doubts_all_ = false;
   std::unordered_set<std::string> doubtful_keys_;
   std::vector<Cut> cuts_;
   std::vector<ForeignWrite> foreign_writes_;
-  // The request time of the first write that pass_over() got, and the note about it.
+  // The request time of the first possible write given to pass_over(), and the reason to show to
+  // the user. Answers from that time on can't be judged.
   sim::HistoryTime doubtful_from_ = sim::never_returned;
   std::string why_doubtful_from_;
 };

@@ -22,7 +22,7 @@ namespace json = boost::json;
 
 /// The most time buckets that the page draws for one run, counting the empty ones.
 constexpr std::int64_t page_buckets_max = 6000;
-// Limits for the picture of a proof:
+// Limits for the chart that draws the operations of a linearizability violation as bars:
 constexpr std::size_t bar_value_bytes_max = 24;
 constexpr std::size_t bar_faults_max = 4;
 
@@ -130,8 +130,8 @@ json::array json_of(const std::vector<Interval>& times, const Interval& span) {
   return list;
 }
 
-/// Adds the times in which clients sent requests, and the outages. Times for which the logs have
-/// only a sample are left out of both.
+/// Adds to `object` the times in which clients sent requests, and the outages. Times in which the
+/// servers logged only a sample of the requests are left out of both lists.
 void add_availability(json::object& object, const Group& group) {
   const OperationStats& operations = group.operations();
   const Interval span = group.load_span();
@@ -213,8 +213,9 @@ std::string bar_label(const sim::Operation& operation) {
   return label;
 }
 
-/// Returns the operations of the proof, and the last few faults between the proof's begin and the
-/// wrong answer. Returns null if the run has no proof.
+/// Returns the chart data for a linearizability violation: the operations that prove it, and the
+/// last few faults between the first of them and the wrong answer. Returns null if the run has no
+/// violation.
 json::value proof_bars_json(const ReportedRun& run) {
   const Judgement& judgement = run.row.linearizable;
   const std::vector<sim::Operation>& proof = judgement.result.piece;
@@ -246,8 +247,8 @@ json::value proof_bars_json(const ReportedRun& run) {
   return json::object{{"operations", std::move(operations)}, {"faults", json_of(faults, span)}};
 }
 
-/// Returns the diagram of the messages around the proof. Its columns have the node names that the
-/// judged program uses: n0, n1, and so on.
+/// Returns the diagram of the messages sent around the time of a wrong answer. The columns have the
+/// node names that the program under `quintet judge` uses: n0, n1, and so on.
 json::object proof_json(const ReportedRun& run) {
   std::vector<Step> steps = run.around_proof;
   const auto name_of_node = [](std::uint32_t node) { return "n" + std::to_string(node - 1); };
@@ -278,7 +279,8 @@ json::value usual_json(const std::optional<Scene>& scene, const std::string& fau
                       {"fault", fault}};
 }
 
-/// Returns null if the report is not about a judged program.
+/// Returns the data about the program that `quintet judge` tested, or null if the report is a plain
+/// comparison of runs.
 json::value subject_json(const std::vector<ReportedRun>& runs, const ReportExtras& extras) {
   for (std::size_t i = 0; extras.subject && i < runs.size(); ++i) {
     if (const ReportSubject& subject = *extras.subject; subject.is_about(*runs[i].group)) {
@@ -343,8 +345,8 @@ std::string report_html(const std::vector<ReportedRun>& runs, const ReportExtras
   if (subject_json(runs, extras).is_null()) {
     return fill_page(report_page, report_json(runs, extras));
   }
-  // The judged program's text may itself contain the placeholder. So both offsets are found before
-  // either is replaced.
+  // Text from the judged program may itself contain "@TITLE@". So find both placeholders of the
+  // template before replacing either.
   constexpr std::string_view mark = "@TITLE@";
   std::string page = fill_page(judged_page, report_json(runs, extras));
   const std::size_t first = page.find(mark);

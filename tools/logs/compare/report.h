@@ -18,7 +18,8 @@ struct ReportedRun {
   Row row;
   std::vector<CloseUp> slow;  // the run's own slow operations, without their steps
   std::vector<CloseUp> close_ups;
-  std::vector<Step> around_proof{};  // see read_steps_around_proof()
+  /// The messages sent around the time of a wrong answer, from read_steps_around_proof().
+  std::vector<Step> around_proof{};
 };
 
 /// Makes the page a report on one program that `quintet judge` has tested. Other runs appear only
@@ -26,9 +27,10 @@ struct ReportedRun {
 struct ReportSubject {
   std::string folder;  // the folder of the program's run
   std::string command;
-  std::string title;    // the verdict
+  std::string title;    // the page's title, which states the judge's verdict
   std::string details;  // the lines that follow the verdict
-  Micros began = 0;  // the page shows times from here, but its data counts from the first request
+  /// The time that the page shows as zero. The page's data counts from the first request instead.
+  Micros began = 0;
 
   bool is_about(const Group& run) const;
 };
@@ -36,8 +38,9 @@ struct ReportSubject {
 /// The contents of the page besides the comparison.
 struct ReportExtras {
   std::vector<std::string> notes;
-  std::vector<ReportedRun> lessons;      // runs in which acceptors failed at random
-  std::vector<UsualOperations> usual{};  // one entry for each run, or empty
+  std::vector<ReportedRun> lessons;  // runs in which acceptors failed at random
+  /// A typical write and read of each run, in the order of the runs. The list may be empty.
+  std::vector<UsualOperations> usual{};
   std::optional<ReportSubject> subject{};
 };
 

@@ -44,10 +44,12 @@ void leave_out(const fs::path& folder, Files& files) {
   std::erase_if(files.missed, [&](const MissedFile& file) { return file.path.starts_with(start); });
 }
 
-/// Adds each foreign write to every store that was being served at the time of the write.
+/// Copies the writes that no client's log shows (see ForeignWrite) into `share`. A write is added
+/// once for every store whose servers were running at its time.
 void add_foreign_writes(const ClientJoin::Servers& servers, RunShare& share) {
   const bool has_disks = servers.phase != 1 && servers.phase != 2;
-  const Micros slack = 2 * servers.clock_skew;  // the logs show only a lower bound of the skew
+  // The measured clock skew is only a lower bound, so allow twice as much.
+  const Micros slack = 2 * servers.clock_skew;
   for (const ForeignWriteReader::Found& found : servers.foreign_writes.found()) {
     std::set<std::uint32_t> stores;
     for (const ServerLife& life : servers.lives.all()) {
@@ -72,8 +74,8 @@ class RunFinder {
  private:
   enum class Kind : std::uint8_t {
     run,
-    other,  // becomes a run only if a client that logs elsewhere talked to its servers
-    aside,  // never becomes a run, and no note mentions its operations
+    other,  // the folder becomes a run only if a client with its log elsewhere used its servers
+    aside,  // the folder never becomes a run, and no note mentions its operations
   };
   struct Folder {
     std::string path;
@@ -81,10 +83,10 @@ class RunFinder {
     Files files;
     bool has_servers = false;
     std::optional<Micros> first_start;  // the first start of its servers, if their logs have it
-    std::vector<std::uint32_t> runs;    // one run for each phase in the folder
+    std::vector<std::uint32_t> runs;    // the indexes of the folder's runs: one run for each phase
   };
   struct FileUse {        // where the operations of one file went
-    bool shared = false;  // some went to servers in another folder
+    bool shared = false;  // some operations went to servers whose logs are in another folder
     bool answered = false;
     std::size_t left_out = 0;
   };
@@ -106,7 +108,7 @@ class RunFinder {
 
   std::vector<Folder> folders_;
   ClientJoin join_;
-  std::vector<FileUse> uses_;  // by file
+  std::vector<FileUse> uses_;  // one entry for each file of join_.files()
   bool defaults_are_shared_ = false;
   std::map<std::uint32_t, std::uint32_t> run_of_servers_;
   FoundRuns found_;
@@ -163,8 +165,8 @@ void RunFinder::add_folder(const fs::path& path) {
   folders_.push_back({.path = path, .kind = Kind::other, .files = files_directly_in(path)});
 }
 
-/// Adds the folder of a run. If the run has no operation yet, the previous run in `before` is used
-/// instead, and its path is appended to `earlier_runs`.
+/// Adds the folder of a run. If the run has no operation yet, adds the previous run from the folder
+/// `before` instead, and appends the previous run's path to `earlier_runs`.
 void RunFinder::add_run(const fs::path& run, std::vector<fs::path>& earlier_runs) {
   const fs::path before = run.parent_path() / before_folder;
   const fs::path earlier = before / run.filename();
@@ -181,8 +183,9 @@ void RunFinder::add_run(const fs::path& run, std::vector<fs::path>& earlier_runs
       {.path = run, .kind = is_replaced ? Kind::aside : Kind::run, .files = files_of(run)});
 }
 
-/// Adds the default client logs from the neighbouring folders, so that a folder such as
-/// `logs/phase5_raft` has its clients even if it is named alone.
+/// Adds the logs that clients write by default, which lie in the folders of phases 1 and 2 beside
+/// `run`. So a run such as `logs/phase5_raft` gets its clients' logs even if the user names only
+/// that folder.
 void RunFinder::add_default_logs_beside(const fs::path& run) {
   for (const std::string_view name : {phase_folders[0], phase_folders[1]}) {
     const fs::path beside = (run / ".." / name).lexically_normal();
@@ -307,9 +310,9 @@ void RunFinder::describe_servers(FoundRun& run, const ClientJoin::Servers& serve
   }
 }
 
-/// Whether this file's operations without a known server count for the file's own folder. The
-/// location of a default client log says nothing about its server, so such a log counts only if
-/// there is no evidence against it.
+/// Whether this file's operations whose server is unknown count for the run in the file's own
+/// folder. A client's default log lies in the same folder whichever server the client used. So such
+/// a log counts only if nothing suggests that the client used other servers.
 bool RunFinder::stays_in_its_folder(std::uint32_t file) const {
   const ClientJoin::File& log = join_.files()[file];
   const Folder& folder = folders_[log.folder];
@@ -332,8 +335,8 @@ void RunFinder::share_operations() {
   for (std::uint32_t file = 0; file < uses_.size(); ++file) {
     stays.push_back(stays_in_its_folder(file));
   }
-  // A run must read all files of its clients, because it checks that none of their operations is
-  // missing.
+  // A run must read every file of each client that used its servers, because the run checks that no
+  // operation of the client is missing.
   std::set<std::pair<std::uint32_t, std::uint32_t>> runs_of_clients;
   std::set<std::pair<std::uint32_t, std::uint32_t>> files_of_clients;
   for (const Operation& operation : join_.operations()) {
@@ -365,7 +368,7 @@ void RunFinder::share_operations() {
 
 /// Assigns each history, as a whole, to one run.
 void RunFinder::share_histories() {
-  std::map<std::uint32_t, std::uint32_t> runs;  // by file
+  std::map<std::uint32_t, std::uint32_t> runs;  // maps each history file to its run
   for (const Operation& operation : join_.operations()) {
     if (operation.client == ClientJoin::none && run_of(operation) != no_run) {
       runs.emplace(operation.file, run_of(operation));

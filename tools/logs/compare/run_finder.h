@@ -1,12 +1,13 @@
-// Finds the runs in folders of logs, and what belongs to each.
+// Finds the runs in folders of logs, and the files and operations that belong to each run.
 //
 // A run is a sub-folder called phase…, judge… or etcd. Without such sub-folders, the folder itself
 // is the run. A run's folder holds its servers' logs, but its clients' logs can lie anywhere in the
 // given folders; see ClientJoin.
 //
-// A sub-folder with another name is a run if a client that logs outside it talked to its servers.
-// `before` and `close_up` are never runs, and `examples` is not read at all. A manually started run
-// without an operation is replaced by the previous run, which it has moved to `before`.
+// A sub-folder with another name is a run only if its servers were used by a client whose log lies
+// outside that sub-folder. `before` and `close_up` are never runs, and `examples` is not read at
+// all. Starting a run by hand moves the previous run to `before`. Until the new run has an
+// operation, the previous run is shown in its place.
 #pragma once
 
 #include <string>
@@ -30,7 +31,8 @@ struct FoundRun {
 
 struct FoundRuns {
   std::vector<FoundRun> runs;
-  /// Notes for people: which operations were left out, and which runs have several stores.
+  /// Notes for the user: which operations were left out, and in which runs the servers started with
+  /// new data several times.
   std::vector<std::string> notes;
 };
 

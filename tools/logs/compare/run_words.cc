@@ -58,8 +58,8 @@ Advice advice_after_outages(const Row& row) {
   return {"data that must not be lost, and must stay writable", because};
 }
 
-/// Returns the advice for a linearizable run, limited to what the run has tested. Row explains the
-/// counts of outages.
+/// Returns the advice (which data to trust the store with) for a linearizable run. The advice
+/// claims only what the run's faults have tested.
 Advice advice_of_right_answers(const Row& row) {
   const double stopped = row.without_writes_s.value_or(0);
   if (row.lacked_majority && row.outages_with_writes == 0) {

@@ -9,23 +9,24 @@
 namespace kv::logs {
 
 struct Advice {
-  /// Completes "trust it with …": "data that must not be lost, if writing may wait".
+  /// The kind of data that the phase is suitable for. The text continues the words "trust it with",
+  /// for example "data that must not be lost, if writing may wait".
   std::string trust;
   std::string because;    // a sentence about what this run showed
   std::string briefly{};  // a short form of `because`, set if `trust` alone would be puzzling
 };
 
-/// Recommends a phase only for what the run has tested. "Must not be lost" needs a crash between a
-/// write and a read. "Must stay writable" needs successful writes while a replica was missing, in
-/// most outages and in all long ones.
+/// Recommends a phase only for what the run has tested. The advice "must not be lost" requires that
+/// a replica crashed between a write and a successful read. "Must stay writable" requires
+/// successful writes while a replica was missing, in most outages and in all long outages.
 Advice advice_of(const Row& row);
 
 /// Whether a run of phase 1 or 2 gave a wrong answer and had its process killed. These phases have
 /// no disk, so they are expected to lose data then.
 bool forgot_as_expected(const Row& row);
 
-/// Summarize a run with failing acceptors. The short form has two sentences, and the long form adds
-/// the run's numbers.
+/// These two functions summarize a run in which Paxos acceptors failed at random. The short form
+/// has two sentences, and the long form adds the run's numbers.
 std::string short_lesson_of(const Row& row);
 std::string lesson_of(const Row& row);
 

@@ -14,15 +14,16 @@
 namespace kv::logs {
 namespace {
 
-/// Line times are kept in windows of this length, so the last line of a killed process is known to
-/// this precision.
+/// Only one line's time is kept for each window of this length, to save memory. So the time of a
+/// killed process's last line is known to this precision.
 constexpr Micros line_window_us = 100'000;
 
 bool is_cluster(const ServerLife& life) {
   return life.writer.first == 0;
 }
 
-/// A path may be relative in one life, and absolute in the next.
+/// Whether both paths name the same directory. A server may log a relative path at one start, and
+/// an absolute path at the next.
 bool is_same_directory(const std::string& one, const std::string& other) {
   return one == other || one.ends_with("/" + other) || other.ends_with("/" + one);
 }
@@ -36,7 +37,7 @@ void take_addresses(ServerLife& life, std::string_view fields) {
   while (next_field(fields, field)) {
     std::string value = unquoted(field.value);
     if (const std::size_t rpc = value.rfind(" rpc="); rpc != std::string::npos) {
-      // A replica's `ready` line ends with this address.
+      // A replica's `ready` line ends with its RPC address, so keep only that part.
       value.erase(0, rpc + std::string_view{" rpc="}.size());
     }
     if (value.find(':') != std::string::npos) {
@@ -136,8 +137,9 @@ void ServerLives::add_lives(const LogWriterName& writer, Lines& lines, bool dura
       life.began_empty = find_field(event.fields, "records") == "0" &&
                          find_field(event.fields, "snapshot_record") == "0";
     } else {
-      // Two diskless servers can write to one log at the same time, so a stop belongs to the latest
-      // life that is still open. A replica instead logs two stops for the same life.
+      // Two servers of phase 1 or 2 can write to one log at the same time. So a `stopped` line ends
+      // the latest process that has not stopped yet. A replica of phases 3 to 5 logs two stops for
+      // one process, so both belong to the current process.
       const auto open =
           std::ranges::find(lives.rbegin(), lives.rend(), false, &ServerLife::stopped);
       ServerLife& ending = durable || open == lives.rend() ? life : *open;
@@ -154,8 +156,8 @@ void ServerLives::add_lives(const LogWriterName& writer, Lines& lines, bool dura
   std::ranges::move(lives, std::back_inserter(lives_));
 }
 
-/// Assigns a store to each life. When unsure, two lives get the same store: if one store were
-/// judged as two, each half would miss the other's writes.
+/// Decides which store (set of data) each server process served. When unsure, two processes get the
+/// same store: if one store were checked as two, each half would miss the other half's writes.
 void ServerLives::number_stores(bool durable) {
   for (const ServerLife& one : lives_) {
     for (const ServerLife& other : lives_) {
@@ -166,7 +168,8 @@ void ServerLives::number_stores(bool durable) {
       }
     }
   }
-  // union-find: an earlier life of the same store, or the life itself.
+  // A union-find structure. For each life (server process), `earlier` holds the index of an earlier
+  // life that served the same store, or else the life's own index.
   std::vector<std::size_t> earlier(lives_.size());
   std::iota(earlier.begin(), earlier.end(), 0);
   const auto first_of = [&earlier](std::size_t life) {
@@ -204,7 +207,8 @@ bool ServerLives::serve_together(const ServerLife& one, const ServerLife& other)
   return std::ranges::find(rivals_, folders) == rivals_.end();
 }
 
-/// Returns the earlier life whose data this life should still have.
+/// Returns the index of the earlier server process whose data the process `life` should still have.
+/// Returns nothing if `life` begins a new store.
 std::optional<std::size_t> ServerLives::predecessor_of(std::size_t life, bool durable) const {
   const ServerLife& later = lives_[life];
   const bool servers_log_starts = std::ranges::any_of(lives_, [&](const ServerLife& each) {
@@ -218,7 +222,8 @@ std::optional<std::size_t> ServerLives::predecessor_of(std::size_t life, bool du
     if (before.writer.first != later.writer.first) {
       continue;
     }
-    // Lost data counts against a diskless server only after a crash.
+    // A server without a disk begins a new store after an orderly stop. After a crash it continues
+    // the same store, so that the check reports the lost data.
     if (!durable && before.writer == later.writer) {
       return before.stopped ? std::nullopt : std::optional{i};
     }
@@ -268,7 +273,8 @@ std::vector<Step> ServerLives::unwatched() const {
       add(life->when.begin, "replica_ready");
     }
     const auto next = std::ranges::find(life + 1, lives_.end(), life->writer, &ServerLife::writer);
-    // Without a stop and without a later start, the process may still run.
+    // If the process logged no stop and was not started again, it may still be running. Then it
+    // gets no `replica_ended` line.
     if (life->stopped || next != lives_.end()) {
       add(life->when.end, life->stopped ? R"(replica_ended how="exit status 0")" : "replica_ended");
     }

@@ -23,20 +23,23 @@ using LogWriterName = std::pair<std::uint32_t, std::string>;
 
 struct ServerLife {
   LogWriterName writer;
-  Interval when;              // ends at the last logged line if the process did not stop cleanly
-  bool start_logged = false;  // false if the log begins later, or its level is above info
+  /// The time in which the process ran. Without a clean stop, it ends at the last logged line.
+  Interval when;
+  bool start_logged = false;  // false if the log begins after the start, or omits level info
   bool stopped = false;       // the process stopped cleanly, as by Ctrl-C
   std::vector<std::string> addresses;  // HOST:PORT
   std::vector<std::string> doors;      // the transport of each address: tcp, udp, rpc …
-  std::string data;            // the data directory; empty if there is none, or it is not logged
-  bool began_empty = false;    // that directory had no records
-  std::uint32_t store = 0;     // stores are numbered from 0, in time order
+  std::string data;          // the data directory; empty if there is none, or it is not logged
+  bool began_empty = false;  // the data directory had no records at the start
+  /// The set of data that the process served; numbered from 0, in time order.
+  std::uint32_t store = 0;
   Micros gone_at = INT64_MAX;  // from this time on, the process certainly does not run
 };
 
 class ServerLives {
  public:
-  /// Starts, stops and similar events beyond this limit are ignored, so later lives merge.
+  /// At most this many starts, stops and similar events are kept. Later events are ignored, so the
+  /// processes after the limit count as one life.
   static constexpr std::size_t events_max = 8'000;
 
   /// Takes a line of a server or of `quintet cluster`. Lines should come roughly in time order.
@@ -50,8 +53,8 @@ class ServerLives {
   std::uint32_t stores() const { return stores_; }
   /// Returns the sorted times in which all servers were stopped on purpose, or not yet started.
   std::vector<Interval> switched_off() const;
-  /// For servers that ran without `quintet cluster`, returns the lines that it would have logged
-  /// about their starts and ends.
+  /// `quintet cluster` logs each start and end of its servers. For servers that ran without it,
+  /// this method makes up the same log lines.
   std::vector<Step> unwatched() const;
 
  private:
@@ -63,7 +66,7 @@ class ServerLives {
   };
   struct Lines {
     std::vector<Milestone> events;
-    /// The time of the first line, and of the last line in each short window.
+    /// The time of the writer's first line, and of its last line in each window of 100 ms.
     std::vector<Micros> times;
     Micros window_began = 0;
     bool window_ended = true;
@@ -77,7 +80,8 @@ class ServerLives {
   bool is_watched(const ServerLife& life) const;
 
   std::map<LogWriterName, Lines> lines_;
-  std::pair<const LogWriterName, Lines>* last_ = nullptr;  // the entry that the last line used
+  /// A cache: the entry of lines_ for the writer of the previous line.
+  std::pair<const LogWriterName, Lines>* last_ = nullptr;
   std::size_t events_ = 0;
   std::vector<ServerLife> lives_;
   /// Pairs of data folders that belong to different clusters.

@@ -9,11 +9,13 @@
 namespace kv::logs {
 namespace {
 
-/// A replica with peers logs its totals once a second. After this long a silence, it has ended.
+/// A replica with peers logs a `totals` line once a second. If it logs none for this long, its
+/// process is taken to have ended.
 constexpr Micros totals_silence_max = 2'000'000;
-/// A process's costs are extrapolated to at most this many uncounted writes for each counted one.
+/// Writes after a process's last `totals` line are uncounted, so their cost is estimated from the
+/// counted writes. This is done for at most this many uncounted writes per counted write.
 constexpr std::uint64_t extrapolation_max = 4;
-/// Uncounted writes are negligible if they are at most one in this many writes.
+/// The uncounted writes are negligible if they make up at most one in this many writes.
 constexpr std::uint64_t negligible_one_in = 20;
 
 /// The fields of a `totals` line.
@@ -38,7 +40,7 @@ void ServerTotals::line(Micros at, std::uint32_t node, std::string_view fields) 
   any_ = true;
   Node& counted = nodes_[node];
   if (at <= counted.logged_at) {
-    return;  // the line comes from a copy of the log
+    return;  // the line is a duplicate, from a copy of the log file
   }
   counted.logged_at = at;
   counts_writes_apart_ &= find_field(fields, "write_syncs").has_value();
@@ -79,8 +81,8 @@ Micros ServerTotals::counted_time() const {
   return total_length(united(std::move(times)));
 }
 
-/// Returns the time from a process's last totals to its end. A replica without peers logs no totals
-/// while it is idle, so its silence does not show that it has ended.
+/// Returns the time from a process's last `totals` line to the end of the process. A replica
+/// without peers logs no totals while it is idle, so missing totals do not show that it has ended.
 Interval ServerTotals::uncounted_time(std::uint32_t node, std::size_t process,
                                       const std::vector<Trouble>& troubles) const {
   const std::vector<Process>& processes = nodes_.at(node).processes;

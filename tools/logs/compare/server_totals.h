@@ -19,7 +19,7 @@ struct Totals {
   std::uint64_t bytes = 0;
   std::uint64_t records = 0;
   std::uint64_t syncs = 0;
-  // The next fields count only the part that clients' writes caused.
+  // The next fields count only the messages, bytes and syncs that clients' writes caused.
   std::uint64_t write_messages = 0;
   std::uint64_t write_bytes = 0;
   std::uint64_t write_syncs = 0;
@@ -33,7 +33,8 @@ struct WriteCosts {
   double syncs = 0;
 };
 
-/// Pass each start of a server only once. Duplicate `totals` lines from a copied log are ignored.
+/// Adds up the `totals` lines of one run. Call started() only once for each start of a server.
+/// line() ignores duplicate lines from a copied log.
 class ServerTotals {
  public:
   void started(Micros at, std::uint32_t node);
@@ -43,7 +44,7 @@ class ServerTotals {
   Totals sum() const;
   /// Whether all lines count the traffic of writes separately. Lines of release 0.3.0 don't.
   bool counts_writes_apart() const { return counts_writes_apart_; }
-  /// How long at least one process was counting.
+  /// Returns for how long at least one server process was running and counting its messages.
   Micros counted_time() const;
 
   /// Estimates the cost of all writes. A process that was killed, or still runs, has not logged the
@@ -55,7 +56,9 @@ class ServerTotals {
  private:
   struct Process {
     Totals totals;
-    Interval counted;  // from the start of the process, or else its first line, to its last line
+    /// The time that `totals` covers: from the process's start (or its first `totals` line, if the
+    /// start is not logged) to its last `totals` line.
+    Interval counted;
     bool start_logged = false;
   };
   struct Node {

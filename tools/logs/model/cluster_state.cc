@@ -122,7 +122,8 @@ void ClusterState::on_ready(const Step& step, Changes& out) {
 }
 
 void ClusterState::lose_disk(std::uint32_t number, Changes& out) {
-  if (is_ready_ && members_.now().size() == 1) {  // a single replica founds a new cluster
+  if (is_ready_ && members_.now().size() == 1) {
+    // The only member has lost its disk. It restarts as a new, empty cluster, so the data is lost.
     out.push_back({Changed::data_lost, number});
   } else if (!std::exchange(nodes_[number].lacks_disk, true)) {
     out.push_back({Changed::disk_lost, number});
@@ -178,8 +179,8 @@ void ClusterState::on_member_change(const Step& step, Changes& out) {
   }
 }
 
-/// Handles a new member list. Only a simulated run reports the change here: a real cluster logs
-/// `member_change` when the change is complete.
+/// Handles a new member list. Added and removed nodes are reported here only for a simulated run. A
+/// real cluster logs `member_change` when the change is complete, and is reported then.
 void ClusterState::on_list(const NodeSet& before, Changes& out) {
   for (auto& [number, node] : nodes_) {
     if (before.contains(number) != is_member(number)) {
@@ -191,8 +192,8 @@ void ClusterState::on_list(const NodeSet& before, Changes& out) {
   }
 }
 
-/// Handles the begin or end of a fault. A crash is reported later, when the process ends, and a
-/// role's restart is reported when its server logs it.
+/// Handles the beginning or end of a fault. Two changes are reported later instead: a crash when
+/// the process ends, and a role's restart when its server logs the restart.
 void ClusterState::on_fault(const Step& step, bool begins, Changes& out) {
   using enum Fault::Kind;
   const Fault fault = fault_in(step.rest);
@@ -204,7 +205,7 @@ void ClusterState::on_fault(const Step& step, bool begins, Changes& out) {
                   [&fault](Role role) { return fault.kills(role); });
     out.push_back({Changed::role_stopped, fault.node, fault.role});
   } else if (fault.links.empty() && run_.is_simulated && (fault.cuts() || fault.kind == slow)) {
-    return;  // both ends of the link were the same node
+    return;  // the simulator picked the same node for both ends, so no link is affected
   } else if (fault.cuts() && begins) {
     for (const auto& link : fault.links) {
       ++cuts_[link];
@@ -242,7 +243,8 @@ void ClusterState::record_fault(const Step& step, const Fault& fault, bool begin
   } else if (begins) {
     timeline_.begin({{step.at, INT64_MAX}, fault.node, what, fault});
   } else if (timeline_.end(step.at, is_same, 1) == 0 && fault.kind == Fault::Kind::pause) {
-    // `pause leader` can end as `pause 3`, if a command resumed that node or all nodes.
+    // A fault that began as `pause leader` can end under another name, such as `pause 3`, if a
+    // command resumed that node or all nodes. So match the fault by its node.
     timeline_.end(step.at, [&fault](const Trouble& each) {
       return each.node == fault.node && each.fault.kind == fault.kind;
     });
@@ -260,7 +262,8 @@ void ClusterState::on_pause(const Step& step, std::uint32_t number, bool begins,
   }
 }
 
-/// Ends one cut of each of these links. Returns the links that no other fault still cuts.
+/// Several faults can cut the same link. Ends one such cut for each of `links`, and returns the
+/// links that work again because no other fault cuts them.
 NodeLinks ClusterState::heal(const NodeLinks& links) {
   NodeLinks healed;
   for (const auto& link : links) {
@@ -290,16 +293,19 @@ void ClusterState::on_server_step(const Step& step, Changes& out) {
     timeline_.add_restart(step.at, step.node);
     take_role(step.node, Role::follower, step.at);
     nodes_[step.node].forgot_at = step.at;
-    nodes_[step.node].forgetful_until = step.at - 1;  // a first start has nothing to remember
+    // Leave the time of lost memory empty for now. At its first start, an acceptor has nothing to
+    // forget. After a restart, a `remembers_nothing` line extends that time.
+    nodes_[step.node].forgetful_until = step.at - 1;
   } else if (step.id == Event::remembers_nothing) {
     run_.is_diskless = true;
     nodes_[step.node].forgetful_until = step.at;
   } else if (step.id == Event::refused && field_of(step, "from").empty()) {
-    // Peers refused this node's disk. A line with `from` is about a refused connection instead.
+    // The peers refused this node because of its disk. (A `refused` line with the field `from` is
+    // about a refused connection instead.)
     Node& node = nodes_[step.node];
     node.was_refused = !node.is_up;
-    // No line says when a simulated operator has replaced the disk, so in such a run the disk
-    // remains a hindrance and never counts as lost.
+    // The logs don't say when a simulated operator has replaced a refused disk. So in a run with an
+    // operator, the disk counts as a temporary fault, and never as lost.
     if (node.is_up && is_member(step.node) && !run_.is_operated) {
       lose_disk(step.node, out);
     }
@@ -353,7 +359,7 @@ void ClusterState::on_role(const Step& step, bool dies, Changes& out) {
                  .role = role,
                  .is_random = is_random});
   std::vector roles{role};
-  if (role == Role::all) {  // only a simulator of Paxos logs that
+  if (role == Role::all) {  // only the Paxos simulator logs the role `all`
     roles = {Role::proposer, Role::acceptor, Role::learner};
   } else if (role == Role::learner && run_.is_diskless) {
     // A diskless acceptor dies and restarts together with its learner.
@@ -440,14 +446,15 @@ bool ClusterState::reaches_majority(std::uint32_t from, const NodeSet& voters) c
          majority(members_.now().size());
 }
 
-/// Checks for a permanent loss of disks or memories. Returns `writes` if the cluster can recover.
+/// Checks whether so many disks, or memories of diskless acceptors, are lost that the cluster can
+/// never write again. Returns the kind `writes` if the cluster can recover.
 Availability ClusterState::loss() const {
   const std::size_t all = members_.now().size();
   const auto count = [this](const auto& holds) {
     return static_cast<std::size_t>(std::ranges::count_if(
         nodes_, [&](const auto& each) { return is_member(each.first) && holds(each.second); }));
   };
-  // In two-phase commit each replica has all data, so an operator can continue with one.
+  // In two-phase commit each replica has all data, so one remaining disk is enough to recover.
   const std::size_t needed = run_.phase == phase_of_two_phase_commit ? 1 : majority(all);
   if (const std::size_t lost = count([](const Node& node) { return node.lacks_disk; });
       all - lost < needed) {

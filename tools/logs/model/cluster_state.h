@@ -21,14 +21,16 @@ namespace kv::logs {
 struct RunFacts {
   std::uint32_t phase = 0;  // 0: no line has named the phase
   std::uint32_t nodes = 0;  // the highest node number
-  bool is_foreign = false;  // the replicas are not Quintet's, and log no syncs or elections
+  /// The replicas are another program than Quintet, so they log no syncs or elections.
+  bool is_foreign = false;
   bool is_simulated = false;
   bool is_operated = false;    // a simulated operator changes members and disks
   bool is_leaderless = false;  // Paxos with --leader none
   bool is_diskless = false;    // Paxos with --acceptor diskless
 
   // The next two flags say which details the logs contain. Both need the log level debug.
-  /// Phases 3 to 5 log each message with its name, and phases 1 and 2 log repeated requests.
+  /// Whether the servers log their protocol steps: in phases 3 to 5 each message with its name, and
+  /// in phases 1 and 2 each repeated request.
   bool logs_steps = false;
   bool logs_syncs = false;
 
@@ -78,14 +80,15 @@ struct Change {
   NodeLinks links{};
   std::string text{};
   bool ends_by_itself = false;  // the fault ends without a command
-  bool is_random = false;  // --fail caused this role's failure, and the role was not the leader
+  /// The flag --fail made this role fail at random, and the role was not the leader.
+  bool is_random = false;
 };
 
 /// Whether writes are possible, and if not, why.
 struct Availability {
   enum class Kind : std::uint8_t {
     writes,
-    maybe,  // writes depend on a node whose disk or thread has a fault
+    maybe,  // writes may be possible: they need a node whose disk or thread has a fault
     // Two-phase commit:
     too_few_for_all,
     no_coordinator_reaches_all,
@@ -101,7 +104,8 @@ struct Availability {
   };
   Kind kind = Kind::writes;
   Role role = Role::replica;  // the role that is missing
-  /// How many instances of the role run, or how many disks or memories are lost.
+  /// For a missing role, how many nodes still run that role. For a loss, how many disks, or
+  /// memories of diskless acceptors, are lost.
   std::size_t count = 0;
   std::size_t members = 0;
   NodeSet nodes{};
@@ -124,10 +128,11 @@ class ClusterState {
   /// changes.
   std::vector<Change> see(const Step& step, const RunFacts& run);
 
-  /// Returns nothing before the cluster is ready, while it stops, and in phases 1 and 2.
+  /// Returns whether writes are possible now. Returns nothing before the cluster is ready, while it
+  /// stops, and in phases 1 and 2.
   std::optional<Availability> availability() const;
   const Members& members() const { return members_; }
-  /// The timeline also covers earlier starts of the cluster.
+  /// Returns the history of faults, leaders and members, including earlier starts of the cluster.
   const Timeline& timeline() const { return timeline_; }
   /// Whether the node believes that it leads. A deposed leader also believes that, until it steps
   /// down.
@@ -148,15 +153,18 @@ class ClusterState {
 
   struct Node {
     bool is_up = false;
-    bool lacks_disk = false;  // the node's disk is not that of a member
-    /// Peers refused the node before it was up. Only the cluster's `replica_ready` line says
-    /// whether its disk is new on purpose.
+    bool lacks_disk = false;  // the node has lost the disk with which it became a member
+    /// The peers refused the node's disk before the node was up. The cluster's `replica_ready` line
+    /// later says whether the disk was replaced on purpose, or lost.
     bool was_refused = false;
-    bool is_untouched = false;  // the node has accepted nothing, so it has nothing to forget
+    /// The node has accepted no value yet, so a restart without a disk loses nothing.
+    bool is_untouched = false;
     std::uint32_t pauses = 0;
-    /// Open faults of its disk or thread, which may or may not stop the node.
+    /// How many faults of the node's disk or thread are active. Such a fault may or may not stop
+    /// the node.
     std::uint32_t hindrances = 0;
-    /// When the kill signal was sent. A busy machine logs the end of the process much later.
+    /// When the kill signal was sent. The crash counts from this time, because a busy machine logs
+    /// the end of the process much later.
     std::optional<Micros> killed_at;
     std::set<Role> dead_roles;
     std::set<Role> dead_by_chance;
@@ -199,7 +207,7 @@ class ClusterState {
   std::map<NodeLinks::value_type, std::uint32_t> cuts_;  // how many faults cut each link
   std::uint32_t slow_faults_ = 0;  // how many slow-link faults and storms are active
   Timeline timeline_;
-  /// Each node's roles, by the time at which they began.
+  /// For each node, maps the time of each role change to the role that the node took then.
   std::map<std::uint32_t, std::map<Micros, Role>> roles_;
 };
 

@@ -19,7 +19,8 @@ void declare(EventRows& rows, std::initializer_list<EventType> types) {
   }
 }
 
-/// Declares events that have only a kind and a duty. Blanks separate `names`.
+/// Adds a row for each event in the blank-separated list `names`. These rows have only a kind and a
+/// duty, and name no sender or receiver.
 void declare(EventRows& rows, EventKind kind, std::string_view names, Duty duty = Duty::none) {
   while (!names.empty()) {
     const std::string_view name = take_item(names, ' ');
@@ -42,7 +43,7 @@ EventRows events_of_clients() {
   return rows;
 }
 
-/// The simulators log the same events as `quintet cluster`.
+/// Returns the events that `quintet cluster` logs. The simulators log the same events.
 EventRows events_of_clusters() {
   using enum EventKind;
   EventRows rows;
@@ -179,7 +180,8 @@ EventRows events_of_raft() {
   return rows;
 }
 
-/// Returns the first row with this name whose `only_with` field the line has, or null.
+/// Returns the first row for the event `name` that fits the line, or null. A row with `only_with`
+/// fits only if `fields` contains that field.
 const EventType* row_in(const EventRows& rows, std::string_view name, std::string_view fields) {
   const auto [begin, end] = rows.equal_range(name);
   const auto found = std::find_if(begin, end, [fields](const auto& row) {

@@ -11,7 +11,8 @@
 
 namespace kv::logs {
 
-/// The kind of program that wrote a line. The line's fields decide this, never its file's path.
+/// The kind of program that wrote a log line. It is derived from the line's fields, never from the
+/// path of its file.
 enum class Author : std::uint8_t { server, client, cluster };
 
 enum class EventKind : std::uint8_t {
@@ -28,14 +29,14 @@ enum class Duty : std::uint8_t {
   request,   // a client requests the operation
   answer,    // the operation is answered
   begins,    // the coordinator or leader sends the operation to the other replicas
-  names,     // the line only says which slot and ballot hold the operation, and is not a step
+  names,     // the line is no step: it only says which slot and ballot hold the operation
   stores,    // a replica stores the operation
-  agrees,    // the coordinator or leader learns that a replica has stored it
+  agrees,    // the coordinator or leader learns that a replica has stored the operation
   decides,   // enough replicas have agreed, or the coordinator aborts
   applies,   // a replica executes the operation
   campaign,  // a step of an election, which concerns all operations at that time
-  leads,     // an election is won; this also concerns all operations
-  fault,     // a fault begins or ends; this also concerns all operations
+  leads,     // a node wins an election, which concerns all operations at that time
+  fault,     // a fault begins or ends, which concerns all operations at that time
 };
 
 constexpr bool concerns_all(Duty duty) {
@@ -50,8 +51,8 @@ enum class OtherEnd : std::uint8_t {
   to,           // the field `to`
   leader,       // the field `leader`
   candidate,    // the field `for`
-  coordinator,  // the field `txn`: NODE.BOOT.NUMBER
-  proposer,     // the field `ballot`: ROUND.NODE.BOOT
+  coordinator,  // the NODE part of the field `txn`, which is NODE.BOOT.NUMBER
+  proposer,     // the NODE part of the field `ballot`, which is ROUND.NODE.BOOT
   decider,      // no field: the message comes from the leader that decided
 };
 

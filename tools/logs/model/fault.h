@@ -9,7 +9,7 @@
 
 namespace kv::logs {
 
-/// Node 0 is the client.
+/// A set of node numbers. The number 0 stands for the client.
 using NodeSet = std::set<std::uint32_t>;
 /// Directed links: each leads from the first node of its pair to the second.
 using NodeLinks = std::set<std::pair<std::uint32_t, std::uint32_t>>;

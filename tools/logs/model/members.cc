@@ -10,8 +10,9 @@
 namespace kv::logs {
 namespace {
 
-/// Parses the field `members`. In Paxos, "1,2,3.4" means that node 3 has incarnation 4. In Raft,
-/// "1,2,3 from 3,4,5 learners 6" is a joint configuration with one learner.
+/// Parses the log field `members`. In Paxos, "1,2,3.4" lists the nodes 1, 2 and 3, and ".4" is node
+/// 3's incarnation number. In Raft, "1,2,3 from 3,4,5 learners 6" means that the voters are
+/// changing from 3,4,5 to 1,2,3, and that node 6 does not vote.
 Voters voters_in(const Step& step) {
   const std::string field = text_in(step.rest, "members");
   Voters voters;
@@ -70,8 +71,8 @@ void Members::see(const Step& step) {
   }
 }
 
-/// A simulated operator keeps some nodes as spares. In such a run only the servers' lines show
-/// which nodes founded the cluster.
+/// Updates the members from a line of the cluster's log. In a simulation with an operator, some
+/// started nodes are only spares. In such a run, only the servers' lines show the first members.
 void Members::see_cluster(const Step& step) {
   const auto node = static_cast<std::uint32_t>(number_in(step, "on"));
   const std::string_view verb = step.id == Event::member_change ? field_of(step, "verb") : "";
@@ -90,8 +91,8 @@ void Members::see_cluster(const Step& step) {
   }
 }
 
-/// The node that proposes a list logs it before it is on disk. So a list counts only once a second
-/// member has logged it, unless it has a single member.
+/// In two-phase commit, the node that proposes a member list logs the list before it is on disk. So
+/// a list counts only once a second member has logged it, unless the list has a single member.
 void Members::see_two_phase(const Step& step) {
   const std::uint64_t number = number_in(step, "list");
   const NodeSet nodes = nodes_in_field(field_of(step, "nodes"));
@@ -101,7 +102,8 @@ void Members::see_two_phase(const Step& step) {
   last_logged_ = std::max(last_logged_, number);
 }
 
-/// Before release 0.6.0, a leader's line does not name the slot from which its list applies.
+/// Updates the members from a Paxos line. Before release 0.6.0, a `leader` line does not name the
+/// slot from which its member list applies.
 void Members::see_paxos(const Step& step) {
   const Voters voters = voters_in(step);
   const std::uint64_t stated =
@@ -114,8 +116,8 @@ void Members::see_paxos(const Step& step) {
   }
 }
 
-/// Raft 6: a leader uses the last list in its log, committed or not. Before release 0.6.0, a new
-/// leader does not log its list, so the newest known list is assumed.
+/// Raft paper, section 6: a leader uses the last member list in its log, committed or not. Before
+/// release 0.6.0, a new leader does not log its member list, so the newest known list is assumed.
 void Members::see_raft(const Step& step) {
   Voters voters = voters_in(step);
   if (!voters.lists.empty()) {
@@ -127,7 +129,8 @@ void Members::see_raft(const Step& step) {
   keep_latest(of_leader_[step.node]);
 }
 
-/// Makes `nodes` the newest list, unless it is older: a replica that lags behind logs old lists.
+/// Makes `nodes` the current member list, unless `version` is older than the current version. That
+/// happens because a replica that lags behind logs old lists.
 void Members::renew(std::uint64_t version, const NodeSet& nodes) {
   if (version >= version_) {
     version_ = version;
@@ -143,7 +146,8 @@ Voters Members::voters(std::uint32_t leader, Micros at, std::uint64_t slot) cons
   if (own == of_leader_.end()) {
     return {};
   }
-  // A decision can start the next list in the same microsecond, so the list before `at` counts.
+  // Use the last member list that began strictly before `at`. A commit can start the next list in
+  // the same microsecond, but the commit's own votes were counted by the earlier list.
   const auto later = own->second.lower_bound(at);
   return later == own->second.begin() ? Voters{} : std::prev(later)->second;
 }

@@ -1,5 +1,5 @@
-// Tracks the members of a run, and which majorities a decision needs. The steps, the comparison and
-// the traces take their member counts from here.
+// Tracks the members of a run, and which majorities a decision needs. The step-by-step output,
+// `quintet compare` and `quintet trace` all take their member counts from here.
 #pragma once
 
 #include <cstddef>
@@ -12,8 +12,9 @@
 
 namespace kv::logs {
 
-/// The voters of one decision, which needs a majority of each list. Raft has two lists while its
-/// members change. `lists` is empty if the logs don't name the voters.
+/// The nodes that vote on one decision. The decision needs a majority of each member list in
+/// `lists`. Raft has two lists while its members change. `lists` is empty if the logs don't name
+/// the voters.
 struct Voters {
   std::vector<NodeSet> lists{};
 
@@ -27,7 +28,7 @@ NodeSet common_nodes(const NodeSet& some, const NodeSet& others);
 
 class Members {
  public:
-  /// Only the latest lists are kept; in Raft, this many for each node.
+  /// Only this many of the latest member lists are kept. In Raft, the limit applies to each node.
   static constexpr std::size_t lists_max = 100;
 
   /// Pass the lines of the cluster and of the servers in time order.
@@ -35,8 +36,8 @@ class Members {
 
   /// The newest member list. It is empty until a log line names the members.
   const NodeSet& now() const { return now_; }
-  /// Returns the voters that this leader counts at time `at`. In Paxos they depend on `slot`
-  /// instead.
+  /// Returns the nodes whose votes `leader` counts. In Raft they depend on the time `at`, and in
+  /// Paxos on `slot`.
   Voters voters(std::uint32_t leader, Micros at, std::uint64_t slot) const;
 
  private:
@@ -47,11 +48,14 @@ class Members {
   void renew(std::uint64_t version, const NodeSet& nodes);
 
   NodeSet now_;
-  std::uint64_t version_ = 0;      // the version of now_: its list number, first slot or term
-  std::uint64_t last_logged_ = 0;  // two-phase commit: the highest list number in the logs so far
+  /// The version of now_: the member list's number in 2PC, its first slot in Paxos, or the term in
+  /// Raft.
+  std::uint64_t version_ = 0;
+  std::uint64_t last_logged_ = 0;  // 2PC: the highest number of a member list logged so far
   bool is_founded_ = false;
-  std::map<std::uint64_t, NodeSet> from_slot_;  // Paxos: each list, by its first slot
-  /// Raft: each leader's lists, by the time from which they apply.
+  /// Paxos: maps a slot to the member list that applies from that slot on.
+  std::map<std::uint64_t, NodeSet> from_slot_;
+  /// Raft: for each leader, maps a time to the member lists that apply from that time on.
   std::map<std::uint32_t, std::map<Micros, Voters>> of_leader_;
 };
 

@@ -14,9 +14,10 @@ namespace kv::logs {
 namespace {
 
 struct MessageType {
-  std::uint32_t phase = 0;  // 0: any
+  std::uint32_t phase = 0;  // 0: the message occurs in several phases
   std::string_view name;
-  MessageKind kind = MessageKind::other;  // refine_kind() may change this by the line's fields
+  // refine_kind() may pick a more specific kind from the other fields of the log line.
+  MessageKind kind = MessageKind::other;
   StepTopic topic = StepTopic::other;
   Role sender = Role::replica;
   Role receiver = Role::replica;
@@ -131,7 +132,8 @@ void refine_kind(Message& message) {
   } else if (message.kind == appended && !field_of(line, "mismatch").empty()) {
     message.kind = append_refused;
     message.topic = StepTopic::other;
-    message.sender = Role::replica;  // the sender may be a leader that refuses an earlier leader
+    // The sender need not be a follower: a leader also refuses the messages of an earlier leader.
+    message.sender = Role::replica;
   } else if (message.kind == refused &&
              order_of_ballot(field_of(line, "promised")) > order_of_ballot(message.round)) {
     message.reason = Reason::higher_round;

@@ -58,7 +58,8 @@ enum class MessageKind : std::uint8_t {
   install_snapshot,
 };
 
-/// Why replicas exchange a message. A scene gets its title from the first topic in this order.
+/// Why replicas exchange a message. A scene (one block of the step-by-step output) may have
+/// messages of several topics. Its title comes from the topic that is listed first here.
 enum class StepTopic : std::uint8_t {
   election,
   members,
@@ -71,19 +72,19 @@ enum class StepTopic : std::uint8_t {
 /// Why a replica refuses a request, or a leader gives up.
 enum class Reason : std::uint8_t {
   unknown,
-  // A vote of two-phase commit:
+  // Why a participant of two-phase commit votes no:
   busy,
   refused,
   diverged,
   withdrawn,
   no_room,
-  // Raft's voters and followers:
+  // Why a Raft replica refuses a vote or new entries:
   old_term,
   old_log,
   has_voted,
   has_leader,
   mismatch,
-  // Leaders, and the acceptors of Paxos:
+  // Why a leader steps down, or a Paxos acceptor refuses:
   higher_round,
   no_majority,
   own_disk_hangs,
@@ -95,16 +96,17 @@ Reason reason_named(std::string_view value);
 /// The slots or log indexes that a line names.
 struct Places {
   std::uint64_t first = 0;
-  std::uint64_t last = 0;     // 0: the line names no slot or index
-  std::string_view ranges{};  // set only if the range has holes: "1-3,5-5"
+  std::uint64_t last = 0;  // 0: the line names no slot or index
+  /// Set only if some numbers from `first` to `last` are missing: "1-3,5-5".
+  std::string_view ranges{};
 
   bool has(std::uint64_t index) const;
 };
 /// Returns the slots or log indexes that an `accepted` or `acknowledged` line confirms.
 Places places_agreed_in(const Step& step);
 
-/// One message, built from its `send` line, its `receive` line, or both. The message points into
-/// the earlier of these lines, which must outlive it.
+/// One message, built from its `send` line, its `receive` line, or both. The struct holds pointers
+/// into the earlier of these lines, so that line must outlive the struct.
 struct Message {
   MessageKind kind = MessageKind::other;
   StepTopic topic = StepTopic::other;
@@ -117,9 +119,10 @@ struct Message {
   const Step* line = nullptr;
   std::optional<Micros> arrived_at{};
 
-  std::string_view round{};  // its ballot, term or transaction
+  std::string_view round{};  // the message's ballot, term or transaction ID
   Places places{};           // the slots or indexes that the message carries, confirms or refuses
-  std::uint64_t chosen = 0;  // Paxos: all slots up to here are chosen
+  /// Paxos: the message says that all slots up to this one are chosen.
+  std::uint64_t chosen = 0;
   std::uint64_t heartbeat = 0;  // the number of the leader's heartbeat round; 0: no reply is needed
   Reason reason = Reason::unknown;
 
@@ -129,8 +132,8 @@ struct Message {
   /// For a catch-up message, returns the replica that is catching up. Otherwise returns 0.
   std::uint32_t fetcher() const;
 
-  /// A message of two-phase commit carries items about many transactions. Returns the item about
-  /// this transaction, if there is one.
+  /// One message of two-phase commit can carry items about many transactions. Returns the item
+  /// about `transaction`, or nothing if the message has no such item.
   std::optional<Message> item_about(std::string_view transaction) const;
   /// Whether this is a `forward` of two-phase commit that carries the operation `op`. An empty `op`
   /// stands for an operation without an ID.

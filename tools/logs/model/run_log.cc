@@ -103,23 +103,28 @@ void RunLog::see_gap(const Step& step) {
                   step.at - static_cast<Micros>(number_in(step, "quiet_us")),
                   step.node,
                   level()};
-    if (!end_gaps(gap)) {  // the `skips_lines` line is in a missing file
+    if (!end_gaps(gap)) {
+      // The gap's beginning is unknown so far, because its `skips_lines` line is in a missing file.
       gaps_.push_back(gap);
     }
-  } else if (step.id == Event::dropped_lines) {  // the line does not say when dropping began
+  } else if (step.id == Event::dropped_lines) {
+    // The line does not say when the server began to drop lines, so assume that it began at its
+    // start.
     gaps_.push_back({{started_at_[step.node], step.at}, step.at, step.node});
-  } else if (step.id == Event::started || step.id == Event::listening) {  // phase 1 logs no start
+  } else if (step.id == Event::started || step.id == Event::listening) {
+    // The server has started. Phase 1 logs no `started` event, so `listening` counts too.
     started_at_[step.node] = step.at;
     end_gaps({{0, step.at}, step.at, step.node});
   } else if (step.id == Event::replica_ended ||
              (step.id == Event::fault_begins && fault_in(step.rest).kind == Fault::Kind::pause)) {
-    // A dead or paused node skips no further lines, but can't log that. So its gaps end here.
+    // A dead or paused node stops skipping log lines, but can't log that it has stopped. So the
+    // open gaps in its log end here.
     end_gaps({{0, INT64_MAX}, step.at, static_cast<std::uint32_t>(number_in(step, "on"))});
   }
 }
 
-/// Closes the open gaps that match the node and level of `end`, with the times of `end`. Returns
-/// false if no such gap is open.
+/// Ends each open gap (a time in which a server skips log lines) that has the node and level of
+/// `end`, and copies the times from `end`. Returns false if no such gap is open.
 bool RunLog::end_gaps(const Gap& end) {
   bool found = false;
   for (Gap& gap : gaps_) {
@@ -152,7 +157,8 @@ std::vector<Interval> RunLog::gaps(Level level) const {
 
 // --- refusals ------------------------------------------------------------------------------------
 
-/// Remembers the reason for a refusal. The reply itself is logged later, after a sync.
+/// Remembers why a Raft replica refused a request, so that the reason can be attached to its reply.
+/// The reply is logged later, after a disk sync.
 void RunLog::see_refusal(const Step& step, MessageKind kind) {
   if (refusals_.size() >= refusals_max) {
     refusals_.clear();

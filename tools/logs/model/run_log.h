@@ -29,34 +29,34 @@ class RunLog {
 
   /// Adds a line of a server, of the cluster, or of any client. Lines may come in any order.
   void add(std::string_view line);
-  /// Records that the caller has skipped lines of that time.
+  /// Records that the caller has skipped log lines in the time `when`.
   void miss(const Interval& when) { gaps_.push_back({.when = when, .last_at = when.end}); }
 
   // For finished logs, call the next three methods instead of add() and see().
   /// Updates facts() from a line of a server or the cluster. Returns true if the line changes the
-  /// model; then pass its step to keep().
+  /// model; the caller must then pass the line's Step to keep().
   bool skim(const LineHead& head);
-  /// Stores a step for finish(). Steps may come in any order. Those beyond `steps_max` are dropped.
+  /// Stores a step for finish(). Steps may come in any order. Steps beyond `steps_max` are dropped.
   void keep(Step step);
   /// Passes the stored steps to see(), in time order.
   void finish();
 
-  /// Returns the steps up to that time that no earlier call has returned, sorted. Pass each to
-  /// see().
+  /// Returns the steps up to the time `until` that no earlier call has returned, sorted by time.
+  /// The caller must pass each step to see().
   std::vector<Step> take_until(Micros until);
   /// The steps that take_until() has not returned yet.
   const std::vector<Step>& waiting() const { return waiting_; }
   std::vector<Change> see(const Step& step);
 
-  /// Returns the steps of that time, including those not yet passed to see(). The window is valid
-  /// until the next take_until() or forget_before().
+  /// Returns the steps in the time `when`, including steps not yet passed to see(). The result is
+  /// valid until the next call of take_until() or forget_before().
   StepWindow between(const Interval& when) const { return part_of(steps_, when); }
   void forget_before(Micros at);
 
   const RunFacts& facts() const { return facts_; }
   const ClusterState& cluster() const { return cluster_; }
   const Timeline& timeline() const { return cluster_.timeline(); }
-  /// Whether lines of that node may be missing in that time. Node 0 stands for any node.
+  /// Whether log lines of `node` may be missing in the time `when`. Node 0 stands for any node.
   bool has_gap(std::uint32_t node, const Interval& when) const;
   /// Returns the times in which some server's log may lack lines of that level. `info` covers the
   /// requests and answers, and `debug` the other steps. The times are sorted, and the last may end
@@ -67,10 +67,10 @@ class RunLog {
 
  private:
   struct Gap {
-    Interval when;                 // ends when the node reports that it logs everything again
-    Micros last_at = INT64_MAX;    // the time of the last line that can be missing
-    std::uint32_t node = 0;        // 0: all nodes
-    std::optional<Level> level{};  // nothing: all levels
+    Interval when;               // the gap ends when the node reports that it logs all lines again
+    Micros last_at = INT64_MAX;  // the time of the last line that can be missing
+    std::uint32_t node = 0;      // 0: the gap concerns all nodes
+    std::optional<Level> level{};  // empty: lines of all log levels may be missing
   };
   /// Identifies a refusal by its kind, sender, receiver, the sender's term, and the refused index.
   using Refusal = std::tuple<MessageKind, std::uint32_t, std::uint32_t, std::string, std::uint64_t>;
@@ -87,8 +87,9 @@ class RunLog {
   RunFacts facts_;
   ClusterState cluster_;
   std::vector<Gap> gaps_;
-  std::map<std::uint32_t, Micros> started_at_;  // by node
-  std::map<Refusal, Reason> refusals_;          // `unknown` if several reasons fit
+  std::map<std::uint32_t, Micros> started_at_;  // maps each node to the time of its latest start
+  /// The logged reason of each refusal, or `unknown` if different reasons were logged for it.
+  std::map<Refusal, Reason> refusals_;
 };
 
 }  // namespace kv::logs

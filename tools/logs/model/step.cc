@@ -37,12 +37,12 @@ LineHead head_of(std::string_view fields) {
   }
   head.rest = fields;
   if (head.author == Author::server && head.node == 0 && head.phase >= 3) {
-    // Lines of replicas always name their node. So this line is a simulator's, about one of its
-    // clients or faults.
+    // In phases 3 to 5, a replica's line always names its node. This line names no node, so a
+    // simulator wrote it, about a simulated client or a fault.
     const bool of_faults = declared_event(Author::cluster, 0, head.event) != nullptr;
     head.author = of_faults ? Author::cluster : Author::client;
   }
-  // The only server of phases 1 and 2 has no number.
+  // The single server of phases 1 and 2 logs no node number, so it counts as node 1.
   head.node = head.author == Author::server ? std::max<std::uint32_t>(head.node, 1) : 0;
   head.phase = head.author == Author::client ? 0 : head.phase;
   return head;
@@ -52,7 +52,7 @@ bool is_campaign(Event event, std::string_view fields) {
   return event == Event::candidate || (event == Event::prepare && find_field(fields, "ballot"));
 }
 
-/// Failover::failure_of_ping() creates the IDs that contain "-ping.".
+/// A client marks such a PING with "-ping." in the operation ID (see Failover::failure_of_ping()).
 bool is_address_probe(std::string_view op, std::string_view fields) {
   return op.find("-ping.") != std::string_view::npos && find_field(fields, "verb") == "ping";
 }

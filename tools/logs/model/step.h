@@ -26,17 +26,17 @@ LineHead head_of(std::string_view fields);
 
 /// Whether this event of a server starts an election of Raft or a ballot of Paxos.
 bool is_campaign(Event event, std::string_view fields);
-/// Whether this server line is about the PING with which a client chooses one of its addresses. No
-/// user has typed that PING, so it does not count as an operation.
+/// Whether this server line is about a PING that a client sent by itself, to find out which of its
+/// server addresses works. No user has typed that PING, so it does not count as an operation.
 bool is_address_probe(std::string_view op, std::string_view fields);
 
 struct Step {
   Micros at = 0;
   std::uint32_t node = 0;  // 0: a client or the cluster
-  std::string who;         // "node 3", "client tcp_client", "cluster"
+  std::string who;  // the author's name for display: "node 3", "client tcp_client", "cluster"
   std::string event;
   std::string rest;        // the other fields, exactly as in the line
-  std::uint32_t from = 0;  // the node whose message arrived; 0: none
+  std::uint32_t from = 0;  // if the line logs a message's arrival, the sending node; otherwise 0
   Author author = Author::server;
   std::uint32_t phase = 0;
   std::string round;  // the line's term, ballot or transaction; empty if it has none
@@ -55,7 +55,8 @@ std::uint64_t number_in(const Step& step, std::string_view name);
 using StepWindow = std::span<const Step>;
 StepWindow part_of(StepWindow steps, const Interval& when);
 
-/// An event that is not declared counts as a local step.
+/// Returns the row of the event table for this step. An event without a row counts as a step inside
+/// one node (EventKind::local).
 const EventType& type_of(const Step& step);
 /// Returns the slot or log index in these fields, if events of this type have one.
 std::optional<std::uint64_t> place_in(const EventType& type, std::string_view fields);

@@ -1,5 +1,5 @@
-// The faults, leaders and members of a run over time. ClusterState writes the timeline. The steps,
-// the comparison and the traces read it.
+// The faults, leaders and members of a run over time. ClusterState writes the timeline. The
+// step-by-step output, `quintet compare` and `quintet trace` read it.
 #pragma once
 
 #include <cstddef>
@@ -21,8 +21,8 @@ struct Trouble {
   std::uint32_t node = 0;  // 0: the trouble affects links
   std::string what;        // a description for people; for a dead role, the role's name
   Fault fault{};
-  /// True if a server logged that its role died. The command to kill a role is a separate trouble,
-  /// for which this is false.
+  /// True if this Trouble comes from a server's line that says that one of its roles died. The
+  /// command that killed the role is recorded as a separate Trouble, with this flag false.
   bool is_dead_role = false;
   /// For a crash: when the next process started. That process already serves requests a moment
   /// before `when` ends.
@@ -31,17 +31,17 @@ struct Trouble {
 
 struct Leadership {
   std::uint32_t node = 0;
-  Interval election;  // from the winner's last campaign to its victory
+  Interval election;  // the time from the winner's last candidacy until it became the leader
 };
 
-/// Record events in the order of their times.
+/// Callers must record events in the order of their times.
 class Timeline {
  public:
   /// Only this many of the latest events of each kind are kept.
   static constexpr std::size_t events_max = 20'000;
 
-  /// Starts a trouble. The call is ignored for a node that is not a member, and for a crash of a
-  /// node that is already down.
+  /// Records the start of a Trouble. The call is ignored for a node that is not a member, and for a
+  /// crash of a node that is already down.
   void begin(Trouble trouble);
   /// Ends at most `most` of the troubles that `is_meant` selects, the oldest first. Returns how
   /// many it ended.
@@ -53,12 +53,13 @@ class Timeline {
 
   // The next three methods return their troubles sorted by begin.
   std::vector<Trouble> troubles(const Interval& during = all_time) const;
-  /// The troubles without the dead roles.
+  /// Like troubles(), but without the entries that have `is_dead_role` set.
   std::vector<Trouble> faults(const Interval& during = all_time) const;
   std::vector<Trouble> dead_roles(Role role, const Interval& during = all_time) const;
 
   const std::deque<Leadership>& leaders() const { return leaders_; }
-  /// Each member list, by the time from which it applies. The first list holds the founders.
+  /// Maps a time to the member list that applies from then on. The first list holds the nodes that
+  /// founded the cluster.
   const std::map<Micros, NodeSet>& member_lists() const { return members_; }
   /// Returns the members at that time. Before the first list, these are the nodes 1 to `nodes`.
   NodeSet members_at(Micros at, std::uint32_t nodes) const;
