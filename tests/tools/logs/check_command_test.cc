@@ -153,7 +153,7 @@ BOOST_AUTO_TEST_CASE(
   const std::string asked = log(0, "c event=request op=w.1 verb=put key=k value_bytes=300");
   const std::string end = log(10, "c event=answer op=w.1 result=ok us=9000");
   for (const auto& [text, why] :
-       {std::pair{asked + end, "holds long values by their length alone"},
+       {std::pair{asked + end, "records long values by their length alone"},
         std::pair{end, "no file has the request for the answer with op=w.1"},
         std::pair{log(0, "c event=request op=w.1 verb=put key=k value=a"),
                   "no operation has an outcome"},
@@ -217,7 +217,8 @@ BOOST_AUTO_TEST_CASE(a_log_gives_the_same_verdict_however_it_was_saved) {
   for (const std::string& path : saved(asked + lost)) {
     const CheckReport told = check({path});
     BOOST_TEST(told.exit_code == 1, path);
-    BOOST_TEST(told.error.ends_with("only if these are the logs of all clients\n"), told.error);
+    BOOST_TEST(told.error.ends_with("only if the given files include the logs of all clients\n"),
+               told.error);
   }
 }
 
@@ -332,7 +333,7 @@ BOOST_AUTO_TEST_CASE(a_truncated_value_is_never_reported_as_a_violation) {
                               log(3, "r event=answer op=r.1 result=ok us=900 value=Paris"));
   const CheckReport told = check({writer, reader});
   BOOST_TEST(told.exit_code == 2);
-  BOOST_TEST(told.error == "quintet check: " + writer + ": line 1 is cut\n");
+  BOOST_TEST(told.error == "quintet check: " + writer + ": line 1 is cut off before its end\n");
   // The writer's last line may be the put that explains the reader's answer. This holds at
   // whichever byte that line is truncated.
   const std::string first = log(0, "w event=request op=w.1 verb=delete key=city");
@@ -361,7 +362,8 @@ BOOST_AUTO_TEST_CASE(a_truncated_last_line_of_a_history_is_left_out_with_a_note)
   const std::string path = files.add("cut", write_a + read_a + write_a.substr(0, 30));
   const CheckReport told = check({path});
   BOOST_TEST(told.exit_code == 0);
-  BOOST_TEST(told.error == "quintet check: " + path + ": line 3 is cut, and was left out\n");
+  BOOST_TEST(told.error ==
+             "quintet check: " + path + ": line 3 is cut off before its end, and was left out\n");
   // The truncated line may have been the write of the value that was read.
   BOOST_TEST(check({files.add("cut", read_a + write_a.substr(0, 30))}).exit_code == 2);
 }

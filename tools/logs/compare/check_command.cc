@@ -23,7 +23,9 @@ constexpr int exit_cannot_tell = 2;
 Result<> read_one(const std::string& path, logs::Group& group) {
   std::error_code unknown;
   if (std::filesystem::is_directory(path, unknown)) {
-    return Error{path + ": is a folder: name a history or a client's log in it"};
+    return Error{
+        path +
+        ": is a folder, but a file is needed: name a history or a client's log in that folder"};
   }
   if (Result<> read = group.read(path); !read) {
     return read;
@@ -62,7 +64,7 @@ std::string verdict_text(const logs::Group& group) {
   }
   if (judgement.result.verdict == sim::Verdict::cannot_tell) {
     return "cannot tell: " + summary(judgement.result) + "; " + judgement.why +
-           "; --steps allows more\n";
+           "; a higher --steps allows a longer search\n";
   }
   const bool is_a_note = std::ranges::find(group.notes(), judgement.why) != group.notes().end();
   return is_a_note ? "" : "cannot tell: " + judgement.why + "\n";
@@ -92,7 +94,9 @@ CheckReport check_files(const std::vector<std::string>& files, const sim::CheckL
   } else if (group.judgement().verdict == logs::Verdict::no) {
     report.exit_code = exit_not_linearizable;
     if (from_logs) {
-      report.error += "quintet check: this is certain only if these are the logs of all clients\n";
+      report.error +=
+          "quintet check: the verdict is certain only if the given files include the logs of all "
+          "clients\n";
     }
   }
   return report;
@@ -107,10 +111,12 @@ int check_command(int argc, const char* const* argv) {
                     "Jepsen and Porcupine) or clients' logs are linearizable: "
                     "exits with 0 if they are, 1 if not (and says which answer is wrong, "
                     "and why), 2 if it can't decide."};
-  flags.add("--steps", limits.steps_max, {.least = 1},
-            "how long to search; a million takes about 0.1 s");
+  flags.add(
+      "--steps", limits.steps_max, {.least = 1},
+      "the most steps that the search for a valid order may take; a million take about 0.1 s");
   flags.add_positional("FILE", first, "a history, or a client's log; - is standard input");
-  flags.add_rest("MORE", files, "more files of the same history, with times of the same clock");
+  flags.add_rest("MORE", files,
+                 "more files of the same history; their times must come from the same clock");
   if (const auto exit_code = flags.parse(argc, argv)) {
     return *exit_code;
   }

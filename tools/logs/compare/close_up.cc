@@ -83,10 +83,9 @@ CloseUp usual_among(std::vector<CloseUp> fault_free) {
   }
   CloseUp usual = std::move(fault_free[(fault_free.size() - 1) / 2]);
   usual.is_usual = true;
-  usual.words +=
-      has_direct
-          ? ""
-          : " It was forwarded, which costs more: none went straight to the leader or coordinator.";
+  usual.words += has_direct ? ""
+                            : " It was forwarded, which costs more: no such operation went "
+                              "straight to the leader or coordinator.";
   return usual;
 }
 

@@ -168,8 +168,8 @@ Result<> write_page(const std::string& path, const std::vector<logs::Group>& gro
 Error no_operations_in(const std::vector<std::string>& folders,
                        const std::vector<std::string>& notes) {
   std::string message = "no operations in the logs of " + folders.front() +
-                        (folders.size() > 1 ? " and the others" : "") +
-                        ": run make demo first, or make run and a client";
+                        (folders.size() > 1 ? " and the other folders" : "") +
+                        ": run make demo first, or start make run and send requests with a client";
   for (const std::string& note : notes) {
     message += "\n" + note;
   }
@@ -223,7 +223,7 @@ int compare_command(int argc, const char* const* argv) {
       "row for each sub-folder called phase…, judge… or etcd, or for the folder itself. A client's "
       "operations count for the run whose servers logged them."};
   std::string html;
-  flags.add("--html", html, "write the report there too: one file, to be opened in a browser",
+  flags.add("--html", html, "also write the report to FILE, as one HTML page to open in a browser",
             "FILE");
   flags.add_rest("DIR", folders, "folders of logs");
   if (const auto exit_code = flags.parse(argc, argv)) {

@@ -102,7 +102,7 @@ Result<> Group::read(const std::string& path) {
     end_jepsen();
   }
   if (tally_.unfinished && file_.is_log && !file_.is_servers && !file_.has_event) {
-    logged_.doubt({.why = file_and_line() + " is cut"});
+    logged_.doubt({.why = file_and_line() + " is cut off before its end"});
   }
   return read;
 }
@@ -126,7 +126,7 @@ void Group::finish(const sim::CheckLimits& limits) {
   }
   if (repeated_ > 0) {
     notes_.push_back(std::to_string(repeated_) +
-                     " lines appear twice, as in copies: they count once");
+                     " lines appear twice, as in copies of a file; each is counted once");
   }
 }
 
@@ -193,7 +193,7 @@ void Group::line(std::string_view text) {
   file_.has_event = false;
   if (text.find('\0') != text.npos) {
     const std::string why =
-        file_and_line() + " has zero bytes, as after a power cut: lines are lost";
+        file_and_line() + " has zero bytes (NUL characters), as after a power cut: lines are lost";
     // Lines lost at the very end of the file are later than all lines that were read, so they
     // cannot hide a violation among those lines.
     const bool hides = !tally_.unfinished;
@@ -215,7 +215,8 @@ void Group::line(std::string_view text) {
     file_.is_log = true;
     if (text.find('\x1b') != text.npos) {
       return logged_.doubt(
-          {.why = file_and_line() + " has colour codes: save it without them", .hides = true});
+          {.why = file_and_line() + " has colour codes of a terminal: save the log without them",
+           .hides = true});
     }
     if (const std::size_t next = next_line_in(text); next > 0) {
       logged_.doubt({.why = file_and_line() + " begins with an earlier line that was cut off"});
@@ -232,9 +233,10 @@ void Group::odd_line(std::string_view text) {
   ++not_understood_;
   const bool has_end = text.find("event=answer") != text.npos;
   if (text.find("client=") != text.npos && (has_end || text.find("event=request") != text.npos)) {
-    logged_.doubt({.why = file_and_line() +
-                          " needs a time such as 2026-11-20T12:00:00.123456Z before its level",
-                   .hides = true});
+    logged_.doubt(
+        {.why = file_and_line() +
+                " needs a time such as 2026-11-20T12:00:00.123456Z before its level (such as info)",
+         .hides = true});
     file_.is_log = true;
   } else if (!file_.is_log && file_.first_odd.empty()) {
     sim::Operation none;
@@ -301,7 +303,8 @@ void Group::client_line(Micros at, std::string_view client, Event event, std::st
   if (client_log_.set_back() > set_back_) {
     set_back_ = client_log_.set_back();
     clients_.begin_source();
-    logged_.doubt({.why = file_and_line() + ": the clock was set back, so the order is not known",
+    logged_.doubt({.why = file_and_line() +
+                          ": the clock was set back, so the order of the operations is not known",
                    .hides = true});
   }
   switch (heard) {
@@ -311,13 +314,14 @@ void Group::client_line(Micros at, std::string_view client, Event event, std::st
     case ClientLog::Heard::not_understood:
       ++not_understood_;
       return logged_.doubt(
-          {.why = file_and_line() +
-                  (tally_.unfinished ? " is cut" : " lacks a field of its request or result"),
+          {.why = file_and_line() + (tally_.unfinished ? " is cut off before its end"
+                                                       : " lacks a field of its request or result"),
            .hides = !tally_.unfinished});
     case ClientLog::Heard::too_many_alone:
-      return logged_.doubt({.why = "more than " + std::to_string(ClientLog::alone_max) +
-                                   " requests of clients' logs have no answer",
-                            .hides = true});
+      return logged_.doubt(
+          {.why = "more than " + std::to_string(ClientLog::alone_max) +
+                  " requests in the clients' logs have no answer, which is too many to check",
+           .hides = true});
     case ClientLog::Heard::an_end:
       break;
   }
@@ -346,7 +350,7 @@ void Group::check_truncated_value(const std::string& key, std::string_view field
   const bool quoted = value->starts_with('"');
   logged_.may_be_cut(key_in_store(key, store_of(text_in(fields, "op"))),
                      unquoted(quoted ? std::string{*value} + '"' : std::string{*value}),
-                     file_and_line() + " is cut");
+                     file_and_line() + " is cut off before its end");
 }
 
 void Group::hold_logged(ClientOperation& logged, std::string_view op) {
@@ -356,9 +360,8 @@ void Group::hold_logged(ClientOperation& logged, std::string_view op) {
   }
   logged.operation.key = key_in_store(std::move(logged.operation.key), store_of(op));
   if (!logged.known) {
-    logged_.doubt({.why = file_.path +
-                          ": holds long values by their length alone: judge the load's "
-                          "history instead",
+    logged_.doubt({.why = file_.path + ": records long values by their length alone, so they "
+                                       "cannot be checked: judge the load's history file instead",
                    .key = logged.operation.key,
                    .hides = true});
   }
@@ -476,15 +479,17 @@ void Group::history_line(std::string_view text) {
   if (const Result<> read = read_operation(text); !read) {
     ++not_understood_;
     return histories_.doubt(
-        {.why = file_and_line() +
-                (tally_.unfinished ? " is cut, and was left out" : ": " + read.error().message),
+        {.why =
+             file_and_line() + (tally_.unfinished ? " is cut off before its end, and was left out"
+                                                  : ": " + read.error().message),
          .hides = !tally_.unfinished});
   }
   has_history_ = file_.is_history = true;
   if (seen_.again(text)) {
     ++repeated_;
     if (id_.empty()) {  // without an ID, the line may be another operation that looks the same
-      histories_.doubt({.why = file_.path + ": lines appear twice: are they copies?"});
+      histories_.doubt({.why = file_.path + ": lines appear twice and have no ID, so they may be "
+                                            "copies or separate operations"});
     }
     return;
   }

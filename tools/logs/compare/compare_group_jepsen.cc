@@ -40,7 +40,7 @@ void Group::jepsen_line(std::string_view text) {
   if (const Result<> read = file_.jepsen->read(text, tally_.lines); !read) {
     ++not_understood_;
     histories_.doubt({.why = file_and_line() +
-                             (tally_.unfinished ? " may be cut, and was left out: " : ": ") +
+                             (tally_.unfinished ? " may be cut off, and was left out: " : ": ") +
                              read.error().message,
                       .hides = !tally_.unfinished});
   }
@@ -52,11 +52,12 @@ void Group::end_jepsen() {
                       .hides = file_.jepsen->open_map_has_several_events()});
   }
   for (const auto& [line, key] : file_.jepsen->keys_of_other_models()) {
-    histories_.doubt({.why = file_.path + ": line " + std::to_string(line - file_.lines_before) +
-                             ": this read returns a collection that no write has written, as of a "
-                             "bank, a set or a list. Only registers can be checked",
-                      .key = key_in_jepsen_file(key, jepsen_files_),
-                      .hides = true});
+    histories_.doubt(
+        {.why = file_.path + ": line " + std::to_string(line - file_.lines_before) +
+                ": this read returns a collection that no write has written, as in tests of a "
+                "bank, a set or a list. Only registers can be checked",
+         .key = key_in_jepsen_file(key, jepsen_files_),
+         .hides = true});
   }
   file_.jepsen.reset();
 }
@@ -66,9 +67,11 @@ void Group::add_jepsen(sim::Operation operation, std::uint64_t line) {
   if (tally_.unfinished && line == tally_.lines &&
       file_.jepsen->form() != sim::JepsenReader::Form::maps) {
     if (operation.verb == Verb::get) {
-      histories_.may_be_cut(operation.key, operation.value, file_and_line() + " may be cut");
+      histories_.may_be_cut(operation.key, operation.value,
+                            file_and_line() + " may be cut off before its end");
     } else if (operation.result == Status::conflict) {  // the line's error may be cut off
-      histories_.doubt({.why = file_and_line() + " may be cut", .key = operation.key});
+      histories_.doubt(
+          {.why = file_and_line() + " may be cut off before its end", .key = operation.key});
     }
   }
   histories_.add(operation, line, std::to_string(operation.client));

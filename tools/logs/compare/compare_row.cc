@@ -275,7 +275,8 @@ void count_costs(const Group& group, Row& row) {
     return;
   }
   if (counts.counts_writes_apart() && faults_outweigh(group, *writes)) {
-    row.why_no_costs = no_costs + "too few writes to tell it from what faults and failures cost";
+    row.why_no_costs =
+        no_costs + "there were too few writes to separate their cost from the cost of faults";
     return;
   }
   std::optional<WriteCosts> costs;
@@ -289,9 +290,10 @@ void count_costs(const Group& group, Row& row) {
   }
   if (!costs) {
     row.why_no_costs =
-        no_costs + (counts.counts_writes_apart()
-                        ? "a killed or running replica has not logged its last counts"
-                        : "these logs don't count idle traffic apart");
+        no_costs +
+        (counts.counts_writes_apart()
+             ? "a killed or running replica has not logged its last counts of messages and syncs"
+             : "these logs don't count idle traffic separately from writes");
     return;
   }
   row.messages_per_write = costs->messages / *writes;
@@ -312,7 +314,8 @@ void add_note_on_other_clients(const Group& group, Row& row) {
     row.notes.push_back(fmt::format(
         "clients without a log, such as bench, made {}{} more operation{}{}",
         group.log().gaps(Level::info).empty() ? "" : ">", others, others == 1 ? "" : "s",
-        row.messages_per_write && !row.is_by_hand ? "; only costs count them" : ""));
+        row.messages_per_write && !row.is_by_hand ? "; these count only in the cost per write"
+                                                  : ""));
   }
 }
 

@@ -178,7 +178,7 @@ std::string missing_steps_text(std::vector<Row> rows, bool of_clusters) {
                    ",\n    then `quintet ctl restart" + node + ", then `GET a`");
   const std::string head = "not tried: type these in " +
                            joined(transformed(rows, &Row::name), ", ") +
-                           "; ctl in a shell, and the rest at a client:";
+                           "; ctl commands in a shell, the rest in a client:";
   return rows.empty() ? "" : wrapped("  ", head, 4, comparison_columns) + "    " + steps + "\n";
 }
 
@@ -195,7 +195,7 @@ std::string by_hand_text(const std::vector<Row>& rows) {
          legend("linear", "linearizable, so one order of the operations explains all answers") +
          legend("as expected", "phases 1 and 2 have no disk, so they forget in a crash") +
          legend("unknown", "the client cannot tell whether that write was done") +
-         legend("waited", "its answer came only after the restart") +
+         legend("waited", "the answer came only after the server's restart") +
          missing_steps_text(rows, false) + missing_steps_text(rows, true);
 }
 
@@ -237,14 +237,14 @@ std::string load_table(const std::vector<Row>& rows) {
 
 std::string legend_text(const std::vector<Row>& rows) {
   std::string text =
-      "  ms: the median latency. stood still: the seconds that clients waited in vain.\n"
+      "  ms: the median latency. stood still: seconds with requests but no success.\n"
       "  linear: linearizable.";
   text +=
       std::ranges::any_of(rows, [](const Row& row) { return row.messages_per_write.has_value(); })
-          ? " per write: at all replicas; a load's writes share them.\n"
+          ? " per write: sum of all replicas; batches share the cost.\n"
           : "\n";
   if (std::ranges::any_of(rows, &Row::costs_are_bounds)) {
-    text += "  <: with reads and idle traffic, which these logs don't count apart.\n";
+    text += "  <: an upper bound, which includes reads and idle traffic.\n";
   }
   return text;
 }
@@ -313,8 +313,9 @@ std::string notes_text(const Row& row, Details details) {
                      failures == 1 ? "" : "s"));
   }
   if (row.linearizable.one_key_in > 1) {
-    note(fmt::format("too many operations to hold, so one key in {} was judged",
-                     row.linearizable.one_key_in));
+    note(fmt::format(
+        "only one key in {} was checked, because the run has too many operations to keep in memory",
+        row.linearizable.one_key_in));
   }
   const bool is_no_news =
       forgot_as_expected(row) && (details == Details::in_report || has_forgotten_by_hand(row));
@@ -339,7 +340,7 @@ std::string to_text(const std::vector<Row>& rows, Details details) {
     text += (text.empty() ? "" : "\n") + load_table(loads) + legend_text(loads);
   }
   if (!std::ranges::all_of(rows, &Row::seen_by_clients)) {
-    text += "  *: without logs of clients, so only what has reached a server counts.\n";
+    text += "  *: no client logs were found, so only requests that reached a server count.\n";
   }
   text += loads.empty() ? "\n" : "\n" + advice_text(loads, details) + "\n";
   if (std::ranges::any_of(loads, forgot_as_expected)) {
@@ -353,7 +354,7 @@ std::string to_text(const std::vector<Row>& rows, Details details) {
 
 std::string lesson_text(const Row& row, Details details) {
   const std::string words = details == Details::here ? lesson_of(row) : short_lesson_of(row) + ".";
-  return paragraph("close_up/" + row.name + ", a run of its own: " + words) +
+  return paragraph("close_up/" + row.name + ", a separate run: " + words) +
          (row.linearizable.verdict == Verdict::no ? proof_text(row.linearizable) : "");
 }
 

@@ -271,8 +271,9 @@ Judgement JudgedHistory::judge(const sim::CheckLimits& limits) {
       doubt({.why = why_doubtful_from_});
     }
   } else if (held_.empty() && one_key_in_ > 1) {
-    judgement.why = "a single key has more than " + std::to_string(held_max_) +
-                    " operations, which is the limit, and no other key is left to judge";
+    judgement.why =
+        "a single key has more than " + std::to_string(held_max_) +
+        " operations, which is the most that can be checked, and no other key is left to judge";
   } else if (held_.empty()) {
     judgement.verdict = Verdict::nothing_to_judge;
   } else if (!answered || result.operations == 0) {

@@ -174,8 +174,9 @@ void RunFinder::add_run(const fs::path& run, std::vector<fs::path>& earlier_runs
   if (is_replaced) {
     folders_.push_back({.path = earlier, .files = files_of(earlier)});
     earlier_runs.push_back(earlier);
-    found_.notes.push_back(fmt::format("{} has no operation yet, so its row shows {}", run.string(),
-                                       earlier.string()));
+    found_.notes.push_back(
+        fmt::format("{} has no operation yet, so its row shows the previous run, {}", run.string(),
+                    earlier.string()));
   } else if (has_file(earlier, "history.jsonl") && !has_file(run, "history.jsonl")) {
     found_.notes.push_back(fmt::format("the demo's run is now in {}", earlier.string()));
   }
@@ -303,10 +304,10 @@ void RunFinder::describe_servers(FoundRun& run, const ClientJoin::Servers& serve
   }
   add_foreign_writes(servers, share);
   if (servers.lives.stores() > 1) {
-    found_.notes.push_back(fmt::format(
-        "{}: its servers began {} times, with an empty store or other data; each store is judged "
-        "alone",
-        run.name, servers.lives.stores()));
+    found_.notes.push_back(
+        fmt::format("{}: its servers started {} times with an empty store or with other data; each "
+                    "store is judged alone",
+                    run.name, servers.lives.stores()));
   }
 }
 
@@ -415,7 +416,7 @@ void RunFinder::report_left_out() {
   }
   if (count > 0) {
     found_.notes.push_back(
-        fmt::format("{}: {} left out: of earlier runs, or no server's log is here",
+        fmt::format("{}: {} left out: from earlier runs, or sent to a server whose log is not here",
                     paths.size() == 1 ? paths[0] : fmt::format("{} client logs", paths.size()),
                     count == 1 ? "1 operation is" : std::to_string(count) + " operations are"));
   }

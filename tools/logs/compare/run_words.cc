@@ -23,11 +23,11 @@ std::string outages_text(const Row& row) {
       "Every answer was right. A replica, role or link was down" +
       (row.troubled_s >= 0.05 ? fmt::format(" for {:.1f} s: ", row.troubled_s) : ": ");
   if (row.outages_survived == row.outages_with_writes) {
-    return seen + fmt::format("writes went on, and waited for {:.1f} s in all.", stopped);
+    return seen + fmt::format("writes went on, but waited for {:.1f} s in all.", stopped);
   }
   if (row.outages_survived > 0) {
-    return seen + fmt::format("the majority wrote in {} of {} outages.", row.outages_survived,
-                              row.outages_with_writes);
+    return seen + fmt::format("the remaining majority wrote in {} of {} outages.",
+                              row.outages_survived, row.outages_with_writes);
   }
   return seen + (stopped > 0 && !row.is_opaque
                      ? fmt::format("writes were impossible for {:.1f} s.", stopped)
@@ -38,7 +38,7 @@ std::string outages_text(const Row& row) {
 Advice advice_after_outages(const Row& row) {
   const bool has_stopped = writes_stopped(row);
   const std::string no_loss = row.is_opaque ? "writes were not tried without each of its nodes"
-                                            : "no write was tried without a replica";
+                                            : "no write was tried while a replica was missing";
   const std::string no_crash = row.is_opaque ? "not every node crashed between a write and a read"
                                              : "no replica crashed between a write and a read";
   std::string because = outages_text(row);
@@ -72,17 +72,17 @@ Advice advice_of_right_answers(const Row& row) {
   if (row.troubled_s == 0 && row.outages_with_writes == 0) {
     return {"nothing yet",
             row.acceptors_failed == 0
-                ? "Nothing failed while clients asked, so this run only shows speed and cost. A "
-                  "pause by Ctrl-Z is not noticed."
+                ? "Nothing failed while clients sent requests, so this run only shows speed and "
+                  "cost. A pause by Ctrl-Z is not noticed."
                 : fmt::format("Every answer was right, and acceptors failed {}. But no whole "
-                              "replica and no link failed while clients asked.",
+                              "replica and no link failed while clients sent requests.",
                               times_text(row.acceptors_failed)),
-            "no replica and no link failed while clients asked"};
+            "no replica and no link failed while clients sent requests"};
   }
   if (is_one_process(row)) {
     return {
-        "what one process may hold",
-        "Every answer was right, but there is no copy that could take over" +
+        "data that may depend on one process",
+        "Every answer was right, but there is no copy on another server that could take over" +
             (stopped > 0 ? fmt::format(": writes were impossible for {:.1f} s.", stopped) : ".")};
   }
   if (row.outages_with_writes == 0) {
@@ -119,7 +119,8 @@ Advice advice_of(const Row& row) {
       Advice advice = advice_of_right_answers(row);
       if (row.lacked_majority && row.outages_with_writes > 0) {
         advice.because +=
-            " For a part of that time no majority ran, and no protocol can write then.";
+            " For a part of that time no majority of the replicas ran, and no protocol can write "
+            "then.";
       }
       return advice;
     }
@@ -129,7 +130,8 @@ Advice advice_of(const Row& row) {
                 "When its process was killed, it forgot what it had acknowledged."};
       }
       return {"nothing",
-              "Its answers contradict each other, which no fault excuses. The proof shows them.",
+              "Its answers contradict each other, which no fault excuses. The proof shows these "
+              "answers.",
               "its answers contradict each other"};
     case Verdict::cannot_tell:
     case Verdict::nothing_to_judge:
