@@ -20,7 +20,8 @@ constexpr std::string_view log_ending = ".log";
 constexpr std::string_view history_ending = ".jsonl";
 constexpr std::string_view digits = "0123456789";
 
-/// The parts of a file's name: `tcp.log.2.gz` is `tcp`, `.log` and `.2`.
+/// The parts of a file's name. `tcp.log.2.gz` has the stem `tcp`, the ending `.log` and the rest
+/// `.2`.
 struct Name {
   std::string_view stem;
   std::string_view ending;
@@ -56,7 +57,7 @@ std::optional<Name> parts_of(std::string_view name) {
     parts.ending = ending;
     parts.rest = name.substr(at + ending.size());
     if (parts.rest.empty() || std::isalnum(static_cast<unsigned char>(parts.rest.front())) == 0) {
-      return parts;  // the test above rejects a name such as x.logic
+      return parts;  // the condition above rejects a name such as x.logic
     }
   }
   return std::nullopt;
@@ -95,7 +96,7 @@ Files files_below(const std::string& folder, bool any_depth) {
     if (!any_depth && entry->is_directory(unknown)) {
       entry.disable_recursion_pending();
     } else if (entry->is_directory(unknown)) {
-      // Only tests that the folder can be opened.
+      // Open the folder only to find out whether it is readable.
       const fs::directory_iterator opened{path, unknown};
       if (unknown) {
         files.missed.push_back({path, path.string() + ": " + unknown.message()});

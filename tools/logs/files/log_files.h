@@ -11,9 +11,11 @@ namespace kv::logs {
 /// The default log files of clients, below logs/. A client uses them whichever phase it talks to.
 inline constexpr std::array<std::string_view, 3> default_client_logs{
     "phase1_sockets/tcp_client.log", "phase1_sockets/udp_client.log", "phase2_rpc/rpc_client.log"};
-/// A folder beside the folders of the runs. A new run moves the previous run of its phase there.
+/// The name of the folder that keeps earlier runs. When a phase is run again, its previous logs are
+/// moved into this folder, which lies beside the folders of the runs.
 inline constexpr std::string_view before_folder = "before";
-/// An empty file with this name lies in the folder of a manual run until its first operation.
+/// The name of an empty marker file. The log folder of a manually started run contains this file
+/// until a client sends the first operation.
 inline constexpr std::string_view idle_mark = "idle";
 
 /// A file or folder that cannot be read.

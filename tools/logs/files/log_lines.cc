@@ -18,8 +18,9 @@ namespace kv::logs {
 namespace {
 
 constexpr std::size_t read_chunk_bytes = std::size_t{1024} * 1024;
-constexpr std::size_t prefix_bytes_max = 256;  // a path, or a container's name
-constexpr std::size_t timestamp_bytes = 27;    // 2026-11-20T12:00:00.123456Z
+/// The longest prefix before a timestamp, such as a path from grep.
+constexpr std::size_t prefix_bytes_max = 256;
+constexpr std::size_t timestamp_bytes = 27;  // 2026-11-20T12:00:00.123456Z
 
 /// Recognizes gzip, zstd, xz and bzip2 by their first bytes.
 bool is_compressed(std::string_view chunk) {
@@ -264,7 +265,7 @@ std::string unquoted(std::string_view value) {
           i += 2;
         }
         break;
-      case 'u':  // \u00NN is the byte NN
+      case 'u':  // the escape \u00NN stands for the byte with the hex value NN
         if (i + 4 < value.size()) {
           text += static_cast<char>(digit_of(value[i + 3]) * 16 + digit_of(value[i + 4]));
           i += 4;

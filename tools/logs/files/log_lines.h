@@ -15,8 +15,9 @@
 
 namespace kv::logs {
 
-/// Longer lines are skipped and counted. The longest line of a history has two values of 1 MiB, and
-/// JSON may need six bytes to escape one byte.
+/// Lines longer than this are skipped, and counted in FileTally::overlong. The limit fits the
+/// longest line of a history: two values of 1 MiB, where JSON may need six bytes to escape one
+/// byte.
 inline constexpr std::size_t line_bytes_max = std::size_t{16} * 1024 * 1024;
 
 struct FileTally {
@@ -35,7 +36,8 @@ Result<> read_lines(const std::string& path, const std::function<void(std::strin
 /// Tries to read the first bytes of the file, and fails if it is unreadable or compressed. The
 /// error message begins with the path.
 Result<> probe_file(const std::string& path);
-/// The form of probe_file() in release 0.2.0. Returns the error message, or an empty string.
+/// Like probe_file(), but returns the error message, or an empty string on success. It remains for
+/// programs that were written against release 0.2.0.
 inline std::string why_unreadable(const std::string& path) {
   const Result<> probed = probe_file(path);
   return probed ? "" : probed.error().message;
@@ -79,7 +81,7 @@ std::optional<std::string_view> find_field(std::string_view fields, std::string_
 /// One `name=value` pair of a log line.
 struct Field {
   std::string_view name;
-  std::string_view value;  // exactly as written
+  std::string_view value;  // as in the log, with its quotes and escapes
 };
 /// Removes the next field from the front of `fields`. Returns false if no field is left.
 inline bool next_field(std::string_view& fields, Field& field);
@@ -102,8 +104,8 @@ std::string text_in(std::string_view fields, std::string_view name);
 /// Returns the value of `name` in `fields`, or 0 if the field is absent or is not a number.
 std::uint64_t number_in(std::string_view fields, std::string_view name);
 
-/// Returns the rest of a history's JSON line, from the value of `name` on. Pass `name` with its
-/// quotes.
+/// Returns the rest of a history's JSON line, beginning with the value of the field `name`. `name`
+/// must include its double quotes.
 std::string_view json_behind(std::string_view line, std::string_view name);
 /// Returns the value of `name` in a JSON line. The value must be a string without escapes.
 std::string_view json_text_in(std::string_view line, std::string_view name);

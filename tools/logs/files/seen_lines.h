@@ -1,4 +1,5 @@
-// Recognizes lines that were read before, since people keep copies of logs.
+// Recognizes log lines that were read before. Users keep copies of logs beside the originals, and a
+// copied line must not count twice.
 #pragma once
 
 #include <cstddef>
@@ -31,7 +32,8 @@ class SeenLines {
   }
 
  private:
-  /// `client=` follows the time, level and phase.
+  /// The search for ` client=` stops at this column, because only the time, level and phase come
+  /// before that field.
   static constexpr std::size_t client_column_max = 50;
 
   boost::unordered_flat_set<std::uint64_t> seen_;

@@ -1,7 +1,7 @@
 // Finds and makes the elements of a page.
 
 /**
- * Throws if the page has no such element.
+ * Returns the element with this ID. Throws if the page has no such element of this type.
  * @template {Element} T
  * @param {string} id
  * @param {new () => T} type

@@ -11,19 +11,20 @@ namespace kv::logs {
 /// it.
 extern const std::string_view report_page;
 
-/// judged.html, for a ReportSubject. It also contains the placeholder @TITLE@, twice.
+/// judged.html, the page about a program that `quintet judge` has tested. Besides the placeholders
+/// of fill_page(), it contains @TITLE@ twice.
 extern const std::string_view judged_page;
 
-/// trace.html with its scripts. See fill_page().
+/// trace.html with its scripts. fill_page() fills in its placeholders.
 extern const std::string_view trace_page;
 
-/// page.css
+/// page.css: the colours and basic styles of all pages.
 extern const std::string_view page_style;
 
-/// space_time.js
+/// space_time.js: the script that draws the space-time diagram.
 extern const std::string_view space_time_script;
 
-/// space_time_legend.html
+/// space_time_legend.html: the text that explains the space-time diagram.
 extern const std::string_view space_time_legend;
 
 }  // namespace kv::logs

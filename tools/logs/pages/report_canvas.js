@@ -3,20 +3,20 @@
 /**
  * @typedef {object} Chart
  * @property {HTMLCanvasElement} canvas
- * @property {CanvasRenderingContext2D} draw takes CSS pixels
+ * @property {CanvasRenderingContext2D} draw the canvas's context; its coordinates are CSS pixels
  * @property {number} width
  */
 
 /**
- * How each state of a service is drawn. The bars also differ in height and position, for readers
- * who don't see all colours.
+ * The bar that is drawn while a run serves both reads and writes, only one kind, or none. The bars
+ * also differ in height and position, for colour-blind readers.
  * @type {Record<string, [color: string, top: number, height: number]>}
  */
 const shades = { both: ["#1a7f4b", 0, 22], reads: ["#e8b021", 0, 9], writes: ["#56b4e9", 13, 9],
                  none: ["#c0302b", 9, 4] };
 const dashes = [[], [9, 4], [2, 3], [12, 3, 2, 3], [5, 5]];
 
-/** @param {string} name of a CSS variable */
+/** @param {string} name the name of a CSS variable */
 const style = name => getComputedStyle(document.documentElement).getPropertyValue(name).trim();
 /** @param {number} i the index of a run */
 const hueName = i => "--hue" + i % 7;
@@ -118,7 +118,7 @@ function rowOfLabels({ draw, width }, y) {
 }
 
 /**
- * Draws the times of trouble as pale bands behind a chart.
+ * Draws the times of faults as pale bands behind a chart.
  * @param {Chart} chart
  * @param {(Interval | Trouble)[]} troubles
  * @param {number} top
@@ -135,7 +135,7 @@ function drawBands({ draw, width }, troubles, top, bottom) {
 /**
  * Shows a tooltip beside the mouse while it is over the chart.
  * @param {Chart} chart
- * @param {(event: MouseEvent) => string} textAt an empty text hides the tooltip
+ * @param {(event: MouseEvent) => string} textAt returns the tooltip's text; an empty text hides it
  */
 function addTooltip({ canvas }, textAt) {
   const box = byId("tip", HTMLElement);

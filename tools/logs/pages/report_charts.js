@@ -1,10 +1,11 @@
 // The charts of availability and throughput, and of Paxos while its acceptors fail.
 
 /**
- * Returns the state of bucket `i` as a key of `shades`, or undefined if no client asked. Reads or
- * writes that no client asked for don't count as unavailable.
+ * Returns what the cluster served in bucket `i`: "both", "reads", "writes" or "none". Returns
+ * undefined if no client sent a request. If clients sent only reads or only writes, the other kind
+ * does not count as unavailable.
  * @param {Timeline} run
- * @param {number[][]} buckets each begins with its time, and lasts until the next
+ * @param {number[][]} buckets a bucket's first number is its start; it ends where the next starts
  * @param {number} i
  */
 function barState(run, buckets, i) {
@@ -23,7 +24,8 @@ function barState(run, buckets, i) {
   };
   /** @type {(asked: Interval[], outages: Interval[]) => string} */
   const stateOf = (asked, outages) => {
-    const askedMs = covered(asked, 1); // an interval includes its last millisecond
+    // Add 1 ms, because an interval includes its last millisecond.
+    const askedMs = covered(asked, 1);
     return 2 * covered(outages, 0) > (askedMs || end - begin) ? "down" : askedMs ? "up" : "idle";
   };
   if (!covered(run.reads_asked, 1) && !covered(run.writes_asked, 1)) return undefined;
@@ -34,7 +36,8 @@ function barState(run, buckets, i) {
 }
 
 /**
- * Divides the run into intervals that each have one state, to the millisecond.
+ * Divides the run into intervals, exact to the millisecond, in each of which the cluster served the
+ * same kinds of operations: "both", "reads", "writes" or "none".
  * @param {Timeline} run
  * @returns {[beginMs: number, endMs: number, state: string][]}
  */
@@ -53,8 +56,8 @@ function statesOf(run) {
 }
 
 /**
- * Draws a run's row of states. Outages are drawn last, so that a short outage stays visible, and a
- * short success does not look longer than it was.
+ * Draws the row that shows when a run served reads and writes. Outages are drawn last, so that a
+ * short outage stays visible, and a short success does not look longer than it was.
  * @param {Chart} chart
  * @param {Run} run
  * @param {number} top
@@ -89,7 +92,7 @@ function drawStates({ draw, width }, run, top) {
  * Draws, below a run's row, its faults and the times for which the logs have only a sample.
  * @param {Chart} chart
  * @param {Run} run
- * @param {number} top of the row
+ * @param {number} top the y coordinate of the row's upper edge
  */
 function drawFaults(chart, run, top) {
   const { draw, width } = chart, tell = rowOfLabels(chart, top + 36), soft = style("--soft");
@@ -131,11 +134,11 @@ function drawBars() {
 }
 
 /**
- * Returns the mean rate of each quarter of a second, as steps of a line. An outage is never part of
- * a mean, so it keeps its length. No step covers a time in which no client asked, or for which the
- * logs have only a sample.
+ * Returns the mean rate of each quarter of a second, as steps of a line. An outage is not averaged
+ * with its neighbours, so it is drawn at its true length. The line has a gap where no client sent
+ * requests, or where only a sample of the operations was logged.
  * @param {Run} run
- * @param {1 | 2} column of a bucket: 1 has the reads, 2 the writes
+ * @param {1 | 2} column which number of each bucket to use: 1 for reads, 2 for writes
  */
 function ratesOf(run, column) {
   const alone = column === 1 ? { ...run, writes_asked: [], write_outages: [] } :
@@ -162,7 +165,7 @@ function ratesOf(run, column) {
 /**
  * Draws the rates of all runs. The axis is logarithmic, and its lowest tick stands for 0.
  * @param {string} id
- * @param {1 | 2} column of a bucket
+ * @param {1 | 2} column which number of each bucket to use: 1 for reads, 2 for writes
  */
 function drawRate(id, column) {
   const chart = newChart(id, 220), { draw, width } = chart, bottom = 190;

@@ -1,5 +1,5 @@
-// The data of the report. report_json() in report.cc writes it. Times count from a run's first
-// request.
+// The types of the report's data, which report_json() in report.cc writes. Times count from a run's
+// first request.
 
 /**
  * @typedef {[atMs: number, reads: number, writes: number, refused: number, p50Ms: number,
@@ -20,14 +20,14 @@
  * @typedef {object} Timeline
  * @property {number} nodes
  * @property {number} length_ms
- * @property {number} width_ms of a bucket
- * @property {Bucket[]} series without the empty buckets
+ * @property {number} width_ms the length of time that one bucket covers
+ * @property {Bucket[]} series the buckets in time order; empty buckets are left out
  * @property {Trouble[]} troubles
  * @property {Interval[]} reads_asked
  * @property {Interval[]} writes_asked
- * @property {Interval[]} read_outages sorted, like the times in which clients asked
+ * @property {Interval[]} read_outages the times in which reads failed, in time order
  * @property {Interval[]} write_outages
- * @property {Interval[]} unseen the logs have only a sample of these times
+ * @property {Interval[]} unseen the times in which only a sample of the operations was logged
  * @property {[atMs: number, node: number][]} leaders
  * @property {SlowOperation[]} slow
  */
@@ -36,20 +36,20 @@
  * The contents of a run's card.
  * @typedef {object} Advice
  * @property {string} name
- * @property {number} verdict linearizable, not linearizable, cannot tell, not judged: 0 to 3
- * @property {string} why the proof, if it is not linearizable
+ * @property {number} verdict 0: linearizable, 1: not linearizable, 2: cannot tell, 3: not judged
+ * @property {string} why the proof, if the run is not linearizable
  * @property {string} trust
  * @property {string} because
  * @property {string} figures
  * @property {string[]} notes
  * @property {boolean} forgot the server has no disk, and lost data when it was killed
- * @property {boolean} by_hand no load ran, so its rates say nothing
- * @property {string} write_while_down what became of the writes of a run by hand
+ * @property {boolean} by_hand the operations were typed by hand, so the rates mean nothing
+ * @property {string} write_while_down in a run by hand, how writes ended while a server was down
  * @property {string} read_while_down
  * @property {string} earlier_write
  * @property {number} writes how many writes succeeded
- * @property {boolean} sample the logs lack operations
- * @property {boolean} costs_are_bounds the costs include other traffic than that of writes
+ * @property {boolean} sample the logs have only some of the operations
+ * @property {boolean} costs_are_bounds the costs are upper bounds: they include more than writes
  */
 
 /**
@@ -60,7 +60,7 @@
  * @typedef {Timeline & { folder: string, words: string, dead: Trouble[] }} Lesson
  */
 
-/** The fields that the table of runs by hand shows, with their headings. */
+/** The fields that the table of manually driven runs shows, with their headings. */
 const byHandColumns = {
   name: "phase, by hand", operations: "operations",
   write_while_down: "a write while a server was down",
@@ -84,7 +84,7 @@ const columns = {
  * @property {string} command
  * @property {string} details what the terminal says after the verdict
  * @property {number} began_us the start of the run, on the clock of the diagram's steps
- * @property {number} load_began_ms the first request, after that start
+ * @property {number} load_began_ms the time from the start of the run to its first request
  */
 
 /** @type {{ runs: Run[], lessons: Lesson[], notes: string[], subject: Subject | null }} */
@@ -92,7 +92,10 @@ const { runs: allRuns, lessons, notes, subject } =
     JSON.parse(byId("data", HTMLElement).textContent);
 /** The runs that the charts show. */
 const runs = subject ? [allRuns[subject.run]] : allRuns;
-/** This offset is added to all displayed times, because a judged run counts from its start. */
+/**
+ * This offset is added to all displayed times. The data count from the first request, but the page
+ * of a judged program counts from the start of its run.
+ */
 const shownLaterMs = subject?.load_began_ms ?? 0;
 
 /** @type {(ms: number, decimals: number) => string} */
@@ -101,7 +104,7 @@ const timeText = (ms, decimals) => ((ms + shownLaterMs) / 1000).toFixed(decimals
 /**
  * On a judged program's page, renames the nodes as the program knows them: node 1 becomes n0.
  * @param {string} text
- * @param {RegExp} nodes its first group is a node's number
+ * @param {RegExp} nodes a pattern whose first group matches a node's number
  */
 function withNodeNames(text, nodes = /\bnode (\d)\b/g) {
   return subject ? text.replace(nodes, (_, node) => "n" + (node - 1)) : text;

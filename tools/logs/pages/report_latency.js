@@ -70,7 +70,8 @@ function drawMedian({ draw, width }, run, y, color) {
 }
 
 /**
- * Draws a dot for each answered operation, and a cross for each that was refused or ended unknown.
+ * Draws a dot for each answered operation, and a cross for each operation that was refused or whose
+ * outcome is unknown.
  * @param {Chart} chart
  * @param {Run} run
  * @param {(ms: number) => number} y
@@ -95,7 +96,7 @@ function drawSlowOperations({ draw, width }, run, y, color) {
 }
 
 /**
- * A click or an arrow key chooses a spot, and the page explains its operation.
+ * Lets the reader choose a slow operation by a click or an arrow key. The page then explains it.
  * @param {Chart} chart
  * @param {Spot[]} spots
  */

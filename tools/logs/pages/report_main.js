@@ -83,4 +83,4 @@ window.addEventListener("resize", drawCharts);
 matchMedia("(prefers-color-scheme: dark)").addEventListener("change", drawCharts);
 window.addEventListener("beforeprint", () => setPrinting(true));
 window.addEventListener("afterprint", () => setPrinting(false));
-Object.assign(window, { page: { runs, view: () => view } }); // for the tests
+Object.assign(window, { page: { runs, view: () => view } }); // lets the tests inspect the page

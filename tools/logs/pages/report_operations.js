@@ -4,9 +4,9 @@ const closeUps = runs.flatMap(run => run.near.map(data => ({ run, data })));
 
 /**
  * Shows the explanation of an operation, with its main cause in bold.
- * @param {string} id of the element that gets the words
+ * @param {string} id the ID of the element that shows the explanation
  * @param {string} words
- * @param {string} [command] prints the same explanation, and each step, in a terminal
+ * @param {string} [command] a shell command that prints the same explanation, and each step
  */
 function tellWhy(id, words, command) {
   if (subject) words = withNodeNames(words).replace(/ of client (?=\d)/, " of client c");
@@ -35,7 +35,7 @@ function drawChosenOperation() {
 }
 
 /**
- * Leaves out what other nodes did long after the answer.
+ * Leaves out the steps that came long after the answer: later than twice the operation's latency.
  * @param {SpaceTime} data
  * @returns {SpaceTime}
  */
@@ -45,7 +45,7 @@ function untilAnswered(data) {
   return { ...data, steps: data.steps.filter(step => step.at <= end) };
 }
 
-/** Draws one write of each phase side by side: the usual one, or the slowest of its close-ups. */
+/** Draws one write of each phase side by side: a typical or the slowest, as the reader chose. */
 function drawWrites() {
   const usual = byId("way", HTMLSelectElement).value === "usual";
   byId("ways", HTMLElement).replaceChildren(...runs.flatMap(run => {

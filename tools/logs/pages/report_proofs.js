@@ -1,7 +1,8 @@
-// Shows why a run is not linearizable, by drawing the operations of its proof as bars over time.
+// Shows why a run is not linearizable. It draws the proof, a few operations whose answers no order
+// explains, as bars over time.
 
 /**
- * One line of the picture.
+ * One bar of the proof's picture: an operation or a fault.
  * @typedef {{ begin: number, end: number, label: string, look: string }} Span
  */
 
@@ -27,7 +28,8 @@ function proofTimeline({ operations, faults }) {
       look: wrong ? "wrong" : return_ms === null ? "unknown" : "" })),
     ...faults.map(fault =>
       ({ begin: fault[0], end: fault[1], label: troubleText(fault), look: "fault" }))];
-  // Bars with equal times overlap, because neither operation came first.
+  // If one operation ends at the very time at which another begins, their bars overlap, because
+  // neither operation came first.
   const times = [...new Set(spans.flatMap(({ begin, end }) => [begin, end]))];
   times.sort((one, other) => one - other);
   const stepPercent = 100 / times.length, timeline = make("div", undefined, "timeline");
@@ -47,7 +49,7 @@ function proofTimeline({ operations, faults }) {
 
 /**
  * @param {HTMLElement} box
- * @param {SpaceTime} messages of a judged program
+ * @param {SpaceTime} messages the messages between the nodes of a judged program
  */
 function addMessagesAroundProof(box, messages) {
   const words = make("p", "", "words chosen"), scroll = make("div", undefined, "scroll");
@@ -72,7 +74,8 @@ function addProofs() {
     box.id = "proof" + i;
     lines.append(make("summary", "The proof, with its lines in the logs", "soft"),
                  make("pre", why));
-    if (subject) { // the page's details already have the reason and the lines
+    if (subject) {
+      // On a judged program's page, the details already show the reason and the log lines.
       box.append(proofTimeline(proof_bars));
     } else {
       const excuse = forgot ? "It has no disk, so it is expected to forget. " : "";

@@ -1,7 +1,7 @@
-// One write and one read of each phase, step by step and side by side.
+// Shows the steps of one write and one read of each phase, with the phases side by side.
 
 /**
- * @param {string} name of the run
+ * @param {string} name the name of the run
  * @param {UsualOperation} operation
  */
 function stepsColumn(name, operation) {

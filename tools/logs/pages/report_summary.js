@@ -2,7 +2,7 @@
 
 /**
  * @param {number | null} value
- * @param {number} decimals for a value below 10
+ * @param {number} decimals the most decimal places that a value below 10 gets
  * @param {string} unit
  */
 function numberText(value, decimals, unit = "") {
@@ -52,10 +52,11 @@ function addCards() {
 }
 
 /**
- * @param {string} id of the legend
+ * @param {string} id the ID of the legend's element
  * @param {string} text
- * @param {[color: string, top: number, height: number]} shade how its bar or line lies in a row
- * @param {number[]} dash empty for a solid line
+ * @param {[color: string, top: number, height: number]} shade the colour, position and
+ *     thickness of the sample line
+ * @param {number[]} dash the line's dash pattern; empty for a solid line
  */
 function addToLegend(id, text, [color, top, height], dash) {
   const item = make("span"), icon = newSvg();

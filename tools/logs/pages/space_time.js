@@ -6,7 +6,7 @@
  * @property {number} node 0 is the client, or the whole cluster for a fault
  * @property {string} who
  * @property {string} event
- * @property {string} rest the other fields of its log line
+ * @property {string} rest the other fields of the step's log line
  * @property {string} kind
  * @property {string} label
  * @property {boolean} fault
@@ -15,11 +15,11 @@
 
 /**
  * @typedef {object} Arrow
- * @property {number} from a node
- * @property {number} to a node
- * @property {number | null} sent the index of a step
- * @property {number | null} arrived the index of a step
- * @property {boolean} unseen no log line shows that it arrived
+ * @property {number} from the node that sends the message
+ * @property {number} to the node that receives the message
+ * @property {number | null} sent the index of the step that sent the message, if it is known
+ * @property {number | null} arrived the index of the step at which it arrived, if it is known
+ * @property {boolean} unseen no log line shows that the message arrived
  */
 
 /**
@@ -29,8 +29,8 @@
  * @property {number} nodes
  * @property {Step[]} steps
  * @property {Arrow[]} arrows
- * @property {string[]} [names] of the columns; without them, the nodes' numbers
- * @property {number} [zero] times are shown in seconds from here; without it, from the first step
+ * @property {string[]} [names] the columns' headings; the default is the nodes' numbers
+ * @property {number} [zero] the time that is shown as 0 s; the default is the first step's time
  */
 
 /**
@@ -53,7 +53,7 @@ function addToSvg(svg, tag, fields, content) {
  * @param {number} y
  * @param {number} toX
  * @param {number} toY
- * @param {string} look its classes
+ * @param {string} look the arrow's CSS classes
  */
 function addArrowToSvg(svg, x, y, toX, toY, look) {
   const angle = Math.atan2(toY - y, toX - x);
@@ -70,8 +70,8 @@ function addArrowToSvg(svg, x, y, toX, toY, look) {
 /**
  * Draws the diagram. Time runs down, with a line for each step, and extra space after a long wait.
  * @param {SVGSVGElement} svg
- * @param {SpaceTime} data has at least one step
- * @param {(words: string) => void} tell gets the log line of the step that the reader chooses
+ * @param {SpaceTime} data must have at least one step
+ * @param {(words: string) => void} tell is called with the log line of the chosen step
  */
 function drawSpaceTime(svg, data, tell) {
   const { steps, zero } = data, first = steps[0].at;
@@ -99,7 +99,8 @@ function drawSpaceTime(svg, data, tell) {
     add("path", { class: "node", d: "M" + xOf(node) + " 18 V" + (y + 12) });
   }
   for (const { from, to, sent, arrived, unseen } of data.arrows) {
-    const begin = spots[sent ?? -1], end = spots[arrived ?? -1]; // the page may omit late steps
+    // Either end may be missing, because the page may omit steps long after the answer.
+    const begin = spots[sent ?? -1], end = spots[arrived ?? -1];
     if (arrived === null ? begin : end) {
       const look = ((end || begin).step.election ? "election" : "") + (unseen ? " unseen" : "");
       addArrowToSvg(svg, xOf(from), begin ? begin.y : end.y - row / 2,
@@ -119,7 +120,8 @@ function drawSpaceTime(svg, data, tell) {
     }
     add("text", { x: left, y: y + 4, "text-anchor": "end" }, time(step.at));
     const standsOut = step.fault || step.label.startsWith("WRONG answer ");
-    const carries = data.names && / with (\d|"c\d)/.test(step.label); // an operation of the proof
+    // Whether the step's message carries an operation of the proof of non-linearizability.
+    const carries = data.names && / with (\d|"c\d)/.test(step.label);
     add("text", { class: standsOut ? "fault" : carries ? "carrier" : "", x: labels, y: y + 4 },
         step.label);
     add("rect", { class: "line", y: y - row / 2, width: "100%", height: row }).onclick =

@@ -38,7 +38,7 @@ class ClaimFinder {
     const Step* begin = nullptr;
     std::uint64_t index = 0;
   };
-  /// One leader's work on that slot or index, from `begin` on.
+  /// What one leader did, from the time `begin` on, to get the write's slot or log index decided.
   struct Round {
     std::uint32_t leader = 0;
     std::uint64_t index = 0;
@@ -87,7 +87,7 @@ class ClaimFinder {
   Scene& scene_;
   const std::vector<Message> messages_;
   std::set<const Step*> syncs_;
-  std::string round_;  // the ballot, term or transaction that new claims get
+  std::string round_;  // the ballot, term or transaction ID that add() puts into new claims
 };
 
 }  // namespace kv::logs

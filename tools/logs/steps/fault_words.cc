@@ -183,8 +183,8 @@ std::vector<Scene> FaultWords::tell(const Step& step, std::span<const Change> ch
   return out;
 }
 
-/// Whether this change is left to the summary. A role's restart is reported only if its failure
-/// was.
+/// Whether this change gets no sentence of its own, and is at most counted for the summary of
+/// random failures. A role's restart gets a sentence only if its failure got one.
 bool FaultWords::is_summed_up(const Change& change, Micros at, std::vector<Scene>& out) {
   if (!change.is_random) {
     return false;
@@ -221,8 +221,9 @@ std::vector<Scene> FaultWords::sum_up(Micros at) {
   return {std::move(scene)};
 }
 
-/// Reports whether writes are possible, if that has changed. After an unreported change
-/// (`is_silent`), reports only an improvement, or that the cluster cannot recover.
+/// Adds a sentence if it has changed whether the cluster can write. `is_silent` means that the
+/// cause got no sentence of its own; then only an improvement is reported, or that the cluster
+/// cannot recover.
 void FaultWords::tell_consequences(const RunLog& log, bool is_silent, std::vector<Scene>& out) {
   const std::optional<Availability> now = log.cluster().availability();
   if (!now || *now == told_ || told_.is_final() ||
@@ -244,16 +245,19 @@ void FaultWords::tell_consequences(const RunLog& log, bool is_silent, std::vecto
   }
 }
 
-/// Returns the warning for a replica's advice, or an empty string if it would mislead. A replica
-/// knows only that its peers are silent, but the cluster's log shows why. Advice about a single
-/// peer is dropped, because it names flags and ports that the user did not choose.
+/// Turns an `advice` line of a replica into a warning. Returns an empty string if the advice would
+/// mislead: a replica knows only that its peers don't answer, while the cluster's log shows the
+/// real cause. Advice about a single peer is dropped, because it names flags and ports that the
+/// user did not choose.
 std::string FaultWords::warning_of(const Step& advice, const RunLog& log) const {
   const ClusterState& cluster = log.cluster();
   const std::string_view about = field_of(advice, "about");
   const bool is_over = !field_of(advice, "over").empty();
   const NodeSet missing = nodes_in_field(text_in(advice.rest, "missing"));
   const NodeSet running = cluster.running_with(Role::replica);
-  // In two-phase commit, each replica would repeat what the cluster or the first replica has said.
+  // In two-phase commit, all replicas log the same advice about missing peers. Drop it if an
+  // earlier sentence has said that writes stop, and show its end only for the first running
+  // replica.
   const bool is_echo = advice.phase == 3 && about == "quorum" &&
                        (is_over ? !running.empty() && advice.node != *running.begin()
                                 : !missing.empty() && told_.kind != Availability::Kind::writes &&

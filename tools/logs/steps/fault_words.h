@@ -22,18 +22,18 @@ namespace kv::logs {
 /// `quintet ctl restart 2` starts it".
 class FaultWords {
  public:
-  /// This many random failures of roles are reported one by one. Later ones are summarized once in
-  /// each `summary_interval`.
+  /// The first `random_failures_max` random failures of roles each get a sentence. Later failures
+  /// are only counted, and summarized once in each `summary_interval`.
   static constexpr std::uint64_t random_failures_max = 3;
   static constexpr Micros summary_interval = 60'000'000;
 
-  /// Returns the sentences about a step that `log` has just seen. `changes` is the result of that
-  /// call.
+  /// Returns the sentences about a step. Call this right after `log.see(step)`, and pass the result
+  /// of that call as `changes`.
   std::vector<Scene> tell(const Step& step, std::span<const Change> changes, const RunLog& log);
   /// Returns a summary of the unreported random failures, if `summary_interval` has passed by `at`.
   std::vector<Scene> sum_up(Micros at);
-  /// Returns the sentence for a line on that node's standard error. It is empty if the node's log
-  /// already had the same advice.
+  /// Returns the sentence for a line that `node` wrote to its standard error. The result is empty
+  /// if the node has already logged the same text as advice, so that it is not shown twice.
   std::string tell_warning(std::uint32_t node, std::string_view line) const;
 
  private:

@@ -1,4 +1,5 @@
-// One operation in the logs: what is known about it beforehand, and its steps.
+// The input from which the scene of one operation is made: the facts about the operation, and its
+// log lines.
 #pragma once
 
 #include <cstdint>
@@ -14,10 +15,11 @@ struct LoggedOperation {
   Interval when;  // from the first request to the operation's end, at a server or at its client
   RunFacts run{};
   std::uint32_t target = 0;  // the node that its client asks; 0: not known
-  /// Lines up to this time count; it is after the end, to include late answers.
+  /// Log lines up to this time can belong to the operation. The time is after the operation's end,
+  /// so that late answers are included.
   Micros lines_until = 0;
 
-  // The next fields come from lines before `when`.
+  // The next fields are known from log lines before the operation began.
   std::string title{};        // empty: the title is made from the request
   bool is_alone = false;      // no other write of the same key can be in flight
   bool is_reused = false;     // the client has used this ID before, by mistake
@@ -35,7 +37,7 @@ struct OperationSteps {
   std::vector<const Step*> own{};       // the other lines that name the operation
   Interval at_server{};                 // from the first request to the last answer
   bool has_id = true;
-  bool is_read = false;  // a GET
+  bool is_read = false;  // the operation is a GET
 };
 
 }  // namespace kv::logs

@@ -42,7 +42,8 @@ class OperationScene {
   OperationSteps steps_;
   Scene scene_;
   std::string_view verb_;
-  // This many of the store's last answers were for repeated requests.
+  // How many of the last answers were for retries that the store recognized and did not execute
+  // again.
   std::ptrdiff_t repetitions_ = 0;
   const Step* end_ = nullptr;  // the client's line that ends the operation
 };
@@ -71,7 +72,7 @@ OperationScene::OperationScene(const LoggedOperation& operation, const RunLog& l
 /// if it is not logged.
 const Step* OperationScene::sort_steps() {
   const Step* at_client = nullptr;
-  bool is_asked_anew = false;  // a request after the end begins another scene
+  bool is_asked_anew = false;  // set by a request after the end, which belongs to another scene
   for (const Step& step : steps_.window) {
     const bool is_over = step.at > operation_.when.end;
     if (step.op != operation_.id) {
@@ -94,9 +95,10 @@ const Step* OperationScene::sort_steps() {
   return at_client;
 }
 
-/// Finds the steps of a request that came without an ID. Only its `request` and `answer` lines name
-/// it, and its other steps name only its key. They could belong to another request, so they count
-/// only if this write was alone, or if it succeeded and each event occurs once.
+/// Finds the steps of a request that its client sent without an ID. Only its `request` and `answer`
+/// lines identify such a request; its other steps name only the key, and could belong to another
+/// request for that key. So these steps are used only if no other write of the key was in flight,
+/// or if the request succeeded and each event occurs only once.
 void OperationScene::find_steps_without_id(const Step& request) {
   const std::string_view key = field_of(request, "key");
   std::vector<const Step*> found;
@@ -155,8 +157,9 @@ void OperationScene::add_connection(const Step& request) {
   }
 }
 
-/// Adds the step in which phase 1 or 2 executed a write. If the log does not record repetitions,
-/// only the first answer proves an execution.
+/// Adds the step in which the server of phase 1 or 2 executed a write. If the server does not log
+/// its steps, a later answer may be for a retry that was not executed, so only the first answer
+/// gets this step.
 void OperationScene::add_execution(const Step& answer) {
   const auto results = [this](const auto& is_placed) {
     return std::ranges::count_if(steps_.answers, [&](const Step* each) {
@@ -195,8 +198,9 @@ bool OperationScene::is_overwritten(const Step& answer) const {
   return false;
 }
 
-/// Adds a server's answer. It is marked as received only if no other answer has the client's
-/// result, because no line says which of several the client got.
+/// Adds a server's answer. The answer is marked as received by the client only if it is the only
+/// answer with the result that the client logged. If several have that result, the logs don't say
+/// which of them the client got.
 void OperationScene::add_answer(const Step& answer) {
   if (is_stores_answer(answer) && verb_ == "get") {
     add(Fact::read, answer);
@@ -232,7 +236,8 @@ void OperationScene::add_work(const Step& step) {
   }
 }
 
-/// Adds a step if the client gave up. A simulated client logs `answered` in that case too.
+/// Adds a step if the client gave up without an answer. A simulated client that gives up logs
+/// `answered` with the result `unknown`, although no server said so.
 void OperationScene::add_end() {
   const bool is_unknown = end_->id == Event::answered && field_of(*end_, "result") == "unknown";
   const bool was_told = std::ranges::any_of(

@@ -20,8 +20,8 @@ Claim& ClaimFinder::add(Fact fact, Micros at, std::uint32_t node, Role role) {
   return add({.fact = fact, .at = at, .from = node, .sender = role, .round = round_});
 }
 
-/// Counts the node's first sync in that time for the operation, and returns it. Returns null if
-/// there is none.
+/// Finds the node's first sync during `when`, adds it to the operation's cost, and returns it.
+/// Returns null if the node did not sync in that time.
 const Step* ClaimFinder::count_sync(std::uint32_t node, const Interval& when) {
   const Step* const sync = first_of(part_of(steps_.window, when), [node](const Step& step) {
     return step.id == Event::sync && step.node == node;
@@ -77,7 +77,8 @@ const Message* ClaimFinder::add_arrivals(Event event, MessageKind kind) {
     if (latest != nullptr && step->at <= steps_.at_server.end) {
       Claim claim = claim_of(*latest);
       claim.shown_at = step->at;
-      claim.last = count == 1 ? claim.last : 0;  // the index may belong to another read
+      // If several messages arrived, this one's index may belong to another read, so omit it.
+      claim.last = count == 1 ? claim.last : 0;
       add_once(std::move(claim));
       last = latest;
     }
@@ -87,7 +88,8 @@ const Message* ClaimFinder::add_arrivals(Event event, MessageKind kind) {
 
 void ClaimFinder::add_write() {
   const std::size_t before = scene_.claims.size();
-  for (const Message& message : messages_) {  // 2PC logs a resent forward only as a message
+  // Search the messages first: when 2PC forwards a write again, it logs only the message.
+  for (const Message& message : messages_) {
     if (steps_.has_id && message.forwards(scene_.op) && message.sent_at() <= steps_.at_server.end) {
       add(claim_of(message));
       scene_.lead = message.to;
@@ -123,11 +125,13 @@ void ClaimFinder::add_write() {
 
 // --- reads ---------------------------------------------------------------------------------------
 
-/// Adds the leader's first round of heartbeats in that time. A reply to a later round confirms this
-/// round too. Returns whether the logs explain a granted read: by that round, by a Paxos lease, or
-/// because the leader is the only voter.
+/// Before a leader allows a read, it confirms by a round of heartbeats that it still leads. This
+/// adds the first such round during `when`; a reply to a later round confirms it too. `is_granted`
+/// says whether the leader allowed the read. Returns true if it did and the logs show why: by that
+/// round, by a Paxos lease, or because the leader is the only voter.
 bool ClaimFinder::add_confirmation(const Interval& when, bool is_granted) {
-  // A heartbeat that only its receiver has logged was sent before the read arrived.
+  // Use only heartbeats whose sending is logged. A heartbeat that only its receiver has logged was
+  // sent before the read arrived, and can't confirm the read.
   const auto is_heartbeat = [this](const Message& each) {
     return each.line->id == Event::send && each.from == scene_.lead && each.heartbeat != 0 &&
            (each.kind == MessageKind::heartbeat || each.kind == MessageKind::append_entries);
@@ -140,7 +144,8 @@ bool ClaimFinder::add_confirmation(const Interval& when, bool is_granted) {
   NodeSet asked{scene_.lead};
   NodeSet answered = asked;
   NodeSet in_time = asked;
-  const auto is_confirmed = [&] {  // a partial log may not name the members
+  // If the logs don't name the members, the nodes that were asked stand in for them.
+  const auto is_confirmed = [&] {
     return (voters.lists.empty() ? Voters{{asked}} : voters).is_majority(in_time);
   };
   if (first == nullptr) {
@@ -158,7 +163,8 @@ bool ClaimFinder::add_confirmation(const Interval& when, bool is_granted) {
     Claim& claim = claims.emplace_back(claim_of(message));
     claim.message = asks ? MessageKind::heartbeat : MessageKind::confirmed;
     claim.sender = asks ? Role::leader : Role::follower;
-    // A write pays for an append_entries.
+    // An append_entries that also serves as the heartbeat counts towards the cost of its write, not
+    // of this read.
     claim.cost = first->kind == MessageKind::heartbeat ? 1 : 0;
     if (!asks && message.arrived_by(when.end)) {
       in_time.insert(message.from);
@@ -202,7 +208,7 @@ void ClaimFinder::add_read() {
                return each.kind == kind && each.from == scene_.asked && at_last.has(each.sent_at());
              }) != nullptr;
     };
-    // Only a leader answers a read without a query.
+    // A follower would have sent a `read_query`, so a node that answered without one is the leader.
     const bool leads = has_sent(MessageKind::heartbeat) ||
                        (scene_.is_usual && run_.logs_steps && !has_sent(MessageKind::read_query));
     scene_.lead = leads ? scene_.asked : 0;
@@ -242,15 +248,16 @@ void ClaimFinder::add_fetches() {
     if (refuses) {
       refused[each.from] = each.places.last;
     } else if (!repairs) {
-      claim.first = claim.last = 0;  // a snapshot's index is not an attempt of this operation
+      // Omit the index, or it would be shown as another attempt of this operation.
+      claim.first = claim.last = 0;
     }
     scene_.is_usual = false;
     add_once(std::move(claim));
   }
 }
 
-/// Adds the ballots of leaderless Paxos, where a proposer asks for promises when its own clients
-/// need them.
+/// Adds the prepare and promise messages of Paxos with --leader none. In that mode, a proposer
+/// starts a ballot whenever its own clients need one.
 void ClaimFinder::add_ballots() {
   std::map<std::string_view, Micros> ballots;
   for (const Message& message : messages_) {

@@ -1,4 +1,5 @@
-// The claims about a write in Paxos or Raft: what each leader did with the write's slot or entry.
+// Finds the claims (statements that the logs prove) about a write in Paxos or Raft: what each
+// leader did with the write's slot or entry.
 #include <map>
 
 #include "tools/logs/steps/claim_finder.h"
@@ -15,8 +16,8 @@ bool is_agreement_on(const Step& step, std::uint64_t index, std::string_view rou
          places_agreed_in(step).has(index);
 }
 
-/// Sets the claim's count of votes, as in "3 of 5". The count is left out during a joint
-/// configuration, where no single count would be true.
+/// Sets the claim's count of votes, as in "3 of 5". The count is left out while a change of members
+/// needs a majority of both the old and the new members, because no single count would be true.
 void count_in(Claim& claim, const NodeSet& agreed, const Voters& voters) {
   if (voters.lists.size() == 1 && voters.is_majority(agreed)) {
     claim.nodes = common_nodes(agreed, voters.lists.front());
@@ -27,8 +28,9 @@ void count_in(Claim& claim, const NodeSet& agreed, const Voters& voters) {
 
 }  // namespace
 
-/// Returns the voters at time `at`. The model has seen steps only up to the operation's end, but
-/// the decision can come later. So a copy of the members is advanced to `at`.
+/// Returns the voters at time `at`. The log's member list is up to date only until the operation's
+/// end, but the decision can come later. So the later steps up to `at` are applied to a copy of
+/// that list.
 Voters ClaimFinder::voters_of(const Round& round, Micros at) const {
   Members members = steps_.log.cluster().members();
   const StepWindow until_then = part_of(steps_.window, {scene_.at, at});
@@ -38,8 +40,8 @@ Voters ClaimFinder::voters_of(const Round& round, Micros at) const {
   return members.voters(round.leader, at, round.index);
 }
 
-/// Adds the claims of one attempt. In Raft this may include a second round, because the next leader
-/// commits an entry without proposing it again.
+/// Adds the claims of one attempt to commit the write. In Raft, an attempt may span two leaders'
+/// terms, because the next leader commits an inherited entry without proposing it again.
 void ClaimFinder::add_attempt(const Attempt& attempt) {
   const Step& begin = *attempt.begin;
   const StepWindow later{&begin, steps_.window.data() + steps_.window.size()};
@@ -105,8 +107,8 @@ void ClaimFinder::add_round(Round& round) {
   count_in(claim, round.agreed, voters_of(round, at));
 }
 
-/// Adds the leader's `accept` or `append_entries` messages. A resend after the decision counts only
-/// if it goes to the replica that must answer the client.
+/// Adds the leader's `accept` or `append_entries` messages. A resend after the decision is added
+/// only if it goes to the replica that must still answer the client.
 void ClaimFinder::add_requests(Round& round) {
   const Micros until = round.decision == nullptr ? steps_.at_server.end : round.decision->at;
   round.asked_at = round.last_at = round.begin;
@@ -144,9 +146,9 @@ void ClaimFinder::add_own_copy(Round& round) {
   }
 }
 
-/// Whether the decision was made without this reply. A late reply can even arrive before the
-/// decision, and wait for the leader's thread. A reply that never counts, because its node or disk
-/// may not vote, is not late.
+/// Whether the leader decided without waiting for this reply. Such a late reply can even arrive
+/// before the decision, and still be in the leader's queue. A reply from a node or disk that may
+/// not vote is never counted by the leader, so it is not called late.
 bool ClaimFinder::is_late(const Message& reply, const Round& round) const {
   if (round.decision == nullptr || round.agreed.contains(reply.from)) {
     return false;
@@ -194,8 +196,9 @@ void ClaimFinder::add_replies(Round& round) {
   }
 }
 
-/// Adds the claims of a round without a decision. In Paxos the value may still be chosen: that
-/// needs only the acceptance of a majority, even if no node learns of it.
+/// Adds the claims of a ballot or term in which the leader logged no decision. In Paxos the value
+/// may be chosen nevertheless: it is enough that a majority has accepted it, even if no node learns
+/// that.
 void ClaimFinder::add_failed_round(const Round& round) {
   NodeSet answered = round.answered;
   NodeSet refusers;
@@ -247,9 +250,9 @@ bool ClaimFinder::is_applied(const Step& step, const std::vector<Attempt>& attem
          field_of(step, "key") == field_of(*attempts.front().begin, "key");
 }
 
-/// Adds how the other replicas learn the decision. The leader informs the replica with the waiting
-/// client at once, in Raft by its `forward_reply`. All others learn it from a message that the
-/// leader sends anyway.
+/// Adds the steps by which the other replicas learn the decision. The leader at once informs the
+/// replica whose client waits; in Raft it uses `forward_reply` for that. The remaining replicas
+/// learn the decision from a later message that the leader would send anyway.
 void ClaimFinder::add_learners(const std::vector<Attempt>& attempts) {
   round_.clear();
   std::set<std::uint64_t> repeated;

@@ -26,8 +26,9 @@ bool can_join(const SceneRow& row, const SceneRow& other) {
   return row.to == other.to || (row.from == other.from && row.from.size() == 1 && leaves_with_it);
 }
 
-/// A request and its replies form one exchange. Returns the kind of that request, or `other` if the
-/// message can be part of any exchange.
+/// A request and its replies form one exchange. Returns the kind of the request that begins the
+/// exchange of `kind`: `prepare` for a `promise`, for example. Returns `other` if the message can
+/// be part of any exchange.
 MessageKind exchange_of(MessageKind kind) {
   using enum MessageKind;
   constexpr std::pair<MessageKind, MessageKind> replies[] = {{forward, forward_reply},

@@ -1,6 +1,6 @@
 // A scene is one block of the text that `quintet run` shows: an operation with its messages, an
-// election, or one sentence about a fault. A scene consists of claims, which are turned into words
-// only at the end.
+// election, or one sentence about a fault. A scene consists of claims, each of which is one
+// statement that the logs prove. step_words.h turns the claims into words.
 #pragma once
 
 #include <cstdint>
@@ -15,11 +15,12 @@
 
 namespace kv::logs {
 
-/// The kinds of statements that a claim makes about its node `from`, called "the node" below.
-/// tests/claims/ checks each kind against a simulator.
+/// The kinds of statements that a Claim can make. In the comments below, "the node" is the claim's
+/// `from`, and names such as `to` and `count` are its other fields. The tests in tests/claims/
+/// check each kind against a simulator.
 enum class Fact : std::uint8_t {
   message,  // the node sends a message to `to`
-  // Between a client and the store:
+  // Steps between a client and the store:
   connect,
   stub,
   request,
@@ -29,18 +30,18 @@ enum class Fact : std::uint8_t {
   store,
   erase,
   read,
-  repetition,  // the node does not execute the write, because it knows the write's ID
+  repetition,  // the node recognizes the write's ID, and does not execute it a second time
   skips,       // the node skips the write, because its ID is too old or belongs to another request
   answer,
   gives_up,      // the client stops waiting
   takes_effect,  // the node executes a write whose client got no OK
   malformed,     // the node drops `count` bytes, or the rest of a connection if `count` is 0
   ignores,       // a client ignores an answer that it did not expect
-  // All protocols:
+  // Steps of all replication protocols:
   shares,    // `count` commands share one slot or log index
-  own_copy,  // the leader has the entry too
+  own_copy,  // the leader has stored its own copy of the entry
   silent,    // the node was asked, and has not answered
-  failed,    // the node's role `sender` is dead
+  failed,    // the role that `sender` names is dead at the node
   decision,  // the write is chosen or committed, after `nodes` have agreed
   news,      // the node's message tells `to` that the slot is chosen
   apply,
@@ -96,17 +97,17 @@ struct Claim {
   Reason reason = Reason::unknown;
   Fate fate = Fate::untold;
   bool on_disk = false;
-  std::string name{};                  // the name of a message or a result
-  std::string transport{};             // as in the log
-  std::string text{};                  // a key, a thread, a title or a program's own words
+  std::string name{};       // the name of a message or a result
+  std::string transport{};  // "tcp", "udp" or "rpc", for example
+  std::string text{};  // depends on `fact`: a key, a thread's name, a title, or a logged reason
   std::optional<std::string> value{};  // the value that a client has read
 
   std::optional<Micros> shown_at{};  // sorts the claim within its scene instead of `at`, if set
-  std::uint32_t cost = 0;            // how many messages between replicas the claim counts as
+  std::uint32_t cost = 0;            // how many messages the claim adds to the scene's cost
 };
 
-/// One row of a scene. It joins claims with the same words: messages from or to one node, or a step
-/// that several nodes each take alone.
+/// One printed row of a scene. A row joins claims that have the same words: messages from one node
+/// or to one node, or a local step that several nodes take.
 struct SceneRow {
   Micros at = 0;
   NodeSet from;
@@ -114,11 +115,12 @@ struct SceneRow {
   Role sender = Role::replica;
   Role receiver = Role::replica;
   std::string name;
-  std::string facts{};         // the details that differ between runs: "slot 2, ballot 2.5.1"
-  std::string remark{};        // the meaning of the step
-  std::string_view source{};   // the section of the paper that has the rule
-  std::string round{};         // the ballot, term or transaction
-  std::uint32_t attempt = 0;   // counts from 1 if the operation has several attempts; otherwise 0
+  std::string facts{};        // the details that differ between runs: "slot 2, ballot 2.5.1"
+  std::string remark{};       // the meaning of the step
+  std::string_view source{};  // the section of the paper that has the rule
+  std::string round{};        // the ballot, term or transaction
+  /// The number of the attempt, from 1, or 0 if the operation needed only one attempt.
+  std::uint32_t attempt = 0;
   bool is_late = false;        // if set, the terminal prints "late" instead of the remark
   std::uint32_t messages = 0;  // how many messages between replicas the row stands for
   std::uint32_t resent = 0;    // how many of those messages were resends
@@ -134,26 +136,27 @@ struct Scene {
   std::uint32_t phase = 0;
   bool is_leaderless = false;  // Paxos with --leader none
   std::string title;           // "PUT colour blue", or the whole sentence if the scene has no rows
-  std::string postscript{};    // follows a sentence, in the terminal only: ", in term 2"
+  std::string postscript{};    // is appended to the title, in the terminal only: ", in term 2"
   std::vector<Claim> claims{};
   std::uint64_t left_out = 0;  // how many further messages are not shown
   bool catches_up = false;     // the scene shows only how replicas fetch what they have missed
 
-  // The next fields hold what a sentence about a fault claims.
+  // The next fields are for a scene about a fault: what has changed, and whether writes are still
+  // possible.
   std::optional<Change> change{};
   std::optional<Availability> availability{};
   NodeSet leaders{};  // the leaders just before the fault; also set for an operation
 
   // The next fields describe an operation.
   std::string op{};
-  std::string transport{};  // "TCP"
+  std::string transport{};  // how the client sent the request, such as "TCP"
   std::uint32_t lead = 0;   // the operation's last leader or coordinator; 0: not known
-  std::uint32_t asked = 0;  // the node that its client asked last
+  std::uint32_t asked = 0;  // the node to which the client sent its last request
   bool writes = false;
-  bool has_succeeded = false;  // a server has given the store's answer
+  bool has_succeeded = false;  // the last answer was ok, not_found or conflict
   /// The operation succeeded, all replicas answered, and nothing was sent twice.
   bool is_usual = false;
-  bool has_cost = false;  // the logs have the steps from which `messages` and `syncs` are counted
+  bool has_cost = false;       // `messages` and `syncs` are valid, because the logs have all steps
   std::uint32_t messages = 0;  // how many messages between replicas the operation caused
   std::uint32_t syncs = 0;
 
@@ -168,8 +171,8 @@ Claim claim_of(Fact fact, const Step& step, Role role);
 Claim claim_of_election(const Step& step);
 
 /// Appends the row, or merges it into an earlier row that has the same words and the same sender or
-/// receiver. A merge never moves the row above a row that may be its cause, unless it only repeats
-/// a message.
+/// receiver. A merge moves the step up, so it is not done if a row in between may have caused the
+/// step. A mere resend of a message is always merged.
 void add_row(std::vector<SceneRow>& rows, SceneRow row);
 
 }  // namespace kv::logs

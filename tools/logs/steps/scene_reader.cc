@@ -14,10 +14,11 @@
 namespace kv::logs {
 namespace {
 
-/// A client logs an answer within this time after its server did, unless the client now logs to
-/// another file.
+/// After a server's answer, the reader waits this long for the client's line about it. That line
+/// may never come, for example if the client now logs to another file.
 constexpr Micros client_answer_timeout = 1'000'000;
-/// If a node begins to skip lines this soon after an operation, its log may lack late answers.
+/// An operation is not shown if a node's log has a gap this soon after it, because the gap may hide
+/// late answers to the operation.
 constexpr Micros late_answer_time = 20'000;
 constexpr Micros reading_step = 100'000;
 
@@ -33,7 +34,8 @@ Scene notice_at(Micros at, std::string title) {
 }
 
 /// A rate limit that allows `burst` events at once, and then one in each `operation_interval`.
-/// Returns whether an event at `at` is allowed, and if so, advances the limit's clock `until`.
+/// Returns whether an event at `at` is allowed. `until` is the limit's state: each allowed event
+/// advances it by one interval.
 bool passes_rate_limit(Micros& until, Micros at, std::int64_t burst) {
   until = std::max(until, at - burst * SceneReader::operation_interval);
   const bool fits = until + SceneReader::operation_interval <= at;
@@ -101,7 +103,8 @@ void SceneReader::read(const Step& step) {
     return read_client(step);
   }
   if (step.author == Author::server && !log_.cluster().is_stopping()) {
-    // Without a leader, a ballot is in the scene of the operation that waits for it.
+    // In Paxos without a leader, an `adopt` line at a node with a waiting client gets no side
+    // scene, because the scene of that client's operation shows it.
     if (step.id != Event::adopt || !log_.facts().is_leaderless || !is_asked(step.node)) {
       side_.add(step, log_, operation_runs(step.at));
     }
@@ -124,8 +127,8 @@ void SceneReader::read_client(const Step& step) {
   }
   const auto target = targets_.find(step.who);
   if (target == targets_.end() && !log_.facts().is_simulated && step.duty != Duty::answer) {
-    // The client talks to another run, or started before this run. Only a server's line can decide
-    // which.
+    // We don't know this client's node: the client either talks to another cluster, or started
+    // before this run. Keep its request until a line of one of our servers names the same ID.
     if (step.duty == Duty::request && unassigned_requests_.size() < open_max) {
       unassigned_requests_.emplace(step.op, step);
     }
@@ -138,7 +141,8 @@ void SceneReader::read_client(const Step& step) {
     unassigned_requests_.erase(step.op);
     const auto found = open_.find(step.op);
     if (found != open_.end() && found->second.asked == 0 && step.id == Event::answer) {
-      open_.erase(found);  // the server has skipped the lines, or belongs to another run
+      // No server of this run has logged the request, so there are no steps to show.
+      open_.erase(found);
     }
     close(step.op, step.at);
     if (const auto known = known_.find(step.op); known != known_.end()) {
@@ -182,7 +186,7 @@ void SceneReader::read_request(const Step& step) {
   }
   const std::string_view verb = field_of(step, "verb");
   Open* const opened =
-      verb.empty() || verb == "watch" ? nullptr : open(step);  // a watch only waits
+      verb.empty() || verb == "watch" ? nullptr : open(step);  // a watch has no steps to show
   if (opened == nullptr) {
     return;
   }
@@ -196,8 +200,8 @@ void SceneReader::read_request(const Step& step) {
   opened->operation.when.end = opened->operation.when.begin;
 }
 
-/// Reports a write that takes effect after it was shown without an OK. The server of phases 1 and 2
-/// logs the execution only in its answer.
+/// Reports a write that takes effect although its scene has already shown that its client got no
+/// OK. In phases 1 and 2, only the server's `answer` line shows that a write was executed.
 void SceneReader::read_execution(const Step& step) {
   const auto found = known_.find(step.op);
   const bool executes = step.phase <= 2
@@ -219,8 +223,9 @@ void SceneReader::read_execution(const Step& step) {
 
 void SceneReader::read_message(const Step& step) {
   const std::optional<Message> message = log_.message_with_reason(step);
-  // Two kinds of messages get no side scene. Ballots of leaderless Paxos are idle traffic unless an
-  // operation waits for them. A replica's catch-up before it answers is in that operation's scene.
+  // Two kinds of messages get no side scene: the election messages of Paxos without a leader, and
+  // the messages by which a replica catches up while a client waits for it. If an operation depends
+  // on such messages, its own scene shows them.
   if (message && !log_.cluster().is_stopping() &&
       (message->fetcher() == 0 || !is_asked(message->fetcher())) &&
       !(log_.facts().is_leaderless && message->topic == StepTopic::election)) {
@@ -260,7 +265,8 @@ void SceneReader::report_changes(const Step& step) {
   const NodeSet leaders = is_quiet ? NodeSet{} : log_.cluster().leaders();
   const std::vector<Change> changes = log_.see(step);
   for (Scene& scene : is_quiet ? std::vector<Scene>{} : faults_.tell(step, changes, log_)) {
-    // Later messages start a new side scene. Roles fail often, so only their restarts end a scene.
+    // A fault ends the open side scene, so that later messages appear below the fault. Single roles
+    // fail too often for that, so only a role's restart ends the scene.
     if (scene.kind == Scene::Kind::fault || (scene.change && step.id == Event::role_born)) {
       take_side_scene(INT64_MAX);
       side_.forget();
@@ -412,9 +418,9 @@ void SceneReader::take_side_scene(Micros now) {
   }
 }
 
-/// Moves a catch-up scene below each write that began before its last message, because such a write
-/// can be the reason for the catch-up. While such a write is open, the scene's time is set after
-/// `now`, which holds it back.
+/// Moves a catch-up scene below each write that began before the scene's last message, because such
+/// a write can be the reason for the catch-up. While such a write is unanswered, the scene gets a
+/// time after `now`, so that take() does not return it yet.
 void SceneReader::put_below_its_writes(Scene& catch_up, Micros now) const {
   const Micros last_at = catch_up.claims.back().at;
   for (const Scene& each : scenes_) {
@@ -438,7 +444,7 @@ void SceneReader::add_scene(Scene scene) {
 Result<> read_scenes(const std::vector<std::string>& files,
                      const std::function<void(const Scene&)>& take) {
   std::vector<TimedLine> lines;
-  SeenLines seen;  // clients' lines are also in the run's client.log
+  SeenLines seen;  // skips duplicates: a client's lines are also in the run's client.log
   std::size_t bytes = 0;
   const Result<> read = read_timed_lines(files, [&](Micros at, std::string_view line) {
     bytes += line.size() + 1;

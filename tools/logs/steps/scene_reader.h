@@ -1,5 +1,6 @@
-// Turns the lines of a run's logs into scenes while the logs grow. The caller passes in the time,
-// so the same lines give the same scenes, both live in `quintet run` and afterwards.
+// Turns the lines of a run's logs into scenes (see scene.h) while the logs grow. The reader has no
+// clock of its own, so the same lines give the same scenes, both live in `quintet run` and
+// afterwards.
 #pragma once
 
 #include <cstddef>
@@ -22,32 +23,34 @@ namespace kv::logs {
 /// Not thread-safe: use a SceneReader from one thread at a time.
 class SceneReader {
  public:
-  /// A scene waits this long for further lines, because servers buffer their lines, and some
-  /// answers come late.
+  /// A scene is held back this long for further log lines, because servers buffer their lines, and
+  /// some answers come late.
   static constexpr Micros delay = 250'000;
   /// An operation without an answer is shown after this time.
   static constexpr Micros answer_timeout = 6'000'000;
-  /// The rate limit: a burst of this many operations is shown, and then one in each
-  /// `operation_interval`, until operations pause for `pause_least`. Malformed packets have the
-  /// same burst and rate.
+  /// The rate limit for showing operations. The first `burst_operations_max` operations are all
+  /// shown, and then only one in each `operation_interval`. A pause of `pause_least` without
+  /// operations allows a new burst. Malformed packets have the same burst and rate.
   static constexpr std::int64_t burst_operations_max = 50;
   static constexpr Micros operation_interval = 1'000'000;
   static constexpr Micros pause_least = 150'000;
-  /// More unread requests than `waiting_requests_max` mean that a load runs. Then the burst shrinks
-  /// to `load_operations_max`.
+  /// If more than `waiting_requests_max` request lines wait to be read, the cluster counts as under
+  /// load. A burst then shows only `load_operations_max` operations.
   static constexpr std::int64_t waiting_requests_max = 200;
   static constexpr std::int64_t load_operations_max = 3;
-  /// The time between two notices that only a sample is shown.
+  /// The least time between two notices that tell the user that only some operations are shown.
   static constexpr Micros notice_interval = 10'000'000;
   /// The most operations, clients or keys that are tracked at once.
   static constexpr std::size_t open_max = 10'000;
 
-  /// With `shows_all`, the reader shows every operation instead of a sample, whatever that costs.
+  /// If `shows_all` is true, the rate limit is off, and the reader shows every operation, however
+  /// many there are.
   explicit SceneReader(bool shows_all = false) : shows_all_(shows_all) {}
 
   /// Adds a line of a server, of the cluster, or of any client. Lines may come in any order.
   void add(std::string_view line) { log_.add(line); }
-  /// Records that the caller has skipped lines of that time.
+  /// Records that the caller has skipped the log lines of the interval `when`, so that operations
+  /// with missing lines are not shown.
   void miss(const Interval& when) { log_.miss(when); }
 
   /// Returns the scenes that ended at least `delay` before `now`, in order.
@@ -60,11 +63,11 @@ class SceneReader {
  private:
   struct Open {
     LoggedOperation operation;
-    bool has_client = false;  // the client's log has the operation
+    bool has_client = false;  // the client has logged the request too
     std::uint32_t asked = 0;  // the last node that logged the request
     Micros due = 0;           // at this time the operation is shown, even if lines are missing
     std::string key{};        // the key of a write, once a server has logged the request
-    bool has_result = false;  // the last answer came from the store
+    bool has_result = false;  // the last answer was ok, not_found or conflict
   };
   /// Facts about an operation that are kept after its scene, because its ID can appear again.
   struct Known {
@@ -74,9 +77,10 @@ class SceneReader {
     bool was_answered = false;  // a server has answered the operation
     bool has_ended = false;     // the client has logged the operation's end
     bool is_executed = false;
-    bool is_uncertain = false;  // a write that was shown without an OK
+    bool is_uncertain = false;  // the write was shown as not successful, but may still be executed
   };
-  /// The writes of one key that are open, or that may still be executed.
+  /// Counts the writes of one key that are unanswered or may still be executed, and records whether
+  /// two of them overlap.
   struct Writers {
     std::size_t count = 0;
     bool overlap = false;
@@ -107,23 +111,24 @@ class SceneReader {
   RunLog log_;
   FaultWords faults_;
   SideScenes side_;
-  std::vector<Scene> scenes_;  // not taken yet
+  std::vector<Scene> scenes_;  // the scenes that take() has not returned yet
   Micros read_until_ = 0;
 
   std::map<std::string, std::uint32_t, std::less<>> nodes_by_port_;
   std::map<std::string, std::uint32_t, std::less<>> targets_;  // the node that each client talks to
-  /// Open requests of clients that are not in targets_, by ID.
+  /// Unanswered requests of clients whose node is not known yet, by operation ID.
   std::map<std::string, Step, std::less<>> unassigned_requests_;
   std::map<std::string, Open, std::less<>> open_;
   std::map<std::string, Known, std::less<>> known_;
-  std::deque<std::string> known_ids_;  // the oldest first
+  std::deque<std::string> known_ids_;  // the keys of `known_`, the oldest first
   std::map<std::string, Writers, std::less<>> writers_;
   Micros operations_ran_until_ = 0;
   bool is_under_load_ = false;
 
-  /// The rate limit's clock: each shown operation adds `operation_interval`.
+  /// The state of the rate limit. Each shown operation advances this time by `operation_interval`,
+  /// and an operation is hidden if that would move it past the operation's own time.
   Micros shown_until_ = 0;
-  Micros dropped_until_ = 0;  // a second such clock, for malformed packets
+  Micros dropped_until_ = 0;  // like `shown_until_`, but for malformed packets
   std::uint64_t hidden_ = 0;  // operations not shown since the last notice
   std::uint64_t hidden_drops_ = 0;
   Micros noticed_at_ = INT64_MIN / 2;

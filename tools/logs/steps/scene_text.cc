@@ -48,8 +48,9 @@ std::string joined_by_colon(const std::string& facts, const std::string& remark)
   return facts + (facts.empty() || remark.empty() ? "" : ": ") + remark;
 }
 
-/// Formats one row. The row's source is shown only if everything fits on one line. To make it fit,
-/// the remark is dropped in favour of the facts; if that is not enough, the source is dropped.
+/// Formats one row. Its `source`, the section of a paper, is shown only if the whole row fits on
+/// one line. To make a message's row fit, its remark is dropped and only its facts are kept. If the
+/// row is still too long, the source is dropped instead.
 std::string terminal_row(const SceneRow& row, std::uint32_t phase, const Columns& columns) {
   std::string line = "  " + numbers_of(row.from, phase);
   line += row.to.empty() ? "" : " → " + numbers_of(row.to, phase);
@@ -121,7 +122,8 @@ bool is_digit_at(std::string_view text, std::size_t at) {
   return at < text.size() && std::isdigit(static_cast<unsigned char>(text[at])) != 0;
 }
 
-/// Removes "2", "1, 2" or "3, 4 and 5" from the front of `text`.
+/// Removes a list of node numbers, such as "2", "1, 2" or "3, 4 and 5", from the front of `text`,
+/// and returns these nodes.
 NodeSet take_numbers(std::string_view& text) {
   NodeSet nodes;
   while (is_digit_at(text, 0)) {
@@ -162,8 +164,8 @@ std::string terminal_text(const Scene& scene, std::size_t width) {
   const std::vector<SceneRow> rows = rows_of(scene);
   const bool is_sent_again = std::ranges::count(scene.claims, Fact::resend, &Claim::fact) > 0;
   for (const SceneRow& row : rows) {
-    // Phases 3 to 5 hide the request's row: their lesson comes after it, and the title names the
-    // node.
+    // Phases 3 to 5 hide the row of the client's request, unless the client resent it. The title
+    // already names the node, and these phases teach what happens after the request.
     if (scene.phase <= 2 || row.name != "request" || is_sent_again) {
       text += terminal_row(row, scene.phase, columns);
     }
@@ -179,8 +181,8 @@ std::string StepsText::letter_of(std::uint32_t node) const {
   return rank < 26 ? std::string(1, static_cast<char>('A' + rank)) : std::to_string(node);
 }
 
-/// Returns "leader", "leader B" or "followers B C". The first leader needs no letter while it
-/// leads.
+/// Names the nodes by role and letter: "leader", "leader B" or "followers B C". The run's first
+/// leader is called just "leader" as long as it leads.
 std::string StepsText::names_of(const NodeSet& nodes, Role role) const {
   if (nodes.contains(0) || phase_ <= 2) {
     return nodes.contains(0) ? "client" : "server";
@@ -224,7 +226,8 @@ std::string StepsText::names_in_sentence(const NodeSet& nodes, const Scene& scen
   return joined(parts, " and ");
 }
 
-/// Replaces "node 2" and "nodes 1, 2" by roles, and leaves addresses out.
+/// Replaces node numbers in the sentence ("node 2", "nodes 1, 2") by roles and letters, and each
+/// HOST:PORT by "its address".
 std::string StepsText::with_roles(std::string_view sentence, const Scene& scene) const {
   std::string text;
   for (std::string_view rest = sentence; !rest.empty();) {

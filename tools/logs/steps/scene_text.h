@@ -1,4 +1,4 @@
-// Scenes as text: for the terminal, and for steps.txt.
+// Formats scenes (see scene.h) as text for the terminal and for the file steps.txt.
 #pragma once
 
 #include <cstddef>
@@ -13,9 +13,9 @@ namespace kv::logs {
 
 inline constexpr std::string_view steps_file_name = "steps.txt";
 
-/// Formats a scene as whole lines, with nodes named by their numbers. A sentence begins with its
-/// local time. Pass terminal_columns() as `width`. With 0, the lines have at most 100 columns, but
-/// a title is never wrapped.
+/// Formats a scene as whole lines, with nodes named by their numbers. A scene that is a single
+/// sentence begins with its local time. Pass terminal_columns() as `width`. If `width` is 0, lines
+/// are wrapped at 100 columns, except for the title, which is never wrapped.
 std::string terminal_text(const Scene& scene, std::size_t width = 0);
 
 /// Like terminal_text(), but formats only these rows.
@@ -31,15 +31,15 @@ std::string cost_text(const Scene& scene);
 /// The first leader or coordinator is A. The other nodes are B, C … in the order of their numbers.
 class StepsText {
  public:
-  /// `diff -y` shows this many columns of each file.
+  /// Lines are wrapped at this width, because `diff -y` shows this many columns of each file.
   static constexpr std::size_t columns_max = 61;
 
-  /// Returns the scene as whole lines. The result is empty for the founding of a cluster, whose
-  /// steps differ from run to run.
+  /// Returns the scene as whole lines. The result is empty for scenes of the cluster's start, such
+  /// as the first election, because their steps differ from run to run.
   std::string of(const Scene& scene);
 
   struct Line {
-    std::string nodes;  // "leader → followers B C"
+    std::string nodes;  // who acts, and for whom: "leader → followers B C"
     std::string name;
     std::string remark;
   };
@@ -55,7 +55,7 @@ class StepsText {
   std::string text_of_rows(const Scene& scene) const;
 
   std::uint32_t phase_ = 0;
-  std::uint32_t first_lead_ = 0;  // 0: no leader was known when the text began
+  std::uint32_t first_lead_ = 0;  // the node that is called A; 0 if no leader was known at first
   std::uint32_t lead_ = 0;
   bool is_leaderless_ = false;
   bool has_begun_ = false;

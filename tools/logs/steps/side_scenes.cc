@@ -17,7 +17,8 @@ bool has_fact(const Scene& scene, Fact fact) {
   return std::ranges::find(scene.claims, fact, &Claim::fact) != scene.claims.end();
 }
 
-/// Whether this kind of claim can occur in any number. All other claims are rare, and always shown.
+/// Whether this kind of claim is so frequent that a scene may show only some of them. All other
+/// claims are rare, and always shown.
 bool is_routine(const Claim& claim) {
   return claim.fact == Fact::message || claim.fact == Fact::decision || claim.fact == Fact::abort;
 }
@@ -79,8 +80,9 @@ void SideScenes::add(const Message& message, bool operation_runs) {
   const bool decides = message.kind == MessageKind::commit || message.kind == MessageKind::abort;
   const bool unblocks = decides && blocked_.contains({message.to, std::string{message.round}});
   const bool is_in_operation = message.topic == StepTopic::operation && operation_runs && !unblocks;
-  // Two kinds of messages are noise: a Paxos candidate's catch-up during an election, and an
-  // `appended` outside any scene, which is Raft's reply to a heartbeat.
+  // Two kinds of messages would only distract, and are left out: those by which a Paxos candidate
+  // catches up during an election, and Raft's `appended` while no scene is open, which only answers
+  // a heartbeat.
   const bool is_aside = open_
                             ? message.topic == StepTopic::catch_up && topic_ == StepTopic::election
                             : message.kind == MessageKind::appended;
@@ -103,7 +105,7 @@ void SideScenes::add(const Step& step, const RunLog& log, bool operation_runs) {
   } else if (step.id == Event::leader && !log.facts().is_leaderless) {
     add_victory(step, log.facts());
   } else if (step.id == Event::started || step.id == Event::start) {
-    sent_.clear();  // the restarted node gets the same messages again
+    sent_.clear();  // messages to the restarted node must not be hidden as resends
   } else if (step.phase == 3 && step.duty == Duty::decides && open_ && !operation_runs) {
     const bool commits = field_of(step, "decision") == "commit";
     add(claim_of(commits ? Fact::decision : Fact::abort, step, Role::coordinator),
@@ -113,8 +115,8 @@ void SideScenes::add(const Step& step, const RunLog& log, bool operation_runs) {
   }
 }
 
-/// Names the dead voters when a leader loses its majority. Most random failures are not reported,
-/// so a reader would otherwise blame only the reported ones.
+/// Names the dead voters when a leader loses its majority. Most random failures of roles get no
+/// sentence of their own, so a reader would otherwise not see why the majority is gone.
 void SideScenes::add_dead_voters(const Step& step, const RunLog& log) {
   const Role voter = step.phase == 4 ? Role::acceptor : Role::raft;
   NodeSet dead;

@@ -15,10 +15,10 @@
 namespace kv::logs {
 namespace {
 
-constexpr std::uint32_t without_leader = 40;  // stands for phase 4 with --leader none
+constexpr std::uint32_t without_leader = 40;  // a pseudo phase number for Paxos with --leader none
 
 struct StepWords {
-  std::uint32_t phase = 0;  // 0: any
+  std::uint32_t phase = 0;  // 0: the words apply in every phase
   std::variant<Fact, MessageKind> step;
   std::string_view name{};  // empty: the claim's own name is used
   std::string_view remark{};
@@ -30,9 +30,9 @@ struct StepWords {
 
 using Sent = MessageKind;
 
-// A message's row has the message's name from the log, unless its content is the point of the step,
-// as in "vote no" or "commit". A remark must be true for every claim of its row. The details of one
-// run come from the claim.
+// The words for each kind of step. A message is shown under its name from the log, unless its
+// content is the point of the step, as in "vote no" or "commit". A remark must be true for every
+// step that matches its row; details such as the slot or ballot are added from the claim.
 constexpr StepWords all_words[] = {
     // Phases 1 and 2.
     {0, Fact::connect, "connect", "the server accepts a TCP connection"},
@@ -177,7 +177,7 @@ constexpr StepWords all_words[] = {
     {5, Sent::install_snapshot, raft::labels::install_snapshot.name,
      "those entries are gone: a part of the store", "Raft 7"},
 
-    // Several protocols.
+    // Steps that occur in several protocols.
     {0, Sent::forward, paxos::labels::forward.name, "to the leader"},
     {5, Sent::forward_reply, raft::labels::forward_reply.name,
      "committed: apply it and answer; or refused"},
@@ -207,8 +207,8 @@ constexpr std::array<PhaseWords, 6> all_phase_words{{
     {"Phase 5: Raft. The replicas elect a leader.", "leader"},
 }};
 
-/// Looks up the words for a claim. Rows for one transport apply only in phases 1 and 2, because the
-/// later phases teach the protocol instead.
+/// Returns the first row of `all_words` that matches the claim. Rows for a particular transport
+/// match only in phases 1 and 2, because the later phases teach replication, not transports.
 const StepWords& words_for(const Claim& claim, const Scene& scene) {
   static constexpr StepWords none;
   using Key = decltype(StepWords::step);

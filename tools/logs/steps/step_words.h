@@ -1,4 +1,5 @@
-// Explains each claim in words for a student. The texts of all rows of the five phases are here.
+// Turns claims (statements that the logs prove) into rows of text for a student. step_words.cc has
+// the texts for all five phases.
 #pragma once
 
 #include <cstdint>
@@ -12,8 +13,8 @@ namespace kv::logs {
 
 /// Turns the scene's claims into rows. Claims with the same words share a row.
 std::vector<SceneRow> rows_of(const Scene& scene);
-/// Like rows_of(), but without the details that differ between runs. So a late reply shares the row
-/// of the other replies.
+/// Like rows_of(), but without the details that differ between runs, such as slots, ballots and
+/// whether a reply was late. So a late reply shares the row of the other replies.
 std::vector<SceneRow> rows_without_facts(const Scene& scene);
 
 /// Returns the sentence for a claim that stands alone, such as a malformed packet.

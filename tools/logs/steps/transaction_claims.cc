@@ -1,4 +1,4 @@
-// The claims about one transaction of two-phase commit.
+// Finds the claims (statements that the logs prove) about one transaction of two-phase commit.
 #include "tools/logs/steps/claim_finder.h"
 
 namespace kv::logs {
@@ -10,8 +10,8 @@ bool is_vote(const Message& item) {
 
 }  // namespace
 
-/// Whether the reply's sender has synced between its step with the duty `recorded_by` and the
-/// reply.
+/// Whether the reply's sender had its record on disk before it replied. That is so if it logged a
+/// sync between its step of the kind `recorded_by` and the reply.
 bool ClaimFinder::is_on_disk(const Message& reply, Duty recorded_by) {
   const Step* const record = first_of(steps_.window, [&](const Step& step) {
     return step.node == reply.from && step.round == round_ && step.duty == recorded_by;
@@ -20,8 +20,9 @@ bool ClaimFinder::is_on_disk(const Message& reply, Duty recorded_by) {
          run_.has_disks();
 }
 
-/// Adds a vote. All copies of a vote share the fate of the first copy that arrives. A participant
-/// that has forgotten the transaction may answer a late Prepare differently; that vote is ignored.
+/// Adds the claim for a vote. If the vote was sent several times, the first copy to arrive decides
+/// whether it is shown as in time, late or lost. A participant that has forgotten the transaction
+/// may answer a late Prepare differently; that second vote is ignored.
 void ClaimFinder::add_vote(const Message& vote, const std::vector<Message>& items,
                            Micros decided_at) {
   Micros arrived_at = INT64_MAX;
@@ -83,13 +84,13 @@ void ClaimFinder::add_transaction(const Step& begin) {
       add(claim_of(item));
     }
     if (item.kind == MessageKind::vote_request) {
-      if (asked.empty()) {  // --presumed commit syncs a record before Prepare
+      if (asked.empty()) {  // with --presumed commit, the coordinator syncs before Prepare
         count_sync(begin.node, {begin.at, item.sent_at()});
       }
       asked.insert(item.to);
     }
   }
-  if (!has_no) {  // after a no, the coordinator waits for no further vote
+  if (!has_no) {  // after a "no" vote, the coordinator waits for no further vote
     add_silent(asked, voters, {.at = until, .sender = Role::participant, .shown_at = until - 1});
   }
   if (decision != nullptr) {
@@ -106,7 +107,9 @@ void ClaimFinder::add_outcome(const Step& decision, const std::vector<Message>& 
   });
   Claim& claim =
       add(commits ? Fact::decision : Fact::abort, decision.at, decision.node, Role::coordinator);
-  claim.shown_at = decision.at - 1;  // in a simulator, the messages have the same time
+  // Show the decision before the messages that announce it. In the simulator, both have the same
+  // timestamp.
+  claim.shown_at = decision.at - 1;
   claim.on_disk =
       commits && (told != nullptr || scene_.has_succeeded) && run_.has_disks() &&
       count_sync(decision.node, {decision.at, told == nullptr ? scene_.at : told->sent_at()}) !=
@@ -129,7 +132,8 @@ void ClaimFinder::add_outcome(const Step& decision, const std::vector<Message>& 
       count_sync(item.from, {decision.at, item.sent_at()});
     }
   }
-  for (const Step& step : steps_.window) {  // with --presumed commit, no ack reveals this sync
+  // Count each participant's sync of the decision. With --presumed commit, no ack would reveal it.
+  for (const Step& step : steps_.window) {
     if (step.duty == Duty::applies && step.round == round_ && step.node != decision.node) {
       count_sync(step.node, {step.at, INT64_MAX});
     }

@@ -19,18 +19,19 @@
 namespace kv::logs {
 namespace {
 
-// The times before and after an operation in which its connection and late answers are logged.
+// How long before an operation its connection may be logged, and how long after it late answers may
+// be logged. Phases 1 and 2 have no replicas, and use the shorter `usual_trail_least`.
 constexpr Micros usual_lead = 100'000;
 constexpr Micros usual_trail = 1'000'000;
 constexpr Micros usual_trail_least = 50'000;
 constexpr std::size_t outline_indent = 11;
 constexpr std::size_t outline_end = comparison_columns - std::string_view{" messages syncs"}.size();
 constexpr std::size_t faults_named_max = 3;
-/// All candidate scenes together may read at most this many lines.
+/// The search stops trying further operations after it has examined this many log lines.
 constexpr std::size_t lines_tried_max = 10 * UsualOperations::lines_max;
 
-/// Returns the faults of that time. A command to kill a role is left out, because the role's own
-/// server logs when the role was really dead.
+/// Returns the faults during `when`. A command to kill a role is left out, because the role's own
+/// server logs more exactly when the role was dead.
 std::vector<Trouble> faults_during(const Interval& when, const RunLog& run) {
   std::vector<Trouble> faults = run.timeline().troubles(when);
   std::erase_if(faults, [](const Trouble& each) {
@@ -78,14 +79,16 @@ std::string fault_text(const Scene& scene, const Interval& when, const RunLog& r
 struct Candidate {
   LoggedOperation operation;
   bool writes = false;
-  bool is_calm = true;   // the operation met no fault
-  std::size_t rank = 0;  // the order among the candidates of the same server and kind
+  bool is_calm = true;  // no fault was active during the operation
+  // The position among the server's candidates with the same `writes` and `is_calm`.
+  std::size_t rank = 0;
 };
 
 /// Adds the first answered writes and reads in a server's log.
 Result<> add_candidates(const std::string& file, const RunLog& run, std::vector<Candidate>& found) {
-  RunFacts facts;                                      // the facts up to the current line
-  std::array<std::array<std::size_t, 2>, 2> counts{};  // indexed by is_calm and writes
+  RunFacts facts;  // what the lines so far say about the run
+  // How many candidates were found so far, as counts[is_calm][writes].
+  std::array<std::array<std::size_t, 2>, 2> counts{};
   return read_timed_lines({file}, [&](Micros at, std::string_view line) {
     if (std::ranges::min(counts[1]) >= UsualOperations::candidates_max) {
       return;
@@ -139,8 +142,9 @@ Result<> add_lines_around(const std::vector<Candidate>& candidates,
 
 constexpr int candidate_score_max = 3;
 
-/// Scores a candidate: 2 points if it met no fault, and 1 if it went straight to the leader or
-/// coordinator. In phase 2, that point is for using RPC, which is the phase's lesson.
+/// Scores how typical an operation is: 2 points if no fault affected it, and 1 point if its client
+/// asked the leader or coordinator directly. In phase 2 that point is given for using RPC instead,
+/// because RPC is what the phase teaches.
 int candidate_score(const Scene& scene, std::string_view fault) {
   const bool is_direct =
       scene.phase == 2 ? scene.transport == "RPC" : scene.lead == 0 || scene.lead == scene.asked;
@@ -218,7 +222,8 @@ Result<UsualOperations> usual_operations_in(const std::vector<std::string>& file
       continue;
     }
     each.operation.lines_until = around(each.operation).end;
-    each.operation.when.begin -= usual_lead;  // the request is logged just before its timing starts
+    // Begin earlier, because a server logs a request just before it starts to time it.
+    each.operation.when.begin -= usual_lead;
     lines_tried += run.between(around(each.operation)).size();
     Scene scene = scene_of(each.operation, run);
     std::string fault = fault_text(scene, when, run);

@@ -16,30 +16,32 @@ namespace kv::logs {
 /// The maximum line width of `quintet compare`.
 inline constexpr std::size_t comparison_columns = 80;
 
-/// The typical write and read of a run. `write` or `read` is empty if the logs have the steps of no
-/// such operation.
+/// The typical write and read of a run. `write` is empty if the logs show the steps of no write,
+/// and the same holds for `read`.
 struct UsualOperations {
-  /// The search considers this many writes and this many reads, from the start of each server's
-  /// log. Operations that met a fault are counted separately.
+  /// The search considers the first this many writes, and as many reads, in each server's log.
+  /// Operations that ran during a fault have a separate limit of the same size.
   static constexpr std::size_t candidates_max = 16;
-  /// The most log lines that are kept around the candidates.
+  /// At most this many log lines from the times of the considered operations are kept.
   static constexpr std::size_t lines_max = 100'000;
 
   std::uint32_t phase = 0;
   std::optional<Scene> write;
   std::optional<Scene> read;
-  // Why the cost is not the usual one: "the acceptor of node 2 was dead". Empty if it is usual.
+  // Why the write or read did not have the usual number of messages and syncs, such as "the
+  // acceptor of node 2 was dead". Empty if the cost is the usual one.
   std::string write_fault{};
   std::string read_fault{};
 };
 
-/// Picks the write and the read. `run` is the finished model of these files. The search prefers
-/// operations that met no fault and in which all replicas took part, and among these, operations
-/// that were sent to the leader or coordinator. Fails if a file can't be read.
+/// Picks a typical write and a typical read from these log files. `run` must already have seen all
+/// their lines. The search prefers operations that ran without a fault and in which all replicas
+/// took part, and among these, operations that were sent to the leader or coordinator. Fails if a
+/// file can't be read.
 Result<UsualOperations> usual_operations_in(const std::vector<std::string>& files, RunLog run);
 
-/// Formats two tables, with a line for each run: the steps in a few words, the messages and the
-/// syncs. Runs without a phase are left out.
+/// Formats one table of writes and one of reads, with a line for each run: the steps in a few
+/// words, and the numbers of messages and syncs. Runs whose phase is not known are left out.
 std::string usual_operations_text(const std::vector<UsualOperations>& runs);
 
 }  // namespace kv::logs

@@ -1,4 +1,4 @@
-// The width in which a terminal shows the steps.
+// Wraps the printed steps of operations to the width of the terminal.
 #pragma once
 
 #include <unistd.h>
@@ -28,7 +28,7 @@ inline std::string fitted(std::string_view lines) {
   return wrapped_lines(lines, terminal_columns());
 }
 
-// Release 0.6.0 had these names in this namespace.
+// Programs that were written against release 0.6.0 use these names in this namespace.
 using kv::columns_of;
 using kv::pad_to;
 using kv::wrapped;

@@ -17,7 +17,8 @@ namespace kv::logs {
 namespace {
 
 constexpr std::size_t parts_shown_max = 5;
-/// An election is blamed on a leader's trouble if it begins within this time after that trouble.
+/// An election is blamed on a fault of the old leader if it begins during that fault, or at most
+/// this long after the fault's end.
 constexpr Micros noticed_within = 1'000'000;
 
 constexpr std::string_view paxos_leader_rule =
@@ -101,8 +102,8 @@ Causes::Causes(Run run) : run_(std::move(run)), troubles_(run_.timeline.troubles
   }
 }
 
-/// An election lasts from the trouble that caused it until there is a leader. If that trouble is
-/// not known, the election begins with the winner's campaign.
+/// Finds the interval of each election. An election lasts from the fault that caused it until there
+/// is a new leader. If that fault is not known, the election begins with the winner's campaign.
 void Causes::find_elections() {
   Leadership last;
   for (const Leadership& next : run_.timeline.leaders()) {
@@ -119,8 +120,9 @@ void Causes::find_elections() {
   }
 }
 
-/// Returns the latest trouble that stopped the leader before that campaign, or null. The trouble
-/// may already be over, because the other nodes notice it late.
+/// Returns the latest fault that stopped `leader`, or cut it off from a majority, before the next
+/// leader's campaign began at `campaign`. Returns null if there is none. The fault may already be
+/// over by then, because the other nodes notice it late.
 const Trouble* Causes::trouble_of_leader(const Leadership& leader, Micros campaign) const {
   const Trouble* latest = nullptr;
   for (const Trouble& trouble : troubles_) {
@@ -221,8 +223,8 @@ std::set<std::uint32_t> Causes::slow_disks(const Moment& moment) {
   return slow;
 }
 
-/// Names all disks that were slow at this moment, if that of `node` was one of them. Otherwise
-/// returns an empty string.
+/// If the disk of `node` was slow at this moment, returns a text that names all disks that were
+/// slow then. Otherwise returns an empty string.
 std::string Causes::disk_reason(const Moment& moment, std::uint32_t node) {
   const std::set<std::uint32_t> slow = slow_disks(moment);
   if (!slow.contains(node)) {
@@ -235,9 +237,9 @@ std::string Causes::disk_reason(const Moment& moment, std::uint32_t node) {
 
 // --- what the operation waited for ---------------------------------------------------------------
 
-/// Tests whether all nodes stalled or were paused together. A single node that is down or paused is
-/// a separate cause. So unless `despite_stopped` is true, a stall counts only while every node
-/// runs.
+/// Tests whether all nodes stalled, or were paused, together. A single node that is down or paused
+/// is usually the better explanation, so a stall counts only while every node runs. With
+/// `despite_stopped`, a stall of the remaining nodes counts too.
 bool Causes::by_stall(const Moment& moment, bool despite_stopped, Part& part) const {
   std::set<std::uint32_t> stopped;
   std::set<std::uint32_t> paused;
@@ -310,8 +312,8 @@ bool Causes::by_vote(const Moment& moment, Part& part) const {
   return true;
 }
 
-/// Tests whether the key was locked by an earlier write in doubt. That write's coordinator may
-/// itself wait for the vote of a node that is in trouble or slow.
+/// Tests whether the key was locked by an earlier write that was still undecided. That write's
+/// coordinator may itself have waited for the vote of a node that had a fault or was slow.
 bool Causes::by_doubt(const Moment& moment, Part& part) const {
   const auto& doubts = moment.meanwhile.doubts;
   const auto doubt = std::ranges::find_if(doubts, [&](const KeyInDoubt* each) {
@@ -343,7 +345,8 @@ bool Causes::by_doubt(const Moment& moment, Part& part) const {
   return true;
 }
 
-/// Tests the long waits that a server has logged.
+/// Tests whether a server has logged a long wait that explains this moment: in its queue, for its
+/// disk, for another write of the key, or for votes.
 bool Causes::by_wait(const Moment& moment, Part& part) const {
   for (const Wait* const wait : moment.meanwhile.waits) {
     const bool mine = wait->op.empty() ? run_.phase != 3 : wait->op == moment.op;
@@ -374,8 +377,9 @@ bool Causes::by_wait(const Moment& moment, Part& part) const {
   return false;
 }
 
-/// Two-phase commit needs the disk of every node. Paxos and Raft need a majority of the disks, even
-/// for reads, since a replica's confirmation may follow earlier records.
+/// Tests whether slow disks explain this moment. A write in two-phase commit needs the disk of
+/// every node. Paxos and Raft need a majority of the disks, even for reads, because a replica may
+/// confirm a read only after its earlier records are synced.
 bool Causes::by_disks(const Moment& moment, Part& part) const {
   const std::set<std::uint32_t> slow = slow_disks(moment);
   const bool enough_without =
@@ -407,9 +411,9 @@ bool Causes::by_leader(const Moment& moment, Part& part) const {
   return true;
 }
 
-/// Adds why one node waited for another: one of the two was in trouble, or the disks of a majority
-/// were slow. A wait for the last vote needs no further reason, and then the disk of the waiting
-/// node does not matter.
+/// Sets `part.why` to the reason why one node waited for another: a fault of the awaited node or of
+/// the link, or slow disks. If the part is a wait for votes (it has a `rule`), only the awaited
+/// node and the link can be the reason.
 void Causes::add_reason(const Moment& moment, Part& part) const {
   part.why = reason(moment, part.waits, part.node);
   Part disks;

@@ -1,9 +1,9 @@
 // Explains what an operation waited for. Divides its time into parts that add up to the whole.
 //
-// The logs give three kinds of evidence: the state of replicas and links (the timeline), long waits
-// and keys in doubt, and each node's steps for the operation (complete only at
-// `--log-level debug`). A fault counts only while it lasts, so no cause comes after its effect.
-// Time that no evidence explains is reported as "not logged".
+// The logs give three kinds of evidence. The timeline has the state of replicas and links. Servers
+// log long waits, and keys that an undecided write has locked. Each node also logs its steps for
+// the operation, but all of them only at `--log-level debug`. A fault is blamed only for the time
+// in which it lasted. Time that no evidence explains is reported as "not logged".
 #pragma once
 
 #include <cstdint>
@@ -19,11 +19,13 @@
 
 namespace kv::logs {
 
-/// The times in which all running nodes stalled together, sorted and without overlaps. Replicas on
-/// one machine share its disk and its cores, so then the node that answers last is not the cause.
+/// Returns the times in which all running nodes stalled together, sorted and without overlaps.
+/// Replicas on one machine share its disk and its cores, so during such a stall the node that
+/// answers last is not to blame.
 ///
-/// A node stalls while it waits long for its disk, or has a long queue. Its stall is shared if at
-/// least one other node runs, and each other running node stalls for at least half of that time.
+/// A node stalls while it waits long for its disk, or has a long queue. Its stall counts as shared
+/// if at least one other node runs, and each other running node stalls for at least half of that
+/// time.
 std::vector<Interval> shared_stalls(const Timeline& timeline, std::uint32_t nodes,
                                     const std::vector<Wait>& waits);
 
@@ -35,7 +37,7 @@ class Causes {
     Timeline timeline;
     std::vector<KeyInDoubt> doubts;
     std::vector<Wait> waits;
-    Micros zero = 0;  // the times in explanations count from here
+    Micros zero = 0;  // the moment that explanations call "0 s"
   };
   explicit Causes(Run run);
 

@@ -6,7 +6,7 @@
 namespace kv::logs {
 namespace {
 
-/// A phase's words for the steps by which it agrees on a write.
+/// The words with which an explanation describes the steps of a write in one protocol.
 struct Protocol {
   std::string_view queue;  // describes the wait before the other replicas are asked
   std::string_view votes;  // the word for a replica's agreement
@@ -176,7 +176,7 @@ class Walk {
   Stage stage_ = Stage::on_the_way;
   const std::uint32_t late_;
   std::uint32_t asked_ = 0;
-  std::uint32_t leads_ = 0;  // the node that asked the others
+  std::uint32_t leads_ = 0;  // the leader or coordinator that asked for the votes
   std::string_view answer_;
 };
 

@@ -1,5 +1,5 @@
-// Cuts an operation's time at its steps. Each stretch says which node had the request, and what the
-// operation waited for if there was no fault.
+// Divides an operation's time into stretches, each from one logged step to the next. Each stretch
+// says which node had the request, and what the operation normally waits for at that point.
 #pragma once
 
 #include <cstdint>
@@ -13,9 +13,9 @@ namespace kv::logs {
 
 struct Part {
   Micros length = 0;
-  std::string what;         // "for node 4's vote: node 4 was down from 1.02 s to 1.21 s"
-  std::string why;          // ": the disk of node 4 was slow"; may be empty
-  Micros why_length = 0;    // how much of `length` that reason explains
+  std::string what;         // what was awaited: "for node 4's vote, the last one needed"
+  std::string why;          // the reason, if known: ": the disk of node 4 was slow"
+  Micros why_length = 0;    // how much of `length` is explained by `why`
   std::string_view rule;    // the protocol's rule behind the wait, with its paper; may be empty
   std::uint32_t node = 0;   // the node that the operation waited for; 0: several, or none
   std::uint32_t waits = 0;  // the node that waited; 0: the client
@@ -26,13 +26,15 @@ std::string node_text(std::uint32_t node);
 /// Returns the rule that makes a write of this phase wait for other replicas. It is empty if the
 /// phase has no replicas.
 std::string_view agreement_rule(std::uint32_t phase);
-/// Returns the part in which the node `waits` needed one more answer, which came from `last`.
+/// Returns a Part which says that the node `waits` waited for the last vote that it needed, and
+/// that this vote came from the node `last`.
 Part last_vote(std::uint32_t phase, std::uint32_t waits, std::uint32_t last);
 
 struct Stretch {
   Interval when;
   std::uint32_t asked = 0;  // the node that has the request, or gets it next; 0: not known
-  bool decided = false;     // troubles of other nodes no longer delay the operation
+  /// The outcome is already decided, so faults of other nodes no longer delay the operation.
+  bool decided = false;
   Part usual;
 };
 

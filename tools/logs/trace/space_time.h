@@ -17,7 +17,7 @@ namespace kv::logs {
 /// diagram, and @DATA@ the data from script_json().
 std::string fill_page(std::string_view page, const std::string& data);
 
-/// Returns the data for drawSpaceTime().
+/// Returns the JSON data from which drawSpaceTime() in pages/space_time.js draws the diagram.
 boost::json::object space_time_data(const std::string& op, const std::string& words,
                                     const std::vector<Step>& steps, std::uint32_t nodes);
 

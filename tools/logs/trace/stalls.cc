@@ -1,4 +1,5 @@
-// Finds the times in which all nodes stalled together, for Causes.
+// Finds the times in which all nodes stalled together. causes.h declares the function, and uses
+// these times to explain slow operations.
 #include <algorithm>
 #include <iterator>
 #include <map>

@@ -16,8 +16,9 @@
 namespace kv::logs {
 namespace {
 
-/// Lines without an ID can belong to an operation from this long before its first line until this
-/// long after its last. Beyond that, a cluster with new disks may have used the same numbers.
+/// Lines without an ID can belong to an operation from `trace_lead` before its first line until
+/// `trace_trail` after its last line. Outside that time, a cluster that restarted with empty disks
+/// may have used the same slots, indexes or transaction IDs.
 constexpr Micros trace_lead = 50'000;
 constexpr Micros trace_trail = 1'000'000;
 
@@ -62,8 +63,8 @@ void fold_resends(std::vector<Step>& steps) {
   steps = std::move(folded);
 }
 
-/// Moves the deciding node's apply step to the time of its decision. Within one turn, Raft of
-/// release 0.3.0 logs an apply before the commit that caused it.
+/// Makes sure that the deciding node's apply step is not earlier than its decision. In logs of
+/// release 0.3.0, Raft's apply line can come just before the commit line that caused it.
 void apply_after(const Step& decision, std::uint64_t index, std::vector<Step>& steps) {
   for (Step& step : steps) {
     const EventType& type = type_of(step);
@@ -174,7 +175,8 @@ void Traces::entry_line(Micros at, std::string_view fields, const EventType& typ
   if (type.duty == Duty::begins) {
     rounds_[step.node] = step.round;
   } else if (step.round.empty()) {
-    step.round = rounds_[step.node];  // a Paxos proposer hears only answers to its last ballot
+    // The line names no ballot. A Paxos proposer only takes answers to its latest ballot.
+    step.round = rounds_[step.node];
   }
   const std::string sort = fmt::format("{} {} {} {}", step.node, step.event, step.from, step.round);
   for (Way* const way : with_entries_) {
@@ -197,8 +199,8 @@ void Traces::keep(Step step, std::vector<Step>& steps) {
   }
 }
 
-/// Adds the faults and elections during the operation. Elections count only until the last answer,
-/// because later ones did not delay it.
+/// Adds the faults and elections during the operation. Elections after the last answer are left
+/// out, because they did not delay the operation.
 void Traces::add_meanwhile(const Way& way, std::vector<Step>& steps) const {
   const auto answer = std::find_if(way.own.rbegin(), way.own.rend(), [](const Step& step) {
     return type_of(step).duty == Duty::answer;

@@ -1,7 +1,8 @@
 // Finds an operation's path through all nodes in the logs.
 //
-// A line belongs to an operation if it has its op=, or if it is about the operation's transaction
-// or entry (see trace_entry.h). The elections and faults that happened meanwhile are added.
+// A log line belongs to an operation if its `op=` field has the operation's ID, or if it is about
+// the operation's transaction or log entry (see trace_entry.h). The path also includes the
+// elections and faults that happened during the operation.
 #pragma once
 
 #include <cstdint>
@@ -22,16 +23,19 @@ namespace kv::logs {
 /// The paths of several operations, read together.
 class Traces {
  public:
-  static constexpr std::size_t steps_max = 400'000;     // the limit for all operations together
-  static constexpr std::size_t way_steps_max = 20'000;  // the limit for one operation
-  static constexpr std::size_t ties_max = 64;  // the most transactions or entries of one operation
-  /// The most lines about elections and faults.
+  /// The most steps kept for all operations together.
+  static constexpr std::size_t steps_max = 400'000;
+  static constexpr std::size_t way_steps_max = 20'000;  // the most steps kept for one operation
+  /// The most transactions, and the most log entries, that are followed for one operation.
+  static constexpr std::size_t ties_max = 64;
+  /// At most this many log lines about elections and faults are kept.
   static constexpr std::size_t meanwhile_max = 100'000;
-  /// For each entry, at most this many lines with the same node, event, sender and round are kept.
+  /// For each traced log entry, at most this many lines are kept that have the same node, event,
+  /// sender, and ballot or term.
   static constexpr std::size_t candidates_max = 4;
 
-  /// Prepares to trace the operations `ops`. Only servers of `phase` count, or all servers if it is
-  /// 0.
+  /// Prepares to trace the operations with the IDs `ops`. Lines of servers of another phase than
+  /// `phase` are ignored, unless `phase` is 0.
   explicit Traces(const std::vector<std::string>& ops, std::uint32_t phase = 0);
   Traces(const Traces&) = delete;
   Traces& operator=(const Traces&) = delete;
@@ -47,14 +51,17 @@ class Traces {
  private:
   struct Entry {
     std::vector<Step> candidates;
-    std::map<std::string, std::size_t> counts;  // see candidates_max
+    /// How many lines were seen for each combination of node, event, sender, and ballot or term.
+    /// `candidates_max` limits how many of them are kept.
+    std::map<std::string, std::size_t> counts;
   };
   struct Way {
     std::vector<Step> own;
     std::uint32_t phase = 0;  // the phase of the servers that logged the operation
-    Interval when;            // lines without the operation's ID count only in this time
+    /// Lines without the operation's ID can belong to it only within this interval.
+    Interval when;
     std::vector<Step> of_transactions;
-    std::map<std::uint64_t, Entry> entries;  // by slot or index
+    std::map<std::uint64_t, Entry> entries;  // the operation's log entries, by their slot or index
   };
 
   bool counts(const LineHead& head) const;
@@ -69,7 +76,7 @@ class Traces {
   std::map<std::string, Way, std::less<>> ways_;
   std::multimap<std::string, Way*, std::less<>> transactions_;
   std::vector<Way*> with_entries_;
-  /// The last round in which each node proposed something.
+  /// The last ballot or term in which each node proposed a log entry.
   std::map<std::uint32_t, std::string> rounds_;
   std::vector<Step> meanwhile_;
   std::size_t steps_ = 0;

@@ -9,7 +9,8 @@
 namespace kv::logs {
 namespace {
 
-/// Whether `other` can be the other end of a message of `step`.
+/// Whether `other` can be the other end of a message that `step` sends or receives: it must be one
+/// of `events`, logged by `node`, and fit the ballot, term or transaction of `step`.
 bool is_other_end(const Step& step, const Step& other, std::uint32_t node,
                   std::string_view events) {
   const bool any_round =
@@ -18,8 +19,8 @@ bool is_other_end(const Step& step, const Step& other, std::uint32_t node,
          (any_round || step.round == other.round);
 }
 
-/// Returns the node that made the last decision before the step `at`. Returns 0 if there is none,
-/// or if an election was won since.
+/// Returns the node that made the last decision before the step with the index `at`. Returns 0 if
+/// there is no such decision, or if a node has won an election since that decision.
 std::uint32_t decider_before(const std::vector<Step>& steps, std::size_t at) {
   while (at-- > 0) {
     const Duty duty = type_of(steps[at]).duty;
@@ -72,8 +73,8 @@ std::optional<Arrow> leaving_at(const std::vector<Step>& steps, std::size_t at) 
   return arrow;
 }
 
-/// Returns a message that `quintet judge` has logged. The arrival has its own step, with the same
-/// message number, only if the message was late.
+/// Returns the message that the step `at` sends, if `quintet judge` has logged it with a message
+/// number. Only a late message has a separate step for its arrival, with the same number.
 std::optional<Arrow> numbered_at(const std::vector<Step>& steps, std::size_t at) {
   const Step& step = steps[at];
   const auto number = step.id == Event::send ? find_field(step.rest, "msg") : std::nullopt;

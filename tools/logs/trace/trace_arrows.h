@@ -1,4 +1,5 @@
-// The messages between the steps of an operation, as the table of events declares them.
+// Finds the messages between the steps of an operation, which a diagram draws as arrows. The table
+// in model/event_table.cc says which log events send or receive a message.
 #pragma once
 
 #include <cstddef>

@@ -47,7 +47,8 @@ void name_missed(const logs::Group& run) {
   }
 }
 
-/// Returns a sentence with the local time from which the seconds in an explanation count.
+/// Returns a sentence that says which local time "0 s" stands for in the explanations. Returns an
+/// empty string if the start of the run's load is not known.
 std::string zero_text(const logs::Group& run) {
   constexpr logs::Micros second = 1'000'000;
   const logs::Micros zero = run.load_span().begin;
@@ -68,7 +69,7 @@ std::string zero_text(const logs::Group& run) {
 struct Found {
   logs::CloseUp close_up;
   std::string run;   // the run's name; empty if the operation belongs to no run
-  std::string zero;  // see zero_text()
+  std::string zero;  // the sentence that says which local time "0 s" stands for
 };
 
 bool has_servers(const Found& found) {
@@ -168,8 +169,9 @@ int trace_one(const std::vector<std::string>& folders, const std::string& op,
 
 /// The settings of --slowest and --between.
 struct Search {
-  std::uint64_t slowest = 0;             // 0: not given
-  std::optional<logs::Interval> within;  // counts from the start of the load
+  std::uint64_t slowest = 0;  // how many operations to list; 0 if --slowest is not given
+  // The times of --between, measured from the start of the load.
+  std::optional<logs::Interval> within;
 };
 
 /// Parses the value of --between, such as "2s 3s". The times count from the start of the load.
@@ -229,7 +231,8 @@ int list_slowest(const std::vector<std::string>& folders, const Search& search) 
     if (const Result<> read = run.read_files(); !read) {
       return fail_trace(read.error().message);
     }
-    // The start of the load is known only now. So --between needs a second pass over the files.
+    // The times of --between count from the start of the load, which is known only after the files
+    // have been read once. So --between needs a second pass over the files.
     logs::Group part{run.name(), run.folder()};
     part.restrict_to(run.share());
     if (search.within) {

@@ -9,7 +9,8 @@
 namespace kv::logs {
 namespace {
 
-/// Lines of one turn, or from clocks that nearly agree, can be out of order by up to this time.
+/// Log lines can be out of order by up to this many microseconds, if they come from one iteration
+/// of a server's loop, or from machines whose clocks differ slightly.
 constexpr Micros disorder_max = 1000;
 
 class EntryLines {
@@ -51,8 +52,9 @@ class EntryLines {
   }
 
  private:
-  /// Returns the line of `node` in that round that names exactly this slot, or null. Only Paxos has
-  /// such lines.
+  /// Returns the line with this duty that `node` logged in the ballot `round` and that names
+  /// exactly the traced slot, not a range. Returns null if there is none. Only Paxos logs such
+  /// lines.
   const Step* exact_line(Duty duty, std::uint32_t node, const std::string& round) const {
     const auto found = std::ranges::find_if(candidates_, [&](const Step& step) {
       const EventType& type = type_of(step);
@@ -61,8 +63,8 @@ class EntryLines {
     return found == candidates_.end() ? nullptr : &*found;
   }
 
-  /// Returns the time at which a step is shown. Within one turn, a leader's acceptor can log before
-  /// its proposer, so its step is moved after the proposal.
+  /// Returns the time at which a step is shown. The leader's own acceptor can log that it stored a
+  /// value before the proposer logs the proposal. Such a step is moved to just after the proposal.
   Micros time_of_step(const Step& step) const {
     const Step* const cause = type_of(step).duty == Duty::stores
                                   ? exact_line(Duty::begins, step.node, step.round)
@@ -98,8 +100,8 @@ class EntryLines {
       return !holders_.contains(step.node) && !skipped_it;
     }
     if (type.duty == Duty::agrees && has_exact_lines()) {
-      // An acceptor can accept later slots without this one. Its own log shows that, if it is
-      // there.
+      // An acceptor can accept later slots without the traced slot. So check in the acceptor's own
+      // log, if we have that log, that it stored the traced slot before this agreement.
       const Step* const stored = exact_line(Duty::stores, step.from, step.round);
       return stored == nullptr ? !applied_.contains(step.from)
                                : stored->at <= step.at + disorder_max;
@@ -110,7 +112,7 @@ class EntryLines {
   static constexpr Micros catch_up_least = 100'000;
 
   const std::vector<Step>& candidates_;
-  // The rounds whose leaders had the traced entry at this slot or index.
+  // The ballots or terms whose leaders had the traced entry at this slot or index.
   std::set<std::string> rounds_;
   std::set<std::uint32_t> holders_;          // the nodes that have the entry so far
   std::map<std::uint32_t, Micros> applied_;  // when each node applied the entry
