@@ -120,7 +120,7 @@ def test_the_terminal_says_when_diskless_acceptors_have_forgotten_too_much(box):
     terminal.shows("node 2: its acceptor stays down: `quintet ctl restart 2 acceptor` starts it")
     assert "cannot recover" not in terminal.text
     box.quintet("ctl", "kill", 3)
-    terminal.shows("the cluster cannot recover: 2 of 3 diskless acceptors forgot all: .*--fresh")
+    terminal.shows("the cluster cannot recover: 2 of 3 diskless acceptors lost all data: .*--fresh")
 
 
 @pytest.mark.ci

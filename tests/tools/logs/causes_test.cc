@@ -138,7 +138,7 @@ BOOST_AUTO_TEST_CASE(
   };
   BOOST_TEST(asked(2).front().node == 2U);
   BOOST_TEST(has(asked(2).front().what, "was cut off"));
-  BOOST_TEST(asked(3).front().what == "for the leader, node 4, to have it stored");
+  BOOST_TEST(asked(3).front().what == "for the leader, node 4, to get the write stored");
 }
 
 BOOST_AUTO_TEST_CASE(
@@ -242,7 +242,8 @@ BOOST_AUTO_TEST_CASE(the_pause_before_a_clients_retry_is_explained_by_the_answer
                                 step(5.6, 2, "request", "transport=tcp"),
                                 step(5.7, 2, "answer", "transport=tcp result=ok")};
   const std::vector<Part> parts = causes(3, {}).divide(operation("get k", 5, 5.7), steps);
-  BOOST_TEST(parts[0].what == "until its client asked again, for node 1 had answered unavailable");
+  BOOST_TEST(parts[0].what ==
+             "until its client asked again, because node 1 had answered unavailable");
   BOOST_TEST(parts[0].length == 500'000);
 }
 

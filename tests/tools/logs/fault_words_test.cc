@@ -152,14 +152,14 @@ BOOST_AUTO_TEST_CASE(losing_most_acceptors_is_reported_as_permanent_only_if_they
   durable.server(1, "role_died role=acceptor");
   BOOST_TEST(durable.server(2, "role_died role=acceptor") ==
              "node 2: its acceptor failed; writes stop: no majority, with 1 of 3 acceptors; ");
-  BOOST_TEST(durable.postscript == ": it lacks those of nodes 1 and 2");
+  BOOST_TEST(durable.postscript == ": it lacks the acceptors of nodes 1 and 2");
 
   ToldCluster diskless{4, 3, "acceptor diskless"};
   diskless.server(1, "role_died role=acceptor");
   diskless.server(1, "role_born role=acceptor");
   BOOST_TEST(diskless.kill(2) == "node 2 is down; ");
   BOOST_TEST(diskless.server(1, "remembers_nothing") ==
-             "the cluster cannot recover: 2 of 3 diskless acceptors forgot all; ");
+             "the cluster cannot recover: 2 of 3 diskless acceptors lost all data; ");
   BOOST_TEST(diskless.cluster("replica_ready on=2") == "node 2 is up; ");
 }
 
@@ -192,7 +192,8 @@ BOOST_AUTO_TEST_CASE(
   const std::string advice = R"(advice why="start 1 of them" about=quorum missing=2,3)";
   BOOST_TEST(told.server(1, advice) == "node 1: start 1 of them; ");
   told.cluster(fmt::format("fault_begins {}", one_from_two_and_three));
-  BOOST_TEST(told.server(1, advice) == "node 1: no majority, because it misses nodes 2 and 3; ");
+  BOOST_TEST(told.server(1, advice) ==
+             "node 1: no majority, because it cannot reach nodes 2 and 3; ");
 }
 
 BOOST_AUTO_TEST_SUITE_END()

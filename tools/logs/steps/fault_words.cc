@@ -39,7 +39,7 @@ FaultSentence sentence_about_links(const Change& change) {
     case healed:
       return {links_fact(change.links, "healed")};
     case still_cut:
-      return {"a cut ends, but another fault cuts the same links"};
+      return {"one fault of the network ends, but another still cuts the same links"};
     case slow:
       return {links_fact(change.links, "slow"), heal};
     case fast:
@@ -84,7 +84,7 @@ FaultSentence sentence_about(const Change& change) {
     case disk_damaged:
       return {node + ": its disk has lost or damaged data"};
     case disk_full:
-      return {node + ": its disk is full", "free some space there"};
+      return {node + ": its disk is full", "free some space on that disk"};
     case disk_has_room:
       return {node + ": its disk has space again"};
     case role_stopped:
@@ -132,9 +132,9 @@ FaultSentence sentence_about(const Availability& state) {
       return {fmt::format("writes stop: no {} runs", role)};
     case disks_lost:
       return {"the cluster cannot recover: " + share + " disks are lost",
-              "use a backup, or the flag --fresh"};
+              "restore a backup, or start empty with --fresh"};
     case memories_lost:
-      return {"the cluster cannot recover: " + share + " diskless acceptors forgot all",
+      return {"the cluster cannot recover: " + share + " diskless acceptors lost all data",
               "run with --fresh"};
   }
   return {"writes can continue"};
@@ -240,7 +240,7 @@ void FaultWords::tell_consequences(const RunLog& log, bool is_silent, std::vecto
       const NodeSet running = log.cluster().running_with(Role::acceptor);
       NodeSet dead = log.cluster().members().now();
       std::erase_if(dead, [&running](std::uint32_t node) { return running.contains(node); });
-      out.back().postscript = ": it lacks those of " + nodes_text(dead);
+      out.back().postscript = ": it lacks the acceptors of " + nodes_text(dead);
     }
   }
 }
@@ -268,7 +268,7 @@ std::string FaultWords::warning_of(const Step& advice, const RunLog& log) const 
     return {};
   }
   if (!missing.empty() && (cluster.has_faulty_links() || told_.is_final())) {
-    return fmt::format("node {}: {}, because it misses {}", advice.node,
+    return fmt::format("node {}: {}, because it cannot reach {}", advice.node,
                        advice.phase == 3 ? "no writes" : "no majority", nodes_text(missing));
   }
   return fmt::format("node {}: {}", advice.node, escaped(text_in(advice.rest, "why")));

@@ -175,8 +175,8 @@ std::string usual_lines(std::uint32_t phase, const std::optional<Scene>& scene,
                         const std::string& fault) {
   const std::string name = fmt::format("  phase {}  ", phase);
   if (!scene) {
-    return name + (phase > 2 ? "none was made, or its steps are not logged (--log-steps)\n"
-                             : "none was made\n");
+    return name + (phase > 2 ? "no such operation, or its steps are not logged (--log-steps)\n"
+                             : "the run had no such operation\n");
   }
   // The numbers are narrower than their heading, so the steps may extend under that heading.
   constexpr std::size_t overhang = 5;

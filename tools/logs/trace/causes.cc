@@ -26,7 +26,7 @@ constexpr std::string_view paxos_leader_rule =
 constexpr std::string_view raft_leader_rule =
     "only a leader takes writes, and a majority must elect it: Raft, 5.2";
 constexpr std::string_view doubt_rule =
-    "who has voted yes must wait for the outcome: Mohan, Lindsay and Obermarck 1986";
+    "a replica that has voted yes must wait for the outcome: Mohan, Lindsay and Obermarck 1986";
 
 bool lasts_at(const Interval& when, Micros at) {
   return when.begin <= at && at < when.end;
@@ -270,8 +270,8 @@ bool Causes::by_asked_node(const Moment& moment, Part& part) const {
       continue;
     }
     part.rule = stopped ? std::string_view{} : agreement_rule(run_.phase);
-    part.what =
-        "for " + node_text(moment.asked) + ", which it had asked and which " + state_of(*trouble);
+    part.what = "for " + node_text(moment.asked) + ", which had been sent the request and " +
+                state_of(*trouble);
     part.node = moment.asked;
     return true;
   }
@@ -324,8 +324,8 @@ bool Causes::by_doubt(const Moment& moment, Part& part) const {
     return false;
   }
   part.node = (*doubt)->coordinator;
-  part.what = "for an earlier write of the key, of which " + node_text(part.node) +
-              " had not said how it ended";
+  part.what = "for an earlier write of the key, whose outcome " + node_text(part.node) +
+              " had not announced";
   part.rule = doubt_rule;
   part.why = reason(moment, moment.asked, part.node);
   Part vote;
@@ -361,7 +361,7 @@ bool Causes::by_wait(const Moment& moment, Part& part) const {
     }
     if (wait->kind == Wait::Kind::disk && wait->node == moment.asked && !moment.writes) {
       part = {.what = "for the disk of " + node_text(wait->node) +
-                      ", since answers leave after earlier records",
+                      ", since an answer is sent only after earlier records are synced",
               .node = wait->node};
       return true;
     }
@@ -405,7 +405,8 @@ bool Causes::by_leader(const Moment& moment, Part& part) const {
   const bool leads = leader == moment.asked;
   part.what = leads ? "for a majority to answer the leader, " + node_text(leader)
                     : "for the leader, " + node_text(leader);
-  part.what += moment.writes ? ", to have it stored" : ", to confirm that the read is up to date";
+  part.what +=
+      moment.writes ? ", to get the write stored" : ", to confirm that the read is up to date";
   part.node = leads ? 0 : leader;
   part.waits = moment.asked;
   return true;
@@ -425,7 +426,7 @@ void Causes::add_reason(const Moment& moment, Part& part) const {
     part.node = part.waits;
   } else if (part.node == 0 && by_disks(moment, disks)) {
     part.node = disks.node;
-    part.why = ", and that " + disks.what;
+    part.why = ", which in turn waited " + disks.what;
   } else {
     part.node = 0;
   }

@@ -23,17 +23,17 @@ constexpr Protocol two_phase_commit{
     .rule =
         "a write commits only when every replica has voted yes: Mohan, Lindsay and Obermarck "
         "1986"};
-constexpr Protocol paxos{.queue = "for the leader to propose it",
+constexpr Protocol paxos{.queue = "for the leader to propose the write",
                          .votes = "acceptance",
                          .leads = "leader",
-                         .after = "to be applied in its order",
+                         .after = "to be applied in the order of the log",
                          .rule =
                              "a value is chosen when a majority has accepted it: Paxos Made "
                              "Simple, 2.2"};
-constexpr Protocol raft{.queue = "for the leader to append it",
+constexpr Protocol raft{.queue = "for the leader to append the write to its log",
                         .votes = "acknowledgement",
                         .leads = "leader",
-                        .after = "to be applied in its order",
+                        .after = "to be applied in the order of the log",
                         .rule = "an entry is committed when a majority has stored it: Raft, 5.3"};
 
 const Protocol* protocol_of(std::uint32_t phase) {
@@ -119,13 +119,15 @@ class Walk {
     }
     if (asked_ == 0 && late_ != 0) {
       stretch.asked = late_;
-      stretch.usual = {.what = "for " + node_text(late_) + ", which did not take it",
-                       .node = late_};
+      stretch.usual = {
+          .what = "for " + node_text(late_) + ", which did not take the request in time",
+          .node = late_};
       return;
     }
-    stretch.usual.what = asked_ == 0 ? "on the way to " + node_text((*request)->node)
-                                     : "until its client asked again, for " + node_text(asked_) +
-                                           " had answered " + std::string{answer_};
+    stretch.usual.what = asked_ == 0
+                             ? "on the way to " + node_text((*request)->node)
+                             : "until its client asked again, because " + node_text(asked_) +
+                                   " had answered " + std::string{answer_};
     stretch.asked = (*request)->node;
   }
 
@@ -140,7 +142,7 @@ class Walk {
       return {.what = std::string{protocol_->queue}, .waits = asked_};
     }
     return {.what = "until the " + std::string{protocol_->leads} + ", " +
-                    node_text((*begin)->node) + ", had it from " + node_text(asked_),
+                    node_text((*begin)->node) + ", got the request from " + node_text(asked_),
             .node = (*begin)->node,
             .waits = asked_};
   }
@@ -151,7 +153,7 @@ class Walk {
     }
     return {.what = "until " + node_text(asked_) + " heard from the " +
                     std::string{protocol_->leads} + ", " + node_text(leads_) +
-                    ", that it was decided",
+                    ", that the write was decided",
             .node = leads_,
             .waits = asked_};
   }

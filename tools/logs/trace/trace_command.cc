@@ -112,9 +112,9 @@ Result<Found> look_everywhere(const std::vector<std::string>& folders, const std
   if (const Result<> read = traces.read(files); !read) {
     return read.error();
   }
-  Found found{
-      .close_up = {.words = "It belongs to no run in these folders: name its servers' folder.",
-                   .steps = traces.steps_of(op)}};
+  Found found{.close_up = {.words = "The operation belongs to no run in these folders: name the "
+                                    "folder with its servers' logs.",
+                           .steps = traces.steps_of(op)}};
   if (!has_servers(found)) {
     std::erase_if(found.close_up.steps,
                   [](const logs::Step& step) { return step.author != logs::Author::client; });
@@ -277,7 +277,10 @@ int print_steps(const std::vector<std::string>& folders) {
       return fail_trace(read.error().message);
     }
   }
-  return any ? 0 : fail_trace("no server's log in these folders has an operation");
+  return any ? 0
+             : fail_trace(
+                   "no server's log in these folders has an operation: name the log folder of a "
+                   "run that clients used");
 }
 
 }  // namespace
@@ -292,7 +295,7 @@ int trace_command(int argc, const char* const* argv) {
   flags.add("--op", op, "the operation's ID, as in op=ID of the logs and @ID of a request", "ID");
   Search search;
   flags.add("--slowest", search.slowest, {.most = logs::SlowOperations::slowest_max},
-            "instead of --op: list so many operations, the slowest first, and why they were slow");
+            "instead of --op: list this many of the slowest operations, and why they were slow");
   flags.add_value(
       "--between", "FROM TO", "",
       [&search](std::string_view text) {
@@ -303,12 +306,12 @@ int trace_command(int argc, const char* const* argv) {
         search.within = *interval;
         return std::string{};
       },
-      "only operations that were unfinished between these times after the first request: 2s 3s");
+      "list only operations in progress between these times after the first request, e.g. 2s 3s");
   bool steps = false;
   flags.add_switch(
       "--steps", steps,
-      "instead of --op: print the run as its steps.txt has it; of many operations, a sample");
-  flags.add("--html", html, "draw it as a space-time diagram, to be opened in a browser", "FILE");
+      "instead of --op: print the run's steps as in steps.txt; under load, only a sample");
+  flags.add("--html", html, "write the operation's space-time diagram to this HTML file", "FILE");
   flags.add_rest("DIR", folders, "folders of logs");
   flags.finally([&] {
     const bool lists = search.slowest > 0 || search.within.has_value();
@@ -318,7 +321,7 @@ int trace_command(int argc, const char* const* argv) {
     return std::string{
         op.empty() && !lists && !steps ? "name an operation with --op ID, or use --slowest 10"
         : !op.empty() && lists         ? "--op cannot be combined with --slowest or --between"
-        : lists && !html.empty()       ? "--html draws one operation: name it by --op"
+        : lists && !html.empty()       ? "--html draws one operation: name it with --op ID"
         : folders.empty()              ? "name the folder that has the logs, such as logs/"
                                        : ""};
   });
