@@ -1,5 +1,5 @@
 #!/usr/bin/env -S python3 -B
-"""Plays whole grades on correct and on buggy programs: `make judge_trials`.
+"""Runs `quintet judge --grade` on correct and on buggy programs: `make judge_trials`.
 
 Correct programs must get full marks and no finding. A program with a planted bug must fail, and the judge must name
 the rule of Raft that the bug breaks.
@@ -37,7 +37,7 @@ flags = parser.parse_args()
 
 
 def grade(program, *judge_flags):
-    """Returns the exit status and the results."""
+    """Grades the program, and returns the judge's exit status and the contents of results.json."""
     with tempfile.TemporaryDirectory() as folder:
         done = subprocess.run([flags.programs / "quintet", "judge", "--grade", "--dir", folder, *judge_flags,
                                "--", *program], stdout=subprocess.PIPE, stderr=subprocess.STDOUT, timeout=900)
@@ -54,7 +54,7 @@ def has_full_marks(name, program, kills):
 
 
 def fails(bug):
-    """The whole grade is only played if the bug's own test misses it."""
+    """Checks that --grade fails on the bug. All tests are played only if the test designed for the bug misses it."""
     program, kills = [*SMALL_RAFT, bug], ["--kills"] * (bug == "forgets")
     if grade(program, "--only", TESTS[bug], *kills)[0] == 1:
         return True, f"{TESTS[bug]} fails if {BUGS[bug]}"
@@ -62,7 +62,7 @@ def fails(bug):
 
 
 def names_rule(bug):
-    """The whole grade is only played if the bug's own test misses it."""
+    """Checks that --grade names the broken Raft rule. All tests are played only if the bug's own test misses it."""
     program, kills = [*SMALL_RAFT, bug], ["--kills"] * bug.startswith("forgets")
     holds = any(f"Broken rule {RULES[bug]}: " in json.dumps(grade(program, *only, *kills)[1])
                 for only in (["--only", TESTS[bug]], []))

@@ -1,4 +1,4 @@
-"""A store without replication: one_copy.py NODE. All nodes pass each request to that node's memory."""
+"""A store without replication: one_copy.py NODE. All nodes forward requests to NODE, which has the only copy."""
 import json
 import sys
 

@@ -27,13 +27,13 @@ BUGS = {
     "figure_8": "a leader adds no entry of its own, and commits those of earlier terms by counting copies",
     "forgets": "it keeps nothing on its disk; needs --kills",
 }
-# These bugs cause no wrong answer, so only a grade finds them.
+# These bugs cause no wrong answer, so only the judge's --grade, which demands progress, finds them.
 PROGRESS_BUGS = {
     "needs_all": "a commit needs all nodes",
     "fixed_leader": "only n2 campaigns",
     "never_catches_up": "a follower that has missed committed entries takes no more",
 }
-# This bug seldom causes a wrong answer, but its messages break a rule.
+# This bug seldom causes a wrong answer, but its messages break a rule of the Raft paper.
 RULE_BUGS = {"forgets_vote": "it stores neither its term nor its vote; needs --kills"}
 BUG = next((word for word in sys.argv[1:] if word in BUGS | PROGRESS_BUGS | RULE_BUGS), None)
 ELECTION_S, HEARTBEAT_S = ((2.0, 4.0), 1.0) if "--slow" in sys.argv else ((0.3, 0.6), 0.08)

@@ -18,13 +18,15 @@ constexpr std::string_view swapped_key = "99999";
 /// A value that a node returns is cut to this length. The clients write only shorter values, so the
 /// rest would prove nothing more.
 constexpr std::size_t value_bytes_kept = 100;
-/// Only this many values of each block count as data of an earlier run. A test writes fewer, so a
-/// higher number is probably garbage.
+/// Each run writes values from its own block of numbers. Only the first 20,000 values of a block
+/// are recognized as data of an earlier run. A test writes fewer, so a higher number is probably
+/// garbage.
 constexpr std::uint64_t recognized_values = 20'000;
 constexpr std::uint64_t keys_written_at_once = 2;
-/// The clients move on to the next key when the weights of their writes exceed this sum.
+/// Each write adds a weight to a counter. When the counter exceeds this limit, the clients move on
+/// to the next key.
 constexpr std::uint64_t weight_of_a_key = 24;
-constexpr std::uint64_t weight_of_a_success = 3;  // in addition to a weight of 1 for each attempt
+constexpr std::uint64_t weight_of_a_success = 3;  // added to the 1 that each attempted write weighs
 constexpr std::uint64_t puts_per_zero = 40;
 constexpr Duration pause_after_refusal_max = std::chrono::milliseconds{200};
 
@@ -32,8 +34,8 @@ std::uint64_t number_of_datum(const std::string& text) {
   return wire::integer_of<std::uint64_t>(text).value_or(0);
 }
 
-/// Stores the answer's result in `operation`. An error's text continues a sentence that begins with
-/// "the line".
+/// Stores the answer's result in `operation`. If the answer is malformed, the error's text has no
+/// subject ("needs a value"), because the caller puts "line N of the output" before it.
 Result<> take_result(const maelstrom::Message& answer, sim::Operation& operation) {
   const std::string ok = std::string{maelstrom::type_of(operation.verb)} + "_ok";
   if (answer.type() == "error") {
@@ -116,7 +118,7 @@ std::vector<Request*> Clients::begin_due(Duration now) {
       give_up(client, now);
     }
     if (std::ranges::count(avoided_, client.node) > 0) {
-      end_request(client, now, /*has_failed=*/true);  // a roaming client moves on
+      end_request(client, now, /*has_failed=*/true);  // a roaming client then picks a random node
       continue;
     }
     begun.push_back(&begin(now, client, draw(client.habit)));
@@ -273,7 +275,8 @@ void Clients::take_new_keys() {
   writes_weight_ = 0;
 }
 
-/// Returns a key for the caller alone. The clients' later writes use only higher keys.
+/// Returns a fresh key that only the caller will write. The clients' later writes use only higher
+/// keys.
 std::string Clients::take_own_key() {
   take_new_keys();
   used_keys_.insert(first_key_);
@@ -281,7 +284,8 @@ std::string Clients::take_own_key() {
 }
 
 /// Returns the next operation of the client with Habit::swaps: a cas, or a write if its last
-/// operation has not succeeded. Once in a run, it swaps to 0 and back.
+/// operation has not succeeded. Once in a run, the client uses a cas to set its key to 0, and then
+/// a cas that expects 0.
 sim::Operation Clients::next_swap() {
   const auto seen = last_seen_.extract(std::string{swapped_key});
   const bool is_to_zero = seen && seen.mapped() != "0" && !has_swapped_zero_;
@@ -291,7 +295,7 @@ sim::Operation Clients::next_swap() {
           .expected = seen ? seen.mapped() : ""};
 }
 
-/// Usually returns a key that has just been written.
+/// Picks the key of the next read. That is usually a key that has just been written.
 std::uint64_t Clients::key_to_read() {
   if (written_.empty() || random_.chance(0.15)) {
     return first_key_ + random_.below(keys_written_at_once);

@@ -5,7 +5,8 @@
 // - Each node has a client that only reads. That client continues while writes to that node hang.
 // - Each value is written once, so the value of a read identifies its write. The exception is 0,
 //   which is written to many keys, because a program may mistake it for an absent key.
-// - A key gets a few writes, and then only reads. So no later write hides a lost one.
+// - A key gets a few writes, and then only reads. So a later write can't hide that an earlier write
+//   was lost.
 // - A slow program gets a slow load, because many programs repair a log by only one entry in each
 //   round trip.
 // - An answer counts however late it comes. After the timeout, its client continues under a new
@@ -33,7 +34,7 @@ struct Request {
   std::int64_t msg_id = 0;
   NodeId node;
   NodeId answered_by{};  // 0: there is no answer yet
-  // The numbers of the request and of its answer in the MessageLog.
+  // The sequence numbers that the MessageLog has given to the request and to its answer.
   std::uint64_t request_message = 0;
   std::uint64_t answer_message = 0;
 
@@ -54,17 +55,18 @@ class Clients {
   /// fit into a signed integer of 32 bits.
   static constexpr std::uint32_t value_blocks = 2000;
   static constexpr std::uint64_t values_per_block = 1'000'000;
-  /// The writes of a burst. They are fewer than sim::pending_max, so that the checker can handle a
-  /// late answer to each of them.
+  /// The default number of writes that begin_burst() sends at once. It is below sim::pending_max,
+  /// so that the linearizability checker can cope even if all these writes are answered late.
   static constexpr std::size_t burst_writes = 80;
 
   /// All clients together send at most about `rate` requests a second.
   Clients(std::uint32_t nodes, std::uint32_t rate, Random random, std::uint32_t value_block = 0);
 
-  /// Returns the next block of values. It skips block 0, which belongs to single runs without a
-  /// grade.
+  /// Returns the number of the next block of values. It skips block 0, which is reserved for single
+  /// runs without --grade.
   static std::uint32_t block_after(std::uint32_t block) { return block % (value_blocks - 1) + 1; }
-  /// Whether `value` is one of the first values of another block than `own_block`.
+  /// Whether `value` was probably written in another run: it lies near the start of a block of
+  /// values other than `own_block`.
   static bool is_of_another_run(std::int64_t value, std::uint32_t own_block);
 
   /// Adapts the rate to the program's speed. `election` is how long the program takes to serve
@@ -73,22 +75,23 @@ class Clients {
 
   /// Begins the requests that are due. The returned pointers stay valid as long as this object.
   std::vector<Request*> begin_due(Duration now);
-  /// Records an answer, and returns its request, or null if it answers no open request. An error's
-  /// text continues a sentence that begins with "the line".
+  /// Records an answer, and returns its request, or null if it answers no open request. A malformed
+  /// answer gives an error whose text has no subject, because the caller puts "line N of the
+  /// output" before it.
   Result<Request*> take_answer(Duration now, NodeId from, const maelstrom::Message& answer);
 
   /// Begins many writes at once, all to one new key. No client waits for their answers.
   std::vector<Request*> begin_burst(Duration now, NodeId node, std::size_t writes = burst_writes);
-  /// Begins one write, or during a review one read. The probe shows that a node works again, even
-  /// while all clients still wait for lost requests.
+  /// Begins one extra write, or a read if the clients are only reading (see begin_review()). The
+  /// probe shows that a node works again, even while all clients still wait for lost requests.
   Request* begin_probe(Duration now, NodeId node);
   /// Begins a read of the key of the latest acknowledged write.
   Request* begin_read(Duration now, NodeId node);
-  /// Begins a cas of the key of the latest acknowledged write, from the last value seen to a new
-  /// one.
+  /// Begins a cas on the key of the latest acknowledged write. The cas expects the value that the
+  /// clients last saw for that key.
   Request* begin_swap(Duration now, NodeId node);
-  /// Begins a request of one extra client, which abandons its previous request. Ask for a read only
-  /// during a review.
+  /// Begins a request of the single extra client, which stops waiting for its previous request.
+  /// `verb` may be a read only after begin_review(), while keys are still unread.
   Request* begin_alone(Duration now, NodeId node, Verb verb);
 
   /// From now on, begin_due() sends no requests to these nodes.
@@ -114,8 +117,8 @@ class Clients {
     reads,   // only reads, always at the same node
     writes,  // mostly writes, always at the same node
     roams,   // reads and writes, and moves to a random node after a failure
-    /// Roams too, and sends cas requests for a key of its own. So a cas succeeds even in a slow
-    /// program.
+    /// Moves between nodes like `roams`, and sends cas requests for a key that no other client
+    /// writes. So a cas succeeds even in a slow program.
     swaps,
   };
   struct Client {
@@ -151,10 +154,12 @@ class Clients {
   Duration last_success_{};
   std::uint64_t names_ = 0;
   std::deque<Request> requests_;
-  std::map<std::pair<std::uint64_t, std::int64_t>, Request*> open_;  // by client and msg_id
+  /// The unanswered requests, by client and msg_id.
+  std::map<std::pair<std::uint64_t, std::int64_t>, Request*> open_;
   std::uint64_t next_value_;
-  std::uint64_t first_key_ = 0;         // the lowest of the keys that are being written
-  std::uint64_t writes_weight_ = 0;     // the weighted count of writes since first_key_ changed
+  std::uint64_t first_key_ = 0;  // the lowest of the keys that are being written
+  /// The writes since first_key_ changed; successful writes count more.
+  std::uint64_t writes_weight_ = 0;
   std::vector<std::uint64_t> written_;  // the key of each acknowledged write
   std::set<std::uint64_t> used_keys_;   // the keys of all attempted writes
   bool keeps_keys_ = false;

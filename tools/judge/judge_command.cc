@@ -36,17 +36,18 @@ struct Settings {
   judge::RunOptions run{.programs = {.program = {}, .arguments = {}, .dir = "logs/judge"}};
   std::vector<std::string> command;
   std::vector<std::string> before_dashes;
-  std::uint64_t seconds = 0;  // 0: the flag is missing
+  std::uint64_t seconds = 0;  // 0 if --seconds was not given
   bool until_wrong = false;
   std::optional<std::uint64_t> seed;
   std::string scenario;
   std::string unchecked;  // lines that name the scenario's expectations which the judge ignores
   bool grades = false;
   bool lists = false;
-  std::string only;  // names with commas between them
+  std::string only;  // the test names of --only, separated by commas
   std::optional<Duration> progress_within;
   std::vector<judge::GradedTest> tests;
-  std::optional<Error> missing_program;  // a grade still writes results if this is set
+  // Set if the program was not found; --grade then still writes results.json.
+  std::optional<Error> missing_program;
 };
 
 std::string unchecked_expectations(std::string_view scenario) {
@@ -106,7 +107,7 @@ Result<> keep_named_tests(Settings& settings) {
   return {};
 }
 
-/// Checks the flags of a grade, and fills in `settings.tests`.
+/// Checks the flags that belong to --grade, and fills in `settings.tests`.
 Result<> choose_tests(Settings& settings) {
   if (!settings.grades) {
     const bool needs_grade = settings.lists || !settings.only.empty() || settings.progress_within;
@@ -137,7 +138,8 @@ Result<> choose_tests(Settings& settings) {
   return settings.only.empty() ? Result<>{} : keep_named_tests(settings);
 }
 
-/// Checks the other flags, finds the program, reads the scenario, and fills in `settings.run`.
+/// Checks the flags that don't belong to --grade, finds the program, reads the scenario, and fills
+/// in `settings.run`.
 Result<> complete_settings(Settings& settings) {
   judge::RunOptions& run = settings.run;
   if ((settings.command.empty() && !settings.lists) || !settings.before_dashes.empty()) {
@@ -172,7 +174,8 @@ Result<> complete_settings(Settings& settings) {
   return read_scenario(settings);
 }
 
-/// Flags::finally() takes the reason of a refusal, or an empty string.
+/// Converts a Result for Flags::finally(), which expects an error message, or an empty string for
+/// success.
 std::string refusal_text(const Result<>& checked) {
   return checked ? "" : checked.error().message;
 }
@@ -206,7 +209,8 @@ int run(const Settings& settings) {
                                                           : exit_cannot_tell;
 }
 
-/// `play` gets a seed, and returns the exit status. The folder keeps the files of the last run.
+/// Calls `play` with new seeds until it returns an exit status other than 0. The folder keeps the
+/// files of the last run.
 int repeat_until_wrong(std::uint64_t seed, const std::function<int(std::uint64_t)>& play) {
   for (std::uint64_t number = 1;; ++number) {
     const std::string line =
@@ -239,7 +243,8 @@ int list_tests(const Settings& settings) {
 }
 
 int run_grade(const Settings& settings, std::span<const char* const> arguments) {
-  const sim::Interrupts interrupts;  // remembers a signal between two runs, to end the next run
+  // Remembers a signal that arrives between two runs, so that it ends the next run.
+  const sim::Interrupts interrupts;
   judge::Grader grader{settings.run, settings.tests, arguments};
   if (settings.missing_program) {
     const Result<> saved =
@@ -309,7 +314,7 @@ int judge_command(int argc, const char* const* argv) {
     return *exit_code;
   }
   std::signal(SIGCHLD, SIG_DFL);  // if our parent ignores this signal, waitpid() would fail
-  std::signal(SIGPIPE, SIG_IGN);  // a node may close its input
+  std::signal(SIGPIPE, SIG_IGN);  // a node that closes its input must not kill the judge
   if (!settings.grades || !settings.only.empty()) {
     options.tell = [](const std::string& line) { host::print_warning({line}); };
   }

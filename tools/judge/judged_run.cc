@@ -127,8 +127,9 @@ class JudgedRun {
   Instant part_began_{};
   Instant last_tick_{};
   std::uint32_t first_writes_ = 0;
-  std::optional<Error> mix_up_;  // a client got the answer to another kind of request
-  Successes tested_;             // the successes since the first fault
+  // Set if an answer had the wrong type for its request, such as read_ok for a write.
+  std::optional<Error> mix_up_;
+  Successes tested_;  // the operations that have succeeded since the first fault
 };
 
 Record JudgedRun::play() {
@@ -207,7 +208,7 @@ void JudgedRun::play_test(Instant now, Duration passed) {
 }
 
 /// Whether the final reads are done, and enough operations have succeeded for a verdict. If too few
-/// have, the usual load continues after those reads.
+/// have succeeded, the usual load continues after those reads.
 bool JudgedRun::has_all_answers() const {
   return part_ == Part::read_back && !clients_.is_reviewing() && tested_.are_enough();
 }
@@ -276,7 +277,8 @@ void JudgedRun::strike(const Stage& stage) {
     player_.begin(fault, cluster::Cut::silent, {}, {});
   }
   for (const NodeId node : stage.resumed) {
-    static_cast<void>(player_.resume(node));  // if the node has crashed, the run ends anyway
+    // A failure means that the node has crashed, which ends the run anyway.
+    static_cast<void>(player_.resume(node));
   }
   if (!stage.words.empty()) {
     mark(stage.words);
@@ -316,8 +318,9 @@ void JudgedRun::on_started(NodeId node) {
   trace_.on_started(node);
 }
 
-/// Routes the message before it delivers the messages that waited at the start gate. So a node that
-/// asks a service during its `init` gets that answer first.
+/// A node's first message releases the messages that were held back during its start. This function
+/// routes the node's message before it delivers those. So a node that asks a service during its
+/// `init` gets that answer first.
 Result<> JudgedRun::on_printed(NodeId from, const maelstrom::Message& message,
                                std::string_view line) {
   const std::vector<Router::Letter> waited = gate_.open(from);
@@ -405,8 +408,9 @@ Result<> JudgedRun::take_answer(NodeId from, const maelstrom::Message& answer,
   return {};
 }
 
-/// Records a value that was written in an earlier run. This checks every answer, also one to no
-/// open request, because a node that replays an old log may answer its old requests again.
+/// Notes in the record if the answer has a value that was written in an earlier run. Every answer
+/// is checked, even if it matches no open request, because a node that replays an old log may
+/// answer its old requests again.
 void JudgedRun::note_old_data(NodeId from, const maelstrom::Message& answer) {
   const std::int64_t value = answer.number("value").value_or(0);
   if (record_.old_data.empty() && Clients::is_of_another_run(value, options_.value_block)) {

@@ -16,15 +16,16 @@ struct TestRun;
 
 struct RunOptions {
   Programs::Options programs;
-  /// The time from the start of the run until the faults end. The first round is always played to
-  /// its end.
+  /// The time from the start of the run until the faults end. The first round of faults is always
+  /// played to its end.
   Duration length = std::chrono::seconds{40};
   /// If this is true, `length` is ignored, and the program's speed decides how long the run takes.
   /// See RoundPlayer::has_played_enough().
   bool plays_all_rounds = false;
   std::uint32_t rate = 200;
   bool kills = false;
-  std::optional<sim::Scenario> scenario;  // if set, its faults replace the rounds
+  /// If set, its faults replace the judge's own rounds of faults.
+  std::optional<sim::Scenario> scenario;
   std::uint64_t seed = 1;
   /// Receives a line for the user when the faults change. It may be empty.
   std::function<void(const std::string&)> tell;
@@ -32,7 +33,8 @@ struct RunOptions {
   /// reads, and the nodes may not use Maelstrom's services.
   const TestRun* test = nullptr;
   Duration progress_within = std::chrono::seconds{15};
-  std::uint32_t value_block = 0;  // see Clients::value_blocks
+  /// Selects the range of numbers that the clients write; see Clients::value_blocks.
+  std::uint32_t value_block = 0;
 };
 
 /// The time limits for the first acknowledged writes, and for the reads at the end of the run.

@@ -19,13 +19,13 @@ struct LoggedMessage {
   Instant sent{};
   /// When the message was put into the receiver's input. It is absent if the message was lost.
   std::optional<Instant> arrived{};
-  NodeId from;  // 0: a client or a service
+  NodeId from;  // 0 if the sender is a client or a service
   NodeId to;
   std::string sender;  // the real sender, which may differ from the message's `src`
   std::string receiver;
   std::string type;
   std::string gist;      // the body's numbers and booleans: " term=3 vote_granted=true"
-  std::string text;      // the beginning of its line, without control characters
+  std::string text;      // the beginning of the message's line, without control characters
   RequestSet carried{};  // for a message between nodes: the client requests that it carries
 };
 

@@ -15,7 +15,7 @@ inline std::string node_name(NodeId node) {
   return "n" + std::to_string(node.value - 1);
 }
 
-/// Client 0 sends `init`.
+/// Returns a name such as "c3". The client c0 only sends `init`.
 inline std::string client_name(std::uint64_t client) {
   return "c" + std::to_string(client);
 }

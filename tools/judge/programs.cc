@@ -308,7 +308,7 @@ std::string Programs::remarks() {
   return (traces.empty() ? "" : traces.substr(1) + "\n") + rules_.report();
 }
 
-/// Saves the line in bad_line_file. Returns a line end, and a sentence that names the file.
+/// Saves the line in bad_line_file. Returns '\n' and a sentence that names the file.
 std::string Programs::keep_bad_line(std::string_view line) const {
   const std::string path = fmt::format("{}/{}", options_.dir, bad_line_file);
   std::ofstream file{path, std::ios::binary};

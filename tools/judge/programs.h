@@ -23,7 +23,7 @@
 
 namespace kv::judge {
 
-/// Use it from its loop's thread.
+/// Use this class only from the thread of its event loop.
 class Programs final : public cluster::FaultTarget {
  public:
   static constexpr Duration init_timeout = std::chrono::seconds{10};
@@ -41,22 +41,23 @@ class Programs final : public cluster::FaultTarget {
   static constexpr std::string_view bad_line_file = "bad_line.txt";
 
   struct Options {
-    std::string program;  // a path
+    std::string program;  // the path of the executable
     std::vector<std::string> arguments;
     std::uint32_t nodes = 5;
-    std::string dir;             // the folder for nN.err, data/nN and bad_line_file
-    bool may_be_silent = false;  // silence_max does not apply
+    std::string dir;  // the folder for nN.err, data/nN and bad_line_file
+    /// If true, a node that prints nothing for silence_max does not count as hung.
+    bool may_be_silent = false;
   };
   struct Events {
-    /// A node has printed a message. A returned error ends the run as that node's failure. Its text
-    /// continues a sentence that begins with "the line".
+    /// A node has printed a message. A returned error ends the run as that node's failure. The
+    /// error's text has no subject, because "line N of the output" is put before it.
     std::function<Result<>(NodeId, const maelstrom::Message&, std::string_view line)> printed;
     /// The run has failed. This is called at most once, and `printed` is not called afterwards.
     std::function<void(const Error&)> failed;
     /// A new process of the node is about to get its `init`. All output of the node's previous
     /// process has been read.
     std::function<void(NodeId)> started = [](NodeId) {};
-    /// A node has lost its folder.
+    /// A fault is deleting a node's data folder.
     std::function<void()> wiped = [] {};
   };
 
@@ -67,12 +68,13 @@ class Programs final : public cluster::FaultTarget {
   /// Writes the line and a line end to the node's input. Returns false if the line is lost, because
   /// the node is down or has too much unread input.
   bool give(NodeId node, std::string_view line);
-  /// Call it before a node gets the message of a client.
+  /// Call this before a node gets a client's request, so that the node's answer can be checked
+  /// against Maelstrom's rules.
   void note_request(const maelstrom::Message& request) { rules_.note_request(request); }
-  /// Call it often: it looks for nodes that hang.
+  /// Looks for nodes that hang. Call this often.
   void watch(Instant now);
-  /// Adds `time` to the silence_max of the running nodes. The clients have sent nothing for that
-  /// time, so a node may have had nothing to print.
+  /// Lets the running nodes stay silent for `time` longer before they count as hung. The clients
+  /// have sent nothing for that time, so a node may have had nothing to print.
   void excuse_silence(Duration time);
   /// Adds `time` to the timeouts of all nodes, including init_timeout, because the machine has
   /// stalled for that time.
@@ -88,8 +90,7 @@ class Programs final : public cluster::FaultTarget {
   Result<> kill(NodeId node) override;
   Result<> pause(NodeId node) override;
   Result<> resume(NodeId node) override;
-  /// Starts the node, also for the first time. If the node runs, it is killed first. `done` may be
-  /// empty.
+  /// Starts or restarts the node. If the node runs, it is killed first. `done` may be empty.
   void restart(NodeId node, Done done) override;
   Result<> wipe(NodeId node) override;
   bool is_down(NodeId node) const override { return of(node).process->is_ending(); }

@@ -30,7 +30,7 @@ struct Standstill {
   Verb needed = Verb::put;
   Duration since{};    // when the progress stopped, from the start of the run
   Duration stalled{};  // how long the machine has stalled since then
-  Duration limit{};    // the time that the group was given
+  Duration limit{};    // the time within which the group had to make progress
 };
 
 struct Record {
@@ -42,10 +42,11 @@ struct Record {
   std::string remarks{};  // lines that are shown with any verdict: see Programs::remarks()
   std::vector<FaultMark> faults;
   std::optional<Instant> calm_since;  // when the last fault ended
-  std::size_t kinds_left_out = 0;     // how many rounds of the plan there was no time for
-  std::optional<Error> failure;       // why the run ended early
-  std::vector<TriedRound> tried{};    // empty with a scenario
-  std::size_t rounds_stalled = 0;     // how many rounds ended early for lack of progress
+  /// How many planned rounds of faults were skipped for lack of time.
+  std::size_t kinds_left_out = 0;
+  std::optional<Error> failure;     // why the run ended early
+  std::vector<TriedRound> tried{};  // the rounds of faults that were played; empty with --scenario
+  std::size_t rounds_stalled = 0;   // how many rounds ended early for lack of progress
   /// No write succeeded even without faults, so no further round was played.
   bool has_stood_still = false;
   std::set<std::string> stalled_rounds{};  // the names of the rounds without progress
@@ -58,8 +59,8 @@ struct Record {
   // These fields are only for a graded test:
   std::optional<Standstill> standstill{};
   std::optional<std::string> why_not_played{};
-  /// The judge has made a node the leader by delivering one campaign, which shows that the nodes
-  /// use no pre-votes.
+  /// The judge has made a node the leader by delivering a single set of its vote requests. That
+  /// shows that the nodes use no pre-votes.
   bool has_chosen_leader = false;
 
   Instant instant_of(sim::HistoryTime time) const {

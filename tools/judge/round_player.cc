@@ -11,11 +11,11 @@ namespace {
 
 using std::chrono::seconds;
 
-/// How long the rounds last for a program whose elections take at most `election`.
+/// How long the judge plays rounds of faults on a program whose elections take at most `election`.
 struct Pace {
   Duration election;
   Duration least;  // the rounds repeat until the run has lasted this long
-  Duration most;   // no round begins later, so that the run ends within 1 or 3 minutes
+  Duration most;   // no round begins after this time, so that the run ends within 1 or 3 minutes
 };
 constexpr Pace paces[] = {{std::chrono::milliseconds{1200}, seconds{40}, seconds{52}},
                           {std::chrono::milliseconds{1800}, seconds{40}, seconds{150}},
@@ -24,8 +24,9 @@ constexpr Pace paces[] = {{std::chrono::milliseconds{1200}, seconds{40}, seconds
 
 constexpr Duration review_least = seconds{1};
 constexpr Duration leaderless_pause_max = seconds{1};
-/// A link counts as busy unless the busiest link has over this many times its messages. Followers
-/// may send to each other too, but far less often than their leader sends to them.
+/// A link counts as busy unless the busiest link carries more than this many times as many
+/// messages. Followers may send to each other too, but far less often than their leader sends to
+/// them.
 constexpr std::size_t busy_link_ratio_max = 6;
 constexpr Duration probe_pause_least = std::chrono::milliseconds{60};
 constexpr int trickles_per_election = 3;
@@ -68,8 +69,8 @@ void RoundPlayer::time_first_election(Duration time) {
   clients_.adapt_to(recovery_);
 }
 
-/// Returns the median of the measured election times. Of two times it takes the longer one, because
-/// a program may start with a leader, and then its first time shows no election.
+/// Returns the median of the measured election times. If there are two times, it takes the longer,
+/// because a program may start with a fixed leader, and then the first time includes no election.
 Duration RoundPlayer::election() const {
   return elections_.empty() ? Duration{} : elections_[elections_.size() / 2];
 }
@@ -178,7 +179,7 @@ Duration RoundPlayer::wait_max() const {
 }
 
 void RoundPlayer::give_up(Instant now) {
-  if (stages_.front().waits) {  // the next round needs a cluster that works
+  if (stages_.front().waits) {  // heal all faults, because the next round needs a working cluster
     ++record_.rounds_stalled;
     record_.stalled_rounds.emplace(rounds_.name());
     stages_ = {Stage::calm(), Stage::review()};
@@ -255,8 +256,8 @@ void RoundPlayer::trickle(Instant now) {
   }
 }
 
-/// Sends a request to the next node. The pauses between these probes grow, because a program may
-/// queue them all.
+/// Sends an extra request to each node in turn while the stage waits. The pauses between these
+/// requests grow, because a program may queue them all.
 void RoundPlayer::probe(Instant now) {
   const Stage& stage = stages_.front();
   if (now < progress_.next_probe) {

@@ -1,5 +1,5 @@
-// Plays the rounds stage by stage. The caller passes in the time and the nodes' messages, from
-// which the player sees when a stage is over.
+// Plays the judge's rounds of faults. Each round is a list of stages (see stage.h). The caller
+// passes in the time and the nodes' messages, from which the player sees when a stage is over.
 #pragma once
 
 #include <cstddef>
@@ -42,12 +42,13 @@ class RoundPlayer {
   void skip_round() { rounds_.skip(); }
   /// Advances the round. Call it often. A stage does not end while a node starts.
   void tick(Instant now, bool nodes_are_ready);
-  /// Call it after the router has got the message.
+  /// Call this for each message between nodes, after Router::send() has got it.
   void on_sent(Instant now, sim::Link link, std::string_view line);
   void on_answer(Instant now, const Request& request);
-  /// Writes into the record if a majority makes no progress at this moment. Call it before stop().
+  /// If a majority is making no progress at this moment, notes the round's name in the Record. Call
+  /// it before stop().
   void note_open_stall(Instant now);
-  /// Ends the round. The faults that `strike` has begun stay, and the caller must end them.
+  /// Ends the round. The faults that Actions::strike has begun stay, and the caller must end them.
   void stop();
 
   bool is_in_round() const { return !stages_.empty(); }
@@ -61,8 +62,8 @@ class RoundPlayer {
   /// Returns the nodes from which the latest stage expects no writes. They are a minority if the
   /// stage waits for writes.
   const std::vector<NodeId>& apart() const { return apart_; }
-  /// Whether the latest round has set up its situation: the nodes have campaigned, led and sent as
-  /// its stages needed.
+  /// Whether the latest round has created the situation that it tests: the right nodes have
+  /// campaigned, become leader and sent their entries.
   bool has_set_up() const { return has_set_up_; }
   Duration election() const;
   bool is_leaderless() const;
@@ -78,10 +79,13 @@ class RoundPlayer {
     Instant ends = never;
     Instant next_probe{};
     std::uint32_t writes = 0;
-    std::map<NodeId, std::set<NodeId>> reached{};  // the nodes that each broadcaster has sent to
-    std::set<NodeId> copies{};  // the nodes that the replicator has sent its value to
-    std::map<NodeId, NodeId> last_receivers{};  // each node's last receiver since its latest read
-    std::map<NodeId, std::uint32_t> reads{};    // the reads that each node's broadcasts triggered
+    /// For each node of Stage::broadcasters, the nodes that it has sent to.
+    std::map<NodeId, std::set<NodeId>> reached{};
+    std::set<NodeId> copies{};  // the nodes to which Stage::replicator has sent the awaited value
+    /// The receiver of each node's last message; cleared when the node broadcasts.
+    std::map<NodeId, NodeId> last_receivers{};
+    /// How many reads each node's broadcasts have triggered.
+    std::map<NodeId, std::uint32_t> reads{};
   };
 
   Duration wait_max() const;
@@ -100,15 +104,15 @@ class RoundPlayer {
   Record& record_;
   const Actions actions_;
 
-  std::deque<Stage> stages_;  // the rest of this round; the first one is being played
+  std::deque<Stage> stages_;  // the remaining stages of this round; the first is being played
   Progress progress_;
   std::size_t played_ = 0;
   bool has_set_up_ = false;
-  std::vector<NodeId> apart_;  // Stage::apart of the latest stage
+  std::vector<NodeId> apart_;  // the nodes from which the latest stage expects no writes
   Instant next_trickle_{};
   Instant burst_began_{};
   NodeId burst_node_;
-  /// A write to burst_node_ has succeeded, of the burst or a later one.
+  /// burst_node_ has acknowledged a write of its latest burst of writes, or a later write.
   bool burst_has_succeeded_ = false;
   std::map<NodeId, std::string> burst_values_;  // the first value of each node's latest burst
   /// Counts each link's messages between the first acknowledged write and the first round.

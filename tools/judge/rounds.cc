@@ -11,8 +11,8 @@ namespace kv::judge {
 namespace {
 
 constexpr std::uint32_t nodes_with_a_minority_least = 3;
-/// The time of one step of a duel. It is short, so that the duel ends before the program's own
-/// timeouts.
+/// The time of one step of a duel, in which two proposers compete for one key (see duels.h). It is
+/// short, so that the duel ends before the program's own timeouts.
 constexpr Duration duel_step = std::chrono::milliseconds{20};
 
 }  // namespace
@@ -28,12 +28,12 @@ Rounds::Rounds(std::uint32_t nodes, bool kills, Random random)
     : Rounds(nodes, std::vector<Kind>{}, random) {
   const std::vector<Kind> parts[] = {
       {Kind::kill_all},
-      std::vector(nodes - 1, Kind::minority),  // once with each follower
+      std::vector(nodes - 1, Kind::minority),  // cuts off the leader once with each follower
       {Kind::pause, Kind::laggards, Kind::shift, Kind::shift, Kind::shift, Kind::shift},
       {Kind::late_acknowledgements, Kind::succession, Kind::rivals, Kind::late_rival},
       {Kind::kill_leader},
-      // After figure 8, only the leader's store is correct. The next round deposes that leader, so
-      // that reads reach another store.
+      // After the round figure_8, a buggy program has a correct store only at its leader. The next
+      // round deposes that leader, so that reads reach another node's store.
       {Kind::figure_8, Kind::late_appends, Kind::late_votes, Kind::reinstate, Kind::late_forwards},
       {Kind::storm, Kind::figure_8, Kind::shuffle, Kind::race, Kind::odd_partition},
       {Kind::succession}};
@@ -66,13 +66,15 @@ std::vector<Stage> Rounds::next(NodeId leader, Duration election, bool is_leader
     const bool has_said_so = stages.back().words == calm().words;
     stages.push_back(calm());
     stages.back().words = has_said_so ? "" : stages.back().words;
-    // Read the keys back, unless the round has just done so. After a shift or a reinstatement, read
-    // them again, because a node that has led or returned may have a wrong store.
+    // Read the keys back, unless the round has just done so. After the rounds `shift` and
+    // `reinstate`, always read them again, because a node that has led or returned may have a wrong
+    // store.
     if (!reads_itself || is_one_of({Kind::shift, Kind::reinstate})) {
       stages.push_back(Stage::review());
     }
   }
-  if (nodes_ < nodes_with_a_minority_least) {  // no majority survives a fault, so don't wait
+  // No majority survives a fault, so don't wait for writes during one.
+  if (nodes_ < nodes_with_a_minority_least) {
     for (Stage& stage : stages) {
       stage.waits = stage.waits && stage.faults.empty();
     }
@@ -89,9 +91,10 @@ std::vector<Stage> Rounds::stages_of(Kind kind, NodeId leader, Duration election
   return has_pre_votes_ ? schedules.with_pre_votes(stages) : stages;
 }
 
-/// If the first node that the judge chooses does not become leader, the voters may have refused a
-/// pre-vote. So the judge guesses that the program has pre-votes, and the next round (rivals) tests
-/// that guess. Later failures say nothing, because a candidate may then lose for its log.
+/// If the first node that the judge tries to make the leader does not win, the voters may have
+/// refused a pre-vote. So the judge guesses that the program has pre-votes, and the next round
+/// (rivals) tests that guess. Failures in later rounds prove nothing, because a candidate may then
+/// lose because its log is behind.
 void Rounds::note_failed_choice() {
   if (latest_ == Kind::choice || (latest_ == Kind::succession && times_played(latest_) == 1)) {
     has_pre_votes_ = true;

@@ -42,10 +42,10 @@ class Rounds {
     odd_partition,
     kill_leader,
     kill_all,
-    // A graded test prepares with these two rounds. They measure what the default plan learns from
-    // its earlier rounds:
-    election,  // how long an election takes
-    choice     // whether the nodes ask for pre-votes
+    // A test of --grade plays these two rounds first, as a preparation. They measure what the
+    // default plan learns from its earlier rounds:
+    election,  // measures how long an election takes
+    choice     // finds out whether the nodes ask for pre-votes
   };
 
   Rounds(std::uint32_t nodes, bool kills, Random random);
@@ -55,8 +55,8 @@ class Rounds {
   /// Returns the number of rounds in the plan. Afterwards the plan repeats, with other nodes.
   std::size_t kinds() const { return plan_.size(); }
   /// Returns the stages of the next round. `election` is how long an election takes in this
-  /// program. A program without a leader gets duels and random faults instead of the rounds that
-  /// only change leaders.
+  /// program. A program without a leader gets competing ballots (see duels.h) and random faults
+  /// instead of the rounds that only change leaders.
   std::vector<Stage> next(NodeId leader, Duration election, bool is_leaderless = false);
   void skip() { ++played_; }
   /// Call this when a stage with `tests_choice` has timed out: the judge could not choose the
@@ -80,7 +80,7 @@ class Rounds {
   std::vector<Kind> plan_;
   std::uint64_t played_ = 0;
   Kind latest_ = Kind::pause;
-  bool has_pre_votes_ = false;  // a guess: see note_failed_choice()
+  bool has_pre_votes_ = false;  // whether the judge guesses that the program uses pre-votes
   Nodes apart_;                 // the minority that the latest round has left cut off
 };
 

@@ -16,7 +16,7 @@
 
 namespace kv::judge {
 
-/// Use it from its loop's thread.
+/// Use this class only from the thread of its event loop.
 class Router final : public cluster::FaultyLinks {
  public:
   /// The limits of the messages that are under way or held. Further messages are lost.
@@ -31,7 +31,7 @@ class Router final : public cluster::FaultyLinks {
     std::string line;
   };
 
-  /// `arrive` is never called during send().
+  /// The router calls `arrive` to deliver a message, but never during send().
   Router(sockets::EventLoop& loop, Random random, std::function<void(const Letter&)> arrive);
 
   void send(Letter letter);
@@ -41,10 +41,11 @@ class Router final : public cluster::FaultyLinks {
   /// leader is the node that exchanges messages with several others, in either direction. In a tie,
   /// it is the node that has answered the most clients.
   std::vector<NodeId> leader_first(std::vector<NodeId> nodes) const;
-  /// Returns the first node of leader_first(), among the nodes that are not in `apart`.
+  /// Returns the node that is most likely the leader, among the nodes that are not in `apart`.
   NodeId busiest(const std::vector<NodeId>& apart = {}) const;
 
-  /// From now on the messages of this link wait, even if it is cut.
+  /// From now on, the router holds this link's messages until the caller delivers or drops them,
+  /// even if the link is cut.
   void hold(sim::Link link) { holding_.insert(link); }
   /// Lets new messages pass again. The messages that are already held keep waiting.
   void stop_holding() { holding_.clear(); }
@@ -79,7 +80,8 @@ class Router final : public cluster::FaultyLinks {
   std::multimap<Instant, Letter> under_way_;
   std::set<sim::Link> holding_;
   std::map<sim::Link, std::vector<Letter>> held_;
-  std::size_t under_way_bytes_ = 0;  // including the held messages
+  /// The bytes of all undelivered messages, including the held ones.
+  std::size_t under_way_bytes_ = 0;
   std::deque<sim::Link> latest_;  // the links of the latest messages that the network has let pass
   std::deque<NodeId> served_;     // the senders of the latest answers
   sockets::Alarm alarm_;

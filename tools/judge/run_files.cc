@@ -20,11 +20,12 @@
 namespace kv::judge {
 namespace {
 
-/// A message that takes longer gets a line of its own for its arrival.
+/// If a message takes longer than this to arrive, the report's diagram shows its arrival as a
+/// separate step.
 constexpr Duration arrival_shown_after = std::chrono::milliseconds{50};
 constexpr std::size_t witnesses_shown_max = 8;
 
-/// The chosen messages by their numbers, each with its label.
+/// The messages that the report's diagram will show. It maps each message's number to its label.
 using Chosen = std::map<std::uint64_t, std::string>;
 /// Messages are of one sort if they have the same sender, receiver and type, and all arrived or
 /// were all lost.

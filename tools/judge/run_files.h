@@ -25,7 +25,8 @@ std::string doubt_line(const Verdict& verdict);
 logs::ReportSubject subject_of(const Record& record, const Verdict& verdict,
                                const Programs::Options& programs);
 
-/// The diagram shows at most this many messages that don't belong to the proof's operations.
+/// The diagram shows at most this many messages besides those of the operations that prove the
+/// wrong answer.
 inline constexpr std::size_t context_messages_max = 30;
 
 /// Returns the steps of the report's diagram (logs::proof_steps_file): the requests and answers of

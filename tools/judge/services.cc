@@ -7,7 +7,8 @@
 namespace kv::judge {
 namespace {
 
-/// The memory that is counted for each key with its empty deque, and for each client of seq-kv.
+/// The bytes that count against Services::bytes_max for each key, without its values, and for each
+/// client of seq-kv.
 constexpr std::size_t bytes_of_a_key = 1024;
 constexpr std::size_t bytes_of_a_session = 128;
 
@@ -84,7 +85,7 @@ Reply Services::execute_sequentially(const std::string& asker, const Command& co
   Reply reply = reply_on_finding(found, command, creates);
   const bool changes = command.verb != Verb::get && reply.status == Status::ok &&
                        (found == nullptr || *found != command.value);
-  if (changes) {  // an old state can't be changed
+  if (changes) {  // a change must be made on the latest state, not on an old one
     reply = execute(seq_kv_, command, creates);
     seen = seq_kv_.writes;
   }

@@ -1,6 +1,7 @@
 // Maelstrom's services, which a node can ask like a client: lin-kv, seq-kv, lww-kv and lin-tso.
 //
-// The weak stores are as weak as Maelstrom's, so that a program which relies on them fails:
+// seq-kv and lww-kv give as few guarantees as Maelstrom's own versions, so that a program which
+// relies on them fails:
 // - seq-kv executes a request on one of its last 32 states, but never on an older state than the
 //   sender has already seen. If the request would change that state, it is executed on the latest
 //   state instead.
@@ -46,7 +47,8 @@ class Services {
     std::map<std::string, std::deque<Version>> keys;
     std::uint64_t writes = 0;
 
-    /// The value after the first `state` writes. Null if the key was absent.
+    /// Returns the value that the key had after the store's first `state` writes, or null if the
+    /// key was absent then.
     const std::string* find(const std::string& key, std::uint64_t state) const;
   };
 
@@ -57,7 +59,7 @@ class Services {
   Random random_;
   Store lin_kv_;
   Store seq_kv_;
-  std::map<std::string, std::uint64_t> seen_;  // the state of seq-kv that each asker saw last
+  std::map<std::string, std::uint64_t> seen_;  // the state of seq-kv that each sender saw last
   std::array<Store, 2> lww_kv_;
   std::size_t bytes_ = 0;
   std::uint64_t timestamps_ = 0;

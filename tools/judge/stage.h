@@ -27,18 +27,20 @@ struct Stage {
   std::vector<sim::Link> held{};       // these links hold their messages, even if they are cut
   std::vector<sim::Link> delivered{};  // these links deliver their held messages, oldest first
   std::vector<sim::Link> dropped{};    // these links lose their held messages
-  /// These links deliver their held messages one by one, three in the time of an election.
+  /// These links deliver their held messages one by one, at a rate of three messages in the time
+  /// that one election takes.
   std::vector<sim::Link> trickled{};
 
   // The load:
   bool is_quiet = false;    // the clients begin no requests
   bool keeps_keys = false;  // the clients keep writing the same keys
-  NodeId gets_burst{};      // see Clients::begin_burst()
+  NodeId gets_burst{};      // this node gets `burst_writes` writes at once, all to one new key
   std::uint32_t burst_writes = 1;
   NodeId gets_read{};  // this node gets a read of the latest acknowledged write
-  NodeId gets_swap{};  // this node gets a cas that replaces that write
-  /// If this is true, a node that is not `apart` gets such a read each time that it has sent to
-  /// several others, up to a limit. So a new leader has a read before its first entry commits.
+  NodeId gets_swap{};  // this node gets a cas on the key of that write
+  /// If this is true, each node outside `apart` gets a read of the latest acknowledged write
+  /// whenever it has sent to several other nodes, up to a limit. So a new leader has a read before
+  /// its first entry commits.
   bool reads_at_broadcasts = false;
 
   // The stage waits for all of the following conditions, and then lasts for `linger` more.
@@ -53,14 +55,14 @@ struct Stage {
   /// and gets no requests does that when it campaigns.
   std::vector<NodeId> broadcasters{};
   std::uint32_t broadcasts = 0;
-  /// Wait until this node, which has received the latest burst, acknowledges a write of that burst
-  /// or a later one. The next stage then begins before any other message is delivered, and its
-  /// words mention the acknowledgement.
+  /// Wait until this node, which has received the latest burst of writes, acknowledges one of those
+  /// writes or a later write. The next stage then begins before any other message is delivered, and
+  /// its `words` mention the acknowledgement.
   NodeId acknowledger{};
   /// Wait until this node has sent the first value of its latest burst to enough nodes for a
   /// majority.
   NodeId replicator{};
-  /// On each link, hold the replicator's messages after the one with that value.
+  /// Once `replicator` has sent that value on a link, hold back its further messages on that link.
   bool stops_replicator = false;
   Duration linger = std::chrono::milliseconds{250};
 
@@ -68,10 +70,12 @@ struct Stage {
   /// other stage, the round continues, but leaves out the next `skips` stages.
   Duration wait_max = std::chrono::seconds{13};
   std::uint32_t skips = 0;
-  /// The stage waits for a campaign of the broadcasters, which the round wants to elect.
+  /// The stage waits until the nodes in `broadcasters` campaign, because the round wants to get
+  /// them elected.
   bool awaits_campaign = false;
-  bool tests_choice = false;    // a timeout means that the judge could not choose the leader
-  bool times_election = false;  // the time until the first write counts as an election time
+  bool tests_choice = false;  // a timeout means that the judge could not choose the leader
+  /// The time until the first successful write is recorded as the duration of an election.
+  bool times_election = false;
 
   /// Returns a stage that ends all faults, and waits for writes.
   static Stage calm() { return {.words = "heal everything, and go on", .writes = 3, .linger = {}}; }

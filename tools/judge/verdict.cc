@@ -13,8 +13,8 @@
 namespace kv::judge {
 namespace {
 
-/// The check between two rounds only lets a failed run end early. It has a low limit, because the
-/// nodes' messages wait meanwhile.
+/// The judge also checks the history between two rounds of faults, only so that a failed run can
+/// end early. That check has a low limit of steps, because no messages are delivered while it runs.
 constexpr sim::CheckLimits quick_check{.steps_max = 500'000};
 
 Successes successes_since(const Record& record, Instant since) {

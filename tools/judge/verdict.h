@@ -11,8 +11,9 @@
 
 namespace kv::judge {
 
-// A pass needs this many successes after the first fault began. Otherwise a program that answers
-// nothing would pass, because its history is linearizable.
+// To pass, a program needs this many successful writes, reads and cas requests after the first
+// fault began. Otherwise a program that answers nothing would pass, because its history is
+// linearizable.
 inline constexpr std::size_t writes_least = 20;
 inline constexpr std::size_t reads_least = 20;  // only reads that found a value count
 inline constexpr std::size_t swaps_least = 3;
@@ -35,8 +36,8 @@ struct Verdict {
   sim::Verdict kind = sim::Verdict::cannot_tell;
   std::string sentence;
   std::string proof{};                      // the lines that follow the sentence
-  std::vector<const Request*> witnesses{};  // the operations of the proof
-  const Request* wrong = nullptr;           // the witness whose answer is wrong
+  std::vector<const Request*> witnesses{};  // the operations that together prove a wrong answer
+  const Request* wrong = nullptr;           // the one among them whose answer is wrong
 };
 
 /// Judges a run. The verdict points into `record`. Its proof cites `history_file`, which has a line

@@ -85,7 +85,7 @@ std::optional<Objection> objection_to_majority(const ChangeRequest& request,
 std::optional<Objection> objection_to_replace(const ChangeRequest& request,
                                               const ClusterView& view) {
   if (!view.is_member(request.node)) {
-    return std::nullopt;  // objection_to_stranger() handles this case
+    return std::nullopt;  // objection_to_stranger() refuses to replace a node that is not a member
   }
   const MemberView& member = *view.find(request.node);
   const bool catches_up =

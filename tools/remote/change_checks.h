@@ -44,8 +44,8 @@ struct Objection {
   bool may_be_starting = false;
 };
 
-/// Makes a temporary objection for the case that the node to be changed has not answered the probe
-/// `silent`.
+/// Returns a temporary objection for a node that has not answered a status request. `silent` is the
+/// result of that request.
 Objection until_it_answers(const Probe& silent, std::string why);
 
 /// Returns the reason why the cluster can't make the change, if there is one.
@@ -59,8 +59,8 @@ std::optional<Objection> objection_to_stranger(const ChangeRequest& request,
 /// For add and replace: returns the address at which the new replica must answer, or an empty
 /// string if no address is known.
 std::string newcomer_address(const ChangeRequest& request, const ClusterView& view);
-/// Returns the reason why the process that the probe `newcomer` has asked can't become the
-/// requested node, if there is one.
+/// Returns the reason why a process can't join as the requested node, if there is one. `newcomer`
+/// is the result of asking that process for its status.
 std::optional<Objection> objection_to_newcomer(const ChangeRequest& request,
                                                const ClusterView& view, const Probe& newcomer);
 
@@ -68,7 +68,7 @@ struct SupportedLevel {
   /// The highest feature level that all members support, or 0 if a member does not answer.
   FeatureLevel by_all = 0;
   /// A sentence that names the members with the lowest level. It is empty if no member supports a
-  /// higher one.
+  /// higher level.
   std::string held_back_by;
 };
 SupportedLevel supported_level(const ClusterView& view);

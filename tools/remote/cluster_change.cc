@@ -140,8 +140,8 @@ Result<> ChangeRun::prepare() {
   return {};
 }
 
-/// Surveys the cluster again and again, until `objection` finds nothing. Fails if an objection is
-/// permanent, or lasts too long.
+/// Asks the replicas for their status again and again, until `objection` finds nothing. Fails if an
+/// objection is permanent, or lasts too long.
 Result<> ChangeRun::await(const std::function<std::optional<Objection>()>& objection) {
   const Instant soon = client_.now() + objection_timeout;
   Instant until = own_ != nullptr || request_.timeout ? deadline_ : soon;
@@ -261,7 +261,8 @@ void ChangeRun::await_silence() {
            });
   };
   if (!view_.has_leaders() && !has_own_process_ended() && !is_noticed()) {
-    await_view(is_noticed);  // a timeout means that the members still reach the node
+    // A timeout is no error: it means that the members still reach the node.
+    await_view(is_noticed);
   }
 }
 
@@ -304,8 +305,9 @@ Result<> ChangeRun::carry_out() {
   }
 }
 
-/// Returns the leader, or without one, the next member in a rotation. In phase 3 any member can
-/// make a change. In the other phases, a member that does not lead answers with the reason.
+/// Returns the member that gets the next request: the leader if it answers, and otherwise each
+/// member in turn. In phase 3 any member can make a change. In the other phases, a member that does
+/// not lead answers with the reason.
 const MemberView* ChangeRun::member_to_ask() {
   if (const MemberView* const leader = view_.find(view_.leader);
       leader != nullptr && leader->answers()) {
@@ -318,7 +320,7 @@ const MemberView* ChangeRun::member_to_ask() {
     }
   }
   // In phase 3 a member can't remove itself, so the node of the request is not asked. The exception
-  // is the only member, which answers that it can't leave.
+  // is a cluster with a single member, which is asked, and answers that it can't leave.
   if (members.size() > 1 ||
       std::ranges::count_if(view_.members, &MemberView::votes) > std::ssize(members)) {
     std::erase_if(members, [this](const MemberView* member) {
@@ -361,10 +363,10 @@ Reply ChangeRun::ask(const MemberView& member) {
   return reply;
 }
 
-/// Whether the reply ends the change. `aborted` usually does (see kv::Members), with two
-/// exceptions. A removal is retried once the node's process has ended, which proves the node dead.
-/// A transfer is retried while the successor is alive, because the successor may only have been
-/// slow.
+/// Whether the reply ends the change. A reply of `aborted` usually ends it (see kv::Members), with
+/// two exceptions. A removal is retried once the node's process has ended, which proves the node
+/// dead. A transfer is retried while the successor is alive, because the successor may only have
+/// been slow.
 bool ChangeRun::is_final(const Reply& reply) const {
   if (reply.status == Status::aborted && change_.verb == MemberVerb::transfer) {
     const MemberView* const successor = view_.find(request_.node);

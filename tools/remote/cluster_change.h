@@ -39,8 +39,8 @@ struct OwnProcesses {
   /// Called for add and replace, after the cluster has passed the checks. It ends the node's
   /// process, if there is one, and starts another on an empty disk.
   std::function<Result<>()> start_node;
-  /// Whether the caller still has a process or a folder of the node. If so, it may repeat a removal
-  /// that is already done.
+  /// Whether the caller still has a process or a folder of the node. If so, `remove` is accepted
+  /// even if the node is no longer a member.
   bool has_node = false;
 };
 
@@ -50,7 +50,7 @@ struct ChangeOutcome {
   bool may_have_begun = false;
 };
 
-/// Receives a line about the progress, for people.
+/// A callback that shows the user one line about the change's progress.
 using Tell = std::function<void(const std::string& line)>;
 
 /// Blocks until the change has ended. `own` is null unless the caller runs the replicas itself. If

@@ -22,11 +22,11 @@ constexpr Duration stop_check_interval = std::chrono::milliseconds{50};
 /// A call's timeout is longer than the timeout for connecting by this margin. So a failed
 /// connection ends first, and its more exact reason is reported.
 constexpr Duration after_connect_timeout = std::chrono::milliseconds{200};
-/// A status with a later time is rejected: its clock is surely wrong, and sums of such times could
-/// overflow.
+/// A status whose wall-clock time is above this limit is rejected: the replica's clock is surely
+/// wrong, and sums of such times could overflow.
 constexpr std::uint64_t wall_ms_max = std::uint64_t{1} << 53;
 
-/// One call on a connection of its own.
+/// One RPC call, which opens a connection of its own.
 struct SingleCall {
   std::string address;
   bool is_given = false;
@@ -76,7 +76,8 @@ class RpcClusterClient final : public ClusterClient {
 
   const Options options_;
   RpcClient::Options rpc_options_;
-  // The addresses of the members that answered, from the latest survey in which any member did.
+  // The addresses of the members that answered the latest survey(). A survey without any answer
+  // leaves this list unchanged.
   std::vector<std::string> answered_;
 };
 
@@ -98,7 +99,8 @@ Result<std::unique_ptr<RpcClient>> RpcClusterClient::client_for(const std::strin
   if (!host::read_endpoint(address, server).empty() || server.off) {
     return Error{"that is not an address of the form HOST:PORT"};
   }
-  // An address from a member list gets the same check as one of --servers.
+  // An address on another machine needs TLS or --insecure, whether it comes from a member list or
+  // from --servers.
   if (const host::Security& security = options_.access.security;
       !security.tls.wanted() && !security.insecure) {
     if (const auto allowed = client_options({.servers = {server}, .security = security});
@@ -122,7 +124,8 @@ void RpcClusterClient::start(SingleCall& call, rpc::Request request, Duration ti
     return;
   }
   call.client = std::move(*client);
-  request.safety = rpc::Safety::never;  // the caller decides where to ask next
+  // Never retry here: the caller decides which replica to ask next.
+  request.safety = rpc::Safety::never;
   call.client->call(std::move(request), timeout, [&call, began = now()](CallResult&& result) {
     if (!call.result) {
       call.result = std::move(result);

@@ -17,11 +17,11 @@
 
 namespace kv::remote {
 
-/// Every call blocks, and has a time limit. Use it from one thread.
+/// Every call blocks, and has a time limit. Use a client from only one thread.
 class ClusterClient {
  public:
   static constexpr Duration answer_timeout_default = std::chrono::milliseconds{1500};
-  /// A replica answers a change after 5 s at the latest.
+  /// The timeout of one request for a change. A working replica answers within 5 s.
   static constexpr Duration change_call_timeout = std::chrono::seconds{8};
   static constexpr Duration meanwhile_interval = std::chrono::seconds{1};
   /// The most addresses that one survey asks. No real cluster has a longer member list, so a status

@@ -46,8 +46,8 @@ const ServerStatus* best_answer(const std::vector<Probe>& probes, const auto& co
   return best;
 }
 
-/// Only an address from the operator says which cluster is meant. An address from a member list may
-/// belong to another cluster by now.
+/// Decides which cluster the operator means, from the addresses that the operator gave. An address
+/// from a member list may belong to another cluster by now.
 void identify_cluster(const std::vector<Probe>& probes, ClusterView& view) {
   const auto is_given = [](const Probe& probe) { return probe.is_given; };
   const ServerStatus* const first = best_answer(probes, is_given, runs_on_member_disk);
@@ -65,8 +65,9 @@ void identify_cluster(const std::vector<Probe>& probes, ClusterView& view) {
   }
 }
 
-/// Returns the status with the newest member list. Replicas on a member's disk are preferred,
-/// because a replica on an empty disk does not list its own node. The cluster must be known.
+/// Returns the status with the newest member list. Replicas whose disk belongs to a member are
+/// preferred, because a replica on an empty disk does not list its own node. The cluster must be
+/// known.
 const ServerStatus& list_source(const std::vector<Probe>& probes, const ClusterView& view) {
   const ServerStatus* const source = best_answer(
       probes, [&view](const Probe& probe) { return !view.is_foreign(*probe.status); },
@@ -91,8 +92,8 @@ std::vector<std::string> addresses_of_member(const MemberView& member, const Ser
   return addresses;
 }
 
-/// Two processes can answer as one node, on its old and on its new disk. Then the one on the disk
-/// that the member list names counts.
+/// Two processes can answer as one node, on its old and on its new disk. This function then picks
+/// the process whose disk is in the member list.
 Probe probe_of_member(MemberView member, const std::vector<Probe>& probes, const ClusterView& view,
                       const ServerStatus& source) {
   for (const Probe& probe : probes) {

@@ -20,7 +20,7 @@ namespace kv::remote {
 
 using rpc::ServerStatus;
 
-/// The result of asking one address. Its texts are safe to print.
+/// The result of asking one address for its status. Its texts are safe to print.
 struct Probe {
   std::string address;
   /// The address comes from the operator, and not from a member list.
@@ -37,9 +37,9 @@ struct Probe {
 
 struct MemberView {
   NodeId node;
-  std::string address;  // as the member list has it; may be empty
+  std::string address;  // the address in the member list; may be empty
   MemberStanding standing = MemberStanding::voter;
-  bool is_member = false;         // false if the node is only invited, or has left
+  bool is_member = false;         // false if the node is still being added, or has left
   std::uint64_t listed_disk = 0;  // the disk ID in the member list; 0 if it is unknown
   Probe probe;
   /// The member's clock is at least this far from the median clock of the members that answer.
@@ -65,7 +65,7 @@ struct ClusterView {
   std::string name;
   std::uint64_t id = 0;  // 0: the cluster has no ID yet
   FeatureLevel feature_level = 0;
-  NodeId leader;  // 0: none
+  NodeId leader;  // 0 if there is no leader
   /// A leader that is missing, although the other members still follow it. 0 if there is none.
   NodeId lost_leader;
   std::vector<MemberView> members;  // sorted by node number

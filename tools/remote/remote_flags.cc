@@ -8,8 +8,8 @@
 namespace kv::remote {
 namespace {
 
-/// Fails if the connection to `server` needs TLS or --insecure, and has neither. A name that does
-/// not resolve passes, because the client reports that when it calls the server.
+/// Fails if the connection to `server` needs TLS or --insecure, and has neither. A host name that
+/// does not resolve is accepted here, because the client reports that when it calls the server.
 Result<> may_call(const host::Endpoint& server, const host::Security& security) {
   const auto addresses = host::resolve(server, SOCK_STREAM, host::Purpose::connect);
   if (!addresses) {

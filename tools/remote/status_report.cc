@@ -18,7 +18,7 @@
 namespace kv::remote {
 namespace {
 
-/// A larger metric is not shown as a count, because a double can't hold it exactly.
+/// A metric above this limit is shown as unknown, because a double can't hold it exactly.
 constexpr double count_max = 9e15;
 
 std::optional<std::int64_t> count_at(const MemberView& member, std::string_view metric) {
@@ -45,8 +45,9 @@ std::string problem_of(const MemberView& member) {
 }
 
 /// A replica that is cut off does not know its lag, so the lag is computed from the other members'
-/// applied entries. A healthy voter's own number is used as it is: the counts are up to a second
-/// old, and under load that would look like lag.
+/// applied entries. For a healthy voter, the lag that it reports itself is used instead. The
+/// members' numbers of applied entries are up to a second old, so under load their difference would
+/// look like lag.
 std::optional<std::int64_t> lag_of(const MemberView& member, const ClusterView& view) {
   std::optional<std::int64_t> lag = count_at(member, "lag_entries");
   const auto applied = count_at(member, "applied_entries");
@@ -115,7 +116,8 @@ std::string remarks_on(const MemberView& member, const ClusterView& view) {
   if (!member.probe.status) {
     return member.why_missing() + (member.is_connected ? ". The others reach it\n" : "\n");
   }
-  // A cluster without an ID has not begun yet, and can't replace a disk. So give no such advice.
+  // A cluster without an ID is still being founded, and can't replace a disk. So don't advise
+  // `replace`.
   if (member.is_refused() && view.id == 0) {
     text = member.why_missing() + "\n";
   } else if (member.is_refused() && member.probe.status->standing == DiskStanding::founding) {
@@ -156,7 +158,7 @@ std::string why_no_member(const Probe& other, const ClusterView& view) {
 
 std::string remark_on_level(const ClusterView& view) {
   if (view.id == 0) {
-    return {};  // the cluster has not begun yet
+    return {};  // a cluster without an ID is still being founded
   }
   const SupportedLevel supported = supported_level(view);
   if (supported.by_all > view.feature_level) {

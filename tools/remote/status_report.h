@@ -30,7 +30,8 @@ std::string status_json(const ClusterView& view);
 /// another cluster answers too.
 Result<> status_result(const ClusterView& view);
 
-/// Says which size the member's volume needs. Empty if it is large enough.
+/// Returns a sentence that says how large the member's disk must be, or an empty string if the disk
+/// is large enough.
 std::string remark_on_volume(const MemberView& member);
 
 }  // namespace kv::remote

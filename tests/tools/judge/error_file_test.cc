@@ -1,4 +1,4 @@
-// The reasons that the judge finds in a program's standard error.
+// Tests how the judge finds stack traces and the cause of a crash in a program's standard error.
 #include "tools/judge/diagnosis/error_file.h"
 
 #include <filesystem>
@@ -65,13 +65,13 @@ void expect_trace(const std::string& trace, bool ends_a_thread, int line,
 
 }  // namespace
 
-BOOST_AUTO_TEST_CASE(the_reason_of_a_python_trace_is_the_exception_in_its_last_line) {
+BOOST_AUTO_TEST_CASE(a_python_stack_trace_is_reported_with_the_exception_in_its_last_line) {
   expect_trace(python_thread, true, 1, "KeyError: 'term'\n    File \"mine.py\", line 7, in tick");
   expect_trace("Traceback (most recent call last):\n  File \"a.py\", line 1\n_queue.Empty\n", false,
                1, "_queue.Empty\n    File \"a.py\", line 1");
 }
 
-BOOST_AUTO_TEST_CASE(the_reason_of_a_go_trace_is_the_panic_in_its_first_line) {
+BOOST_AUTO_TEST_CASE(a_go_stack_trace_is_reported_with_the_panic_message_in_its_first_line) {
   expect_trace(
       "panic: runtime error: index out of range [3] with length 3\n\ngoroutine 7 [running]:\n"
       "panic({0x4a, 0xc0})\n\t/usr/lib/go/src/runtime/panic.go:884 +0x212\n"
@@ -126,7 +126,8 @@ BOOST_AUTO_TEST_CASE(a_trace_that_ends_a_thread_is_reported_even_among_caught_ex
   BOOST_TEST(report.find("CError") != std::string::npos, report);
 }
 
-BOOST_AUTO_TEST_CASE(without_a_trace_the_last_line_is_shown_with_its_control_characters_escaped) {
+BOOST_AUTO_TEST_CASE(
+    without_a_stack_trace_the_last_line_of_stderr_is_shown_with_control_characters_escaped) {
   BOOST_TEST(report_on_errors("Error: no leader yet\nbye \x1b[2J") ==
              "\nIts last words in FILE: bye \\x1b[2J");
   BOOST_TEST(report_on_errors("started\n  no such term\n \n") ==
@@ -134,7 +135,8 @@ BOOST_AUTO_TEST_CASE(without_a_trace_the_last_line_is_shown_with_its_control_cha
   BOOST_TEST(report_on_errors("") == "\nIts standard error, FILE, shows no reason.");
 }
 
-BOOST_AUTO_TEST_CASE(a_trace_is_written_back_to_the_file_if_the_file_was_emptied) {
+BOOST_AUTO_TEST_CASE(
+    a_stack_trace_is_written_back_after_the_judge_has_emptied_an_oversized_error_file) {
   const tools::HistoryFiles files;
   ErrorFile file{files.add("n0.err", python_thread + log_lines(50000)), small_limit};
   file.watch();
@@ -168,7 +170,8 @@ BOOST_AUTO_TEST_CASE(a_trace_after_a_flood_of_output_is_reported_with_its_correc
              "\nn0 has printed an error. The trace is in line 200001 of FILE: panic: the end");
 }
 
-BOOST_AUTO_TEST_CASE(a_file_that_the_program_has_truncated_is_read_from_its_beginning) {
+BOOST_AUTO_TEST_CASE(
+    an_error_file_that_the_program_has_truncated_is_read_again_from_its_beginning) {
   for (const std::size_t lines_after : {0U, 20U}) {
     const tools::HistoryFiles files;
     ErrorFile file{files.add("n0.err", log_lines(10)), small_limit};

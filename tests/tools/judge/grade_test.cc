@@ -1,4 +1,5 @@
-// Tests a grade's check for progress in virtual time, and the counting of its points.
+// Tests two parts of `quintet judge --grade`: the check that a majority makes progress, in virtual
+// time, and the counting of points.
 #include <boost/test/unit_test.hpp>
 
 #include "tools/judge/grade/progress_check.h"
@@ -100,7 +101,7 @@ struct GradeFixture {
 }  // namespace
 
 BOOST_AUTO_TEST_CASE(
-    after_a_round_times_out_only_its_partition_stays_and_the_majority_must_make_progress) {
+    after_a_round_of_faults_times_out_the_majority_must_work_with_only_the_partition_left) {
   GradeFixture fixture{"random-faults"};
   fixture.play("cut off the leader n0 too", 9min);
   const Stage& last = fixture.stages.back();
@@ -109,7 +110,8 @@ BOOST_AUTO_TEST_CASE(
   BOOST_TEST((fixture.record.standstill.value().group == Nodes{{2}, {3}, {4}, {5}}));
 }
 
-BOOST_AUTO_TEST_CASE(a_slow_program_gets_the_time_of_20_elections_if_few_nodes_can_win_one) {
+BOOST_AUTO_TEST_CASE(
+    a_slow_program_gets_time_for_20_elections_if_only_few_nodes_can_become_leader) {
   for (const auto& [name, fault] : {std::pair{"paused-leader", "pause the leader"},
                                     {"healed", "cut off n1, n2"},
                                     {"restart-one", "restart n0"}}) {
@@ -125,7 +127,8 @@ BOOST_AUTO_TEST_CASE(a_slow_program_gets_the_time_of_20_elections_if_few_nodes_c
   BOOST_TEST((ordinary.record.standstill.value().limit == 15s));
 }
 
-BOOST_AUTO_TEST_CASE(values_of_another_run_are_recognized_and_arbitrary_numbers_are_not) {
+BOOST_AUTO_TEST_CASE(
+    a_value_written_in_another_run_of_the_judge_is_told_apart_from_arbitrary_numbers) {
   const std::uint32_t last = Clients::value_blocks - 1;
   Clients clients{5, 200, Random{1}, last};
   const std::int64_t value = std::stoll(clients.begin_burst({}, {1}, 1).front()->operation.value);
@@ -137,8 +140,9 @@ BOOST_AUTO_TEST_CASE(values_of_another_run_are_recognized_and_arbitrary_numbers_
   }
 }
 
-BOOST_FIXTURE_TEST_CASE(the_progress_check_passes_early_if_one_node_of_the_majority_serves,
-                        ProgressFixture) {
+BOOST_FIXTURE_TEST_CASE(
+    the_progress_check_passes_within_a_second_if_one_node_of_the_majority_answers,
+    ProgressFixture) {
   BOOST_TEST(is_met_if_served([](const Request& each) { return each.node.value == 5; }));
   BOOST_TEST((now < 1s));
 }
@@ -157,8 +161,9 @@ BOOST_FIXTURE_TEST_CASE(a_majority_passes_if_it_begins_to_serve_just_at_the_time
   BOOST_TEST(is_met_if_served([this](const Request&) { return now >= 15s; }));
 }
 
-BOOST_FIXTURE_TEST_CASE(proposers_that_obstruct_each_other_pass_once_only_a_single_client_asks,
-                        ProgressFixture) {
+BOOST_FIXTURE_TEST_CASE(
+    duelling_proposers_pass_the_progress_check_when_it_falls_back_to_a_single_client,
+    ProgressFixture) {
   Duration duel_ends = 1s;
   BOOST_TEST(is_met_if_served([&](const Request&) {
     duel_ends = now < duel_ends ? now + 2500ms : duel_ends;
@@ -166,7 +171,8 @@ BOOST_FIXTURE_TEST_CASE(proposers_that_obstruct_each_other_pass_once_only_a_sing
   }));
 }
 
-BOOST_AUTO_TEST_CASE(a_round_that_is_not_played_earns_its_point_only_if_the_first_nine_tests_pass) {
+BOOST_AUTO_TEST_CASE(
+    a_test_that_the_judge_could_not_play_earns_its_point_only_if_the_first_nine_tests_pass) {
   TestResults results(tests_before_rounds, {"easy", Outcome::passed});
   results.push_back({"round", Outcome::not_played});
   BOOST_TEST(summary_text(results).starts_with("Score: 10 of 10"));
@@ -178,7 +184,8 @@ BOOST_AUTO_TEST_CASE(a_round_that_is_not_played_earns_its_point_only_if_the_firs
   BOOST_TEST(exit_status_of(results) == 2);
 }
 
-BOOST_AUTO_TEST_CASE(only_a_majority_must_make_progress_and_each_node_is_taken_down_in_some_run) {
+BOOST_AUTO_TEST_CASE(
+    graded_tests_take_down_each_node_in_some_run_but_demand_progress_only_of_a_majority) {
   for (Nodes all{{2}, {1}, {3}}; all.size() <= sim::nodes_max;) {
     const auto size = static_cast<std::uint32_t>(all.size());
     for (const GradedTest& test : graded_tests(size, /*kills=*/true)) {

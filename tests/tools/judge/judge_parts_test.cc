@@ -45,7 +45,8 @@ maelstrom::Message message_of(const std::string& body) {
 
 }  // namespace
 
-BOOST_AUTO_TEST_CASE(a_proxy_passes_with_the_linearizable_service_and_fails_with_the_weak_ones) {
+BOOST_AUTO_TEST_CASE(
+    a_program_that_forwards_all_requests_passes_with_lin_kv_but_not_with_seq_kv_or_lww_kv) {
   BOOST_TEST(verdict_of(record_of_a_proxy_to("lin-kv"), "h").sentence.starts_with("Linearizable"));
   for (const char* const weak : {"seq-kv", "lww-kv"}) {
     BOOST_TEST(
@@ -53,7 +54,7 @@ BOOST_AUTO_TEST_CASE(a_proxy_passes_with_the_linearizable_service_and_fails_with
   }
 }
 
-BOOST_AUTO_TEST_CASE(a_program_that_takes_0_for_an_absent_key_fails) {
+BOOST_AUTO_TEST_CASE(a_program_that_mistakes_the_value_0_for_an_absent_key_fails) {
   const Record record = record_of_a_proxy_to("lin-kv", /*takes_0_for_absent=*/true);
   BOOST_TEST(verdict_of(record, "h").sentence.starts_with("Not linearizable: n"));
   BOOST_TEST(std::ranges::any_of(record.requests, [](const Request& each) {
@@ -61,7 +62,8 @@ BOOST_AUTO_TEST_CASE(a_program_that_takes_0_for_an_absent_key_fails) {
   }));
 }
 
-BOOST_AUTO_TEST_CASE(a_pass_says_what_was_tried_and_what_was_left_out) {
+BOOST_AUTO_TEST_CASE(
+    a_passing_verdict_says_which_rounds_of_faults_were_played_and_how_many_were_left_out) {
   Record record = record_of_a_proxy_to("lin-kv");
   record.tried = {{"late votes", 2}};
   BOOST_TEST(verdict_of(record, "h").proof == "Tried:\n    2 x late votes\n");
@@ -73,7 +75,7 @@ BOOST_AUTO_TEST_CASE(a_pass_says_what_was_tried_and_what_was_left_out) {
 }
 
 BOOST_AUTO_TEST_CASE(
-    correct_answers_do_not_pass_if_an_operation_never_succeeds_or_the_last_reads_fail) {
+    the_verdict_is_cannot_tell_if_one_kind_of_operation_or_the_final_reads_never_succeed) {
   const Record whole = record_of_a_proxy_to("lin-kv");
   const auto sentence_without = [&whole](const auto& is_silent) {
     Record record = whole;
@@ -93,7 +95,8 @@ BOOST_AUTO_TEST_CASE(
              }).starts_with("Cannot tell: no read succeeded after the last fault"));
 }
 
-BOOST_AUTO_TEST_CASE(a_late_answer_counts_although_its_client_has_continued_under_a_new_name) {
+BOOST_AUTO_TEST_CASE(
+    a_late_answer_is_recorded_even_after_its_client_has_timed_out_and_taken_a_new_name) {
   Clients clients{1, 200, Random{1}};
   const Request& first = *clients.begin_due({}).front();
   BOOST_TEST(clients.begin_due(Clients::timeout / 2).empty());
@@ -101,7 +104,8 @@ BOOST_AUTO_TEST_CASE(a_late_answer_counts_although_its_client_has_continued_unde
              first.operation.client);
   const maelstrom::Message answer = message_of(R"({"type":"read_ok","in_reply_to":1,"value":"7"})");
   BOOST_TEST(*clients.take_answer(5 * Clients::timeout, {1}, answer) == &first);
-  BOOST_TEST(first.operation.value == "\"7\"");  // the value is a string, and stays one
+  // A JSON string keeps its quotes, so it differs from the number 7.
+  BOOST_TEST(first.operation.value == "\"7\"");
   BOOST_TEST(*clients.take_answer(6 * Clients::timeout, {1}, answer) == nullptr);
 }
 
@@ -150,7 +154,7 @@ BOOST_AUTO_TEST_CASE(the_load_includes_a_cas_on_an_absent_key_and_the_first_roun
 }
 
 BOOST_AUTO_TEST_CASE(
-    every_round_is_a_valid_scenario_for_every_cluster_size_and_waits_only_for_a_majority) {
+    at_every_cluster_size_each_round_has_valid_faults_and_expects_writes_only_of_a_majority) {
   for (std::uint32_t nodes = 1; nodes <= sim::nodes_max; ++nodes) {
     for (const bool kills : {false, true}) {
       Rounds rounds{nodes, kills, Random{nodes}};

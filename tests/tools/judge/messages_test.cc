@@ -1,5 +1,5 @@
-// Tests how the judge handles single messages: the weak services, Maelstrom's rules, broken JSON,
-// and the requests that a message carries.
+// Tests how the judge handles single messages: the services seq-kv and lww-kv, Maelstrom's rules,
+// broken JSON, and the requests that a message carries.
 #include <set>
 #include <string>
 
@@ -57,7 +57,8 @@ void expect_part(const std::string& text, const std::string& part) {
 
 }  // namespace
 
-BOOST_AUTO_TEST_CASE(seq_kv_serves_its_last_32_states_but_no_client_an_older_one_than_it_has_seen) {
+BOOST_AUTO_TEST_CASE(
+    seq_kv_reads_from_any_of_its_last_32_states_but_never_goes_back_in_time_for_a_client) {
   Services services = after_writes("seq-kv", 100);
   std::set<std::int64_t> values;
   for (int client = 1; client <= 1000; ++client) {
@@ -86,7 +87,8 @@ BOOST_AUTO_TEST_CASE(
   BOOST_TEST(read_by(services, "seq-kv", "n0") == 2);
 }
 
-BOOST_AUTO_TEST_CASE(lww_kv_stays_stale_however_many_writes_follow) {
+BOOST_AUTO_TEST_CASE(
+    the_service_lww_kv_keeps_returning_a_stale_value_however_many_other_keys_are_written) {
   Services services = after_writes("lww-kv", 100);
   for (int key = 2; key < 200; ++key) {
     services.answer(
@@ -146,7 +148,7 @@ BOOST_AUTO_TEST_CASE(broken_json_is_reported_with_the_offset_and_the_cause_of_th
 }
 
 BOOST_AUTO_TEST_CASE(
-    a_write_is_recognized_in_a_message_by_its_value_and_a_read_by_its_client_name) {
+    in_a_message_between_nodes_a_write_is_found_by_its_value_and_a_read_by_its_client_name) {
   CarriedRequests requests;
   requests.add({.src = "c1", .body = {{"type", "write"}, {"key", 7}, {"value", 100001}}});
   requests.add({.src = "c2", .body = {{"type", "cas"}, {"key", 7}, {"from", 100001}, {"to", 0}}});

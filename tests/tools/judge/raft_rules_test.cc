@@ -21,7 +21,8 @@ struct RaftScript {
     }
   }
 
-  /// `fields` are the body without its braces.
+  /// Records a message as printed, but does not deliver it. `fields` is its JSON body without the
+  /// braces.
   std::uint64_t print(std::uint32_t from, std::uint32_t to, const std::string& fields) {
     const auto message = maelstrom::parse_message(
         fmt::format(R"({{"src":"n{}","dest":"n{}","body":{{{}}}}})", from, to, fields));
@@ -49,7 +50,7 @@ struct RaftScript {
         count + 1, term, last.term, last.index, more);
   }
 
-  /// `entries` has the term of each entry.
+  /// Returns the fields of an append_entries message. `entries` has the term of each entry.
   std::string append(int term, LogPosition previous = {}, const std::vector<int>& entries = {},
                      int commit = 0) const {
     std::string list;
@@ -86,13 +87,13 @@ struct RaftScript {
     send(follower, leader, accept(send(leader, follower, append(term, previous, entries)), term));
   }
 
-  /// n0 leads term 1, and n2 has its two entries.
+  /// Makes n0 the leader of term 1, and copies its two entries to n2.
   void give_n2_a_log() {
     elect(0, 1);
     copy(0, 2, 1, {}, {1, 1});
   }
 
-  /// n0 leads term 3, and a majority has its two entries of term 1.
+  /// Makes n0 the leader of term 3, and copies its two entries of term 1 to a majority.
   void copy_old_entries() {
     elect(0, 3, {1, 2});
     copy(0, 1, 3, {}, {1, 1});
@@ -159,7 +160,7 @@ BOOST_AUTO_TEST_CASE(granting_a_request_that_may_be_a_pre_vote_does_not_count_as
   }
 }
 
-BOOST_AUTO_TEST_CASE(replies_are_recognized_by_four_endings_of_their_type_in_snake_or_camel_case) {
+BOOST_AUTO_TEST_CASE(a_reply_is_recognized_by_a_type_that_ends_in_res_ok_reply_or_response) {
   for (const std::string_view type :
        {"request_vote_res", "request_vote_ok", "requestVoteReply", "RequestVoteResponse"}) {
     RaftScript script;
@@ -171,8 +172,8 @@ BOOST_AUTO_TEST_CASE(replies_are_recognized_by_four_endings_of_their_type_in_sna
   }
 }
 
-BOOST_FIXTURE_TEST_CASE(a_reply_without_an_id_is_paired_only_if_exactly_one_request_was_open,
-                        RaftScript) {
+BOOST_FIXTURE_TEST_CASE(
+    a_reply_without_in_reply_to_is_matched_to_a_request_only_if_exactly_one_was_open, RaftScript) {
   const std::string granted = R"("type":"request_vote_res","vote_granted":true)";
   vote(2, 0, 7);
   send(4, 2, ask(8));
@@ -183,11 +184,12 @@ BOOST_FIXTURE_TEST_CASE(a_reply_without_an_id_is_paired_only_if_exactly_one_requ
   send(4, 2, ask(7));
   send(2, 4, granted);
   BOOST_TEST(found().starts_with("Broken rule 1"));
-  send(2, 4, granted);  // a program that repeats its replies
+  send(2, 4, granted);  // a repeated reply makes the judge stop pairing replies that have no ID
   BOOST_TEST(found() == "");
 }
 
-BOOST_FIXTURE_TEST_CASE(a_reply_is_not_paired_if_two_open_requests_have_its_msg_id, RaftScript) {
+BOOST_FIXTURE_TEST_CASE(a_reply_is_matched_to_no_request_if_two_open_requests_have_the_same_msg_id,
+                        RaftScript) {
   vote(2, 0, 7);
   send(4, 2, R"("type":"request_vote","term":8,"msg_id":1)");
   send(4, 2, R"("type":"request_vote","term":7,"msg_id":1)");
@@ -195,8 +197,8 @@ BOOST_FIXTURE_TEST_CASE(a_reply_is_not_paired_if_two_open_requests_have_its_msg_
   BOOST_TEST(found() == "");
 }
 
-BOOST_FIXTURE_TEST_CASE(a_lower_term_is_reported_only_if_the_node_has_restarted_in_between,
-                        RaftScript) {
+BOOST_FIXTURE_TEST_CASE(
+    a_drop_in_a_nodes_term_is_reported_only_if_the_node_has_restarted_in_between, RaftScript) {
   print(2, 0, ask(5));
   print(2, 0, ask(4));
   BOOST_TEST(found() == "");
@@ -207,7 +209,8 @@ BOOST_FIXTURE_TEST_CASE(a_lower_term_is_reported_only_if_the_node_has_restarted_
              "restart (Raft 5.1).");
 }
 
-BOOST_FIXTURE_TEST_CASE(a_restarted_node_may_repeat_a_campaign_unless_it_has_won_it, RaftScript) {
+BOOST_FIXTURE_TEST_CASE(
+    a_restarted_node_may_campaign_again_for_the_same_term_unless_it_has_led_that_term, RaftScript) {
   print(0, 1, ask(1));
   trace.on_started({1});
   elect(0, 1);
@@ -281,7 +284,7 @@ BOOST_FIXTURE_TEST_CASE(leaders_are_not_checked_if_the_judge_recognizes_no_vote_
 
 // --- rule 3 --------------------------------------------------------------------------------------
 
-BOOST_FIXTURE_TEST_CASE(a_vote_for_a_shorter_log_is_found, RaftScript) {
+BOOST_FIXTURE_TEST_CASE(a_vote_for_a_candidate_with_a_shorter_log_is_reported, RaftScript) {
   give_n2_a_log();
   vote(2, 1, 2, {1, 2});
   vote(2, 1, 3, {2, 1});
@@ -329,7 +332,8 @@ BOOST_FIXTURE_TEST_CASE(a_heartbeat_or_a_partly_accepted_append_does_not_prove_w
   BOOST_TEST(found() == "");
 }
 
-BOOST_FIXTURE_TEST_CASE(a_voter_may_repeat_its_vote_for_its_leader, RaftScript) {
+BOOST_FIXTURE_TEST_CASE(
+    a_voter_may_repeat_its_vote_for_a_candidate_that_has_since_become_its_leader, RaftScript) {
   vote(2, 0, 1);
   give_n2_a_log();
   vote(2, 0, 1);
@@ -350,7 +354,9 @@ BOOST_FIXTURE_TEST_CASE(accepting_entries_of_a_term_that_the_node_has_left_is_re
              "1 at 0.010 s (Raft 5.1).");
 }
 
-BOOST_FIXTURE_TEST_CASE(a_thread_may_print_its_acknowledgement_late, RaftScript) {
+BOOST_FIXTURE_TEST_CASE(
+    an_acknowledgement_that_a_thread_prints_after_a_vote_in_a_newer_term_is_not_reported,
+    RaftScript) {
   elect(0, 1);
   const std::uint64_t entries = send(0, 2, append(1, {}, {1}));
   vote(2, 1, 2, {1, 1});
@@ -358,7 +364,9 @@ BOOST_FIXTURE_TEST_CASE(a_thread_may_print_its_acknowledgement_late, RaftScript)
   BOOST_TEST(found() == "");
 }
 
-BOOST_FIXTURE_TEST_CASE(a_refusal_may_echo_a_term_that_the_node_has_not_entered, RaftScript) {
+BOOST_FIXTURE_TEST_CASE(
+    a_node_that_refuses_a_vote_may_echo_the_candidates_term_without_entering_that_term,
+    RaftScript) {
   elect(0, 1);
   send(2, 1, grant(send(1, 2, ask(2)), 2, /*is_granted=*/false));
   copy(0, 2, 1, {}, {1});
@@ -409,7 +417,8 @@ BOOST_FIXTURE_TEST_CASE(committing_an_entry_of_an_earlier_term_by_counting_its_r
              "earlier term, and no majority had acknowledged one of term 3 (Raft 5.4.2).");
 }
 
-BOOST_FIXTURE_TEST_CASE(an_old_entry_that_all_nodes_have_may_be_committed, RaftScript) {
+BOOST_FIXTURE_TEST_CASE(an_entry_of_an_earlier_term_may_be_committed_if_all_nodes_have_it,
+                        RaftScript) {
   copy_old_entries();
   copy(0, 3, 3, {}, {1, 1});
   copy(0, 4, 3, {}, {1, 1});
@@ -417,7 +426,9 @@ BOOST_FIXTURE_TEST_CASE(an_old_entry_that_all_nodes_have_may_be_committed, RaftS
   BOOST_TEST(found() == "");
 }
 
-BOOST_FIXTURE_TEST_CASE(an_entry_of_the_leaders_term_commits_the_old_ones, RaftScript) {
+BOOST_FIXTURE_TEST_CASE(
+    entries_of_earlier_terms_may_be_committed_once_a_majority_has_an_entry_of_the_new_term,
+    RaftScript) {
   copy_old_entries();
   copy(0, 1, 3, {1, 2}, {3});
   copy(0, 2, 3, {1, 2}, {3});
@@ -434,7 +445,8 @@ BOOST_FIXTURE_TEST_CASE(a_new_leader_may_announce_a_commit_of_an_earlier_leader,
   BOOST_TEST(found() == "");
 }
 
-BOOST_AUTO_TEST_CASE(with_indexes_from_0_leader_commit_may_be_an_index_or_a_count) {
+BOOST_AUTO_TEST_CASE(
+    if_log_indexes_begin_at_0_leader_commit_may_be_an_index_or_a_number_of_entries) {
   for (const int first_commit : {-1, 0}) {
     RaftScript script;
     script.elect(0, 1, {-1, -1});
@@ -477,7 +489,7 @@ BOOST_FIXTURE_TEST_CASE(fields_that_are_huge_or_not_integers_count_as_absent, Ra
   BOOST_TEST(leaders_text(trace) == "Leaders: n0 in term 1.\n");
 }
 
-BOOST_FIXTURE_TEST_CASE(the_trace_stops_growing_at_its_limit, RaftScript) {
+BOOST_FIXTURE_TEST_CASE(the_trace_of_raft_messages_stops_growing_at_messages_max, RaftScript) {
   const maelstrom::Message message;
   LoggedMessage logged;
   logged.from = {1};
@@ -488,8 +500,9 @@ BOOST_FIXTURE_TEST_CASE(the_trace_stops_growing_at_its_limit, RaftScript) {
   BOOST_TEST(trace.messages().size() == RaftTrace::messages_max);
 }
 
-BOOST_FIXTURE_TEST_CASE(leaders_are_derived_from_the_votes_if_a_program_has_only_elections,
-                        RaftScript) {
+BOOST_FIXTURE_TEST_CASE(
+    the_list_of_leaders_is_derived_from_the_votes_if_a_program_sends_no_append_entries,
+    RaftScript) {
   send(0, 1, R"("type":"prepare","ballot":1)");
   BOOST_TEST(leaders_text(trace) == "");
   vote(1, 0, 1);

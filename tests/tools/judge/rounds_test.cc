@@ -81,7 +81,7 @@ struct RoundFixture {
 
 }  // namespace
 
-BOOST_AUTO_TEST_CASE(the_plan_cuts_off_any_leader_with_each_of_its_followers) {
+BOOST_AUTO_TEST_CASE(the_first_rounds_cut_off_the_leader_in_a_minority_once_with_each_follower) {
   for (const std::uint32_t nodes : {4U, 5U, 7U}) {
     for (std::uint32_t leader = 1; leader <= nodes; ++leader) {
       Rounds rounds{nodes, false, Random{leader}};
@@ -121,7 +121,8 @@ BOOST_FIXTURE_TEST_CASE(held_messages_can_be_delivered_even_over_a_link_that_is_
 }
 
 BOOST_FIXTURE_TEST_CASE(
-    the_router_finds_a_leader_that_only_receives_messages_or_only_serves_clients, RoundFixture) {
+    the_router_recognizes_the_leader_even_if_it_only_receives_messages_or_only_serves_clients,
+    RoundFixture) {
   const Nodes all{{1}, {2}, {3}, {4}, {5}};
   router.note_served({2});
   BOOST_TEST(router.busiest().value == 2U);
@@ -133,7 +134,8 @@ BOOST_FIXTURE_TEST_CASE(
   BOOST_TEST(router.busiest({{4}}).value == 2U);
 }
 
-BOOST_AUTO_TEST_CASE(the_start_gate_holds_messages_until_it_opens_and_drops_them_at_a_restart) {
+BOOST_AUTO_TEST_CASE(
+    messages_to_a_starting_node_wait_until_its_gate_opens_unless_the_node_restarts_first) {
   const NodeId node{2};
   StartGate gate;
   gate.close(node);
@@ -170,7 +172,8 @@ BOOST_FIXTURE_TEST_CASE(
   BOOST_TEST((stages.size() == 3 && stages.back().keeps_faults && stages.back().reviews));
 }
 
-BOOST_FIXTURE_TEST_CASE(a_stage_waits_for_a_campaign_and_the_next_delivers_it, RoundFixture) {
+BOOST_FIXTURE_TEST_CASE(the_vote_requests_of_two_candidates_are_held_until_both_have_campaigned,
+                        RoundFixture) {
   play_until([](const Stage& stage) { return stage.broadcasts == 2; });
   const std::size_t count = stages.size();
   for (const NodeId candidate : std::vector{stages.back().broadcasters}) {
@@ -187,8 +190,9 @@ BOOST_FIXTURE_TEST_CASE(a_stage_waits_for_a_campaign_and_the_next_delivers_it, R
   BOOST_TEST(arrived.size() == 4U);
 }
 
-BOOST_FIXTURE_TEST_CASE(a_leaders_messages_are_held_right_after_it_has_sent_its_old_entry,
-                        RoundFixture) {
+BOOST_FIXTURE_TEST_CASE(
+    in_figure_8_a_leaders_messages_are_held_once_it_has_sent_its_entry_of_an_earlier_term,
+    RoundFixture) {
   play_until([](const Stage& stage) { return stage.stops_replicator; });
   const NodeId leader = stages.back().replicator;
   const NodeId rival = stages.back().apart.at(0);
@@ -206,8 +210,8 @@ BOOST_FIXTURE_TEST_CASE(a_leaders_messages_are_held_right_after_it_has_sent_its_
   BOOST_TEST((arrived == std::vector<std::string>{"later"}));
 }
 
-BOOST_FIXTURE_TEST_CASE(a_new_leader_gets_a_limited_number_of_reads_while_it_broadcasts,
-                        RoundFixture) {
+BOOST_FIXTURE_TEST_CASE(
+    a_new_leader_gets_a_read_each_time_that_it_sends_to_several_peers_up_to_a_limit, RoundFixture) {
   play_until([](const Stage& stage) { return stage.reads_at_broadcasts; });
   const std::vector<NodeId> apart = stages.back().apart;
   const Nodes majority = without<NodeId>({{1}, {2}, {3}, {4}, {5}}, apart);
@@ -229,7 +233,9 @@ BOOST_FIXTURE_TEST_CASE(a_new_leader_gets_a_limited_number_of_reads_while_it_bro
   BOOST_TEST(sent.size() < before + 20);
 }
 
-BOOST_FIXTURE_TEST_CASE(lagging_voters_get_old_messages_while_two_rivals_time_out, RoundFixture) {
+BOOST_FIXTURE_TEST_CASE(
+    lagging_voters_get_the_leaders_held_messages_one_by_one_until_two_candidates_campaign,
+    RoundFixture) {
   play_until([](const Stage& stage) { return stage.broadcasts == 2 && !stage.trickled.empty(); });
   const sim::Link link = stages.back().trickled.front();
   for (std::uint64_t number = 1; number <= 9; ++number) {
@@ -240,13 +246,15 @@ BOOST_FIXTURE_TEST_CASE(lagging_voters_get_old_messages_while_two_rivals_time_ou
 }
 
 BOOST_FIXTURE_TEST_CASE(
-    in_a_succession_the_node_that_missed_the_campaign_gets_the_old_leaders_writes, RoundFixture) {
+    the_node_that_missed_the_new_leaders_campaign_later_gets_the_old_leaders_writes, RoundFixture) {
   play_until([](const Stage& stage) { return !stage.dropped.empty(); });
   const Stage elect = stages.back();
   const NodeId successor = elect.delivered.at(0).from;
-  BOOST_TEST(elect.delivered.size() == 2U);  // a bare majority
+  // With the successor, these two voters are just a majority.
+  BOOST_TEST(elect.delivered.size() == 2U);
   play_until([](const Stage& stage) { return stage.gets_burst.value != 0; });
-  BOOST_TEST((stages.back().gets_burst == elect.apart.at(0)));  // the old leader writes first
+  // The old leader gets the first write.
+  BOOST_TEST((stages.back().gets_burst == elect.apart.at(0)));
   play_until([](const Stage& stage) { return stage.reads_at_broadcasts; });
   const sim::Link late = stages.back().delivered.at(0);
   BOOST_TEST((late.from == elect.apart.at(0)));
@@ -255,7 +263,8 @@ BOOST_FIXTURE_TEST_CASE(
       stages.back().words.ends_with(node_name(successor) + " has just acknowledged a write"));
 }
 
-BOOST_AUTO_TEST_CASE(rounds_expect_pre_votes_after_a_chosen_node_loses_and_stop_if_it_loses_again) {
+BOOST_AUTO_TEST_CASE(
+    the_judge_assumes_pre_votes_after_its_chosen_candidate_loses_once_but_not_twice) {
   for (const bool fails_again : {false, true}) {
     Rounds rounds{5, false, Random{1}};
     const auto next_has_pre_votes = [&rounds] {
@@ -275,7 +284,8 @@ BOOST_AUTO_TEST_CASE(rounds_expect_pre_votes_after_a_chosen_node_loses_and_stop_
   }
 }
 
-BOOST_AUTO_TEST_CASE(the_plan_uses_only_existing_links_for_any_number_of_nodes) {
+BOOST_AUTO_TEST_CASE(
+    the_rounds_of_faults_use_only_links_between_existing_nodes_at_any_cluster_size) {
   for (std::uint32_t nodes = 1; nodes <= 9; ++nodes) {
     for (const bool is_leaderless : {false, true}) {
       Rounds rounds{nodes, true, Random{nodes}};
@@ -291,7 +301,8 @@ BOOST_AUTO_TEST_CASE(the_plan_uses_only_existing_links_for_any_number_of_nodes) 
   }
 }
 
-BOOST_FIXTURE_TEST_CASE(a_slow_program_gets_all_rounds, RoundFixture) {
+BOOST_FIXTURE_TEST_CASE(a_program_with_slow_elections_gets_enough_time_for_all_rounds_of_faults,
+                        RoundFixture) {
   BOOST_TEST(!player.has_played_enough(Instant{std::chrono::seconds{150}}));
   play_until([this](const Stage&) { return player.left_out() == 0; });
   BOOST_TEST(player.has_played_enough(Instant{std::chrono::seconds{150}}));
@@ -312,7 +323,9 @@ BOOST_FIXTURE_TEST_CASE(a_few_messages_between_followers_do_not_make_a_program_c
   BOOST_TEST(!player.is_leaderless());
 }
 
-BOOST_FIXTURE_TEST_CASE(a_program_without_a_leader_gets_no_figure_8, RoundFixture) {
+BOOST_FIXTURE_TEST_CASE(
+    the_round_for_figure_8_of_the_raft_paper_is_replaced_if_the_program_has_no_leader,
+    RoundFixture) {
   player.time_first_election(time_step);
   for (std::uint32_t from = 1; from <= 3; ++from) {
     player.on_sent(now, {{from}, {4}}, "prepare");

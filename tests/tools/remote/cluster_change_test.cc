@@ -74,7 +74,8 @@ BOOST_AUTO_TEST_CASE(
   }
 }
 
-BOOST_AUTO_TEST_CASE(a_leader_that_dies_during_a_catch_up_is_not_asked_again) {
+BOOST_AUTO_TEST_CASE(
+    an_add_continues_at_the_new_leader_if_the_old_one_dies_while_the_new_node_catches_up) {
   FakeCluster cluster{5, 3};
   cluster.start_empty(4);
   cluster.answer = [&cluster] {
@@ -92,7 +93,7 @@ BOOST_AUTO_TEST_CASE(a_leader_that_dies_during_a_catch_up_is_not_asked_again) {
   BOOST_TEST(cluster.asked_at.back() == "n2:1");
 }
 
-BOOST_AUTO_TEST_CASE(mistakes_are_refused_before_a_replica_is_asked) {
+BOOST_AUTO_TEST_CASE(ctl_refuses_an_operators_mistakes_before_it_sends_the_change_to_a_replica) {
   FakeCluster cluster{5, 3};
   BOOST_TEST(output_has(output_of(cluster, add_fourth), "Check the address"));
   cluster.start_empty(4);
@@ -135,7 +136,8 @@ BOOST_AUTO_TEST_CASE(replacing_a_node_that_is_not_a_member_is_refused_and_sugges
   BOOST_TEST(cluster.asked_at.empty());
 }
 
-BOOST_AUTO_TEST_CASE(phase_3_is_not_asked_to_remove_a_living_member_while_another_is_silent) {
+BOOST_AUTO_TEST_CASE(
+    in_phase_3_ctl_refuses_to_remove_a_running_member_while_another_member_is_down) {
   FakeCluster cluster{3, 4};
   cluster.kill(2);
   BOOST_TEST(output_has(output_of(cluster, remove_third), "Phase 3 needs all other members"));
@@ -178,7 +180,8 @@ BOOST_AUTO_TEST_CASE(replace_is_refused_if_the_members_reach_the_node_but_the_ca
   BOOST_TEST(cluster.asked_at.empty());
 }
 
-BOOST_AUTO_TEST_CASE(a_transfer_is_tried_three_times_while_the_successor_answers) {
+BOOST_AUTO_TEST_CASE(
+    a_transfer_of_leadership_is_tried_up_to_three_times_if_the_target_node_is_alive) {
   const ChangeRequest transfer{.verb = ChangeVerb::transfer, .node = {2}};
   for (const std::size_t failures : {2U, 3U}) {
     FakeCluster cluster{4, 3};
@@ -210,7 +213,7 @@ BOOST_AUTO_TEST_CASE(an_add_fails_if_the_new_member_is_unhealthy_unless_the_caus
   BOOST_TEST(output_of(cluster, add_fourth).ends_with("\nok"));
 }
 
-BOOST_AUTO_TEST_CASE(a_process_is_not_started_for_a_change_that_is_refused) {
+BOOST_AUTO_TEST_CASE(a_local_cluster_starts_no_new_process_for_a_replace_that_is_refused) {
   FakeCluster cluster{3, 3};
   cluster.kill(2);
   cluster.kill(3);
@@ -219,7 +222,8 @@ BOOST_AUTO_TEST_CASE(a_process_is_not_started_for_a_change_that_is_refused) {
                         "Phase 3 needs all other members"));
 }
 
-BOOST_AUTO_TEST_CASE(phase_3_is_told_that_a_node_is_dead_only_if_its_process_was_seen_to_end) {
+BOOST_AUTO_TEST_CASE(
+    without_force_ctl_declares_a_node_of_phase_3_dead_only_if_it_saw_the_process_end) {
   FakeCluster cluster{3, 3};
   cluster.kill(3);
   cluster.answer = [] { return Reply{.status = Status::aborted, .why = "stop it"}; };
@@ -233,8 +237,7 @@ BOOST_AUTO_TEST_CASE(phase_3_is_told_that_a_node_is_dead_only_if_its_process_was
   BOOST_TEST((cluster.asked_for.back().dead == std::vector<NodeId>{{3}}));
 }
 
-BOOST_AUTO_TEST_CASE(
-    an_upgrade_picks_the_level_that_all_support_and_names_the_members_that_limit_it) {
+BOOST_AUTO_TEST_CASE(an_upgrade_stops_at_the_feature_level_of_the_oldest_members_and_names_them) {
   FakeCluster cluster{4, 3};
   cluster.set(1, "feature_level_max", "3");
   BOOST_TEST(output_has(output_of(cluster, {.verb = ChangeVerb::upgrade}), "stays 1: nodes 2, 3"));

@@ -1,4 +1,5 @@
-// A ClusterClient whose replicas are plain data, in virtual time.
+// A fake ClusterClient for tests. Each replica is only a ServerStatus that the test can edit, and
+// time is virtual.
 #pragma once
 
 #include <algorithm>

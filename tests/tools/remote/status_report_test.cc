@@ -17,7 +17,8 @@ bool report_has(const std::string& report, std::string_view part) {
 
 BOOST_AUTO_TEST_SUITE(tools_status_report)
 
-BOOST_AUTO_TEST_CASE(writes_need_a_healthy_member_and_a_majority_or_in_phase_3_all_members) {
+BOOST_AUTO_TEST_CASE(
+    status_reports_writable_only_with_a_healthy_member_and_a_majority_or_all_in_phase_3) {
   FakeCluster raft{5, 3};
   raft.kill(3);
   BOOST_TEST(status_result(raft.survey()).has_value());
@@ -70,7 +71,8 @@ BOOST_AUTO_TEST_CASE(
   BOOST_TEST(status_result(cluster.survey()).has_value());
 }
 
-BOOST_AUTO_TEST_CASE(the_lag_of_an_unhealthy_member_is_computed_from_the_other_members) {
+BOOST_AUTO_TEST_CASE(
+    the_lag_of_an_unhealthy_member_is_computed_from_the_applied_entries_of_the_others) {
   FakeCluster cluster{5, 3};
   cluster.set(1, "applied_entries", "900");
   cluster.set(3, "applied_entries", "200");
@@ -99,7 +101,7 @@ BOOST_AUTO_TEST_CASE(a_metric_that_is_missing_or_not_a_valid_count_is_shown_as_n
 }
 
 BOOST_AUTO_TEST_CASE(
-    the_member_whose_clock_differs_from_the_others_is_named_even_if_the_caller_agrees) {
+    a_clock_that_differs_from_the_other_members_is_reported_even_if_it_matches_that_of_ctl) {
   FakeCluster cluster{5, 3};
   cluster.at(1).wall_ms = cluster.at(2).wall_ms = 60'000;
   const std::string text = status_text(cluster.survey());

@@ -17,7 +17,7 @@ bool is_small_value(std::int64_t value) {
   return value < static_cast<std::int64_t>(Clients::first_value);
 }
 
-/// Programs often keep keys as strings.
+/// Accepts both 7 and "7", because programs often keep keys as strings.
 std::optional<std::int64_t> key_number_in(const boost::json::value& value) {
   return value.is_int64()    ? std::optional{value.get_int64()}
          : value.is_string() ? wire::integer_of<std::int64_t>(std::string_view{value.get_string()})
@@ -98,7 +98,8 @@ void CarriedRequests::find_in_text(std::string_view line, Indexes& found) const 
   }
 }
 
-/// Finds small values in the forms {"key": 7, "value": 0} and {"7": 0}.
+/// Finds writes of small values, such as 0, in objects of the forms {"key": 7, "value": 0} and
+/// {"7": 0}.
 void CarriedRequests::find_small_in(const boost::json::object& object, Indexes& found) const {
   std::optional<std::int64_t> key;
   for (const auto& field : object) {
@@ -114,7 +115,7 @@ void CarriedRequests::find_small_in(const boost::json::object& object, Indexes& 
   }
 }
 
-/// Also finds small values in arrays such as ["write", 7, 0] and ["cas", 7, 100001, 0].
+/// Also finds writes of small values in arrays such as ["write", 7, 0] and ["cas", 7, 100001, 0].
 void CarriedRequests::find_small_in(const boost::json::value& value, Indexes& found) const {
   if (const boost::json::object* const object = value.if_object()) {
     find_small_in(*object, found);

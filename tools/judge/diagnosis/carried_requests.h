@@ -37,7 +37,8 @@ class RequestSet {
 
 class CarriedRequests {
  public:
-  /// Gives a client's request the next index. It ignores the messages of services.
+  /// Registers a client's request under the next free index, so that find_in() looks for it.
+  /// Messages that don't come from a client are ignored.
   void add(const maelstrom::Message& request);
   std::optional<std::size_t> index_of(std::uint64_t client, std::int64_t msg_id) const;
 
@@ -55,10 +56,13 @@ class CarriedRequests {
   void find_small(std::optional<std::int64_t> key, const boost::json::value& value,
                   Indexes& found) const;
 
-  std::map<std::pair<std::uint64_t, std::int64_t>, std::size_t> indexes_;  // by client and msg_id
-  std::unordered_map<std::uint64_t, std::size_t> writes_;                  // by the value
-  std::multimap<Pair, std::size_t> small_writes_;                          // by key and value
-  std::unordered_map<std::uint64_t, std::size_t> reads_;                   // each client's latest
+  /// Each request's index, by client and msg_id.
+  std::map<std::pair<std::uint64_t, std::int64_t>, std::size_t> indexes_;
+  /// Each write's index, by the written value.
+  std::unordered_map<std::uint64_t, std::size_t> writes_;
+  /// The index of each write of a small value, by key and value.
+  std::multimap<Pair, std::size_t> small_writes_;
+  std::unordered_map<std::uint64_t, std::size_t> reads_;  // the index of each client's latest read
 };
 
 }  // namespace kv::judge

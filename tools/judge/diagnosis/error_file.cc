@@ -10,8 +10,8 @@ namespace kv::judge {
 namespace {
 
 constexpr std::string_view emptied_note = "quintet judge: this file grew beyond ";
-/// This many of the last bytes read are kept, to check that the program has not truncated the file
-/// since.
+/// ErrorFile remembers this many of the bytes that it read last. If the file no longer has them at
+/// the same offset, the program has truncated it.
 constexpr std::size_t last_read_bytes_max = 64;
 
 }  // namespace
@@ -44,8 +44,8 @@ void ErrorFile::watch() {
   }
 }
 
-/// Passes the lines of `bytes` to traces_. `bytes` must begin at the offset bytes_read_ of the
-/// file.
+/// Searches the lines of `bytes` for stack traces. `bytes` must begin at the offset bytes_read_ of
+/// the file.
 void ErrorFile::search(std::string_view bytes, std::uint64_t lines_max) {
   std::string_view rest = bytes;
   for (std::uint64_t line = 0; line < lines_max && !rest.empty(); ++line) {
@@ -97,8 +97,8 @@ void ErrorFile::empty() {
   const std::uint64_t bytes = file_bytes();
   skip_to(bytes - std::min<std::uint64_t>(bytes, tail_bytes_max));
   const std::string tail = bytes_at(bytes_read_, 2 * tail_bytes_max);
-  // The program appends, so it continues at the new end. If the truncation fails, watch() tries
-  // again.
+  // The program writes in append mode, so its output continues at the file's new end. If the
+  // truncation fails, watch() tries again.
   std::error_code failure;
   if (std::filesystem::resize_file(path_, 0, failure); !failure) {
     std::ofstream{path_, std::ios::app} << emptied_note << (bytes_max_ >> 20)

@@ -17,7 +17,8 @@ class ErrorFile {
  public:
   /// Only this many bytes of each line are searched.
   static constexpr std::size_t line_bytes_max = 4096;
-  // One call of watch() searches at most this much, because the nodes' messages wait meanwhile.
+  // One call of watch() searches at most this much, because the judge delivers no messages during
+  // the search.
   static constexpr std::size_t piece_bytes_max = std::size_t{64} * 1024;
   static constexpr std::uint64_t piece_lines_max = 1000;
   /// If the program writes faster than watch() searches, the search skips ahead. Only this many
@@ -36,12 +37,12 @@ class ErrorFile {
   /// Call this before each start of the node.
   void restart();
 
-  /// Describes the node's first and last stack trace, for the end of the run. Each line of the text
-  /// begins with a line end. Traces whose reasons are in `reported` are skipped, and the reasons of
-  /// the others are added to it. If a trace was lost when the file was emptied, it is appended to
-  /// the file again.
+  /// Describes the node's first and last stack trace, for the end of the run. Each line of the
+  /// returned text begins with '\n'. Traces whose reasons are in `reported` are skipped, and the
+  /// reasons of the others are added to it. If a trace was lost when the file was emptied, it is
+  /// appended to the file again.
   std::string traces_text(std::string_view node, std::set<std::string>& reported);
-  /// Returns a line end and a sentence with the file's last line, unless that line belongs to a
+  /// Returns '\n' and a sentence that quotes the file's last line, unless that line belongs to a
   /// trace. Call traces_text() first.
   std::string last_words_text() const;
 

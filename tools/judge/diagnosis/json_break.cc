@@ -16,7 +16,7 @@ bool begins_a_character(char byte) {
   return (static_cast<unsigned char>(byte) & 0xc0U) != 0x80U;
 }
 
-/// `rest` begins where the parser has stopped.
+/// Explains a JSON syntax error in words. `rest` is the text from the position of the error on.
 std::string cause_of_break(const boost::system::error_code& failure, std::string_view rest) {
   using boost::json::error;
   if (failure == error::extra_data) {

@@ -1,4 +1,5 @@
-// Notices lines that the judge accepts and Maelstrom does not. They don't change the verdict.
+// Finds output lines that the judge accepts, but that the original Maelstrom test tool would
+// reject. Such lines are reported, and don't change the verdict.
 #pragma once
 
 #include <cstdint>
@@ -18,18 +19,19 @@ class MaelstromRules {
   struct Line {
     NodeId node;
     std::uint64_t number = 0;
-    std::string_view text;  // as it was printed
+    std::string_view text;  // the line, exactly as the node printed it
   };
 
   explicit MaelstromRules(std::uint32_t nodes) : nodes_(nodes) {}
 
   /// Call this for each request that a node gets. Each client numbers its requests from 1.
   void note_request(const maelstrom::Message& request);
-  /// `message` is null for an empty line.
+  /// Checks one line of a node's output. `message` is the parsed line, or null if the line is
+  /// empty.
   void check_line(const Line& line, const maelstrom::Message* message);
 
-  /// For each broken rule, describes the first line that breaks it, and counts the further ones.
-  /// Returns an empty string if no rule is broken.
+  /// For each broken rule, describes the first line that breaks it, and counts the further such
+  /// lines. Returns an empty string if no rule is broken.
   std::string report() const;
 
  private:

@@ -28,7 +28,8 @@ bool begins_with_phrase(std::string_view line, Phrases phrases) {
                              [line](std::string_view each) { return line.starts_with(each); });
 }
 
-/// Also removes the bars that Python draws before the traces of an exception group.
+/// Removes the line's indentation, and also the bars that Python draws before the traces of an
+/// exception group.
 std::string_view without_indent(std::string_view line) {
   return line.substr(std::min(line.find_first_not_of(" \t|"), line.size()));
 }
@@ -121,7 +122,8 @@ bool StackTraces::begin_trace(std::string_view line, std::uint64_t number) {
     return is_first_frame;
   }
   if (has_phrase(line, {"Traceback (most recent call last):"})) {
-    if (awaits_ != Awaits::python_exception) {  // otherwise "Exception in thread" has opened it
+    // The line "Exception in thread" may have opened this trace already.
+    if (awaits_ != Awaits::python_exception) {
       open({.line = number}, Awaits::python_exception);
     }
   } else if (has_phrase(line, {"Exception in thread "}) && line.ends_with(':') &&
@@ -183,8 +185,8 @@ bool StackTraces::continue_trace(std::string_view line) {
 }
 
 /// A Python trace ends with the line that names the exception. A log line of another thread, such
-/// as "Sent: …", looks the same. So a name without "Error" or "Exception" counts only until a
-/// likelier line comes.
+/// as "Sent: …", looks the same. So a name without "Error" or "Exception" counts as the exception
+/// only until a line with one of those words follows.
 bool StackTraces::continue_python_trace(std::string_view line) {
   const std::string_view words = without_indent(line);
   if (words.starts_with("File \"")) {

@@ -13,14 +13,14 @@ namespace kv::judge {
 struct StackTrace {
   std::uint64_t line = 0;      // the number of the trace's first line
   bool ends_a_thread = false;  // the trace ends a thread other than the main thread
-  std::string reason{};        // without control characters
+  std::string reason{};        // the error message, without control characters
   std::string place{};         // the innermost frame of the program, if the reason does not name it
-  std::string text{};          // as it was printed
+  std::string text{};          // the whole trace, as the program printed it
 };
 
-/// Keeps two traces: the first, which often causes the others, and the last. The first trace that
-/// ends a thread replaces an earlier first trace, because the program may have caught that earlier
-/// exception.
+/// Keeps two traces: the first, which often causes the others, and the last. If a later trace ends
+/// a thread and the first did not, the later trace counts as the first, because the program may
+/// have caught the earlier exception.
 class StackTraces {
  public:
   static constexpr std::size_t text_bytes_max = std::size_t{64} * 1024;
@@ -30,7 +30,8 @@ class StackTraces {
   /// Call this when the program starts again, so that no new line continues an earlier trace.
   void restart();
 
-  /// Both return null if there is no trace. The pointers are valid until the next read().
+  /// first() and last() return null if there is no trace. The pointers are valid until the next
+  /// read().
   const StackTrace* first() const;
   const StackTrace* last() const { return last_ ? &*last_ : nullptr; }
   /// Returns the last line without control characters, or an empty string if that line belongs to a
@@ -38,7 +39,7 @@ class StackTraces {
   std::string last_words() const;
 
  private:
-  /// The part of the last trace that has not been read yet.
+  /// The part of the latest trace that the parser expects next.
   enum class Awaits : std::uint8_t {
     nothing,
     python_exception,
@@ -63,7 +64,7 @@ class StackTraces {
   // trace has begun.
   std::string exception_;
   std::uint64_t exception_line_ = 0;
-  std::string last_unindented_;  // may be the exception's message
+  std::string last_unindented_;  // this line may be the exception's message
 };
 
 }  // namespace kv::judge

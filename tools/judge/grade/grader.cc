@@ -16,8 +16,9 @@ namespace kv::judge {
 namespace {
 
 constexpr int test_repetitions_max = 2;
-/// The clock selects the next block of values after each such period. A run takes longer, so the
-/// next grade begins beyond the blocks that this grade has used.
+/// Each run writes values from its own block of numbers. A grade takes its first block from the
+/// wall clock, which advances by one block in each such period. A run takes longer than that, so
+/// the next grade begins beyond the blocks that this grade has used.
 constexpr Duration value_block_period = std::chrono::milliseconds{100};
 constexpr std::string_view repetition_folder = "repeat";
 

@@ -1,4 +1,5 @@
-// Plays the tests of a grade, prints their results, and keeps results.json up to date.
+// Plays the tests of `quintet judge --grade`, prints their results, and keeps results.json up to
+// date.
 #pragma once
 
 #include <span>
@@ -16,11 +17,11 @@ class Grader {
   /// grader.
   Grader(RunOptions options, std::vector<GradedTest> tests, std::span<const char* const> arguments);
 
-  /// Plays all tests, and returns exit_status_of() their results. The results are saved after each
-  /// test, so they are valid even if the judge is killed. Each call replaces the results of the
-  /// previous call.
+  /// Plays all tests, and returns the exit status that exit_status_of() gives for their results.
+  /// The results are saved after each test, so they are valid even if the judge is killed. Each
+  /// call replaces the results of the previous call.
   Result<int> grade(std::uint64_t seed);
-  /// Fails all tests with this reason, because the program can't be started.
+  /// Records all tests as failed, with this reason. Call it if the program can't be started.
   Result<> fail_all(const std::string& reason) const;
 
  private:

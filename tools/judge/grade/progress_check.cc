@@ -5,7 +5,7 @@ namespace {
 
 constexpr Duration request_pause = std::chrono::milliseconds{50};
 /// If no further key is read for this time, the clients' reads of the last keys probably obstruct
-/// each other. The clients then stop, and only the probes continue.
+/// each other. The clients then stop, and only this check's own requests continue.
 constexpr Duration crowded_read_max = std::chrono::milliseconds{150};
 
 Duration called_at(const Request& request) {
@@ -43,7 +43,7 @@ Request* ProgressCheck::tick(Duration now) {
   if (is_alone_) {
     return ask_alone(now);
   }
-  // Send a probe, because all clients may be waiting for lost requests.
+  // Send an extra request, because all ordinary clients may be waiting for lost requests.
   next_request_ = now + std::max(request_pause, waited / 16);
   return clients_.begin_probe(now, group_[node_index_++ % group_.size()]);
 }
@@ -56,7 +56,7 @@ Request* ProgressCheck::ask_alone(Duration now) {
     open_ = request;
     return request;
   }
-  // If the client gave up too soon, its old request could compete with its next one.
+  // If the client gave up too soon, its old request could compete with its next request.
   const Duration waited = now - since_;
   const Duration timeout = waited < limit_ ? std::min(waited / 2, limit_ / 5) : Duration{};
   if (now - called_at(*open_) > std::max(timeout, Clients::timeout)) {

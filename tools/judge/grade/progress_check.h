@@ -15,7 +15,7 @@
 
 namespace kv::judge {
 
-/// Times count from the start of the run.
+/// All times in this class are measured from the start of the run.
 class ProgressCheck {
  public:
   ProgressCheck(Clients& clients, Nodes group, Demand demand, Duration limit, Duration now);
@@ -30,7 +30,7 @@ class ProgressCheck {
   bool is_quiet(Duration now) const;
   bool is_met() const { return needed_ == Verb::get && !clients_.is_reviewing(); }
   /// Has a value once the check has failed: the single client has tried each node without success,
-  /// and at least one of them after the time limit.
+  /// and at least one node after the time limit.
   const std::optional<Standstill>& standstill() const { return standstill_; }
 
  private:
@@ -46,7 +46,7 @@ class ProgressCheck {
 
   Verb needed_ = Verb::put;
   std::size_t unread_keys_ = 0;
-  Duration since_;  // the start of the check, or the time of the latest answer that it needed
+  Duration since_;  // when the check began, or when it last got an answer that counts as progress
   Duration stalled_{};
   std::set<NodeId> failed_nodes_;
   std::optional<Standstill> standstill_;

@@ -14,10 +14,11 @@ struct TestResult {
   /// The first line is the reason, and further lines have details.
   std::string reason = "the grade ended before this test did";
   bool rules_out_pre_votes = false;
-  /// The findings of the test's latest run that had any. `reason` contains them too.
+  /// The text about broken rules of Raft, from the test's latest run that broke any. `reason`
+  /// contains this text too.
   std::string findings{};
 };
-/// In the order of graded_tests().
+/// One result for each test, in the order of graded_tests().
 using TestResults = std::vector<TestResult>;
 
 /// Decides the outcome of one run. A stall of the machine can excuse a lack of progress, but never
@@ -27,7 +28,7 @@ TestResult result_of(const GradedTest& test, const Record& record, const Verdict
 /// Lists the last faults of the run. A failed test's text includes them, because Gradescope shows a
 /// student no files.
 std::string latest_faults_text(const Record& record);
-/// A line that says which mistake the test is designed to find.
+/// Returns a line that says which mistake the test is designed to find.
 std::string purpose_text(const GradedTest& test);
 
 /// Returns one line with the test's outcome, and the details indented below it.

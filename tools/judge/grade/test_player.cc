@@ -5,11 +5,12 @@
 namespace kv::judge {
 namespace {
 
-/// Some bugs show only by chance. So a fast program repeats the test's rounds, if a further pass
-/// can begin within this time.
+/// Some bugs show only by chance. So a fast program repeats the test's rounds, as long as less than
+/// this time has passed since the first round began.
 constexpr Duration passes_begin_within = std::chrono::seconds{3};
 constexpr Duration slow_election = std::chrono::milliseconds{600};
-/// If only one node can win, a correct Raft without pre-votes may need this many elections.
+/// If only one node has a log that can win an election, a correct Raft without pre-votes may need
+/// this many elections.
 constexpr int elections_allowed = 20;
 
 }  // namespace
@@ -140,15 +141,15 @@ bool TestPlayer::end_stalled_round() {
   return end_rounds("the round waited in vain for writes");
 }
 
-/// Records that the latest round was played, if it has set up its situation. Rounds of the
-/// preparation and plain elections don't count.
+/// Records the latest round as played, if the nodes got into the situation that the round tests.
+/// Preparatory rounds and plain elections don't count.
 void TestPlayer::note_played_round() {
   has_played_round_ |= rounds_begun_ > run_.preparation.size() &&
                        run_.plan()[rounds_begun_ - 1] != Rounds::Kind::election &&
                        rounds_.has_set_up();
 }
 
-/// Ends the rounds. If none of them was played, the record gets `why` as the reason.
+/// Stops playing rounds of faults. If no round could be played, `why` is recorded as the reason.
 bool TestPlayer::end_rounds(std::string_view why) {
   if (!has_played_round_) {
     record_.why_not_played = why;

@@ -1,6 +1,6 @@
-// Plays one run of a graded test, step by step. The caller passes in the time and the answers. The
-// player writes into the record if a majority made no progress, or if a round could not set up its
-// situation.
+// Plays one run of a graded test, step by step. The caller passes in the time and the answers. If a
+// majority makes no progress, or a round of faults can't create the situation that it tests, the
+// player notes that in the Record.
 #pragma once
 
 #include <optional>
@@ -51,7 +51,7 @@ class TestPlayer {
   std::uint32_t writes_ = 0;
   std::optional<ProgressCheck> check_;
   std::size_t rounds_begun_ = 0;
-  bool has_played_round_ = false;  // a round has set up the situation that it tests
+  bool has_played_round_ = false;  // a round of faults has created the situation that it tests
 };
 
 }  // namespace kv::judge

@@ -9,8 +9,8 @@ namespace {
 using namespace std::chrono_literals;
 using Goal = TestStep::Goal;
 
-/// Returns a minority of the largest size. It begins at `index` of `order`, and wraps around at the
-/// end.
+/// Returns the largest possible minority of the nodes. It begins at `index` of `order`, and wraps
+/// around at the end.
 Nodes minority_at(const Nodes& order, std::size_t index) {
   Nodes nodes;
   while (nodes.size() < order.size() - majority(order.size())) {
@@ -63,7 +63,7 @@ TestRun lose_one(std::size_t index, bool kills) {
 }
 
 /// Takes down each minority in a run of its own, so that no node has to return. Later tests cover
-/// nodes that return.
+/// nodes that come back after a fault.
 std::vector<TestRun> lose_each(std::uint32_t nodes, bool kills) {
   std::vector<TestRun> runs;
   for (std::size_t index = 0; index < nodes; index += nodes - majority(nodes)) {
@@ -88,7 +88,7 @@ TestSteps minority_waits(const Nodes& order) {
 }
 
 /// After the partition heals, two further partitions leave majorities that need nodes of the former
-/// minority. In the second of them, every node has missed some writes.
+/// minority. In the second of those majorities, every node has missed some writes.
 TestSteps healed(const Nodes& order) {
   const Stage split = split_off(minority_at(order, majority(order.size())), order);
   Stage last = split_off(minority_at(order, 0), order);
@@ -160,8 +160,8 @@ std::vector<GradedTest> round_tests(std::uint32_t nodes) {
                  {Kind::rivals, Kind::race}),
       round_test("late-campaign", "a vote that is forgotten within its term", chosen,
                  {Kind::late_rival}, Needs::leader),
-      // After figure 8, only the leader's store is correct. The election deposes that leader, so
-      // that reads reach another store.
+      // After the round figure_8, a buggy program has a correct store only at its leader. The
+      // election deposes that leader, so that reads reach another node's store.
       round_test("figure-8", "an entry of an earlier term that is committed by counting replicas",
                  chosen, {Kind::figure_8, Kind::election, Kind::figure_8}, Needs::leader),
       round_test("late-appends", "a follower that truncates its log for an old message", timed,

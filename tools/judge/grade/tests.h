@@ -1,4 +1,4 @@
-// The tests of a grade, from easy to hard. docs/JUDGE.md has their table.
+// The tests of `quintet judge --grade`, from easy to hard. docs/JUDGE.md has their table.
 #pragma once
 
 #include <cstdint>
@@ -15,19 +15,21 @@ namespace kv::judge {
 struct Demand {
   bool is_alone = false;            // only a single client sends requests, from the start
   bool swaps = false;               // a cas follows the write
-  std::uint64_t keys = UINT64_MAX;  // how many of the latest keys must then be read
-  bool few_can_win = false;         // some logs are behind, so a slow program gets more time
+  std::uint64_t keys = UINT64_MAX;  // how many of the latest written keys must be read at the end
+  /// Few nodes have a log that can win an election, so a slow program gets more time.
+  bool few_can_win = false;
 };
 
 struct TestStep {
   enum class Goal : std::uint8_t {
-    /// The test fails unless the nodes that are not `apart` meet the demand.
+    /// The test fails unless the nodes outside `stage.apart` make the progress that `demand`
+    /// describes.
     progress,
-    /// Sends load to the nodes that are not `apart`. The step lasts for `linger` and until `writes`
-    /// writes have succeeded, but at most for `wait_max`.
+    /// Sends load to the nodes outside `stage.apart`. The step lasts at least for `stage.linger`,
+    /// and until `stage.writes` writes have succeeded, but at most for `stage.wait_max`.
     load,
-    /// Like `load`, but also to the nodes that are `apart`. Each of those first gets a read and a
-    /// write.
+    /// Like `load`, but also sends load to the nodes in `stage.apart`, which are cut off. Each of
+    /// those nodes first gets a read and a write.
     load_all,
     rounds,
   };
@@ -46,9 +48,10 @@ struct TestRun {
   /// Returns the steps that follow the warm-up. `order` has all nodes, the leader first.
   std::function<TestSteps(const Nodes& order)> steps{};
 
-  // For Goal::rounds:
+  // These fields are only for a step with Goal::rounds, which plays rounds of faults:
   std::vector<Rounds::Kind> preparation{};  // these rounds show the judge how the program elects
-  std::vector<Rounds::Kind> rounds{};       // a fast program plays these up to `passes_max` times
+  /// The rounds of the test itself; a fast program gets them up to `passes_max` times.
+  std::vector<Rounds::Kind> rounds{};
   Needs needs = Needs::nothing;
 
   std::vector<Rounds::Kind> plan() const;

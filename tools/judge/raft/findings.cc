@@ -49,7 +49,7 @@ std::string findings_text(const RaftTrace& trace) {
   return findings.text();
 }
 
-/// A program that implements only elections so far sends no append_entries. Its leaders are then
+/// An unfinished program may have elections, but send no append_entries yet. Its leaders are then
 /// derived from the votes.
 std::string leaders_text(const RaftTrace& trace) {
   std::set<std::pair<std::int64_t, NodeId>> leaderships;

@@ -12,11 +12,13 @@
 
 namespace kv::judge {
 
-/// Keeps the first finding for each rule and section of the paper.
+/// Collects findings, which are reports of a broken rule. It keeps only the first finding for each
+/// rule and section of the paper.
 class Findings {
  public:
-  /// `sentence` is a format string for `parts`. Among the parts, a node is printed as its name, and
-  /// a message as its time. Null pointers among `messages` are skipped.
+  /// Adds a finding that cites `messages` as proof. `sentence` is a format string for `parts`.
+  /// Among the parts, a node is printed as its name, and a message as its time. Null pointers among
+  /// `messages` are skipped.
   template <class... Parts>
   void add(int rule, std::string_view section, const std::vector<const RaftMessage*>& messages,
            std::string_view sentence, const Parts&... parts) {
@@ -35,8 +37,8 @@ class Findings {
   std::map<std::pair<int, std::string_view>, std::string> firsts_;
 };
 
-void check_followers(const RaftTrace& trace, Findings& findings);  // rules 1, 3 and 4
-void check_leaders(const RaftTrace& trace, Findings& findings);    // rules 2 and 5
+void check_followers(const RaftTrace& trace, Findings& findings);  // checks rules 1, 3 and 4
+void check_leaders(const RaftTrace& trace, Findings& findings);    // checks rules 2 and 5
 
 /// Checks all rules, and returns the findings as complete lines, or an empty string if there are
 /// none.

@@ -1,5 +1,6 @@
-// The rules for a node that answers requests. When a node handles a request, the judge can be sure
-// only that the node knows what it had printed before that request was delivered.
+// The rules for a node that answers requests. The judge can't see when a node handles a request. So
+// it assumes only that the node knew, at that time, what the node itself had printed before the
+// request was delivered.
 #include <algorithm>
 
 #include "tools/judge/raft/findings.h"
@@ -52,7 +53,7 @@ struct TermRules {
     }
   }
 
-  /// A candidate's request is its vote for itself.
+  /// Reports a second vote in one term. A candidate's vote request counts as its vote for itself.
   void check_vote(const RaftMessage& vote, const RaftMessage& request) {
     if (request.kind != RaftMessage::request_vote) {
       return;
@@ -99,7 +100,7 @@ struct TermRules {
 
   const RaftTrace& trace;
   Findings& findings;
-  std::map<NodeId, ShownTerm> terms{};  // the highest term that each node has shown
+  std::map<NodeId, ShownTerm> terms{};  // the highest term in each node's messages so far
   std::map<const RaftMessage*, ShownTerm> at_delivery{};
   std::map<std::pair<NodeId, RaftNumber>, std::pair<NodeId, const RaftMessage*>> votes{};
 };
@@ -113,9 +114,9 @@ struct VoterRule {
     const RaftMessage* acknowledgement = nullptr;
   };
 
-  /// Lowers the known end of the receiver's log. Any append may truncate the log, and so may an
-  /// unknown message such as a snapshot. An append from the same leader keeps at least the entry
-  /// that precedes its own entries.
+  /// Updates what the judge knows about the end of the receiver's log, which may have become
+  /// shorter. Any append may truncate the log, and so may an unknown message such as a snapshot. An
+  /// append from the same leader keeps at least the entry that precedes its own entries.
   void on_delivered(const RaftMessage& message) {
     ShownLog& log = logs[message.to];
     if (message.kind == RaftMessage::request_vote) {

@@ -1,6 +1,7 @@
 // Checks rule 2 (no leader without a majority's votes) and rule 5 (no commit without a majority's
-// acknowledgements). When in doubt, the checks favour the program: unless a message is a clear
-// refusal, it counts as support for all that its sender had received from the leader before.
+// acknowledgements). When in doubt, the checks favour the program: unless a node's message is a
+// clear refusal, it counts as a vote or acknowledgement for everything that the node had received
+// from the leader before.
 #include <algorithm>
 
 #include "tools/judge/raft/findings.h"
@@ -8,7 +9,8 @@
 namespace kv::judge {
 namespace {
 
-/// A vote for a term, or an acknowledgement up to an index.
+/// One peer's support for a leader: its vote in the term `until`, or its acknowledgement of the
+/// entries up to the index `until`.
 struct Support {
   RaftNumber until{};
   const RaftMessage* message = nullptr;
@@ -73,7 +75,8 @@ class LeaderRules {
   /// The latest campaign and the furthest entries that a peer has received from a node.
   struct Offer {
     RaftNumber campaign;  // the campaign's term
-    // The sender's number of starts, its term, and the index of its last entry.
+    // The tuple holds how often the sender had been started, its term, and the index of the last
+    // entry that it sent.
     std::tuple<std::uint32_t, RaftNumber, RaftNumber> entries;
   };
   struct Leadership {
@@ -89,7 +92,8 @@ class LeaderRules {
     return says != false && (answers == kind || answers == RaftMessage::other);
   }
 
-  /// Returns the support of each peer, the highest first.
+  /// Returns each peer's vote or acknowledgement, sorted so that the highest term or index comes
+  /// first.
   std::vector<Support> ranked(const Supporters& supporters) const {
     std::vector<Support> peers(trace_.nodes() - 1);
     std::ranges::transform(supporters, peers.begin(), &Supporters::value_type::second);
@@ -107,8 +111,8 @@ class LeaderRules {
     if (append.position && append.position->term <= 0) {
       committed_ = std::max(committed_, append.position->index);
     }
-    // Only a commit index above all earlier ones is checked. A leader may announce an earlier
-    // commit in steps, as far as each follower has the entries.
+    // Only a commit index above all earlier commit indexes is checked. A leader may announce an
+    // earlier commit in steps, as far as each follower has the entries.
     const std::int64_t index = append.leader_commit.value_or(committed_) - commit_offset_;
     if (index > committed_ && leadership.latest_append != nullptr &&
         leadership.latest_append->leader_commit) {

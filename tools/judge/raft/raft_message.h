@@ -15,10 +15,11 @@ namespace kv::judge {
 
 /// A term or an index, in the program's own numbering. An absent number is less than all others.
 using RaftNumber = std::optional<std::int64_t>;
-/// Greater numbers count as absent, so that no sum overflows.
+/// A term or index above this limit counts as absent, so that no sum overflows.
 inline constexpr std::int64_t raft_number_max = std::int64_t{1} << 53;
 
-/// The greater position is the more up to date one (Raft 5.4.1).
+/// The term and index of a log entry. Of two logs, the one with the greater last position is more
+/// up to date (Raft 5.4.1).
 struct LogPosition {
   std::int64_t term = 0;
   std::int64_t index = 0;
@@ -35,8 +36,8 @@ struct RaftMessage {
   NodeId from{};
   NodeId to{};
   Duration printed{};        // the time since the start of the run
-  std::string summary{};     // for people
-  std::uint32_t starts = 0;  // how often the sender had been started by then
+  std::string summary{};     // the message's type and numbers, as shown to the user
+  std::uint32_t starts = 0;  // how often the sender had been started when it printed this message
   bool has_arrived = false;
 
   Kind kind = other;
@@ -47,7 +48,8 @@ struct RaftMessage {
   bool is_relayed = false;  // the message's leader_id differs from its `src`
   /// In a vote request, the candidate's last entry. In an append, the entry before `entries`.
   std::optional<LogPosition> position{};
-  /// The last of `entries`. If the entries don't name their terms, its real term may be higher.
+  /// In an append, the position of the last entry. If the entries don't name their terms, its real
+  /// term may be higher.
   std::optional<LogPosition> end{};
   /// The highest index whose entry is known to be of an earlier term than the request.
   RaftNumber older_until{};

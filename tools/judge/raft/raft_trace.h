@@ -21,9 +21,10 @@ class RaftTrace {
   RaftTrace& operator=(const RaftTrace&) = delete;
 
   void on_started(NodeId node) { nodes_[node] = {.starts = nodes_[node].starts + 1}; }
-  /// `time` counts from the start of the run.
+  /// Records a message that a node has printed. `time` counts from the start of the run.
   void on_printed(const LoggedMessage& logged, Duration time, const maelstrom::Message& message);
-  /// A message may arrive twice. Unknown numbers are ignored.
+  /// Records the delivery of the message with this number. A message may be delivered twice.
+  /// Unknown numbers are ignored.
   void on_delivered(std::uint64_t number);
   /// Stops recording. Call it when the paper's rules no longer apply, for example because a node
   /// has lost its disk.
@@ -48,11 +49,12 @@ class RaftTrace {
   }
 
  private:
-  /// Delivered requests that are not answered yet, and that a reply could equally belong to. A
-  /// program with threads may answer them in any order.
+  /// A group of delivered requests that have no answer yet. A reply could belong to any request of
+  /// the group. A program with threads may answer them in any order.
   struct OpenRequests {
     std::size_t count = 0;
-    const RaftMessage* only = nullptr;  // null if two requests have been open at once
+    /// The single open request; null if two have been open at once.
+    const RaftMessage* only = nullptr;
 
     void add(const RaftMessage& request) { only = ++count == 1 ? &request : nullptr; }
     const RaftMessage* answer();
@@ -66,7 +68,7 @@ class RaftTrace {
   std::map<NodeId, Node> nodes_;
   std::map<std::uint64_t, RaftMessage> messages_;
   std::vector<std::pair<const RaftMessage*, bool>> events_;
-  std::map<const RaftMessage*, const RaftMessage*> requests_;  // by their replies
+  std::map<const RaftMessage*, const RaftMessage*> requests_;  // maps each reply to its request
   /// A node has sent a reply without an open request. From then on, only in_reply_to pairs a reply
   /// with its request.
   bool has_unasked_replies_ = false;

@@ -7,14 +7,14 @@
 namespace kv::judge {
 namespace {
 
-/// The number of writes whose messages reach the lagging voters one by one. The messages last for
-/// the longest election timeout, with some to spare.
+/// In late_rival(), the leader's messages for this many writes reach the lagging voters one by one,
+/// and keep them from campaigning. That takes a little longer than the longest election timeout.
 constexpr std::size_t trickled_writes = 9;
 
 }  // namespace
 
-/// Holds the candidate's campaign, while the leader gets writes that it cannot send to any node. If
-/// the voters are paused, they find the campaign in their input when they resume.
+/// Holds back the candidate's vote requests, while the leader gets writes that it cannot send to
+/// any node. If the voters are paused, they find those requests in their input when they resume.
 Stages Schedules::challenge(NodeId candidate, NodeId leader, bool pauses_voters,
                             std::uint32_t writes) const {
   const Nodes voters = all_but({candidate, leader});
@@ -33,7 +33,7 @@ Stages Schedules::challenge(NodeId candidate, NodeId leader, bool pauses_voters,
                            with_burst(leader, writes, last))};
 }
 
-/// Makes `successor` the leader. It first gets the time to repair its log.
+/// Makes `successor` the leader. That node first gets time to repair its log.
 Stages Schedules::hand_over_to(NodeId successor) const {
   Stage repair = Stage::calm();
   repair.writes = 1;
@@ -63,8 +63,8 @@ Stages Schedules::choice() const {
   return {settle(), await_campaign({successor}), elect, write};
 }
 
-/// Gives a write to each of the two rivals. If both have become leaders of one term, their answers
-/// conflict.
+/// Gives a write to each of the two rival candidates. If both have become leaders of one term,
+/// their answers conflict.
 Stages Schedules::write_to_rivals(Stage before) const {
   before.faults = {cut_between(order_[1], order_[2])};
   return {quiet(std::move(before)),
@@ -153,8 +153,9 @@ Stages Schedules::succession() const {
   elect.held = from_successor;
   elect.dropped = links_of({successor}, all_but(voters));
   // The old leader's first write has a key of its own, so that no later write hides its loss. The
-  // further writes cover the case that the successor begins with an entry of its own. The voters'
-  // answers are held, so that no refusal deposes the old leader before it has all these writes.
+  // further writes are needed if the successor begins its term by appending an entry of its own.
+  // The voters' answers are held, so that no refusal deposes the old leader before it has all these
+  // writes.
   const Links answers = links_of(voters, {leader_});
   Stage old_write = quiet({.words = "write to the old leader " + node_name(leader_) +
                                     ", which reaches only " + names_of(voters),
@@ -202,7 +203,8 @@ Stages Schedules::figure_8(bool pauses_voters) const {
 
   Stage copies = quiet(elect(leader_, rival));
   copies.words += pauses_voters ? "; each follower gets only its first old entry" : "";
-  copies.faults = joined(copies.faults, cuts_among(voters));  // no voter can win
+  // So that none of the voters can win an election.
+  copies.faults = joined(copies.faults, cuts_among(voters));
   copies.replicator = leader_;
   copies.stops_replicator = pauses_voters;
   copies.wait_max = pauses_voters ? timeout_max_ : 2 * tolerated_silence_;
@@ -215,7 +217,8 @@ Stages Schedules::figure_8(bool pauses_voters) const {
       joined(joined(stages, {rival_leads}), challenge(leader_, rival, pauses_voters, short_burst));
   stages = joined(joined(stages, {copies}), rival_returns);
   stages = joined(stages, {elect(rival, leader_), Stage::review()});
-  // Without heartbeats, only the leader has applied its entries.
+  // Paused voters got no heartbeats, so only the old leader has applied its entries. Make it the
+  // leader again, so that reads reach its store.
   return pauses_voters ? joined(stages, hand_over_to(leader_)) : stages;
 }
 
@@ -246,7 +249,7 @@ Stages Schedules::race() const {
   const Nodes rivals{order_[1], order_[2]};
   Stage alone = worded("cut off the leader " + node_name(leader_), cut_off({leader_}));
   alone.waits = false;
-  alone.linger = std::chrono::milliseconds{30};  // the leader's last messages arrive
+  alone.linger = std::chrono::milliseconds{30};  // time for the leader's last messages to arrive
   return {alone,
           {.words = "pause the others",
            .keeps_faults = true,
@@ -262,7 +265,8 @@ Stages Schedules::race() const {
           {.words = "resume the rest",
            .keeps_faults = true,
            .resumed = all_but(first(3)),
-           .waits = order_.size() > 3,  // of three nodes, no two are connected
+           // With only three nodes, no two are connected, so no write can succeed.
+           .waits = order_.size() > 3,
            .apart = {leader_},
            .linger = std::chrono::milliseconds{500}}};
 }

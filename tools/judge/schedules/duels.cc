@@ -7,7 +7,8 @@
 namespace kv::judge {
 namespace {
 
-/// Each duel has a key of its own, which has a value already.
+/// Builds duels: short schedules in which the ballots of two nodes compete for one key. Each duel
+/// uses a fresh key, and first gives that key a value.
 class Duels {
  public:
   Duels(const Nodes& order, Duration step)
@@ -28,8 +29,8 @@ class Duels {
                  phase(other_, all_), phase(one_, all_), phase(other_, all_)});
   }
 
-  /// The witness accepts a ballot that it has not promised, and then gets an older ballot. In the
-  /// reader's majority, only the witness has the chosen value.
+  /// One node, the witness, accepts a ballot that it has not promised, and then gets an older
+  /// ballot. In the reader's majority, only the witness has the chosen value.
   Stages late_accept() const {
     const NodeId witness = rest_.front();
     const NodeId reader = quorum_.back();
@@ -43,7 +44,8 @@ class Duels {
                  read_at(reader, without(all_, knowing))});
   }
 
-  /// A node begins a ballot, and receives late promises that its previous ballot did not need.
+  /// A node begins a ballot, and receives delayed promises for its previous ballot, which had a
+  /// majority without them.
   Stages late_promises() const {
     const Links late = spare_answers();
     Stage accept = phase(other_, without(all_, {one_}));
@@ -55,8 +57,8 @@ class Duels {
                  delivering(late, frozen()), phase(one_, all_)});
   }
 
-  /// A node's requests for acceptance reach no peer, but the node receives late answers that its
-  /// previous ballot did not need.
+  /// A node's requests for acceptance reach no peer, but the node receives delayed answers to its
+  /// previous ballot, which had a majority without them.
   Stages late_acceptances() const {
     const Links late = spare_answers();
     return duel("give " + node_name(one_) + " old answers in the second phase of a ballot",
@@ -131,8 +133,8 @@ class Duels {
   const Duration step_;
   const NodeId one_;
   const NodeId other_;
-  const Nodes quorum_;  // begins with other_
-  const Nodes rest_;    // ends with one_
+  const Nodes quorum_;  // a majority of the nodes; its first node is other_
+  const Nodes rest_;    // the nodes outside quorum_; the last is one_
 };
 
 }  // namespace

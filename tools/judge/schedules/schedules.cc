@@ -14,11 +14,12 @@ namespace {
 using sim::FaultKind;
 using std::chrono::milliseconds;
 
-/// A program that recovers faster than this has no leader. It gets only short bursts, because many
-/// writes to one key may livelock it.
+/// A program that recovers from a fault faster than this is assumed to have no leader. It gets only
+/// short bursts of writes, because many writes to one key may livelock it.
 constexpr Duration election_least = milliseconds{100};
-/// The keys that are read back after a shift. They are few, because reads may add log entries, and
-/// the majority's log must stay shorter than that of a leader with a long burst.
+/// The number of keys that are read back after the leader has been deposed. The number is small,
+/// because reads may add log entries, and the majority's log must stay shorter than the log of the
+/// old leader, which has got many uncommitted writes.
 constexpr std::uint64_t keys_of_two_shifts = 14;
 constexpr int shuffle_stages = 6;
 
@@ -90,9 +91,9 @@ Stage Schedules::await_acknowledgement(Stage stage) const {
   return stage;
 }
 
-/// Expects a leader that is in a minority, and has a write. A correct program does not acknowledge
-/// that write, and the round ends without an election. If the leader does acknowledge it, the
-/// majority gets the time to show that the write is lost.
+/// Call this when the leader is cut off in a minority, and has just been sent a write. A correct
+/// program does not acknowledge that write, and the round ends without an election. If the leader
+/// does acknowledge it, the majority gets the time to show that the write is lost.
 Stages Schedules::check_minority(Stage stage) const {
   Stage await_ack = await_acknowledgement(quiet(std::move(stage)));
   await_ack.skips = 2;
@@ -102,7 +103,8 @@ Stages Schedules::check_minority(Stage stage) const {
 }
 
 /// The leader acknowledges a write, and is cut off before its followers learn of the commit. It
-/// then gets writes that are never committed. Only one node of the new majority was in the old one.
+/// then gets writes that are never committed. Only one node of the new majority was in the old
+/// majority.
 Stages Schedules::depose(Stage before, Stage after, std::uint32_t writes) const {
   after.reads_at_broadcasts = true;
   after.recalled = leader_;
@@ -142,7 +144,8 @@ Stages Schedules::election() const {
   return {alone, review};
 }
 
-/// Half of an even number of nodes is cut off, because even half is not a majority.
+/// Cuts off the leader in a minority, and sends it a write. With an even number of nodes, exactly
+/// half are cut off, because half is not a majority either.
 Stages Schedules::minority() const {
   Stage stage = cut_off(first(order_.size() / 2));
   stage.words += ", and write to the leader " + node_name(leader_);
@@ -157,7 +160,8 @@ Stages Schedules::laggards() const {
   Stage lag = cut_off(behind);
   lag.writes = 3;
   Stage campaign = await_campaign(behind);
-  campaign.faults = lag.faults;  // the lagging nodes may elect one of their own
+  // The lagging nodes stay connected to each other, and may vote for each other.
+  campaign.faults = lag.faults;
   campaign.held = links_of(behind, all_but(behind));
   campaign.broadcasts = 1;
   campaign.awaits_campaign = false;  // the lagging nodes are meant to lose
@@ -168,8 +172,8 @@ Stages Schedules::laggards() const {
   // even on a busy machine.
   after.faults.push_back(
       {.kind = FaultKind::storm, .weather = {.delay = {delivery_time / 2, delivery_time}}});
-  // The burst is short: a node that wrongly keeps a few old entries can still lead, and show the
-  // bug. With many old entries, it may only get stuck.
+  // The old leader gets only a few uncommitted writes: a node that wrongly keeps a few old entries
+  // can still lead, and show the bug. With many old entries, it may only get stuck.
   return joined({lag, campaign}, depose(quiet(worded("", lag)), after, short_burst));
 }
 
@@ -214,7 +218,7 @@ Stages Schedules::pause_leader() const {
            .linger = 2 * round_trip_}};
 }
 
-/// The followers get an old append after a newer one, whose write the leader has already
+/// The followers get an old append after a newer append, whose write the leader has already
 /// acknowledged. The next leader must read that write before it gets any other write.
 Stages Schedules::late_appends() const {
   const std::string leader = node_name(leader_);

@@ -18,19 +18,20 @@
 
 namespace kv::judge {
 
-/// Each round begins without faults, except for shift(). The caller ends the round's faults.
+/// Builds the stages of the rounds. Each round begins without faults, except for shift(). The
+/// caller ends the round's faults.
 class Schedules {
  public:
   /// `order` has all nodes, the leader first. `election` is how long an election takes in this
   /// program.
   Schedules(Nodes order, Duration election);
 
-  // For any number of nodes:
+  // These rounds work with any number of nodes:
   Stages pause_leader() const;
   Stages kill_leader() const;
   Stages kill_all() const;
 
-  // For three or more:
+  // These rounds need three or more nodes:
   Stages election() const;
   Stages choice() const;
   Stages minority() const;
@@ -82,7 +83,7 @@ class Schedules {
   const Duration round_trip_;
   /// How long a follower can go without hearing its leader before it might campaign.
   const Duration tolerated_silence_;
-  /// A node that has not campaigned within this time never will.
+  /// The judge waits this long for a node to campaign, and then assumes that it never will.
   const Duration timeout_max_;
   const std::uint32_t long_burst_;
 };
