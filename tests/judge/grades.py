@@ -29,9 +29,9 @@ RULES = {"two_votes": 1, "forgets": 1, "forgets_vote": 1, "minority_elects": 2, 
          "old_leader": 4, "minority_commits": 5, "figure_8": 5}
 
 parser = argparse.ArgumentParser(description=__doc__)
-parser.add_argument("programs", type=Path, help="build/bin")
-parser.add_argument("--runs", type=int, default=5, help="of each right program; every other one has --kills")
-parser.add_argument("--bug-runs", type=int, default=1, help="of each bug")
+parser.add_argument("programs", type=Path, help="the folder of the built programs, such as build/bin")
+parser.add_argument("--runs", type=int, default=5, help="runs of each correct program; half use --kills")
+parser.add_argument("--bug-runs", type=int, default=1, help="runs for each planted bug")
 parser.add_argument("--at-once", type=int, default=5)
 flags = parser.parse_args()
 

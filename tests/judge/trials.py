@@ -15,10 +15,10 @@ SMALL_RAFT = [sys.executable, "-B", str(Path(__file__).with_name("small_raft.py"
 VERDICTS = {0: "linearizable", 1: "not linearizable", 2: "cannot tell"}
 
 parser = argparse.ArgumentParser(description=__doc__)
-parser.add_argument("programs", type=Path, help="build/bin")
-parser.add_argument("--runs", type=int, default=20, help="of each right program")
-parser.add_argument("--bug-runs", type=int, default=1, help="of each bug")
-parser.add_argument("--seconds", help="for the right programs, instead of the judge's default")
+parser.add_argument("programs", type=Path, help="the folder of the built programs, such as build/bin")
+parser.add_argument("--runs", type=int, default=20, help="runs of each correct program")
+parser.add_argument("--bug-runs", type=int, default=1, help="runs for each planted bug")
+parser.add_argument("--seconds", help="the length of a correct program's run, instead of the judge's default")
 parser.add_argument("--slow", action="store_true", help="the small Raft needs 2 to 4 s for an election")
 parser.add_argument("--at-once", type=int, default=4)
 flags = parser.parse_args()

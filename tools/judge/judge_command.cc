@@ -99,7 +99,7 @@ Result<> keep_named_tests(Settings& settings) {
       return Error{"--only: there is no test '" + name + "'; --grade --list prints the names"};
     }
     if (std::ranges::count(settings.tests, name, &judge::GradedTest::name) == 0) {
-      return Error{"--only " + name + " needs --kills"};
+      return Error{"--only " + name + " needs --kills, because that test kills and restarts nodes"};
     }
     names.insert(name);
   }
@@ -119,8 +119,8 @@ Result<> choose_tests(Settings& settings) {
   judge::RunOptions& run = settings.run;
   if (settings.seconds != 0 || !settings.scenario.empty()) {
     return Error{
-        "--seconds and --scenario don't go with --grade: each test has its own faults, and ends "
-        "when it has its answer"};
+        "--seconds and --scenario don't go with --grade: each test has its own faults, and ends as "
+        "soon as its result is known"};
   }
   if (settings.until_wrong && settings.only.empty()) {
     return Error{
@@ -290,23 +290,29 @@ int judge_command(int argc, const char* const* argv) {
                     "JSON (lin-kv), plays load and faults, and judges the answers: exits with 0 if "
                     "they are linearizable, 1 if not, 2 if it can't tell."};
   flags.add_rest("PROGRAM", settings.before_dashes, "after `--`, with its arguments");
-  flags.add("--nodes", options.programs.nodes, {.least = 1, .most = sim::nodes_max}, "how many");
+  flags.add("--nodes", options.programs.nodes, {.least = 1, .most = sim::nodes_max},
+            "how many nodes to start");
   flags.add_value(
       "--seconds", "N", "",
       [&settings](std::string_view text) {
         return host::read_number(text, seconds_range, settings.seconds);
       },
-      "from the start until the faults end, 1 to 600; without it, a slow program gets more time");
+      "seconds from the start until the faults end, 1 to 600; without it, a slow program gets more "
+      "time");
   flags.add_switch("--until-wrong", settings.until_wrong,
                    "repeat the run, or the tests of --only, with new seeds until one does not "
                    "pass, and print its seed");
   flags.topic("Load and faults");
-  flags.add("--rate", options.rate, {.least = 10, .most = 2000}, "requests a second, at most");
+  flags.add("--rate", options.rate, {.least = 10, .most = 2000},
+            "the most requests a second that the clients send");
   flags.add_switch("--kills", options.kills,
                    "also kill and restart nodes; the folder in QUINTET_DATA survives that");
-  flags.add("--scenario", settings.scenario, "play the faults of this file instead", "FILE");
-  flags.add("--seed", settings.seed, "for load and faults; the program's timing still differs");
-  flags.add("--dir", options.programs.dir, "gets the history, the messages and the report", "DIR");
+  flags.add("--scenario", settings.scenario, "play this file's faults instead of the judge's own",
+            "FILE");
+  flags.add("--seed", settings.seed,
+            "the seed of the load and the faults; the program's timing still differs between runs");
+  flags.add("--dir", options.programs.dir,
+            "the folder for the history, the messages and the report", "DIR");
   add_grade_flags(flags, settings);
   flags.finally([&settings] { return refusal_text(complete_settings(settings)); });
   flags.show_first({"--grade", "--nodes", "--seconds", "--until-wrong", "--dir"});

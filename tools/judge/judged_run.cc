@@ -353,8 +353,9 @@ Result<> JudgedRun::route(NodeId from, const maelstrom::Message& message, std::s
     return Error{R"(has a "dest" that is no node, client or service)"};
   }
   if (!is_answer && test_) {
-    return Error{"goes to the service " + message.dest +
-                 ", which a grade refuses because your nodes must keep the data themselves"};
+    return Error{
+        "goes to the service " + message.dest +
+        ", which --grade does not allow, because your nodes must keep the data themselves"};
   }
   const std::uint64_t number = log(from, {}, message, line);
   record_.messages.arrived(number, host::run_now());

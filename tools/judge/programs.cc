@@ -187,7 +187,9 @@ Result<> Programs::kill(NodeId id) {
   if (const Done done = std::exchange(node.when_ready, {})) {
     done(Error{node_name(id) + " was killed"});
   }
-  return node.process->kill() ? Result<>{} : Error{node_name(id) + " is down already"};
+  return node.process->kill()
+             ? Result<>{}
+             : Error{node_name(id) + " can't be killed, because it is down already"};
 }
 
 Result<> Programs::pause(NodeId id) {
@@ -272,7 +274,7 @@ Result<> Programs::take_line(Node& node, std::string_view line) {
   }
   if (!node.is_ready && message->dest == client_name(0)) {
     if (message->type() != "init_ok") {
-      return Error{"should be init_ok"};
+      return Error{"should be init_ok, the answer to the judge's init message"};
     }
     on_ready(node);
   }

@@ -46,7 +46,8 @@ Result<host::Descriptor> claim_folder(const fs::path& dir) {
   fs::create_directories(dir, failure);
   if (!failure && !fs::is_empty(dir, failure) &&
       !fs::exists(dir / logs::judge_lock_file, failure)) {
-    return Error{dir.string() + " has other files: give an empty folder as --dir"};
+    return Error{dir.string() +
+                 " has other files, which are not from the judge: give an empty folder as --dir"};
   }
   host::Descriptor lock{
       ::open((dir / logs::judge_lock_file).c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0644)};

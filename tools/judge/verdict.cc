@@ -74,7 +74,9 @@ std::string tried_text(const Record& record) {
     text += fmt::format("{:5} x {}\n", round.times, round.name);
   }
   if (record.tried.empty()) {
-    text = "Tried: only the faults above, and no whole round of the judge's own.\n";
+    text =
+        "Tried: only the faults above. None of the judge's own rounds of faults was played to its "
+        "end.\n";
   }
   if (record.rounds_stalled > 0) {
     text += fmt::format("{} of these rounds ended early, because a majority made no progress.\n",

@@ -43,7 +43,7 @@ std::optional<Objection> objection_to_servers(const ClusterView& view) {
   }
   if (std::ranges::none_of(view.members, &MemberView::answers)) {
     return temporary_objection(
-        "no member answers with the disk that the cluster lists for it: `status` says why");
+        "no member answers with the disk that the cluster lists for it: run `status` to see why");
   }
   return std::nullopt;
 }
@@ -76,7 +76,7 @@ std::optional<Objection> objection_to_majority(const ChangeRequest& request,
   if (const Result<> later = view.check_majority(request.node);
       request.verb == ChangeVerb::remove && !later) {
     return temporary_objection(fmt::format(
-        "without {} there is no majority: {}. First start, replace or remove what is missing",
+        "without {} there is no majority: {}. First start, replace or remove the missing members",
         node_text(request.node), later.error().message));
   }
   return std::nullopt;
@@ -94,10 +94,11 @@ std::optional<Objection> objection_to_replace(const ChangeRequest& request,
     return std::nullopt;
   }
   if (!member.probe.status) {
-    return until_it_answers(member.probe,
-                            member.why_missing() +
-                                ". The others reach it, so it may still run on its old disk: stop "
-                                "it, or give --servers an address at which you reach it");
+    return until_it_answers(
+        member.probe,
+        member.why_missing() +
+            ". The other members still reach it, so it may still run on its old disk: stop "
+            "it, or give --servers an address at which you reach it");
   }
   return temporary_objection(node_text(request.node) +
                              " still answers on the disk that the cluster lists. Stop it first. If "
@@ -147,7 +148,8 @@ std::optional<Objection> objection_to_stranger(const ChangeRequest& request,
     // Raft's replace first removes the node, so an interrupted replace can leave it outside the
     // list.
     return permanent_objection(
-        fmt::format("{} is no member. If it is new, or its `replace` was interrupted: `add {} {}`",
+        fmt::format("{} is no member. If it is a new node, or an earlier `replace` of it was "
+                    "interrupted, run `add {} {}`",
                     node_text(request.node), request.node.value,
                     request.address.empty() ? "HOST:PORT" : request.address));
   }
@@ -180,9 +182,9 @@ std::optional<Objection> objection_to_newcomer(const ChangeRequest& request,
                                            newcomer.address, node_text(status.node), node));
   }
   if (status.phase != view.phase || status.cluster != view.name) {
-    return permanent_objection(
-        fmt::format("{} runs phase {} with --cluster {}, not phase {} with {}", newcomer.address,
-                    status.phase, status.cluster, view.phase, view.name));
+    return permanent_objection(fmt::format(
+        "{} runs phase {} with --cluster {}, but the cluster runs phase {} with --cluster {}",
+        newcomer.address, status.phase, status.cluster, view.phase, view.name));
   }
   const MemberView* const member = view.is_member(request.node) ? view.find(request.node) : nullptr;
   const bool has_member_disk = status.standing == DiskStanding::member;
@@ -194,9 +196,9 @@ std::optional<Objection> objection_to_newcomer(const ChangeRequest& request,
   }
   if (request.verb == ChangeVerb::add && member != nullptr && member->listed_disk != 0 &&
       !is_listed) {
-    return permanent_objection(
-        fmt::format("{} is a member already, on another disk: `replace {} {}`", node,
-                    request.node.value, newcomer.address));
+    return permanent_objection(fmt::format(
+        "{} is a member already, on another disk. To give it this new disk, run `replace {} {}`",
+        node, request.node.value, newcomer.address));
   }
   return std::nullopt;
 }

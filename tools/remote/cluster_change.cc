@@ -174,8 +174,10 @@ std::optional<Objection> ChangeRun::check_cluster() {
     count_as_stopped_if_damaged(request_.node, view_);  // prepare_newcomer() will stop it
     if (const MemberView* const member = view_.find(request_.node);
         member != nullptr && member->answers() && member->votes()) {
-      return Objection{.why = fmt::format("{} still answers on its disk: `kill {}` first",
-                                          node_text(request_.node), request_.node.value)};
+      return Objection{
+          .why = fmt::format(
+              "{} still answers on its disk. Stop it with `kill {}` before you replace it",
+              node_text(request_.node), request_.node.value)};
     }
   }
   std::optional<Objection> objection = objection_of_cluster(request_, view_);
@@ -211,7 +213,7 @@ std::optional<Objection> ChangeRun::check_newcomer() {
   }
   const std::string address = newcomer_address(request_, view_);
   if (address.empty()) {
-    return Objection{.why = "the member list has no address of " + node_text(request_.node) +
+    return Objection{.why = "the member list has no address for " + node_text(request_.node) +
                             ": give HOST:PORT after the node's number"};
   }
   Probe newcomer = client_.probe(address);
@@ -242,8 +244,10 @@ Result<> ChangeRun::choose_level() {
     return {};
   }
   if (supported.by_all <= view_.feature_level) {
-    return Error{fmt::format("the feature level stays {}: {}. Install the newer version there",
-                             view_.feature_level, supported.held_back_by)};
+    return Error{
+        fmt::format("the feature level stays {}: {}. Install the newer version on the nodes with "
+                    "the lower level",
+                    view_.feature_level, supported.held_back_by)};
   }
   print_progress(supported.held_back_by);
   return {};
@@ -458,7 +462,7 @@ std::string ChangeRun::advice_after_timeout(const std::string& why) const {
   }
   if (change_.verb == MemberVerb::add && own_ == nullptr &&
       why.starts_with(node_text(request_.node) + wording_of<FailureReason::node_is_silent>)) {
-    return ". It answers this command, so check that the members can reach " + newcomer_address_ +
+    return ". The node does answer ctl, so check that the members can reach " + newcomer_address_ +
            ", and read its standard error";
   }
   return "";

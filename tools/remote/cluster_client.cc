@@ -154,10 +154,10 @@ std::string RpcClusterClient::explain(const SingleCall& call, const CallResult& 
     return why + ": give --cluster-secret";
   }
   if (reason == FailureReason::no_hello) {
-    return why + ": it is frozen, or this is not its RPC port";
+    return why + ": the server is frozen, or this is not its RPC port";
   }
   if (reason == FailureReason::connection_ended && was_greeted && !rpc_options_.secret.empty()) {
-    return why + ": it may have another --cluster-secret";
+    return why + ": the server may have another --cluster-secret";
   }
   return was_greeted || rpc_options_.tls.wanted() ? why : with_hint_at_tls(why);
 }

@@ -118,9 +118,10 @@ Probe probe_of_member(MemberView member, const std::vector<Probe>& probes, const
             .why_silent = "that is " + node_text(probe->status->node) +
                           (view.is_foreign(*probe->status) ? " of another cluster" : "")};
   }
-  return {.why_silent = addresses.empty() ? "the member list has no address of it: add one to "
-                                            "--servers"
-                                          : "it does not run here, or is paused"};
+  return {.why_silent =
+              addresses.empty()
+                  ? "the member list has no address for this node: add its address to --servers"
+                  : "its process is not running in this local cluster, or is paused"};
 }
 
 void list_members(const std::vector<Probe>& probes, const ServerStatus& source, ClusterView& view) {
@@ -266,10 +267,10 @@ Result<> ClusterView::check_one_cluster() const {
   if (replicas.empty()) {
     return {};
   }
-  return Error{
-      fmt::format("more than one cluster answers: {} {} another store. Stop the replicas of the "
-                  "wrong cluster, or correct --servers",
-                  joined(replicas, " and "), replicas.size() == 1 ? "has" : "have")};
+  return Error{fmt::format(
+      "more than one cluster answers: {} {} the data of another cluster. Stop the replicas of the "
+      "wrong cluster, or correct --servers",
+      joined(replicas, " and "), replicas.size() == 1 ? "has" : "have")};
 }
 
 Result<> ClusterView::check_writes() const {

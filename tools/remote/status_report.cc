@@ -114,7 +114,8 @@ std::string remarks_on(const MemberView& member, const ClusterView& view) {
   const std::string node = node_text(member.node);
   std::string text;
   if (!member.probe.status) {
-    return member.why_missing() + (member.is_connected ? ". The others reach it\n" : "\n");
+    return member.why_missing() +
+           (member.is_connected ? ". The other members still reach it\n" : "\n");
   }
   // A cluster without an ID is still being founded, and can't replace a disk. So don't advise
   // `replace`.
@@ -122,8 +123,8 @@ std::string remarks_on(const MemberView& member, const ClusterView& view) {
     text = member.why_missing() + "\n";
   } else if (member.is_refused() && member.probe.status->standing == DiskStanding::founding) {
     text = fmt::format(
-        "{} waits to found another cluster, as after a restore. If this cluster is to stay, start "
-        "it on an empty directory with --join, and `replace {}`\n",
+        "{} waits to found another cluster, as after a restore. To keep the running cluster, start "
+        "that node on an empty directory with --join, and run `replace {}`\n",
         node, member.node.value);
   } else if (member.is_refused() && member.is_member) {
     text = fmt::format("{}: `replace {}`\n", member.why_missing(), member.node.value);
@@ -153,7 +154,7 @@ std::string why_no_member(const Probe& other, const ClusterView& view) {
     return "it does not answer: " + other.why_silent;
   }
   return "it is " + node_text(other.status->node) +
-         (view.is_foreign(*other.status) ? " of another cluster" : ", but no member");
+         (view.is_foreign(*other.status) ? " of another cluster" : ", which is not a member");
 }
 
 std::string remark_on_level(const ClusterView& view) {
@@ -162,8 +163,9 @@ std::string remark_on_level(const ClusterView& view) {
   }
   const SupportedLevel supported = supported_level(view);
   if (supported.by_all > view.feature_level) {
-    return fmt::format("all members support feature level {}: `upgrade` raises it\n",
-                       supported.by_all);
+    return fmt::format(
+        "all members support feature level {}: `upgrade` raises the cluster to that level\n",
+        supported.by_all);
   }
   return supported.held_back_by.empty() ? "" : supported.held_back_by + "\n";
 }

@@ -175,7 +175,8 @@ BOOST_AUTO_TEST_CASE(replace_is_refused_if_the_members_reach_the_node_but_the_ca
   cluster.set(1, "peer_connected{peer=\"3\"}", "1");
   cluster.mute_until["n3:1"] = never;
   const std::string output = output_of(cluster, {.verb = ChangeVerb::replace, .node = {3}});
-  BOOST_TEST(output_has(output, "node 3 does not answer at n3:1: no hello. The others reach it"));
+  BOOST_TEST(output_has(
+      output, "node 3 does not answer at n3:1: no hello. The other members still reach it"));
   BOOST_TEST((cluster.now() < Instant{} + change_timeout_default + objection_timeout));
   BOOST_TEST(cluster.asked_at.empty());
 }

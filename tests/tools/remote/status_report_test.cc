@@ -57,7 +57,8 @@ BOOST_AUTO_TEST_CASE(a_member_counts_as_alive_if_its_peers_reach_it_although_the
   cluster.kill(2);
   cluster.kill(3);
   cluster.set(1, "peer_connected{peer=\"2\"}", "1");
-  BOOST_TEST(report_has(status_text(cluster.survey()), "refused. The others reach it"));
+  BOOST_TEST(
+      report_has(status_text(cluster.survey()), "refused. The other members still reach it"));
   BOOST_TEST(status_result(cluster.survey()).has_value());
 }
 
@@ -150,7 +151,7 @@ BOOST_AUTO_TEST_CASE(
   cluster.at(1).peers = {{{2}, "proxy:2"}};
   const std::vector<Probe> probes{cluster.probe("n1:1")};
   BOOST_TEST(addresses_to_ask(probes) == std::vector<std::string>{"proxy:2"});
-  BOOST_TEST(report_has(status_text(view_of(probes)), "has no address of it"));
+  BOOST_TEST(report_has(status_text(view_of(probes)), "has no address for this node"));
 }
 
 BOOST_AUTO_TEST_CASE(a_replica_of_another_cluster_at_a_members_address_makes_the_status_fail) {

@@ -20,15 +20,16 @@ bool begins_a_character(char byte) {
 std::string cause_of_break(const boost::system::error_code& failure, std::string_view rest) {
   using boost::json::error;
   if (failure == error::extra_data) {
-    return rest.starts_with('{')
-               ? "a second message begins. Print each with its line end at once, under a lock"
-               : "more text follows the message";
+    return rest.starts_with('{') ? "a second message begins. Print each message and its newline in "
+                                   "one call, under a lock"
+                                 : "more text follows the message";
   }
   if (rest.empty()) {
     return "the line ends too early. A message must stand on one line";
   }
   if (failure == error::too_deep) {
-    return fmt::format("it is nested more than {} deep", maelstrom::json_depth_max);
+    return fmt::format("objects and arrays are nested more than {} levels deep",
+                       maelstrom::json_depth_max);
   }
   for (const std::string_view word : {"NaN", "Infinity", "None", "True", "False", "undefined"}) {
     if (rest.starts_with(word)) {

@@ -50,7 +50,8 @@ void MaelstromRules::check_line(const Line& line, const maelstrom::Message* mess
   const bool is_kv_request = type == "read" || type == "write" || type == "cas";
   if (Services::has(message->dest) &&
       (message->dest == "lin-tso" ? type != "ts" : !is_kv_request)) {
-    count(line, {Rule::service_type, message->dest + " never answers " + quoted_name(type)});
+    count(line, {Rule::service_type,
+                 message->dest + " never answers requests of the type " + quoted_name(type)});
   }
   if (const auto client = last_msg_ids_.find(message->dest); client != last_msg_ids_.end()) {
     check_answer(line, *message, client->second);

@@ -161,7 +161,7 @@ std::string summary_text(const TestResults& results) {
       passed + (earns_point(Outcome::not_played, results) ? not_played : 0), results.size(), passed,
       count_of(results, Outcome::failed), not_played + undecided);
   if (not_played > 0) {
-    text += "A round that is not played earns its point if the first nine tests pass.\n";
+    text += "A test that the judge could not play earns its point if the first nine tests pass.\n";
   }
   if (undecided > 0) {
     text +=

@@ -109,13 +109,14 @@ bool TestPlayer::play_rounds(Instant now) {
     const bool is_late =
         played % run_.rounds.size() == 0 && (is_slow || now - began_ > passes_begin_within);
     if (is_late || rounds_begun_ == plan.size() || is_refuted(clients_)) {
-      return end_rounds("the judge could not make the nodes campaign and lead as the round needs");
+      return end_rounds(
+          "the judge could not get the nodes elected in the order that this test needs");
     }
   } else if (plan[rounds_begun_] != Rounds::Kind::election) {
     const bool has_leader = !rounds_.is_leaderless();
     if (run_.needs == (has_leader ? TestRun::Needs::no_leader : TestRun::Needs::leader)) {
-      return end_rounds(has_leader ? "the round is for a program without a leader"
-                                   : "the round is for a program with a leader");
+      return end_rounds(has_leader ? "this test applies only to a program without a leader"
+                                   : "this test applies only to a program with a leader");
     }
   }
   ++rounds_begun_;
@@ -130,7 +131,8 @@ bool TestPlayer::end_stalled_round() {
   note_played_round();
   const Nodes apart = rounds_.apart();
   const Nodes others = without(nodes_, apart);
-  Stage stage{.words = "the round has waited in vain for writes: end all faults", .apart = apart};
+  Stage stage{.words = "too few writes succeeded in time during this round: end all faults",
+              .apart = apart};
   if (!apart.empty()) {
     stage.words += ", but keep " + names_of(apart) + " cut off";
     stage.faults = {partition_into({apart, others})};
@@ -138,7 +140,7 @@ bool TestPlayer::end_stalled_round() {
   router_.deliver_held(joined(links_of(apart, apart), links_of(others, others)));
   steps_.insert(steps_.begin() + static_cast<std::ptrdiff_t>(step_) + 1,
                 {TestStep::Goal::progress, std::move(stage), {.few_can_win = true}});
-  return end_rounds("the round waited in vain for writes");
+  return end_rounds("too few writes succeeded in time during this test's faults");
 }
 
 /// Records the latest round as played, if the nodes got into the situation that the round tests.
