@@ -1,10 +1,11 @@
 // Clients that increment counters by scripts while a replica's memory is damaged. Each node has one
 // such client.
 //
-// A script's write is guarded by revisions. A replica that has missed a write has other revisions,
-// so its scripts get other results, even for undamaged keys. The replicas notice the difference
-// within a fraction of a second. The other clients may well be idle during that time, so these
-// clients make sure that scripts run then.
+// A script's write takes effect only if the keys still have the revisions that the script read. A
+// replica that has missed a write has different revisions from its peers. So scripts can get
+// different results there, even for undamaged keys. The replicas notice the damage within a
+// fraction of a second. The other clients may be idle during that short time, so these clients make
+// sure that scripts run then.
 //
 // The invariant is an_acknowledged_increment_counts_once.
 #pragma once

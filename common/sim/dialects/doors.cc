@@ -162,7 +162,8 @@ Doors::Doors(sim::World& world, std::uint32_t nodes)
   world.see_host = [this](NodeId node, const host::HostCore* host) {
     processes_[node] = {host, processes_[node].number + 1};
   };
-  // Nodes that an operator adds later have no front door, so their changes are not published.
+  // Only the scenario's first nodes have a Door (simulated client ports). The changes of nodes that
+  // an operator adds later are not published.
   world.publish = [this](NodeId node, bool is_first, std::vector<ChangeBatch>& changes) {
     if (node.value <= skews_.size()) {
       Door& door = *doors_[node.value - 1];

@@ -1,6 +1,6 @@
-// The front doors of a simulated cluster: the part of each server that talks to Redis clients. They
-// run the production code of common/dialects: a Runner for each node, and a RespConversation for
-// each client. They also supply the nodes' time of day.
+// The simulated client ports of a cluster. Each node has one Door, which is the part of a server
+// that talks to Redis clients. The doors run the production code of common/dialects: a Runner for
+// each node, and a RespConversation for each client. They also supply the nodes' time of day.
 #pragma once
 
 #include <cstdint>
@@ -48,16 +48,18 @@ class Doors {
   ~Doors();
 
   Connection& connect(NodeId node);
-  /// Connects to a new door that has no other client. `observer` sees each command that this door
-  /// sends, with its reply.
+  /// Connects to the node through a new Door (a simulated client port) that no other client uses.
+  /// `observer` sees each command that this Door sends to the replica, with its reply.
   Connection& connect_alone(NodeId node, Observer observer);
   /// Sends the commands as one pipeline, and calls `then` with their answers. A connection may have
   /// only one such call open. The run fails if the answers take longer than the manual allows.
   void ask(Connection& connection, const std::vector<Words>& commands, Then then);
-  /// Returns the runner of the node's door, for a connection that another class owns.
+  /// Returns the Runner that executes the node's Redis commands. It is for classes that implement
+  /// their own connections, and don't use connect().
   commands::Runner& runner_of(NodeId node);
-  /// Sends one command as the UDP and RPC doors do. With sim::in_process_bit in `id_bits`, it sends
-  /// the command as a connection of the line protocol does: in order, and without loss.
+  /// Sends one command to the node's replica, as a server does for UDP and RPC clients. With
+  /// sim::in_process_bit in `id_bits`, commands arrive in order and without loss, as they do from a
+  /// connection of the line protocol.
   void submit(NodeId node, const Command& command, Service::Done done, std::uint64_t id_bits = 0);
   struct Process {
     const host::HostCore* host = nullptr;  // null while the node is down
@@ -65,7 +67,7 @@ class Doors {
   };
   const Process& process_of(NodeId node) { return processes_[node]; }
   void after(Duration delay, std::function<void()> task);
-  /// These two functions implement sim::Guests.
+  /// These two functions implement sim::Guests, the simulator's interface to additional clients.
   void handle(const sim::Event& event);
   bool wind_down();
   /// Whether any script has run while the cluster was at feature level 1, the oldest level.

@@ -61,8 +61,9 @@ class LinePipelines::Client final : public sockets::LineOwner {
     return process_.host != nullptr && home_.doors_.process_of(node_).number == process_.number;
   }
 
-  /// Draws several reads or several writes in a row, because in a pipeline reads wait for writes,
-  /// and writes wait for reads.
+  /// Draws the next request, which is usually of the same kind as the previous one. In a pipeline,
+  /// reads wait for earlier writes and writes wait for earlier reads. So only a series of one kind
+  /// has many requests in flight.
   Command draw_request() {
     Random& random = home_.random_;
     reads_ = reads_ != random.chance(reads_ ? 0.2 : 0.1);

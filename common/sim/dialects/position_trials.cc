@@ -12,8 +12,9 @@ namespace {
 constexpr int asks_in_a_run = 8;
 constexpr int races_in_a_run = 4;
 constexpr int reads_in_a_race = 3;  // how often each node is read in one race
-/// Each run pretends that an earlier cluster existed, at feature level 1. This is the revision
-/// which that cluster had reached. No run writes enough to reach it.
+/// Each run pretends that an earlier cluster existed. If that cluster was at feature level 1, it
+/// had reached this revision. No run writes enough to reach it, so old and new revisions can't be
+/// confused.
 constexpr Revision counted_in_the_past = 1'000'000;
 
 constexpr const char* unchanged_key = "past:unchanged";
@@ -154,8 +155,9 @@ void PositionTrials::ask_after_past(int asks_left) {
   });
 }
 
-/// Watches the unchanged key from its own revision. The key is written only once: by the backup, or
-/// by the first call of this function.
+/// Watches `unchanged_key` from its current revision, which must never get GONE, because the watch
+/// has missed no change. The key is written only once: by the backup, or by the first call of this
+/// function.
 void PositionTrials::ask_after_unchanged(int asks_left) {
   const auto ask_again = [=, this] {
     if (asks_left > 1) {

@@ -1,16 +1,17 @@
-// Clients that check the positions of watches and the revisions of keys: across different
-// histories, and for a key that is absent.
+// Clients that check the positions of watches and the revisions of keys in two hard cases: a
+// position comes from an earlier cluster, or a key does not exist.
 //
-// Each run invents a past: a cluster that was backed up and lost, and an earlier restore of that
-// backup. The run's own cluster is founded anew, or restored from the same backup. The invariants
-// are:
+// Each run invents two earlier clusters: one that was backed up and lost, and one that was restored
+// from that backup. The simulated cluster itself either starts empty, or is restored from the same
+// backup. The invariants are:
 //
 //   a_position_belongs_to_one_history
-//     A watch from a position of the past gets GONE, at every replica and at any time.
+//     A watch from a position of an earlier cluster gets GONE, at every replica and at any time.
 //   an_unchanged_key_is_never_gone
 //     A watch from a key's current revision never gets GONE.
 //   a_revision_rises
-//     A new key's revision is above those of the past, and above those that it had while absent.
+//     A new key's revision is above all revisions of the earlier clusters. It is also above each
+//     revision that was reported for the key while it did not exist.
 #pragma once
 
 #include <cstdint>
@@ -24,8 +25,9 @@
 
 namespace kv::commands_sim {
 
-/// Returns three keys whose erasure raises the revision of the absent `key`, as the erasure of
-/// thousands of keys would: see store/table/erasures.h.
+/// Returns three other keys whose erasure raises the revision that a store reports for the absent
+/// `key`. Erasing thousands of random keys would have the same effect, because a store remembers
+/// erasures only in a small hash table (see store/table/erasures.h).
 std::vector<std::string> neighbours_of(ByteView key);
 
 class PositionTrials {

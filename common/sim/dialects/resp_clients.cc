@@ -368,9 +368,9 @@ RespClients::Step RespClients::members_step() {
           }};
 }
 
-/// Returns a transaction that tests atomicity with two keys. Each transaction that appends to the
-/// list `changes` also sets a flag key, and some erase the flag again. So a reader can tell from
-/// the list whether the flag must exist.
+/// Returns a transaction that tests atomicity with two keys. Each writer appends its number to the
+/// list `changes`, and sets the key `flag`. Some writers then erase `flag` in the same transaction.
+/// So the last number in the list tells a reader whether `flag` must exist.
 RespClients::Step RespClients::flag_step() {
   if (random_->chance(0.3)) {
     const std::size_t number = open({});
@@ -393,7 +393,8 @@ RespClients::Step RespClients::flag_step() {
     step.commands.push_back({"DEL", "flag"});
   }
   if (random_->chance(0.3)) {
-    step.commands.push_back({"PING"});  // PING makes the server's front door run the transaction
+    // With a PING in it, the transaction is run by the server's connection code, not by the store.
+    step.commands.push_back({"PING"});
   }
   step.commands.push_back({"EXEC"});
   return step;
@@ -423,7 +424,8 @@ void RespClients::watch(Client& client) {
       }
     };
     std::vector<Step> steps{{number, {{"MULTI"}, write, {"EXEC"}}, on_success}};
-    // PING makes the server's front door run the transaction, behind a script's writes.
+    // With a PING in it, the transaction is run by the server's connection code, not by the store.
+    // Test that path behind a script's writes in the same pipeline.
     if (random_->chance(0.5)) {
       steps[0].commands.insert(steps[0].commands.begin() + 1, Words{"PING"});
       steps.insert(steps.begin(), script_step());

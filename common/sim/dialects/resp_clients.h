@@ -1,4 +1,4 @@
-// Clients that speak Redis's protocol to a simulated cluster, through the production front door:
+// Clients that send Redis's commands to a simulated cluster, through the real server's code:
 // pipelines, MULTI, WATCH, scripts, lists of keys, hashes, sets, sorted sets, and locks that
 // expire under wrong clocks. counters.h, line_pipelines.h, script_trials.h, position_trials.h and
 // subscribers.h have further invariants.

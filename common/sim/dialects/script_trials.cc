@@ -9,13 +9,15 @@ namespace {
 
 constexpr int trials = 2;
 constexpr int puts_max = 400;  // the most puts in one trial
-/// The most reads that one script may send to the cluster. A script may need one read barrier,
-/// three more for keys whose last write is undecided, and a few more after a crash.
+/// The most reads that one script may send to the cluster. A script may need one read to make sure
+/// that its replica is up to date (a read barrier). It may need three more for keys whose last
+/// write is undecided, and a few more after a crash.
 constexpr int reads_max = 7;
 constexpr int losses_max = 20;
 
-/// Reads the key that the puts change, and follows a chain of 40 keys, each named by the value of
-/// the one before. The puts' key sorts after all of them. With an argument, the script also writes.
+/// This script reads `trial:z`, the key that the puts change. Then it follows a chain of 40 keys,
+/// each named by the value of the one before. `trial:z` sorts after all of these keys. With an
+/// argument, the script also writes.
 constexpr const char* chain_script =
     "local value = redis.call('get', 'trial:z') or '' "
     "for i = 1, 40 do value = redis.call('get', 'trial:' .. i .. ':' .. value) or value end "

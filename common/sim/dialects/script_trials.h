@@ -1,13 +1,14 @@
-// One client with its own front door, whose scripts compete with plain puts at all nodes. The
-// client counts the commands that the door sends for each script, and measures no time. So its
-// verdicts hold under any fault and at any speed. The invariants are:
+// One client whose scripts compete with plain puts at all nodes. The client has its own Door (a
+// simulated client port), and counts the commands that this Door sends to the replica for each
+// script. It measures no time, so its checks hold under any fault and at any speed. The invariants
+// are:
 //
 //   a_script_reads_its_own_replica
 //     A script needs few read barriers, however many keys it follows.
 //   a_reading_script_never_loses
-//     No write makes a script run again that only reads.
+//     A script that only reads never has to run again because of a write.
 //   a_writing_script_gets_its_turn
-//     Puts overtake a writing script only a few times, in whatever order its keys sort.
+//     Puts force a writing script to run again only a few times, however its keys are ordered.
 #pragma once
 
 #include <cstdint>
@@ -36,8 +37,9 @@ class ScriptTrials {
 
   int trials_ended_ = 0;
   /// A script that has failed may leave its keys reserved, and the next script must wait until that
-  /// reservation ends. A restarted node does not know of the reservation, so it lets puts through
-  /// meanwhile. Until this time, such puts don't count in `losses_`.
+  /// reservation ends. A restarted node has forgotten the reservation, so it lets puts through, and
+  /// they force the waiting script to run again. That is no bug, so until this time these repeats
+  /// don't count in `losses_`.
   Instant reserved_until_{};
   // The state of the current trial:
   bool writes_ = false;

@@ -15,7 +15,8 @@ constexpr int publisher_count = 2;
 constexpr int subscriber_steps = 24;
 constexpr std::array channel_names{"a", "b1", "b2"};
 constexpr std::array pattern_names{"b*", "*2"};
-// Two such values overflow a replica's history of changes, if that history is short.
+// Two values of this size overflow a short history of changes. That tests whether a slow subscriber
+// still gets its messages.
 constexpr std::size_t long_value_bytes = 3000;
 /// Subscriber counts may be wrong for `counts_settle` after a fault, and for `close_settles` after
 /// a connection ends.
@@ -140,8 +141,8 @@ bool Subscribers::wind_down() {
   return std::ranges::all_of(clients_, [](const Client& client) { return client.command.empty(); });
 }
 
-/// Called when a process of the node begins or ends. Nodes that an operator adds later have no
-/// front door, and are ignored.
+/// Called when a process of the node begins or ends. Nodes that an operator adds later are ignored,
+/// because the simulated Redis clients can't connect to them.
 void Subscribers::handle_process(NodeId node, std::shared_ptr<SubscriberCounts> counts) {
   if (node.value > running_.size()) {
     return;
@@ -353,7 +354,8 @@ void Subscribers::end_publish(std::size_t number, const SubscriberHistory::Count
   }
   message.done = tick();
   judge_count(count, answer);
-  // Right after a publish, a subscriber's replica is most likely to lag. So unsubscribe now.
+  // Unsubscribe right after the publish, when the subscriber's replica is most likely to lag. The
+  // subscriber must still get the message.
   Client& client = clients_[random_.below(clients_.size())];
   for (Subscribed* each : client.subscriptions) {
     if (!is_over() && client.command.empty() && each->fits(message.channel) &&

@@ -5,8 +5,9 @@
 //   subscribers_get_their_messages
 //     See subscriber_history.h.
 //   subscribers_are_counted
-//     A count always includes the subscribers of the same process. It includes all others too,
-//     unless a recent fault may hide a replica. A single cut link hides none.
+//     A subscriber count always includes the subscribers of the process that was asked. It also
+//     includes those of the other replicas, unless a recent fault may have made one unreachable.
+//     A single cut link does not, because the count can travel through a third replica.
 //   a_subscriber_is_closed_for_a_reason
 //     A server closes a subscriber only after a gap in its replica's history, or after the
 //     subscriber's reads have failed.

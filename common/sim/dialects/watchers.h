@@ -3,11 +3,12 @@
 //
 // The checker needs no history from the servers. A list only grows, by one token for each write, so
 // its values reveal each gap, repetition and reordering. A lock is set only while it is absent, so
-// a missing expiry shows too. Reads of a value with its revision confirm the first and last changes
-// that a watcher saw.
+// two sets in a row reveal a missed expiry. Reads of a value with its revision confirm the first
+// and last changes that a watcher saw.
 //
-// One more client polls a prefix that nobody writes, always at the same replica. That client may
-// fall behind only when its replica begins a new history.
+// One more client polls a prefix that nobody writes, always at the same replica. Writes to other
+// keys must not make that client fall behind. It may get GONE only when its replica begins a new
+// history of changes, for example after a restart.
 #pragma once
 
 #include <cstddef>

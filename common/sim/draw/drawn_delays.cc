@@ -13,7 +13,7 @@ namespace {
 using std::chrono::milliseconds;
 using std::chrono::seconds;
 
-/// By this time, a cluster without faults is founded and has its leader.
+/// By this time, a cluster without faults has formed and has elected its leader.
 constexpr Duration settled_at = seconds{2};
 
 class DelayDraws {
@@ -54,10 +54,11 @@ class DelayDraws {
     return {.kind = FaultKind::busy, .at = at, .lasts = lasts, .who = std::move(who)};
   }
 
-  /// Draws a scenario whose only faults are long turns, in which a node is too busy to take new
-  /// input. A long read keeps one node busy, and a long write keeps all nodes busy, one shortly
-  /// after the other. If the protocol has a leader, the leader must not change. Otherwise the turns
-  /// are shorter, and all requests of the only client must succeed.
+  /// Draws a scenario whose only faults are long turns of a node's loop, during which the node
+  /// takes no new input. A fault imitates either a long read, which keeps one node busy, or a long
+  /// write, which keeps all nodes busy. If the protocol has a leader, the run requires that the
+  /// leader stays the same. Otherwise the turns are shorter, and the run requires that all requests
+  /// of its only client succeed.
   void only_long_turns() {
     const bool elects = protocol_.elects_leader;
     clear(elects ? 3 : 1);
@@ -75,7 +76,8 @@ class DelayDraws {
       }
       at += lasts + random_.between(milliseconds{elects ? 1 : 1000}, milliseconds{1500});
     }
-    if (elects && random_.chance(0.2)) {  // a turn with many commands must not count as a hang
+    // A long turn that keeps finishing commands must not be mistaken for a hung thread.
+    if (elects && random_.chance(0.2)) {
       Fault row = busy(at, host::hang_after + seconds{1}, "leader");
       row.command = milliseconds{200};
       scenario_.faults.push_back(row);
@@ -113,8 +115,8 @@ class DelayDraws {
     scenario_.expect.answers_within = host::hang_after + seconds{5};
   }
 
-  /// While the leader is busy and cut off, the other nodes elect a new leader and write. Then the
-  /// old leader wakes up, and finds reads waiting.
+  /// Draws a scenario that invites stale reads. While the leader is busy and cut off, the other
+  /// nodes elect a new leader and write. Then the old leader wakes up, and finds reads waiting.
   void busy_leader_is_cut_off() {
     clear(8);
     Load& load = scenario_.load;

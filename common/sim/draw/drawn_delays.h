@@ -1,7 +1,8 @@
-// Adds random delays to a scenario: long turns, hung threads, or one slow link.
+// Adds random delays to a scenario: long turns of a node's loop, hung threads, or one slow link.
 //
-// The draws have their own generator, so most seeds keep the scenario that they would have without
-// delays. A few seeds get only these faults, and require that the cluster works as before.
+// The delays have their own random generator, so they leave the scenarios of most seeds unchanged.
+// A few seeds get delays and no other faults. Those runs check that the cluster keeps working
+// despite the delays.
 #pragma once
 
 #include <cstdint>

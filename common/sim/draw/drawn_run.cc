@@ -60,8 +60,9 @@ NetworkConfig without_faults(const NetworkConfig& network) {
   return {.delay = network.delay, .late_by = network.late_by};
 }
 
-/// Whether a normal scenario follows the restore from a backup. The restore has few clients and
-/// loses disks itself, so the other features can only be tested after it.
+/// Whether a normal scenario follows the restore from a backup. The restore itself has little load
+/// and allows no disk faults. So a run can test its other features only in a scenario after the
+/// restore.
 bool continues_after_restore(Features features) {
   return features.has(Feature::restores) &&
          features.has_any({Feature::commands, Feature::operated, Feature::volumes, Feature::ailing,
@@ -162,10 +163,10 @@ DrawnRun draw_run(const DrawOptions& options, std::uint64_t seed) {
   return {features, std::move(scenario)};
 }
 
-/// Guests are the additional Redis clients, and they sometimes lock all keys. In a protocol without
-/// a leader, that can abort a normal client's request, above all while slow links, slow disks or a
-/// burst of reads make transactions long. So such runs require that requests are answered, but not
-/// that they succeed.
+/// The guests (the additional Redis clients) sometimes lock all keys. In a protocol without a
+/// leader, such a lock can abort a normal client's request. That is most likely while slow links,
+/// slow disks or a burst of reads make transactions long. So runs with these faults require only
+/// that requests are answered, and not that they succeed.
 Scenario beside_guests(Scenario scenario, const ProtocolTraits& traits) {
   const auto slows_down = [](const Fault& fault) {
     return fault.kind == FaultKind::slow || fault.kind == FaultKind::disk ||

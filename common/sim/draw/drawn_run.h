@@ -1,5 +1,5 @@
 // Draws a run of `phaseN_sim` from a seed: first a subset of the features, then a scenario that has
-// them all. Small subsets are frequent, so that single features get deep runs too.
+// them all. Small subsets are frequent, so that each feature is also tested thoroughly on its own.
 #pragma once
 
 #include <cstdint>
@@ -33,7 +33,9 @@ Features possible_features(const DrawOptions& options);
 
 DrawnRun draw_run(const DrawOptions& options, std::uint64_t seed);
 
-/// Adapts the expectations of a scenario from draw_scenario() to a run with Guests.
+/// Relaxes the expectations of a scenario from draw_scenario() for a run with additional Redis
+/// clients (sim::Guests). Their locks can abort the requests of the normal clients, so some runs
+/// can't require that every request succeeds.
 Scenario beside_guests(Scenario scenario, const ProtocolTraits& traits);
 
 }  // namespace kv::sim

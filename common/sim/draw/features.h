@@ -60,8 +60,8 @@ class Features {
   unsigned bits_ = 0;
 };
 
-/// A scenario file can't express these features, so a command that plays the file needs their
-/// flags.
+/// A scenario file can't express these features. To repeat a run from such a file, the command line
+/// must name them by their flags.
 inline constexpr Features features_beside_scenario{Feature::commands, Feature::operated,
                                                    Feature::restores, Feature::apart};
 

@@ -15,8 +15,8 @@ struct RunnerOptions;
 struct RunSource {
   /// The traits of all runs together, for logs, scenario files and the summary.
   ProtocolTraits traits;
-  /// The features that flags have named, except for flags that are already in
-  /// RunnerOptions::program.
+  /// The features that the command line names. Features whose flags are already part of
+  /// RunnerOptions::program are left out.
   Features named{};
   /// The features that the summary counts; with --reach-all, each pair of them must occur in some
   /// run.

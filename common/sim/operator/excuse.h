@@ -1,5 +1,5 @@
-// The complete list of events after which a cluster need not recover. It is the same list as in
-// docs/operations/recovery.md.
+// An excuse is an event so severe that a simulated cluster need not recover from it. This is the
+// complete list, and docs/operations/recovery.md has the same one.
 #pragma once
 
 #include <cstdint>

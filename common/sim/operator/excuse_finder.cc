@@ -41,8 +41,9 @@ void ExcuseFinder::see(NodeId node, const Replica* replica) {
   if (!seen.lists.empty() && seen.standing == DiskStanding::member) {
     look_for_removal(seen.lists.back(), lists.back());
   }
-  // With majorities, `oldest` never falls: a restarted replica may not know yet which member lists
-  // it knew to be committed before.
+  // In a protocol with majority quorums, keep the highest `oldest` that this node has shown. After
+  // a restart, a replica may have forgotten that a newer member list was committed, and may report
+  // an older list again.
   seen.oldest = std::max(lists.front().version, protocol_.needs_majority() ? seen.oldest : 0);
   if (seen.standing == DiskStanding::member && lists.front().version > newest_.version) {
     newest_ = lists.front();
@@ -83,9 +84,11 @@ void ExcuseFinder::replace_directory(NodeId node) {
   }
 }
 
-/// Notes whether this founder, if it has a new directory, may found a second cluster. The other
-/// founders refuse a node's second disk, as long as enough of them know its first disk and still
-/// have their own. Otherwise only a member that connects to the node in time can stop it.
+/// Notes whether this founder (one of the cluster's first members) may found a second cluster,
+/// because it starts on a new directory. The other founders normally prevent that: they refuse a
+/// second disk ID for the same node. But enough of them must know the node's first disk ID, and
+/// must still have their own disks. Otherwise only a member that connects to the node in time can
+/// stop it.
 void ExcuseFinder::start_as_founder(NodeId node, bool is_reached) {
   const std::size_t refused_up_to = founders_ == 1 || cluster_ == 0 ? 0 : majority(founders_ - 1);
   if (!is_reached && replaced_founders_.size() > refused_up_to) {
@@ -122,9 +125,10 @@ void ExcuseFinder::look_for_removal(const DisksOfCluster& before, const DisksOfC
   }
 }
 
-/// Excuses the run if members return that were down while --force removed them, provided that they
-/// are at least two and make up half of their old member list. They then grant each other's leases,
-/// because to them the other members merely seem to be down.
+/// Detects a split cluster after a removal with --force, which excuses wrong answers. Members that
+/// were down during their removal don't know of it when they restart. If they are at least two, and
+/// at least half of their old member list, they grant each other read leases. To them, the other
+/// members merely seem to be down.
 void ExcuseFinder::look_for_return() {
   const auto have_returned = [this](const DisksOfCluster& list, const DisksOfCluster& forced) {
     const auto is_unaware = [&](const DiskOfMember& member) {
@@ -144,9 +148,10 @@ void ExcuseFinder::look_for_return() {
   }
 }
 
-/// Excuses the run if lost disks can cause wrong answers. An empty disk does not vote, so a
-/// majority of empty disks only stops the cluster. But older copies can outvote the other disks.
-/// And in a protocol where one disk is enough, a former member can take over from lost members.
+/// Detects whether so many disks are lost that wrong answers don't count as a failure. An empty
+/// disk does not vote, so a majority of empty disks only stops the cluster. But disks that were
+/// rolled back to older copies still vote, and can outvote the current disks. And in a protocol
+/// where one disk is enough, a former member with old data can take over once all members are lost.
 void ExcuseFinder::look_for_lost_data(const Seen& seen) {
   if (seen.standing != DiskStanding::member) {
     return;
@@ -169,8 +174,8 @@ void ExcuseFinder::look_for_lost_data(const Seen& seen) {
   }
 }
 
-/// Whether an older copy of a disk can bring this outdated member list back into force. That needs
-/// a quorum of the list's members that knows no later list.
+/// Whether a disk that was rolled back to an older copy can make the cluster use this outdated
+/// member list again. That can happen only if a quorum of the list's members knows no later list.
 bool ExcuseFinder::may_be_revived(const DisksOfCluster& list) const {
   const auto knows_no_later = [&](const DiskOfMember& member) {
     const Seen* const holder = holder_of(member);
@@ -186,7 +191,8 @@ std::size_t ExcuseFinder::disks_needed(const DisksOfCluster& list) const {
   return protocol_.needs_majority() ? majority(list.members.size()) : 1;
 }
 
-/// Returns the node that runs on the member's disk, or null if the member's node has another disk.
+/// Returns the state of the member's node. Returns null if that node now has another disk ID than
+/// the one in `member`.
 const ExcuseFinder::Seen* ExcuseFinder::holder_of(const DiskOfMember& member) const {
   const auto seen = seen_.find(member.node);
   const bool holds = seen != seen_.end() && (member.disk == 0 || member.disk == seen->second.disk);
@@ -197,9 +203,10 @@ bool ExcuseFinder::is_lost(const DiskOfMember& member) const {
   return member.disk == 0 ? lost_founders_.contains(member.node) : lost_.contains(member.disk);
 }
 
-/// Whether too few disks of this member list are left. A founder's disk becomes a member's disk
-/// only with the help of the other founders. So after a loss, a founder's disk counts only if it is
-/// a member's disk already.
+/// Whether too few disks of this member list are left for a repair. A founder (one of the first
+/// members) may be listed with the disk ID 0, which means that the ID is not known yet. Such a
+/// founder needs the other founders to become a full member, and a lost founder can't help. So it
+/// counts only if it is a full member already.
 bool ExcuseFinder::lacks_disks(const DisksOfCluster& list) const {
   std::size_t left = 0;
   std::size_t members_left = 0;

@@ -1,8 +1,9 @@
 // Watches a run with an operator for excuses: events after which the cluster need not recover
 // (excuse.h lists them). It sees the state of all nodes, and changes nothing.
 //
-// Only faults count as losing a disk. If the operator empties a directory after the cluster has
-// removed it, and the cluster then still needs that directory, the run has no excuse.
+// Only a fault counts as the loss of a disk. The operator may empty a node's directory after the
+// cluster has removed that node. If the cluster then still needs the directory, that is a bug, and
+// the run fails.
 #pragma once
 
 #include <cstdint>
@@ -25,14 +26,16 @@ class ExcuseFinder {
   void see(NodeId node, const Replica* replica);
   /// A fault has emptied, damaged or rolled back the node's disk, or its machine is dead.
   void lose_disk(NodeId node, bool is_rolled_back);
-  /// Call it when the operator empties the node's directory. The old disk counts as lost only if no
-  /// member list in use has it, because its last messages may still be in flight, and may still get
-  /// it added to a list.
+  /// Call it when the operator empties the node's directory. If a member list in use still has the
+  /// old disk ID, the disk does not count as lost. Otherwise it does: messages from the old
+  /// directory may still be in flight, and may get its disk ID added to a list through no fault of
+  /// the protocol.
   void give_up_disk(NodeId node);
   /// The node's directory is replaced, by a fault or by the operator.
   void replace_directory(NodeId node);
-  /// Call it when the node starts with a founder's flags. `is_reached` is true if a running member
-  /// knows the node's former disk, and will connect to the node at once.
+  /// Call it when the node starts with the flags of a founder, one of the cluster's first members.
+  /// `is_reached` is true if a running member knows the node's former disk ID, and will connect to
+  /// the node at once.
   void start_as_founder(NodeId node, bool is_reached);
   /// Call it when leases can no longer be trusted: the operator has used --force, or a clock is too
   /// inaccurate.
@@ -42,7 +45,8 @@ class ExcuseFinder {
   std::uint64_t disk_of(NodeId node) const {
     return seen_.contains(node) ? seen_.at(node).disk : 0;
   }
-  /// Returns the event, if any, after which answers may be wrong. The run then proves nothing more.
+  /// Returns the event after which wrong answers are not the protocol's fault, or Excuse::none.
+  /// After such an event, the rest of the run proves nothing.
   Excuse for_wrong_answers() const { return for_wrong_answers_; }
   /// Whether so few disks are left that no operator could repair the cluster.
   bool lacks_disks() const;
@@ -56,7 +60,8 @@ class ExcuseFinder {
     std::vector<DisksOfCluster> lists;
     std::uint64_t oldest = 0;  // the replica needs no member list with a lower version
     bool may_found_again = false;
-    bool has_waited = false;  // the disk has waited to become a member, so it founds no cluster
+    /// True if the replica has waited to be added to a cluster. Such a replica founds no cluster.
+    bool has_waited = false;
   };
 
   void look_for_founding(const Seen& seen, std::uint64_t cluster);
@@ -72,14 +77,16 @@ class ExcuseFinder {
   std::vector<DisksOfCluster> lists_in_use() const;
 
   const OperatedProtocol& protocol_;
-  const std::uint32_t founders_;  // the founders are nodes 1 to this number
+  /// The cluster's first members are nodes 1 to this number.
+  const std::uint32_t founders_;
   std::map<NodeId, Seen> seen_;
   std::set<std::uint64_t> lost_;
   std::set<std::uint64_t> rolled_back_;
   std::set<NodeId> lost_founders_;      // founders that have lost a disk through a fault
   std::set<NodeId> replaced_founders_;  // founders that no longer run on their first directory
   DisksOfCluster newest_;  // the newest member list that has been in force at any member
-  /// Member lists that kept no majority of the previous list's members.
+  /// The member lists that resulted from forced removals, which took out at least half of the
+  /// members.
   std::vector<DisksOfCluster> forced_;
   std::uint64_t cluster_ = 0;
   bool leases_are_void_ = false;

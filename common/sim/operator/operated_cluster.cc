@@ -181,8 +181,9 @@ DisksOfCluster OperatedCluster::newest_list() const {
 }
 
 /// Checks a change of the members that was answered with ok. The replica that answered must show
-/// the change, and no newer member list may have undone the change before it was requested. An
-/// `add` may succeed with an emptied disk only if that disk's last messages were still in flight.
+/// the change. That replica must not be outdated: no newer member list that contradicts the change
+/// may have existed at the time of the request. An `add` may list the disk ID of an emptied
+/// directory only if that directory's last messages were still in flight.
 void OperatedCluster::check_done(const Change& change) {
   const auto* const replica = dynamic_cast<const Members*>(node(change.at).replica());
   if (replica == nullptr || moves_leadership(change.what.verb)) {
@@ -223,9 +224,9 @@ void OperatedCluster::record_excuse(Excuse excuse) {
               wire::LogFields{}.add("event", "excused").add("why", name_of(excuse)).text());
 }
 
-/// Chooses the flags for a node's start. The manual prescribes --join for a new directory, but the
-/// operator sometimes uses a founder's old flags by mistake. The simulator makes that mistake more
-/// often where the cluster promises to survive it.
+/// Chooses the flags for a node's start. The manual prescribes --join for a new directory. By
+/// mistake, the operator sometimes uses the flags with which the node first founded the cluster.
+/// The simulator makes that mistake more often where the cluster promises to survive it.
 OperatedProtocol::Flags OperatedCluster::flags_of(NodeId self, std::uint64_t seed) {
   Machine& starting = machine(self);
   const bool is_reached = std::exchange(starting.is_reached, false);
@@ -347,8 +348,8 @@ void OperatedCluster::change(NodeId at, std::uint64_t number, const MemberChange
 /// so the scenario's own faults rarely strike during one.
 void OperatedCluster::strike_during_change(NodeId at, const MemberChange& change) {
   using std::chrono::microseconds;
-  // If the protocol can repair a cluster from one disk, the hardest case is to lose the only member
-  // that would remain after this change.
+  // Some protocols can repair a cluster from a single disk. Their hardest case is a removal of one
+  // of two members, during which the other member loses its disk.
   const auto voters =
       std::ranges::count(status(at).members, MemberStanding::voter, &Member::standing);
   const bool strikes_last =

@@ -1,6 +1,6 @@
-// Connects the Operator to a run. The operator's console acts on the simulated nodes, and the nodes
-// start with the flags that the operator would write. After the last fault, every member must
-// answer in time, unless the run is excused.
+// Connects the simulated Operator to a run. The operator's commands act on the simulated nodes, and
+// the nodes start with the flags that the operator would write. After the last fault, every member
+// must answer in time, unless the faults were too severe for a recovery (see excuse.h).
 #pragma once
 
 #include <cstdint>
@@ -16,8 +16,9 @@
 
 namespace kv::sim {
 
-/// No message is lost during this last part of repair_time_max. Losses and small limits together
-/// can make a cluster slower than its clients, and then all requests time out.
+/// The simulator stops losing messages for this last part of repair_time_max, so that a correct
+/// cluster can finish its repair. With both losses and small limits, a cluster can be slower than
+/// its clients, and then all requests time out.
 inline constexpr Duration lossless_repair_time = repair_time_max / 2;
 
 class RestoreDrill;
@@ -30,8 +31,8 @@ class OperatedCluster final : public OperatorDriver, private Console {
                   Callbacks callbacks);
 
   /// Takes over the stopped cluster that `drill` has restored from a backup. `drill` must outlive
-  /// this object. The drill has chosen the founders and addresses, so OperatorHabits::founders must
-  /// be 0, and has_addresses must be false.
+  /// this object. The drill has already chosen the first members and their addresses. So
+  /// OperatorHabits::founders must be 0, and has_addresses must be false.
   void take_over(RestoreDrill& drill);
 
   void handle(const Event& event) override;
@@ -99,7 +100,8 @@ class OperatedCluster final : public OperatorDriver, private Console {
   Connections* connections_ = nullptr;  // own_connections_, those of the drill, or null
   bool awaits_damage_ = habits_.awaits_damage;
   const bool strikes_;  // in this run, nodes crash during changes of the members
-  /// True until one of the crashes during a change of the members has wiped a disk, if one should.
+  /// True if a crash during a change of the members may still wipe a disk at random. That happens
+  /// at most once in a run.
   bool strike_loses_disk_;
   Change last_change_;
   Instant repair_until_ = never;

@@ -14,7 +14,8 @@ namespace kv::sim {
 class OperatedProtocol : public Protocol {
  public:
   struct Flags {
-    std::vector<NodeId> nodes;  // the founders, or for a joining node the peers to ask
+    /// The cluster's first members. For a node that joins later, the peers that it contacts.
+    std::vector<NodeId> nodes;
     std::uint64_t seed = 0;
     FeatureLevel feature_level_max = newest_feature_level;
   };
@@ -36,9 +37,9 @@ class OperatedProtocol : public Protocol {
   // The next three functions help to decide whether a run's faults were so severe that the cluster
   // need not recover (see excuse.h). The operator never sees their results.
 
-  /// Returns each list of voters whose quorum this replica needs or may come to need, oldest first.
-  /// The result is empty if the replica can't tell. It changes only when Members::members_version()
-  /// does.
+  /// Returns the lists of voters from which this replica needs a quorum, now or later, oldest
+  /// first. The result is empty if the replica can't tell. It changes only when
+  /// Members::members_version() does.
   virtual std::vector<DisksOfCluster> voters_in_use(const Replica& replica) const = 0;
   /// Returns false if a single disk has all data, and its member can force the other members out.
   virtual bool needs_majority() const { return true; }
@@ -47,11 +48,12 @@ class OperatedProtocol : public Protocol {
   virtual bool reads_alone(const Replica&) const { return false; }
 
  protected:
-  /// Whether new processes may get random limits that are so small that the clients reach them.
+  /// Whether a starting replica may get random limits, which are small enough for the simulated
+  /// load to hit them.
   bool has_drawn_limits() const { return changes_members_ || restores_; }
 
-  /// Returns a node's flags. Call it from make(), with the same arguments. Without an operator, all
-  /// nodes are founders at every start.
+  /// Returns a node's flags. Call it from make(), with the same arguments. Without an operator, the
+  /// flags always name all nodes as the cluster's first members.
   Flags flags_of(NodeId self, std::uint32_t nodes, std::uint64_t seed) const {
     if (operated_) {
       return flags_of_(self, seed);

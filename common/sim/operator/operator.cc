@@ -159,7 +159,8 @@ void Operator::repair(NodeId node) {
   const bool is_lost = is_dead || seen.status.state == State::damaged;
   if (is_lost && seen.failures >= failures_max) {
     seen.failures = 0;
-    // An empty start shows two-phase commit that the old disk is gone.
+    // Removal keeps failing. So start the node on an empty directory, which proves to two-phase
+    // commit that the old disk is gone.
     return console_.start_empty(node);
   }
   if (seen.status.state == State::refused && std::exchange(seen.is_refused_removal, false)) {
@@ -203,8 +204,8 @@ void Operator::change_at_will() {
   }
 }
 
-/// Restarts node 1 at the first call, and raises the feature level at later ones. Every start of
-/// node 1 except its first runs the new program.
+/// Takes one step of an upgrade. The first call restarts node 1, because that node runs the old
+/// program only until its first restart. Later calls raise the feature level.
 void Operator::upgrade() {
   if (std::exchange(has_installed_, true)) {
     return ask(MemberVerb::raise, nodes_.front());
@@ -242,8 +243,9 @@ void Operator::restart_resigned() {
   }
 }
 
-/// Adds the node. The operator empties a directory only after the cluster has confirmed its
-/// removal.
+/// Takes one step to add the node. The node usually needs an empty directory, and the operator
+/// empties one only after the cluster has confirmed the node's removal. So the first step may be a
+/// `remove`.
 void Operator::add(NodeId node) {
   Known& seen = known(node);
   if (!seen.is_removed && (seen.status.state != State::refused || seen.failures >= failures_max)) {
@@ -261,7 +263,8 @@ void Operator::add(NodeId node) {
 }
 
 void Operator::ask(MemberVerb verb, NodeId node) {
-  // In phase 3 no member changes its own entry in the list, so another member gets the command.
+  // In two-phase commit, a member can't add or remove itself. So send the command to another
+  // member.
   const auto other = std::ranges::find_if(nodes_, [&](NodeId each) {
     return each != node && may_lead(each) && standing_of(each) == MemberStanding::voter;
   });
@@ -293,8 +296,9 @@ void Operator::ask(MemberVerb verb, NodeId node) {
   console_.change(leader_, open_->number, change);
 }
 
-/// Returns the nodes without a process, which `quintet ctl` reports along with a removal. Returns
-/// std::nullopt if the operator uses --force instead.
+/// Returns the nodes that have no running process. `quintet ctl` sends this list with a removal, to
+/// tell the cluster which nodes are certainly dead. Returns std::nullopt if the operator uses
+/// --force instead.
 std::optional<std::vector<NodeId>> Operator::dead_for(NodeId removed) {
   if (std::exchange(known(removed).is_refused_removal, false) && habits_.forces && !repairs_) {
     return std::nullopt;
@@ -333,9 +337,9 @@ void Operator::try_members() {
   }
 }
 
-/// If the refusal `why` names a node that blocks the change, notes that node. Such blame counts
-/// only during the repair, because while faults strike, the unfinished change may still end by
-/// itself.
+/// If the refusal `why` says that a node blocks the change of the members, marks that node for
+/// removal. The operator does so only during the final repair. Before that, the blocked change may
+/// still finish by itself when a fault ends.
 void Operator::find_blamed_node(const std::string& why) {
   for (const NodeId node : nodes_) {
     known(node).is_blamed |= repairs_ && why.starts_with(node_text(node) + ' ') &&

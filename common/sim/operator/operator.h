@@ -32,7 +32,8 @@ struct NodeStatus {
     down,
     damaged,  // the node refuses to start
     silent,   // the node's process does not answer
-    refused,  // the cluster refuses the node, because its disk is not a member's disk
+    /// The cluster refuses the node, because the member list does not have the node's disk ID.
+    refused,
     running,
   };
   State state = State::down;
@@ -78,8 +79,9 @@ class Operator {
     std::optional<MemberVerb> unfinished;  // the node's last change, if it did not get ok
     std::uint32_t failures = 0;            // how many changes of this node in a row did not get ok
     bool is_removed = false;               // the cluster has confirmed the node's removal
-    bool is_refused_removal = false;       // the node's last removal was refused for good
-    bool is_blamed = false;                // a refusal has said that this node must be removed too
+    /// The last `remove` of this node was rejected as not allowed, so a plain retry won't help.
+    bool is_refused_removal = false;
+    bool is_blamed = false;          // a refusal has said that this node must be removed too
     bool has_old_directory = false;  // the node was removed, and then started on its old directory
     bool has_written = false;
     bool has_read = false;

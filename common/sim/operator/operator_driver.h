@@ -40,8 +40,9 @@ class OperatorDriver {
   virtual void see(NodeId node) = 0;
   /// Called just before the scenario's fault with this index strikes that node.
   virtual void see_fault(std::uint32_t index, const Fault& fault, NodeId node) = 0;
-  /// Called if the node has lost its disk's latest state, and a running member that knows the
-  /// former disk will connect to it at once.
+  /// Called if the node's disk was wiped or rolled back, and a running member will connect to the
+  /// node at once. That member knows the node's former disk ID, so it can keep the node from
+  /// founding a second cluster.
   virtual void will_be_reached(NodeId) {}
   /// Called when the last fault has ended. `within` is the time that one answer to a client may
   /// take.

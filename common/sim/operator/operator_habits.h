@@ -1,5 +1,6 @@
-// The habits of the operator that a seed draws. The scenario of the same seed is drawn to fit them:
-// disks are lost often if the operator keeps spare members, and rarely otherwise.
+// The habits of the simulated operator, which are drawn from the seed. The same seed also draws a
+// scenario that fits these habits: disks are lost often if the operator keeps spare members, and
+// rarely otherwise.
 #pragma once
 
 #include <algorithm>
@@ -12,7 +13,8 @@
 namespace kv::sim {
 
 struct OperatorHabits {
-  std::uint32_t founders = 1;  // the founders are nodes 1 to this number
+  /// The cluster's first members are nodes 1 to this number.
+  std::uint32_t founders = 1;
   /// The operator adds members up to this number, and keeps that many.
   std::uint32_t members_least = 1;
   Duration missing_max{};      // the operator removes a member that is missing for longer

@@ -139,8 +139,9 @@ void RestoreDrill::handle(const Event& event) {
   probes_.on_answer(told);
 }
 
-/// Refuses the start of a node that was restored without --peers, if a server would. A server makes
-/// this check after its recovery, before it opens its ports.
+/// Imitates a check that a real server makes before it opens its ports. A node that was restored
+/// without --peers is a cluster of its own. If its flags now name other nodes, the server may
+/// refuse to start, and this function then stops the node.
 void RestoreDrill::see(NodeId id) {
   Machine& stepped = machine(id);
   const auto* const replica = dynamic_cast<const Members*>(node(id).replica());
@@ -169,10 +170,10 @@ void RestoreDrill::begin_repair(Duration within) {
   world_.hosts_drop_messages = false;
 }
 
-// --- the disaster and the restores ---------------------------------------------------------------
+// --- losing the cluster, and restoring it --------------------------------------------------------
 
-/// Plans which machines lose their disks or stop. A machine that boots on an empty disk starts its
-/// replica, as the systemd units do.
+/// Plans how the cluster is lost: which machines lose their disks, and which only stop. A machine
+/// may then boot again and start its replica, even on an empty disk, as the systemd units do.
 void RestoreDrill::plan_disaster() {
   const double loses_disk = 0.5 * static_cast<double>(random_.below(3));
   plan_.emplace_back([this, loses_disk] {
@@ -260,8 +261,8 @@ void RestoreDrill::look() {
   world_.after(drill_look_interval, {.kind = EventKind::operate});
 }
 
-/// Whether every node has served. If a scenario follows, all nodes must also be voters, because the
-/// scenario assumes that.
+/// Whether every node has answered test reads and a test write. If a scenario follows the restore,
+/// all nodes must also be voters, because the scenario assumes that.
 bool RestoreDrill::is_done() const {
   const auto lists_all = [this](NodeId id) {
     const std::vector<Member> members = status(id).value_or(MemberList{}).members;
@@ -281,7 +282,8 @@ void RestoreDrill::hand_over() {
 
 // --- the advice ----------------------------------------------------------------------------------
 
-/// Follows one piece of advice. Returns false if no replica gives any.
+/// Takes one step that the replicas' error messages recommend. Returns false if they recommend
+/// none.
 bool RestoreDrill::follow_advice() {
   for (const NodeId id : all_) {
     if (!machine(id).refusal.empty()) {
@@ -378,8 +380,8 @@ bool RestoreDrill::bring_into(const std::vector<NodeId>& cluster) {
   return false;
 }
 
-/// Follows the replicas' advice when no working cluster is left. All such advice is about restoring
-/// the backup again.
+/// Follows the replicas' error messages when no working cluster is left. In that state, they all
+/// recommend restoring the backup again, at one node or at all nodes.
 bool RestoreDrill::found_anew() {
   for (const NodeId id : all_) {
     const std::optional<MemberList> seen = status(id);

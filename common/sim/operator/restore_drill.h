@@ -30,13 +30,13 @@ namespace kv::sim {
 inline constexpr const char* restores_help =
     "the cluster is lost, and an operator restores it from a backup, with mistakes";
 
-/// Returns the traits of runs with a RestoreDrill: what they may draw, and which branches they must
-/// reach.
+/// Returns the traits of runs with a RestoreDrill: which clusters and faults a seed may draw, and
+/// which rare branches of the code the runs must reach.
 ProtocolTraits traits_of_restores(const ProtocolTraits& usual);
 /// Returns the traits for drawing a scenario that follows the restore.
 ProtocolTraits traits_after_restore(ProtocolTraits usual);
-/// Keeps only the faults that end soon and leave the disks alone, because the drill loses disks
-/// itself.
+/// Adapts a random scenario to a RestoreDrill. It keeps only the faults that end soon and damage no
+/// disk, because the drill itself decides which disks are lost.
 Scenario scenario_of_restores(Scenario drawn);
 
 class RestoreDrill final : public OperatorDriver {
@@ -60,14 +60,16 @@ class RestoreDrill final : public OperatorDriver {
  private:
   enum class Mistake : std::uint8_t {
     none,
-    no_peers,  // the operator forgets --peers when restoring some or all of the founders
+    /// The operator forgets --peers when restoring some or all of the nodes.
+    no_peers,
     two_backups,
     one_member_alone,
     forgets_a_machine,
     twice,
   };
   struct Directory {
-    std::vector<NodeId> founders;  // empty if the directory began empty, and its node joins
+    /// The cluster's first members. Empty if the directory began empty, so that its node must join.
+    std::vector<NodeId> founders;
     std::string restored_from;
     bool is_restored_alone = false;  // the directory was restored without --peers
   };
@@ -78,7 +80,8 @@ class RestoreDrill final : public OperatorDriver {
     std::string refusal;             // why the node's last start was refused
   };
 
-  // The disaster and the restores, until the operator believes that the work is done.
+  // These functions destroy the old cluster, and then restore the backup machine by machine. They
+  // end when the operator believes that the restore is complete, even if it had a mistake.
   void plan_disaster();
   void plan_restores();
   void plan_round(std::size_t machines);
@@ -86,7 +89,8 @@ class RestoreDrill final : public OperatorDriver {
   bool is_done() const;
   void hand_over();
 
-  // Following the advice that the replicas print.
+  // These functions correct a mistaken restore, by following the advice in the replicas' error
+  // messages.
   bool follow_advice();
   bool follow_refusal_of_start(NodeId id);
   bool bring_into(const std::vector<NodeId>& cluster);
@@ -119,8 +123,8 @@ class RestoreDrill final : public OperatorDriver {
   Connections connections_;
   StoreProbes probes_;
   const bool hands_over_;
-  /// The operator waits this long before reading the advice that the replicas print. That is longer
-  /// than a redial and an election, so the advice describes the present state.
+  /// The operator waits this long before reading the replicas' error messages. The replicas can
+  /// reconnect and elect a leader in that time, so their messages are not outdated.
   const Duration reads_advice_after_;
   bool has_stopped_all_ = false;
   const Mistake mistake_;

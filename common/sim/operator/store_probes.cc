@@ -14,8 +14,8 @@ constexpr Duration probe_timeout = std::chrono::seconds{2};
 
 }  // namespace
 
-/// Restarts the probes of all nodes, because a request that is under way may be answered by either
-/// the old or the new store.
+/// Restarts the test requests at all nodes. The new directory may hold another store, and an open
+/// request could be answered by either the old or the new store.
 void StoreProbes::see_directory(NodeId node, std::optional<std::string> backup) {
   probes_.at(node.value - 1).backup = std::move(backup);
   for (Probe& probe : probes_) {

@@ -1,4 +1,5 @@
-// Clients that find out, from answers alone, which store serves at each node.
+// Test clients that detect a split cluster after a restore, in which two independent stores serve
+// at different nodes. The clients use only the answers that they get.
 //
 // The first client that reaches a store gives it a name, by a write that succeeds only once. No
 // backup contains such a name. So two different names prove that two stores serve, and both would

@@ -13,9 +13,9 @@
 namespace kv {
 namespace {
 
-/// A replica that answers a write only after a message to itself has confirmed that the write's
-/// record is durable. The message is sent by a tick that follows at once, so all writes that arrive
-/// together share one message.
+/// A replica that answers a write only after the write's record is durable. To learn that, it sends
+/// a message to itself, which the host delivers after the sync. The next tick sends the message, so
+/// all writes that arrive together share one message.
 class SelfSender final : public Replica {
  public:
   SelfSender(NodeId self, bool refuses) : self_(self), refuses_(refuses) {}

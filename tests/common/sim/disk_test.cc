@@ -50,7 +50,9 @@ BOOST_AUTO_TEST_CASE(a_copy_of_a_disk_does_not_see_later_writes) {
   BOOST_TEST(copy.read("f") == "first");
 }
 
-BOOST_AUTO_TEST_CASE(after_a_crash_an_unsynced_sector_is_old_or_new_or_wiped_with_its_block) {
+// Four sectors can be old or new in 16 ways. The crash may also wipe their whole block, with 0x00
+// or with 0xff.
+BOOST_AUTO_TEST_CASE(a_crash_leaves_each_unsynced_sector_old_or_new_or_wiped) {
   std::set<std::string> mixtures;
   for (std::uint64_t seed = 0; seed < 500; ++seed) {
     const Bytes bytes = after_crash(seed);
@@ -67,7 +69,8 @@ BOOST_AUTO_TEST_CASE(after_a_crash_an_unsynced_sector_is_old_or_new_or_wiped_wit
   BOOST_TEST(mixtures.contains(std::string(4, '\xff')));
 }
 
-BOOST_AUTO_TEST_CASE(a_power_loss_can_destroy_synced_data_only_in_the_block_being_written) {
+// Even synced data is at risk if it shares a block with an unsynced write.
+BOOST_AUTO_TEST_CASE(a_power_loss_can_destroy_only_the_block_that_is_being_written) {
   std::set<Bytes> left;
   for (std::uint64_t seed = 0; seed < 100; ++seed) {
     sim::Disk disk;
@@ -129,7 +132,7 @@ BOOST_AUTO_TEST_CASE(bit_rot_flips_one_bit_and_the_disk_lists_the_file_as_damage
   BOOST_TEST(disk.rotten().empty());
 }
 
-BOOST_AUTO_TEST_CASE(half_of_all_flipped_bits_are_in_the_data_that_was_synced_last) {
+BOOST_AUTO_TEST_CASE(half_of_all_bit_rot_hits_the_most_recently_synced_data) {
   std::size_t last = 0;
   for (std::uint64_t seed = 0; seed < 200; ++seed) {
     sim::Disk disk;

@@ -39,7 +39,9 @@ std::vector<sim::DrawnRun> runs_of(const sim::DrawOptions& options) {
   return runs;
 }
 
-BOOST_AUTO_TEST_CASE(by_default_the_seeds_cover_each_feature_pair_and_each_workload_alone) {
+// No flag names a feature here. Each pair of features must occur in some run. Each feature must
+// also occur in a run that has no other feature of `all_workloads`.
+BOOST_AUTO_TEST_CASE(the_seeds_cover_all_feature_pairs_and_all_single_workloads) {
   const std::vector<sim::DrawnRun> runs = runs_of(naming({}));
   sim::FeaturePairs pairs{sim::possible_features(naming({}))};
   for (const sim::DrawnRun& run : runs) {
@@ -65,7 +67,7 @@ BOOST_AUTO_TEST_CASE(most_random_runs_use_the_default_settings_of_a_real_server)
   BOOST_TEST(std::ranges::count_if(runs, has_defaults) > std::ssize(runs) / 2);
 }
 
-BOOST_AUTO_TEST_CASE(with_feature_flags_each_run_has_exactly_the_named_workloads) {
+BOOST_AUTO_TEST_CASE(feature_flags_give_each_run_exactly_the_named_workloads) {
   for (const Features named :
        {Features{Feature::apart}, Features{Feature::commands, Feature::volumes}}) {
     for (const sim::DrawnRun& run : runs_of(naming(named))) {
@@ -74,7 +76,9 @@ BOOST_AUTO_TEST_CASE(with_feature_flags_each_run_has_exactly_the_named_workloads
   }
 }
 
-BOOST_AUTO_TEST_CASE(slow_disks_read_bursts_and_memory_damage_combine_with_all_other_features) {
+// The flags name all workloads. Each of the three kinds of fault must then be frequent in runs that
+// also have a restore and disks of a limited size.
+BOOST_AUTO_TEST_CASE(disk_faults_and_read_bursts_and_memory_damage_occur_in_combined_runs) {
   const std::vector<sim::DrawnRun> runs = runs_of(naming(all_workloads));
   for (const auto kind : {sim::FaultKind::disk, sim::FaultKind::burst, sim::FaultKind::damage}) {
     const auto has_it = [kind](const sim::DrawnRun& run) {
@@ -102,7 +106,7 @@ BOOST_AUTO_TEST_CASE(a_drawn_scenario_is_the_same_after_formatting_and_parsing) 
   }
 }
 
-BOOST_AUTO_TEST_CASE(a_pair_of_features_that_no_run_had_is_reported_as_never_reached) {
+BOOST_AUTO_TEST_CASE(the_summary_reports_a_feature_pair_that_no_run_has_covered) {
   sim::FeaturePairs pairs{{Feature::commands, Feature::volumes, Feature::ailing}};
   pairs.add({Feature::commands, Feature::volumes});
   pairs.add({Feature::commands, Feature::ailing});

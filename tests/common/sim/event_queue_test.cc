@@ -25,7 +25,7 @@ BOOST_AUTO_TEST_CASE(events_are_ordered_by_time_and_then_by_the_order_of_pushing
   }
 }
 
-BOOST_AUTO_TEST_CASE(planned_events_come_before_pushed_events_of_the_same_time) {
+BOOST_AUTO_TEST_CASE(an_event_from_plan_precedes_a_simultaneous_event_from_push) {
   sim::EventQueue queue;
   const Instant at = Instant{} + Duration{5};
   queue.push({.at = at, .item = 3});

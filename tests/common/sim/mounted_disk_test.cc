@@ -158,8 +158,10 @@ struct Machine final : storage::DiskDriver {
   std::string ledger_error;
 };
 
-/// In journal format 1, a segment's end marker shares a write unit of the disk with the last
-/// batches of records, so a power loss can wipe them all. Only the next segment reveals that loss.
+/// Whether a power loss has destroyed the last records of a segment in journal format 1. In that
+/// format, the segment's end marker shares a disk block with those records. So a power loss while
+/// the marker is written can wipe them. The loss shows only as a gap before the next segment's
+/// first record.
 bool has_lost_batches_of_version_1(Disk& disk, const std::vector<std::string>& segments) {
   wire::SegmentReader first{disk.read(segments.at(0))};
   while (first.next()) {
@@ -183,7 +185,7 @@ BOOST_AUTO_TEST_CASE(synced_records_are_recovered_across_many_segments) {
   BOOST_TEST(machine.disk.names().size() > 3);
 }
 
-BOOST_AUTO_TEST_CASE(a_power_loss_at_any_change_of_the_disk_loses_no_synced_record) {
+BOOST_AUTO_TEST_CASE(a_power_loss_at_any_moment_loses_no_synced_record) {
   std::size_t torn = 0;
   for (std::uint64_t seed = 0; seed < 450; ++seed) {
     Machine machine{seed};
@@ -220,7 +222,9 @@ BOOST_AUTO_TEST_CASE(recovery_refuses_a_journal_with_a_flipped_bit_at_any_offset
   }
 }
 
-BOOST_AUTO_TEST_CASE(recovery_refuses_a_missing_segment_unless_it_held_no_needed_record) {
+// The test deletes one segment file. Recovery must fail, unless that segment held no record that is
+// still needed.
+BOOST_AUTO_TEST_CASE(a_missing_segment_never_loses_records_silently) {
   std::size_t refused = 0;
   for (std::uint64_t seed = 0; seed < 1200; ++seed) {
     Machine machine{seed};
@@ -233,7 +237,8 @@ BOOST_AUTO_TEST_CASE(recovery_refuses_a_missing_segment_unless_it_held_no_needed
     }
     const std::vector<std::string> segments = machine.disk.names("data/segment-");
     if (segments.size() < 2) {
-      continue;  // with no segment left, the disk looks new; DiskIdentity detects that case
+      // Removing the only segment would make the disk look new. DiskIdentity detects that case.
+      continue;
     }
     if (has_lost_batches_of_version_1(machine.disk, segments)) {
       BOOST_TEST(!machine.open().has_value());
@@ -272,7 +277,9 @@ BOOST_AUTO_TEST_CASE(recovery_uses_the_previous_snapshot_if_the_newest_one_is_da
   BOOST_TEST(machine.damage.find("has a header that does not match") != std::string::npos);
 }
 
-BOOST_AUTO_TEST_CASE(a_read_only_disk_is_reported_as_full_while_a_segment_waits_to_be_freed) {
+// The snapshots have made an old segment unnecessary, so the journal could expect free space soon.
+// But it can't free that segment on a read-only disk.
+BOOST_AUTO_TEST_CASE(the_journal_reports_a_read_only_disk_as_full) {
   Machine machine;
   machine.start();
   for (int snapshots = 0; snapshots < 2; ++snapshots) {
@@ -286,7 +293,9 @@ BOOST_AUTO_TEST_CASE(a_read_only_disk_is_reported_as_full_while_a_segment_waits_
   BOOST_TEST(storage::Journal::has_space(machine.journal->space()));
 }
 
-BOOST_AUTO_TEST_CASE(a_snapshot_is_irreplaceable_once_the_older_snapshot_or_journal_is_gone) {
+// The newest snapshot can be rebuilt from the older snapshot and the journal after it. If either of
+// these is missing, is_only_copy() must say so.
+BOOST_AUTO_TEST_CASE(the_newest_snapshot_is_the_only_copy_once_older_files_are_gone) {
   Machine machine;
   machine.start();
   const auto snapshots = [&machine] { return machine.disk.names("data/snapshot-"); };

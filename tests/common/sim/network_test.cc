@@ -32,14 +32,14 @@ std::size_t sees(const std::set<Link>& cut, std::uint32_t nodes, NodeId node) {
 
 BOOST_AUTO_TEST_SUITE(sim_network)
 
-BOOST_AUTO_TEST_CASE(the_partition_shape_alone_cuts_off_one_node_and_no_other_link) {
+BOOST_AUTO_TEST_CASE(an_alone_partition_isolates_only_the_chosen_node) {
   const auto cut = cut_by(Shape::alone, 5, {2});
   for (std::uint32_t node = 1; node <= 5; ++node) {
     BOOST_TEST(sees(cut, 5, {node}) == (node == 2 ? 0 : 3));
   }
 }
 
-BOOST_AUTO_TEST_CASE(the_partition_shape_halves_separates_a_minority_from_a_majority) {
+BOOST_AUTO_TEST_CASE(a_partition_into_halves_separates_a_minority_from_a_majority) {
   std::multiset<std::size_t> seen;
   const auto cut = cut_by(Shape::halves, 5);
   for (std::uint32_t node = 1; node <= 5; ++node) {

@@ -1,4 +1,5 @@
-// Tests the simulated operator, the excuses of runs, and the coverage that many runs must reach.
+// Tests the simulated operator, the events after which a cluster need not recover (excuses), and
+// the coverage that many runs must reach.
 #include <string>
 #include <variant>
 
@@ -21,7 +22,8 @@ struct OperatedRun {
   sim::Marks marks;
 };
 
-/// Runs three Raft founders with these faults, and with an operator who keeps three members.
+/// Runs a Raft cluster of three nodes with these faults, and with an operator who keeps three
+/// members.
 OperatedRun run_operated(const std::string& faults) {
   std::uint64_t seed = 1;
   while (sim::draw_habits(3, seed).members_least < 3 || sim::draw_habits(3, seed).founders < 3) {
@@ -44,7 +46,9 @@ const sim::ProtocolTraits counted_traits{
 
 }  // namespace
 
-BOOST_AUTO_TEST_CASE(the_cluster_recovers_if_all_its_disks_are_lost_one_after_another) {
+// The disks of nodes 1 and 2 are wiped. Node 3 crashes for good, which counts as a dead machine, so
+// its disk is lost too.
+BOOST_AUTO_TEST_CASE(the_cluster_survives_losing_its_three_disks_one_at_a_time) {
   const OperatedRun run = run_operated(
       "at 1s for 100ms crash 1 disk=wiped\nat 5s for 100ms crash 2 disk=wiped\nat 9s crash 3\n");
   BOOST_TEST(!run.outcome.violation.has_value());
@@ -65,7 +69,9 @@ BOOST_AUTO_TEST_CASE(a_run_fails_if_the_cluster_stays_stuck_although_no_disk_was
              "every_member_answers_after_the_repair");
 }
 
-BOOST_AUTO_TEST_CASE(coverage_is_too_low_if_over_5_percent_of_the_runs_need_not_recover) {
+// A run whose faults are too severe for a recovery is counted as excused. It can't show that the
+// cluster makes progress, so such runs must be rare.
+BOOST_AUTO_TEST_CASE(coverage_allows_unrecoverable_faults_in_at_most_5_percent_of_runs) {
   sim::Coverage coverage{counted_traits};
   for (int run = 0; run < 1000; ++run) {
     coverage.add(run < 50 ? sim::Excuse::disks_lost : sim::Excuse::none, 0);

@@ -149,7 +149,7 @@ BOOST_AUTO_TEST_CASE(a_bug_that_loses_a_record_is_found_and_its_scenario_is_shru
   a_flaw_is_found_and_shrunk(Flaw::forgets_records, "a_new_life_is_where_the_last_one_was");
 }
 
-BOOST_AUTO_TEST_CASE(a_run_that_aborts_in_a_check_is_reported_and_shrunk_like_other_failures) {
+BOOST_AUTO_TEST_CASE(a_failed_assertion_is_reported_and_its_scenario_is_shrunk) {
   a_flaw_is_found_and_shrunk(Flaw::fails_a_check, "check failed: tests/common/sim/runner_test.cc");
 }
 
@@ -215,7 +215,7 @@ BOOST_AUTO_TEST_CASE(the_summary_lists_skipped_faults_and_operations_as_not_cove
   BOOST_TEST(ran.said.find("not covered: operations not played") != std::string::npos, ran.said);
 }
 
-BOOST_AUTO_TEST_CASE(faults_and_operations_after_the_end_time_are_listed_as_not_covered) {
+BOOST_AUTO_TEST_CASE(the_summary_counts_faults_and_operations_cut_off_by_the_end_time) {
   const Folder folder;
   sim::RunnerOptions options{.program = "flawed_sim"};
   options.scenario = folder.path / "short.scn";
@@ -225,7 +225,8 @@ BOOST_AUTO_TEST_CASE(faults_and_operations_after_the_end_time_are_listed_as_not_
   BOOST_TEST(ran.said.find("or the run ended before: 400\n") != std::string::npos, ran.said);
 }
 
-BOOST_AUTO_TEST_CASE(an_unwritable_log_is_a_usage_error_and_not_a_failure_of_the_protocol) {
+// The runner must not report it as a failure of the protocol.
+BOOST_AUTO_TEST_CASE(an_unwritable_log_is_a_usage_error) {
   const Folder folder;
   sim::RunnerOptions options{.program = "flawed_sim", .seed = 5};
   std::ofstream{folder.path / "file"} << "not a folder\n";

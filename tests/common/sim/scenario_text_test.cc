@@ -167,7 +167,8 @@ BOOST_AUTO_TEST_CASE(keys_and_values_with_any_bytes_survive_formatting_and_parsi
   }
 }
 
-BOOST_AUTO_TEST_CASE(quotation_marks_delimit_a_key_or_value_only_after_the_keyword_quoted) {
+// Without the keyword `quoted`, quotation marks are ordinary bytes of the key or value.
+BOOST_AUTO_TEST_CASE(keys_and_values_can_be_quoted_only_with_the_keyword_quoted) {
   BOOST_TEST(good(R"(at 1s ask 1 put k "a\n")").asked.at(0).value == R"("a\n")");
   BOOST_TEST(good(R"(at 1s ask 1 put k "a#b")").asked.at(0).value == "\"a");
   BOOST_TEST(good(R"(at 1s ask 1 quoted put "k" "a#\n" # b)").asked.at(0).value == "a#\n");
@@ -179,6 +180,8 @@ BOOST_AUTO_TEST_CASE(quotation_marks_delimit_a_key_or_value_only_after_the_keywo
   }
 }
 
+// A trigger (`when` or `until`) makes a fault or operation wait for a log line. That line may never
+// come, so the scenario needs an `end` line.
 BOOST_AUTO_TEST_CASE(triggers_survive_formatting_and_parsing_and_require_an_end_time) {
   const std::string lines =
       "at 1s when node=1 event=leader then event=crash +2ms until event=start cut 1 2\n"
@@ -198,7 +201,9 @@ BOOST_AUTO_TEST_CASE(a_text_without_any_directive_is_refused_as_empty) {
   }
 }
 
-BOOST_AUTO_TEST_CASE(an_error_names_its_line_even_if_it_is_found_only_at_the_end_of_the_text) {
+// The parser finds these errors only after it has read the whole text. For example, node 4 turns
+// out not to exist only at the later line `nodes 3`.
+BOOST_AUTO_TEST_CASE(an_error_that_is_found_late_names_the_faulty_line) {
   for (const std::string_view wrong :
        {"at 1s crash 4", "at 1s cut 1 4", "at 1s partition 1|4", "at 1s ask 4 get colour",
         "expect answers within=1s from=4", "load keys=0", "disk segment_bytes=100"}) {

@@ -28,7 +28,7 @@ std::vector<std::filesystem::path> scenario_files() {
 
 BOOST_AUTO_TEST_SUITE(sim_scenarios)
 
-BOOST_AUTO_TEST_CASE(every_scenario_file_parses_and_those_for_one_node_pass) {
+BOOST_AUTO_TEST_CASE(all_scenario_files_parse_and_the_single_node_scenarios_pass) {
   std::size_t played = 0;
   for (const auto& file : scenario_files()) {
     std::stringstream text;

@@ -9,7 +9,8 @@ namespace {
 
 using Result = Observed::Result;
 
-/// Returns a successful transaction. All of these have the same time, so real time orders none.
+/// Returns a successful transaction. All such transactions begin and end at the same instant, so
+/// their times put them in no order.
 Observed done(std::vector<std::string> adds_to, std::vector<ObjectRead> reads = {}) {
   return {.result = Result::done, .adds_to = std::move(adds_to), .reads = std::move(reads)};
 }
@@ -21,13 +22,15 @@ BOOST_AUTO_TEST_CASE(a_serial_history_has_no_anomaly) {
       !find_anomaly({done({"a", "b"}), done({"a"}, {{"b", {0}}}), done({}, {{"a", {0, 1}}})}));
 }
 
-BOOST_AUTO_TEST_CASE(a_torn_read_a_lost_update_and_a_write_skew_are_anomalies) {
+BOOST_AUTO_TEST_CASE(torn_reads_and_lost_updates_and_write_skew_are_anomalies) {
   BOOST_TEST(find_anomaly({done({"a", "b"}), done({}, {{"a", {0}}, {"b", {}}})}).has_value());
   BOOST_TEST(find_anomaly({done({"a"}, {{"a", {}}}), done({"a"}, {{"a", {}}})}).has_value());
   BOOST_TEST(find_anomaly({done({"a"}, {{"b", {}}}), done({"b"}, {{"a", {}}})}).has_value());
 }
 
-BOOST_AUTO_TEST_CASE(a_read_must_see_writes_that_ended_before_it_or_precede_it_in_a_pipeline) {
+// A successful write is earlier if it ended before the read began, or if it precedes the read in
+// the same pipeline.
+BOOST_AUTO_TEST_CASE(a_read_that_misses_an_earlier_write_is_an_anomaly) {
   std::vector<Observed> history{done({"a"}), done({}, {{"a", {}}})};
   BOOST_TEST(!find_anomaly(history));
   history[1].follows = 0;

@@ -49,7 +49,7 @@ sim::Outcome run(const Scenario& scenario, std::uint64_t seed, sim::NoteSink* no
 
 }  // namespace
 
-BOOST_AUTO_TEST_CASE(a_simulator_still_runs_after_the_scenario_it_was_given_is_destroyed) {
+BOOST_AUTO_TEST_CASE(a_simulator_keeps_its_own_copy_of_the_scenario) {
   auto scenario =
       std::make_unique<Scenario>(sim::draw_scenario(sim::JournalingProtocol::traits(), 1));
   const auto expected = run(*scenario, 1).fingerprint;
@@ -80,7 +80,7 @@ BOOST_AUTO_TEST_CASE(a_simulator_accepts_a_temporary_scenario) {
   BOOST_TEST(simulator.counts().crashes == 1U);
 }
 
-BOOST_AUTO_TEST_CASE(a_permanent_fault_while_the_cluster_starts_does_not_cancel_the_load) {
+BOOST_AUTO_TEST_CASE(a_permanent_fault_during_startup_does_not_cancel_client_operations) {
   const auto protocol = raft::make_simulated_raft(Level::error, false);
   sim::Simulator simulator{*protocol,
                            scenario_of("nodes 3\nload operations=50\nat 5ms disk 2 slow"), 1};
@@ -88,7 +88,7 @@ BOOST_AUTO_TEST_CASE(a_permanent_fault_while_the_cluster_starts_does_not_cancel_
   BOOST_TEST(simulator.counts().operations_left_out == 0U);
 }
 
-BOOST_AUTO_TEST_CASE(events_added_during_a_run_act_as_if_the_scenario_had_always_had_them) {
+BOOST_AUTO_TEST_CASE(adding_events_during_a_run_equals_listing_them_in_the_scenario) {
   const Scenario whole = scenario_of(
       "load clients=2 operations=100000\nat 20ms for 30ms crash 1\nat 25ms ask 1 put a b\n"
       "at 80ms ask 1 get a\nat 90ms for 5ms pause 1\nend 200ms\nexpect linearizable");
@@ -112,7 +112,7 @@ BOOST_AUTO_TEST_CASE(events_added_during_a_run_act_as_if_the_scenario_had_always
   BOOST_TEST(run(before, 4).fingerprint != run(whole, 4).fingerprint);
 }
 
-BOOST_AUTO_TEST_CASE(an_operation_of_the_scenario_runs_once_at_its_node_and_time) {
+BOOST_AUTO_TEST_CASE(an_ask_line_runs_its_operation_once_at_the_given_time) {
   sim::JournalingProtocol protocol;
   sim::Simulator simulator{protocol,
                            scenario_of("load operations=0\nat 20ms ask 1 put colour blue\n"
@@ -194,7 +194,9 @@ BOOST_AUTO_TEST_CASE(a_full_disk_refuses_writes_and_serves_reads_until_space_ret
   BOOST_TEST(refused > 5);
 }
 
-BOOST_AUTO_TEST_CASE(a_running_or_starting_node_waits_until_its_read_only_disk_is_writable) {
+// The disk becomes read-only while the node runs. The node then crashes, and its start is refused
+// until the disk is writable again.
+BOOST_AUTO_TEST_CASE(a_node_waits_until_its_read_only_disk_is_writable) {
   Notes notes;
   run(scenario_of("nodes 1\nload operations=600\nat 50ms for 200ms disk 1 read_only\n"
                   "at 100ms for 10ms crash 1\nexpect linearizable\nexpect answers within=100ms\n"),
@@ -203,7 +205,7 @@ BOOST_AUTO_TEST_CASE(a_running_or_starting_node_waits_until_its_read_only_disk_i
   BOOST_TEST(notes.contain("event=refused"));
 }
 
-BOOST_AUTO_TEST_CASE(the_host_answers_a_write_itself_if_the_replica_does_not_answer_in_time) {
+BOOST_AUTO_TEST_CASE(the_host_times_out_a_write_that_the_replica_does_not_answer) {
   sim::JournalingProtocol protocol;
   sim::Simulator simulator{protocol,
                            scenario_of("load operations=0\nhost timeout=50ms requests=1\n"
@@ -253,7 +255,7 @@ BOOST_AUTO_TEST_CASE(writes_wait_for_a_hung_disk_and_are_all_answered_when_it_re
   BOOST_TEST((outcome.ended > Instant{milliseconds{1050}}));
 }
 
-BOOST_AUTO_TEST_CASE(a_rolled_back_disk_holds_the_state_that_it_had_at_the_previous_boot) {
+BOOST_AUTO_TEST_CASE(a_disk_rollback_returns_to_the_state_of_the_previous_boot) {
   const Scenario scenario = scenario_of(
       "nodes 1\nload operations=300 clients=1 gets=0 puts=1 deletes=0 swaps=0 keys=1 timeout=20ms\n"
       "at 100ms for 1ms crash 1\nat 250ms for 1ms crash 1 disk=older\n");
@@ -310,7 +312,7 @@ BOOST_AUTO_TEST_CASE(virtual_time_is_formatted_as_a_utc_timestamp_from_the_year_
   BOOST_TEST(line == "2000-02-29T23:00:00.000000Z");
 }
 
-BOOST_AUTO_TEST_CASE(a_fault_on_a_nonexistent_node_throws_only_if_the_fault_begins) {
+BOOST_AUTO_TEST_CASE(a_fault_on_a_nonexistent_node_throws_only_when_it_begins) {
   Scenario scenario{.nodes = 1, .faults = {{.at = milliseconds{900}, .who = "3"}}};
   scenario.ends = milliseconds{500};
   BOOST_TEST(run(scenario, 1).counts.faults_skipped == 1U);
@@ -322,7 +324,8 @@ BOOST_AUTO_TEST_CASE(a_fault_on_a_nonexistent_node_throws_only_if_the_fault_begi
   BOOST_CHECK_THROW(run(scenario, 1), std::invalid_argument);
 }
 
-BOOST_AUTO_TEST_CASE(invalid_scenarios_and_additions_throw_and_leave_the_run_unchanged) {
+// A refused call of add() must also leave the run unchanged.
+BOOST_AUTO_TEST_CASE(invalid_scenarios_and_invalid_added_events_throw) {
   BOOST_CHECK_THROW(run({.nodes = 0}, 1), std::invalid_argument);
   BOOST_CHECK_THROW(run({.faults = {{.at = milliseconds{-1}, .who = "1"}}}, 1),
                     std::invalid_argument);

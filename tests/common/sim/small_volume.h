@@ -1,5 +1,5 @@
-// One replica with the snapshot rule on a simulated volume. All sizes are a server's, divided
-// by 64.
+// One replica on a simulated volume. It uses host::SnapshotRule, which decides from the free space
+// when to take snapshots. All sizes are those of a real server, divided by 64.
 #pragma once
 
 #include <algorithm>
@@ -22,7 +22,8 @@ namespace kv::small_volume {
 using storage::DiskStep;
 
 inline constexpr std::uint64_t scaled_mib = 16 * 1024;
-/// A batch with this value takes 1/64 MiB, which stands for one MiB of a server.
+/// A write of a value of this size takes 1/64 MiB of the journal. Sizes are divided by 64 here, so
+/// that stands for one MiB on a real server.
 inline constexpr std::size_t long_value = 15'000;
 inline constexpr host::SnapshotRule scaled_rule{.journal_bytes_least = 8 * scaled_mib};
 

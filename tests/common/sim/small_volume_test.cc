@@ -1,5 +1,6 @@
-// Tests the snapshot rule on volumes and quotas that are too small for the simulator's random runs,
-// and on volumes that snapshots at a fixed interval have filled.
+// Tests host::SnapshotRule, which decides when a replica takes snapshots. The volumes and quotas
+// here are smaller than those of the simulator's random runs. Some volumes start full, as an older
+// release with a fixed snapshot interval would leave them.
 #include "tests/common/sim/small_volume.h"
 
 #include <set>
@@ -10,8 +11,8 @@
 namespace kv::small_volume {
 namespace {
 
-/// Fills the volume as release 0.4 did, until no snapshot of the one key fits into the free space.
-/// Then restarts with the snapshot rule.
+/// Fills the volume as release 0.4 could: the store has one key, and even its snapshot no longer
+/// fits into the free space. Then restarts the replica with the current SnapshotRule.
 void fill_as_release_0_4(Host& host) {
   BOOST_REQUIRE(host.write(100, 1) < 100);
   host.leave_free(3 * wire::journal_unit_bytes);
@@ -23,7 +24,9 @@ void fill_as_release_0_4(Host& host) {
 
 BOOST_AUTO_TEST_SUITE(sim_small_volume)
 
-BOOST_AUTO_TEST_CASE(snapshots_at_a_fixed_interval_fill_a_volume_but_adaptive_ones_do_not) {
+// The first run takes snapshots at a fixed interval, fills its volume, and fails. The second run
+// adapts the interval to the free space.
+BOOST_AUTO_TEST_CASE(adaptive_snapshots_keep_a_small_volume_from_filling_up) {
   sim::Scenario scenario{.load = {.operations = 900, .keys = 1, .value_bytes = long_value},
                          .disk = {.segment_bytes = 32 * scaled_mib,
                                   .snapshot_after = 256 * scaled_mib,
@@ -53,7 +56,7 @@ BOOST_AUTO_TEST_CASE(no_write_is_refused_on_the_smallest_volume_that_the_manual_
   }
 }
 
-BOOST_AUTO_TEST_CASE(no_write_is_refused_under_a_quota_of_the_recommended_size_across_restarts) {
+BOOST_AUTO_TEST_CASE(a_quota_of_the_recommended_size_accepts_all_writes_across_restarts) {
   for (const bool allocates : {true, false}) {
     for (const int keys : {1, 20, 80, 400}) {
       Host host{0};
@@ -69,7 +72,9 @@ BOOST_AUTO_TEST_CASE(no_write_is_refused_under_a_quota_of_the_recommended_size_a
   }
 }
 
-BOOST_AUTO_TEST_CASE(the_files_rarely_hit_the_disk_quota_under_load_and_never_while_idle) {
+// The free space does not show a quota, so the replica finds the limit only by running into it.
+// That may happen once under this load, and never while the replica is idle.
+BOOST_AUTO_TEST_CASE(a_replica_rarely_runs_into_its_disk_quota) {
   Host host{0};
   host.limit(planned_bytes(100), true);
   int refused_rounds = 0;
@@ -85,7 +90,9 @@ BOOST_AUTO_TEST_CASE(the_files_rarely_hit_the_disk_quota_under_load_and_never_wh
   BOOST_TEST(host.mounted.take_peak_bytes() == 0U);
 }
 
-BOOST_AUTO_TEST_CASE(a_replica_keeps_its_older_snapshot_again_after_its_quota_has_grown) {
+// Under the small quota, the replica deletes its older snapshot to save space
+// (`spare_copy_dropped`).
+BOOST_AUTO_TEST_CASE(a_replica_keeps_two_snapshots_again_after_its_quota_grows) {
   Host host{0};
   host.limit(planned_bytes(60), true);
   BOOST_REQUIRE(host.write(400, 60) == 400);
@@ -104,12 +111,12 @@ BOOST_AUTO_TEST_CASE(a_new_replica_takes_disk_space_only_for_its_first_two_segme
   BOOST_TEST(host.disk.names().size() == 2U);
 }
 
-BOOST_AUTO_TEST_CASE(with_ample_disk_space_a_large_store_takes_no_extra_snapshots_for_long) {
+BOOST_AUTO_TEST_CASE(a_large_store_with_ample_disk_space_takes_few_snapshots) {
   constexpr int keys = 600;
   Host host{20'000};
   BOOST_REQUIRE(host.write(16 * keys, keys) == 16 * keys);
-  // The usual interval gives 7 snapshots. The interval for a volume of the minimum size would give
-  // 20.
+  // With the normal snapshot interval, these writes cause 7 snapshots. If the replica kept the
+  // short interval that is meant for the smallest allowed volume, they would cause 20.
   BOOST_TEST(host.snapshots <= 9);
 }
 
@@ -155,7 +162,7 @@ BOOST_AUTO_TEST_CASE(no_write_is_refused_during_a_slow_snapshot) {
   BOOST_TEST(host.snapshots >= 2);
 }
 
-BOOST_AUTO_TEST_CASE(the_disk_counts_as_full_once_all_writes_have_waited_5_s_for_space) {
+BOOST_AUTO_TEST_CASE(the_disk_counts_as_full_after_writes_wait_5_seconds_for_space) {
   Host host{100};
   host.snapshot_step = std::chrono::hours{1};
   BOOST_REQUIRE(host.write(100, 1) < 100);
@@ -174,7 +181,7 @@ BOOST_AUTO_TEST_CASE(snapshots_do_not_reduce_how_many_new_keys_fit_on_a_volume) 
   }
 }
 
-BOOST_AUTO_TEST_CASE(a_replica_recovers_from_a_full_volume_despite_a_power_loss_at_any_point) {
+BOOST_AUTO_TEST_CASE(freeing_a_full_volume_survives_a_power_loss_at_any_point) {
   bool was_cut = true;
   for (std::uint64_t changes = 0; was_cut; ++changes) {
     Host host{90, std::nullopt};
@@ -191,7 +198,8 @@ BOOST_AUTO_TEST_CASE(a_replica_recovers_from_a_full_volume_despite_a_power_loss_
   }
 }
 
-BOOST_AUTO_TEST_CASE(a_clean_stop_regrows_the_segment_files_that_were_shortened_to_free_space) {
+// On a full volume, the replica shortens segment files to make space for a snapshot.
+BOOST_AUTO_TEST_CASE(a_clean_stop_restores_the_length_of_shortened_segment_files) {
   Host host{90, std::nullopt};
   fill_as_release_0_4(host);
   for (int steps = 0; !has_short_segment(host); ++steps) {
@@ -205,7 +213,8 @@ BOOST_AUTO_TEST_CASE(a_clean_stop_regrows_the_segment_files_that_were_shortened_
   BOOST_TEST(host.has_all());
 }
 
-BOOST_AUTO_TEST_CASE(a_shrunk_store_frees_its_disk_space_and_survives_a_damaged_snapshot) {
+// The replica must still keep enough older files to survive damage to its newest snapshot.
+BOOST_AUTO_TEST_CASE(a_replica_frees_disk_space_when_its_data_shrinks) {
   Host host{2000};
   BOOST_REQUIRE(host.write(150, 150) == 150);
   BOOST_TEST(host.snapshots == 0);
@@ -262,7 +271,9 @@ BOOST_AUTO_TEST_CASE(a_damaged_snapshot_is_deleted_only_if_intact_files_can_repl
   }
 }
 
-BOOST_AUTO_TEST_CASE(after_a_read_error_no_file_is_deleted_even_if_a_new_snapshot_fits) {
+// The replica is short of space, but has enough for a new snapshot. It must keep its old snapshots
+// and segments even so.
+BOOST_AUTO_TEST_CASE(a_replica_deletes_no_file_while_its_disk_is_unreadable) {
   Host host{2000};
   run_short(host);
   host.leave_free(60 * scaled_mib);
@@ -286,7 +297,7 @@ BOOST_AUTO_TEST_CASE(with_ample_space_a_replica_keeps_two_snapshots_in_bounded_d
   BOOST_TEST((host.disk.names("d/snapshot-").size() == 2 && !host.logged("dropped")));
 }
 
-BOOST_AUTO_TEST_CASE(a_snapshot_is_taken_when_replay_gets_costly_even_if_the_journal_is_short) {
+BOOST_AUTO_TEST_CASE(a_short_journal_that_is_slow_to_replay_triggers_a_snapshot) {
   Host host{2000, host::SnapshotRule{.work_least = 5000}};
   BOOST_REQUIRE(host.write(300, 1, 1) == 300);
   host.restart();
@@ -322,7 +333,7 @@ BOOST_AUTO_TEST_CASE(reads_are_answered_while_writes_wait_for_a_new_journal_segm
   BOOST_TEST(host.ask({.verb = Verb::get, .key = "0"}).value == "second");
 }
 
-BOOST_AUTO_TEST_CASE(reading_the_journal_from_a_later_record_skips_damage_before_that_record) {
+BOOST_AUTO_TEST_CASE(a_journal_read_ignores_damage_before_its_first_record) {
   for (const bool restarts : {false, true}) {
     Host host{2000, std::nullopt};
     BOOST_REQUIRE(host.write(35, 1) == 35);
@@ -338,6 +349,8 @@ BOOST_AUTO_TEST_CASE(reading_the_journal_from_a_later_record_skips_damage_before
   }
 }
 
+// The intervals differ so that the replicas of a cluster rarely take their snapshots at the same
+// time.
 BOOST_AUTO_TEST_CASE(five_replicas_have_different_snapshot_intervals) {
   constexpr std::uint64_t state = 100 << 20;
   std::set<std::uint64_t> intervals;

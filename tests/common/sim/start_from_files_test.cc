@@ -5,7 +5,7 @@ namespace kv::small_volume {
 
 BOOST_AUTO_TEST_SUITE(sim_start_from_files)
 
-BOOST_AUTO_TEST_CASE(without_fallocate_acknowledged_writes_survive_a_power_loss_at_any_point) {
+BOOST_AUTO_TEST_CASE(acknowledged_writes_survive_any_power_loss_without_fallocate) {
   for (std::uint64_t changes = 0; changes < 250; ++changes) {
     Host host{2000};
     host.mounted.set_allocates(false);
@@ -46,7 +46,9 @@ BOOST_AUTO_TEST_CASE(a_replica_starts_despite_a_damaged_header_in_an_old_journal
   }
 }
 
-BOOST_AUTO_TEST_CASE(a_replica_starts_despite_damage_to_the_last_segment_before_its_snapshot) {
+// The damaged segment ends exactly where the newest snapshot was taken, so the start needs none of
+// its records.
+BOOST_AUTO_TEST_CASE(a_replica_starts_despite_damage_to_a_segment_that_its_snapshot_covers) {
   Host host{2000};
   while (host.snapshots < 2) {
     BOOST_REQUIRE(host.write(1, 1) == 1);
@@ -68,7 +70,7 @@ BOOST_AUTO_TEST_CASE(a_replica_starts_despite_damage_to_the_last_segment_before_
   BOOST_TEST((host.logged("event=spare_copy_damaged") && host.has_all()));
 }
 
-BOOST_AUTO_TEST_CASE(a_replica_that_refuses_to_start_on_damaged_files_changes_none_of_them) {
+BOOST_AUTO_TEST_CASE(a_refused_start_leaves_the_damaged_files_unchanged) {
   for (const std::string lost : {"segment's name", "snapshot's name", "header and snapshot"}) {
     Host host{2000};
     run_short(host);

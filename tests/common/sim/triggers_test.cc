@@ -47,7 +47,7 @@ const std::string leader_dies =
 
 }  // namespace
 
-BOOST_AUTO_TEST_CASE(faults_and_operations_begin_after_the_log_lines_that_they_wait_for) {
+BOOST_AUTO_TEST_CASE(a_trigger_starts_its_fault_or_operation_after_the_matching_log_line) {
   Times times;
   play_raft(leader_dies, &times);
   BOOST_TEST_REQUIRE(times.elections.size() == 2U);
@@ -55,7 +55,9 @@ BOOST_AUTO_TEST_CASE(faults_and_operations_begin_after_the_log_lines_that_they_w
   BOOST_TEST(times.operations == std::vector{times.elections[1] + 5'000});
 }
 
-BOOST_AUTO_TEST_CASE(a_run_with_triggers_is_the_same_with_fixed_times_or_without_logging) {
+// The second run replaces each trigger by the time at which it fired. The third run keeps the
+// triggers, but has no log. All three runs must have the same fingerprint.
+BOOST_AUTO_TEST_CASE(triggers_give_the_same_run_as_fixed_times) {
   Times times;
   const std::uint64_t fingerprint = play_raft(leader_dies, &times).fingerprint;
   BOOST_TEST_REQUIRE((times.faults.size() == 2 && times.operations.size() == 1));
@@ -67,7 +69,9 @@ BOOST_AUTO_TEST_CASE(a_run_with_triggers_is_the_same_with_fixed_times_or_without
   BOOST_TEST(play_raft(leader_dies, nullptr).fingerprint == fingerprint);
 }
 
-BOOST_AUTO_TEST_CASE(triggers_ignore_early_lines_debug_lines_and_text_within_a_value) {
+// No trigger may fire here. The first begins to wait only after the election. The second names an
+// event of the debug level. The last one's text occurs only inside a key.
+BOOST_AUTO_TEST_CASE(triggers_ignore_early_lines_and_debug_lines_and_quoted_values) {
   const sim::Outcome outcome = play_raft(
       "at 2s when event=leader crash 1\n"
       "at 0s when event=send crash 1\n"

@@ -50,9 +50,9 @@ Instant time_of(std::string_view words, const std::string& text) {
   return search.found;
 }
 
-/// Returns how much later the log line with `words` appears if all syncs take time, and not only
-/// the syncs of records. The unit is the duration of one sync. `text` must end with its `disk`
-/// line.
+/// Counts the syncs that delay the log line with `words`, other than syncs of records. It plays the
+/// scenario twice: once only syncs of records take time, and once all syncs do. `text` must end
+/// with its `disk` line, because this function appends settings to that line.
 std::int64_t further_syncs(std::string_view words, const std::string& text) {
   const Duration later =
       time_of(words, text + " sync=100ms timed_syncs=all") - time_of(words, text + " sync=100ms");
@@ -63,7 +63,7 @@ std::int64_t further_syncs(std::string_view words, const std::string& text) {
 
 BOOST_AUTO_TEST_SUITE(sim_volumes)
 
-BOOST_AUTO_TEST_CASE(a_file_cannot_grow_beyond_a_quota_that_the_free_space_does_not_show) {
+BOOST_AUTO_TEST_CASE(a_quota_limits_a_file_without_showing_in_the_free_space) {
   LimitedDisk node{{.volume_bytes = 1000, .limit = SpaceLimit::quota}};
   BOOST_TEST(!node.file->reserve(1000));
   BOOST_TEST(node.file->write_at(1000, "x").value() == EDQUOT);
@@ -95,7 +95,7 @@ BOOST_AUTO_TEST_CASE(a_run_fails_if_the_files_grow_larger_than_the_manual_allows
   BOOST_TEST(broken_by(1, false) == "an_idle_node_leaves_the_quota_to_its_neighbour");
 }
 
-BOOST_AUTO_TEST_CASE(a_volume_regains_its_size_step_by_step_as_the_faults_that_shrank_it_end) {
+BOOST_AUTO_TEST_CASE(a_volume_grows_back_as_each_shrinking_fault_ends) {
   LimitedDisk node{{.volume_bytes = 1000}};
   node.space.take_space(0, {.state = DiskState::small, .size = percent(0)});
   node.space.take_space(1, {.state = DiskState::small, .size = percent(60)});
@@ -106,7 +106,9 @@ BOOST_AUTO_TEST_CASE(a_volume_regains_its_size_step_by_step_as_the_faults_that_s
   BOOST_TEST(node.free_bytes() == 1000U);
 }
 
-BOOST_AUTO_TEST_CASE(another_programs_file_keeps_its_size_when_the_node_frees_space) {
+// Another program takes 75 % of the free space. Its file must not grow when the node frees space
+// later.
+BOOST_AUTO_TEST_CASE(space_that_a_node_frees_on_a_shared_volume_stays_free) {
   LimitedDisk node{{.volume_bytes = 1000}};
   BOOST_TEST(!node.file->reserve(600));
   node.space.take_space(0, {.state = DiskState::crowded, .size = percent(75)});
@@ -117,7 +119,7 @@ BOOST_AUTO_TEST_CASE(another_programs_file_keeps_its_size_when_the_node_frees_sp
   BOOST_TEST(node.free_bytes() == 1000U);
 }
 
-BOOST_AUTO_TEST_CASE(a_volume_gets_the_size_that_the_largest_state_and_longest_write_need) {
+BOOST_AUTO_TEST_CASE(a_planned_volume_is_sized_for_the_largest_state_and_longest_write) {
   LimitedDisk node{{.snapshot_least = 65536, .planned = percent(100)}};
   node.space.see_state(500'000);
   node.space.see_state(10);
@@ -141,6 +143,8 @@ BOOST_AUTO_TEST_CASE(a_write_that_needs_a_new_journal_segment_waits_for_three_mo
   BOOST_TEST(further_syncs("key=k result=ok", put + "70000\ndisk") == 3);
 }
 
+// The simulator's sizes are 1/64 of a real server's. A snapshot must still sync as often as one
+// that is 64 times as large.
 BOOST_AUTO_TEST_CASE(a_scaled_down_snapshot_takes_as_many_syncs_as_a_full_size_snapshot) {
   constexpr std::uint64_t value_bytes = 400'000;
   std::string text = "load operations=0\nend 20s\n";
@@ -155,7 +159,8 @@ BOOST_AUTO_TEST_CASE(a_scaled_down_snapshot_takes_as_many_syncs_as_a_full_size_s
   BOOST_TEST(took / milliseconds{100} <= syncs + 6);
 }
 
-BOOST_AUTO_TEST_CASE(random_scenarios_cover_every_kind_of_disk_limit_and_parse_back_unchanged) {
+// Each scenario must also be unchanged after formatting and parsing.
+BOOST_AUTO_TEST_CASE(random_scenarios_cover_every_kind_of_disk_limit) {
   ProtocolTraits traits = JournalingProtocol::traits();
   traits.survives_delays = true;
   std::set<std::string> missing{"limit=quota", "reserves=length", " small ", " crowded ",
@@ -172,7 +177,8 @@ BOOST_AUTO_TEST_CASE(random_scenarios_cover_every_kind_of_disk_limit_and_parse_b
   BOOST_TEST(missing.empty());
 }
 
-BOOST_AUTO_TEST_CASE(a_disk_limit_with_a_missing_conflicting_or_invalid_size_is_refused) {
+// In these lines the size is missing, given in two ways, or out of range.
+BOOST_AUTO_TEST_CASE(the_parser_refuses_a_disk_limit_without_one_valid_size) {
   for (const char* const text : {"disk planned=100%", "disk limit=quota", "at 1s disk 1 small",
                                  "disk planned=100% snapshot_least=65536 volume_bytes=9",
                                  "disk volume_bytes=9\nat 1s disk 1 crowded size=101%"}) {
