@@ -159,7 +159,8 @@ void RestoreDrill::see_fault(std::uint32_t /*index*/, const Fault& fault, NodeId
   if (harms_disk_or_lasts(fault)) {
     world_.fail(
         "the_scenario_suits_restores",
-        "in a run with --restores, each fault must have an end, and must not damage a disk");
+        "in a run with --restores, each fault must have an end, and must not damage a disk; "
+        "give each fault a `for` time, and remove the `disk` faults and `disk=` settings");
   }
 }
 
