@@ -30,8 +30,8 @@ bool comes_from_store(Status status) {
 }
 
 /// Pads the put to `bytes`. If one value can't hold that many bytes, the put becomes a batch that
-/// also writes KEY.1, KEY.2 and so on. Bytes that don't fit into the batch's writes either go into
-/// `put.value`, which a batch carries but ignores.
+/// also writes KEY.1, KEY.2 and so on. A batch's writes have a size limit too. Any bytes beyond
+/// that limit go into `put.value`, which travels with a batch but is never stored.
 void pad_put(Command& put, std::size_t bytes) {
   constexpr std::size_t written_bytes_max = batch_bytes_max - 4096;  // leaves space for the keys
   if (bytes <= value_bytes_max) {
@@ -198,8 +198,9 @@ void Clients::draw_batch(Client& client) {
   }
 }
 
-/// Decides whether the client reuses its previous operation's ID by mistake. Only a put does so,
-/// because a changed value makes sure that the command differs from the previous one.
+/// Decides whether the client reuses its previous operation's ID by mistake. The new command must
+/// differ from the previous one, or it would be an ordinary retry. So only a put reuses an ID,
+/// because its value can be changed to make it differ.
 bool Clients::draw_reuse(Client& client) const {
   const std::uint32_t reuses = scenario_.load.reuses.ppm;
   if (!std::exchange(client.may_reuse, false) || reuses == 0 || client.command.verb != Verb::put ||
@@ -261,8 +262,9 @@ void Clients::record_end(const Client& client, Status status, const std::string&
   for (std::size_t i = 0; i < count; ++i) {
     Operation& operation = history_[client.operation + i];
     operation.returned = world_.now();
-    // A batch's conflict doesn't say whether the guarded key had another value or was absent, so
-    // the history records the batch as aborted.
+    // A batch's conflict doesn't say whether the guarded key had another value or was absent, and
+    // the history's `conflict` would claim one of the two. So record the batch as aborted, which
+    // only says that nothing was written.
     operation.result = batch && status == Status::conflict ? Status::aborted : status;
     if (status == Status::ok && operation.verb == Verb::get) {
       operation.value = value;

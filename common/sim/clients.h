@@ -5,8 +5,8 @@
 // An outcome is definite if the store answered, or if the operation was certainly not executed. It
 // is indefinite if an attempt timed out, because the operation may still take effect at any later
 // time. All attempts of an operation have the same ID (origin), so a retry is never executed twice.
-// Half of the operations that are never retried have no ID. For those, only the protocol itself can
-// prevent a second execution.
+// Some operations are sent only once, and half of them have no ID. The store can't recognize a
+// duplicate of such an operation, so the protocol itself must never execute it twice.
 //
 // The history records a batch as one operation for each key. All of them have the batch's times of
 // call and return.
@@ -37,8 +37,9 @@ class Clients {
   void handle(const Event& event);
 
   /// Tells the clients that the last fault has ended. `serves` says whether enough nodes remain to
-  /// serve requests. If so, no client gives up any more, and each operation must be answered within
-  /// the time `within`, if that is set. If not, the clients only read.
+  /// serve requests. If too few remain, the clients only read from now on. If enough remain and
+  /// `within` is set, the clients stop giving up, and each operation must be answered within that
+  /// time.
   void calm(bool serves, std::optional<Duration> within);
 
   /// True when all operations have ended, and every client has read every key after the last fault.
@@ -55,7 +56,8 @@ class Clients {
 
     Random random;
     std::string name;
-    /// How often the client has changed its name, which it does after giving up an operation.
+    /// How often the client has changed its name. After an operation with an unknown outcome, the
+    /// client may continue under a new name.
     std::uint32_t renames = 0;
     std::uint64_t sequence = 0;  // the number of the current or the last operation
     Command command;
@@ -107,7 +109,8 @@ class Clients {
   const Scenario& scenario_;
   std::vector<Client> clients_;
   std::vector<std::string> keys_;
-  /// For each key, the value that a read returned last. A compare-and-set expects that value.
+  /// For each key, the value that a read returned last. The next compare-and-set of the key uses it
+  /// as its expected value.
   std::vector<std::string> last_seen_;
   std::vector<Operation> history_;
   std::size_t unfinished_clients_ = 0;

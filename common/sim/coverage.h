@@ -1,5 +1,6 @@
-// Sums up the coverage of many runs: how many of them required the cluster to make progress, and
-// how many reached each limit and rare branch of the protocol.
+// Sums up how much many runs have tested. It counts the runs that reached each limit and each rare
+// branch of the protocol. It also counts the excused runs: their faults were so severe that the
+// cluster was not required to recover, so they prove little.
 #pragma once
 
 #include <cstddef>
@@ -38,13 +39,16 @@ class Coverage {
       : traits_(traits), reached_(traits.branches.size()) {}
   explicit Coverage(ProtocolTraits&&) = delete;
 
-  /// Counts one run. `reached` comes from branches_reached().
+  /// Counts one run. `excuse` says why its cluster was not required to recover, or is Excuse::none.
+  /// `reached` comes from branches_reached().
   void add(Excuse excuse, std::uint64_t reached);
-  /// Counts only the branches that a run has reached. Use it for a run without an operator: such a
-  /// run can never be excused, so it must not lower the percentage of excused runs.
+  /// Counts only the branches that a run has reached. Use it for a run without a simulated
+  /// operator. Such a run is never excused from recovering, so add() would make the percentage of
+  /// excused runs look too low.
   void add_branches(std::uint64_t reached);
 
-  /// Returns the summary as whole lines. It is empty if the runs have no operator and no branches.
+  /// Returns the summary as whole lines. It is empty if the protocol has neither member changes nor
+  /// a list of rare branches.
   std::string text() const;
   /// Returns why these runs cover too little, or an empty text if they cover enough.
   std::string shortfall(bool must_reach_all) const;

@@ -20,7 +20,7 @@ enum class EventKind : std::uint8_t {
   request,       // a request reaches node `target`; `item` is its index in World::asks
   run,           // node `target` processes its collected input
   sync_done,     // the disk of node `target` has finished its sync
-  wake,          // node `target` wakes up, as its replica asked
+  wake,          // node `target` wakes up, at the time that its replica asked for
   snapshot,      // node `target` writes the next chunk of its snapshot
   start,         // node `target` restarts
   answer,        // an answer reaches client `target`; `item` is its index in World::tells
@@ -33,8 +33,8 @@ enum class EventKind : std::uint8_t {
   ask,           // the scenario's operation number `item` begins
   segment,       // node `target` creates or frees a segment of its journal
   connect,       // the replicas dial and poll their peers
-  operate,       // the operator looks at the cluster
-  busy,          // node `target` checks whether its turn is taking long, as a server's thread does
+  operate,       // the simulated operator checks the cluster, and may act
+  busy,          // node `target` tells its peers if its current turn is taking long
 };
 
 /// The ranks of planned events are below this number, and those of all other events begin at it.

@@ -20,7 +20,8 @@ std::optional<Violation> JournalingProtocol::check(std::span<const Replica* cons
   if (replica == nullptr || replica->applied() == applied_) {
     return std::nullopt;
   }
-  // A crash may lose unsynced records. New records then take their numbers.
+  // A crash may lose unsynced records. New records then reuse the numbers of the lost ones, so
+  // forget the checksums for those numbers.
   for (; applied_ > replica->applied(); --applied_) {
     checksums_.erase(applied_);
   }

@@ -18,7 +18,8 @@ class JournalingProtocol final : public Protocol {
   bool serves_with(std::uint32_t up, std::uint32_t nodes) const override { return up == nodes; }
 
  private:
-  std::unordered_map<std::uint64_t, std::uint64_t> checksums_;  // by the number of applied records
+  /// Number of applied records -> the state's checksum at that point.
+  std::unordered_map<std::uint64_t, std::uint64_t> checksums_;
   std::uint64_t applied_ = 0;
 };
 

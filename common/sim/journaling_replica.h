@@ -1,6 +1,7 @@
 // The simplest protocol: one replica that records each change, applies it and answers.
 //
-// This replica tests the hosts and the journal: if data is lost, one of them has lost it.
+// Tests use this replica to check the hosts and the journal. The replica is too simple to lose
+// data, so any loss is a bug in the host or the journal.
 #pragma once
 
 #include "common/kv/replica.h"
@@ -25,7 +26,8 @@ class JournalingReplica final : public Replica {
   std::optional<Footprint> footprint() const override {
     return Footprint{.state_bytes = machine_.snapshot_bytes(), .work = machine_.work()};
   }
-  /// Recovery can tell this record from an entry, because every entry is longer than one byte.
+  /// Returns a record that changes nothing. recover() can't mistake it for an encoded Entry, which
+  /// is always longer than one byte.
   Bytes neutral_record() const override { return "-"; }
   void check_invariants() const override;
 

@@ -47,9 +47,9 @@ class Protocol {
   /// process ends. The protocols of this project always return true.
   virtual bool may_lose_disk(NodeId) { return true; }
 
-  /// Called before that node restarts on a disk that has lost its latest state, if the loss is
-  /// certain to be noticed: a running member has the node's former disk in its member list, and
-  /// will reach the node at once.
+  /// Announces that the cluster is certain to notice a node's data loss. The node is about to
+  /// restart on a disk that has lost its latest state. A running member still has the node's former
+  /// disk ID in its member list, and will connect to the node at once.
   virtual void will_be_reached(NodeId) {}
 
   /// Called if the scenario has triggers, which wait for log lines. Replicas that are created from
@@ -63,11 +63,12 @@ class Protocol {
   /// Replicas that are created from now on must use a server's timeouts, and keep as much of their
   /// log as a server does.
   virtual void use_default_timeouts() {}
-  /// Called if the scenario has a `flood`. Replicas that are created from now on must move as many
-  /// bytes at once as a server does.
+  /// Called if the scenario overloads the cluster with the fault `flood`. Replicas that are created
+  /// from now on must use a server's limits for the bytes in flight, so that their throughput is
+  /// realistic.
   virtual void use_default_limits() {}
-  /// Called if reads take virtual time. Replicas that are created from now on have time for this
-  /// much work in one turn: see TurnBudget.
+  /// Called if reads take virtual time. Replicas that are created from now on may do at most `work`
+  /// units of work in one turn. TurnBudget defines the unit.
   virtual void limit_turn_work(std::uint64_t /*work*/) {}
   /// Returns the replica's store, for the faults `burst` and `damage`. The simulator skips these
   /// faults if the result is null.
@@ -77,17 +78,19 @@ class Protocol {
   /// "acceptor diskless, leader none".
   virtual std::string choices() const { return {}; }
 
-  /// Passes each chunk of a restored founder's first snapshot to the callback. If there is no
-  /// chunk, the cluster starts empty.
+  /// Converts a backup into a snapshot in this protocol's format, and passes each chunk to the
+  /// callback. The nodes of the restored cluster start from that snapshot. By default there are no
+  /// chunks, so the cluster starts empty.
   virtual void write_first_snapshot(const RestoredState&, const OnPiece&) {}
 
-  std::unique_ptr<Guests> guests;  // null if the run has no guests
+  std::unique_ptr<Guests> guests;  // additional clients, such as Redis clients; may be null
 };
 
 /// A limit or a rarely executed branch of the code, which some of the random runs must reach.
 struct RareBranch {
   std::string_view name;
-  /// A run has reached the branch if a text that it has recorded (see Marks) contains this text.
+  /// A text that shows that the branch was reached. It is searched for in the names of the run's
+  /// log events and in the reasons of its refusals (see Marks).
   std::string_view mark;
 };
 
@@ -102,7 +105,8 @@ struct ProtocolTraits {
   bool survives_wiped_disk = false;
   /// If not 0, no clock runs faster or slower by more than this share, and no clock jumps.
   Share clock_off_max{};
-  /// If a request was certainly not executed, the protocol says so before its client gives up.
+  /// If a request was certainly not executed, the protocol says so before its client gives up. So
+  /// some operations of the load may be sent only once, without a retry.
   bool tells_the_certain = false;
   /// An operator replaces lost disks, so a run may lose several disks one after another.
   bool members_change = false;
@@ -118,7 +122,7 @@ struct ProtocolTraits {
   /// some runs have these faults and no others.
   bool survives_delays = false;
   bool elects_leader = false;  // one replica keeps the role `leader` while nothing fails
-  bool restores = false;       // the cluster is lost, and the operator restores it from a backup
+  bool restores = false;       // each run loses the cluster, and restores it from a backup
 };
 
 }  // namespace kv::sim

@@ -1,8 +1,9 @@
 // The main function of `phaseN_sim`: runs seeds or a scenario. If one fails, it shrinks the failure
 // and prints how to repeat it.
 //
-// Only this part of common/sim uses processes and files. Each run is a child process. So a failed
-// check(), which aborts the run, is a result like any other, and can be shrunk.
+// Only this part of common/sim uses processes and files. Each run is a child process, because a
+// failed check() aborts its process. The parent survives, and can report and shrink that failure
+// like any other.
 #pragma once
 
 #include <cstdint>

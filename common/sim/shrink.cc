@@ -86,8 +86,8 @@ class Shrinker {
     }
   }
 
-  /// Moves all faults to earlier times, because the failure rarely needs the operations before a
-  /// fault.
+  /// Moves all faults to earlier times, so that the run needs fewer operations to reach them. A
+  /// failure rarely depends on the operations before its fault.
   void move_faults_earlier() {
     for (int halvings = 0; halvings < 12; ++halvings) {
       Scenario candidate = best_;

@@ -30,7 +30,7 @@ constexpr std::uint64_t first_fault = nodes_max + 1;
 constexpr std::uint64_t first_asked = first_fault + 2 * faults_max;
 static_assert(first_asked + asked_max < planned_places);
 
-/// Returns the replica's handshake. Its disk is 0 if the replica is down, or has no handshake.
+/// Returns the replica's handshake. Its disk ID is 0 if the replica is down, or has no handshake.
 Introduction introduction_of(const Replica* replica) {
   const auto* const members = dynamic_cast<const Members*>(replica);
   return members != nullptr && members->may_change() ? members->members().introduction
@@ -57,8 +57,9 @@ void check_time(Duration at, Instant now) {
                  "the time `at` must be between the run's current time and Duration::max() / 4");
 }
 
-/// Checks that the node `who` exists. `who` may also be a role, or empty. If the event may never
-/// happen, the check is left to resolve().
+/// Checks that the node `who` exists. `who` may also be a role, or empty. An event that waits for a
+/// trigger, or comes after the run's end, may never happen. resolve() checks its node only if it
+/// does happen.
 void check_node(std::string_view who, const auto& event, const Scenario& scenario) {
   const bool will_happen = event.when.empty() && (!scenario.ends || event.at <= *scenario.ends);
   if (NodeId node; will_happen && text::read_node(who, node)) {
@@ -138,15 +139,16 @@ void Simulator::prepare_ailments() {
     const auto bytes = static_cast<std::uint64_t>(1024 * turn / read_kib);
     protocol_.limit_turn_work(1 + bytes / commands::Budget::bytes_in_work);
   }
-  // Runs with damaged memory give each command a timestamp, because only the results of stamped
-  // commands enter the store's checksum, which reveals the damage.
+  // Replicas notice damaged memory by comparing their stores' checksums. Only the results of
+  // commands with a timestamp enter that checksum. So these runs give each command a timestamp.
   if (std::ranges::count(scenario_.faults, FaultKind::damage, &Fault::kind) > 0) {
     world_.stamp = [] { return Stamp{.now_ms = 1'000'000}; };
   }
 }
 
-/// Restores all nodes from the guests' backup, unless the run may lose a disk: a restored cluster
-/// can begin only with the disks of all its founders.
+/// Restores all nodes from `backup`, which the run's additional clients (Guests) supply. Does
+/// nothing if the run may lose a disk, because a restored cluster can begin only if all its first
+/// members still have their disks.
 void Simulator::restore(const RestoredState* backup) {
   const auto harms_disk = [](const Fault& fault) { return fault.damage != DiskDamage::none; };
   if (backup == nullptr || world_.has_operator ||
@@ -210,8 +212,8 @@ void Simulator::plan_ask(std::uint32_t index) {
   world_.plan(asked.at, asks, first_asked + index);
 }
 
-/// Replaces each trigger that has fired by its time. So the run equals that of a scenario which had
-/// these times from the beginning.
+/// Takes the triggers that have fired, and replaces each one in the scenario with the time at which
+/// its event is due. So the run equals that of a scenario which had these times from the beginning.
 void Simulator::plan_triggered() {
   for (const Event& event : triggers_.take_fired()) {
     const Duration at = event.at.time_since_epoch();
@@ -438,7 +440,8 @@ void Simulator::connect(NodeId one, NodeId other) {
 
 // --- the end -------------------------------------------------------------------------------------
 
-/// True if the run has gone beyond the faults that the manual promises to survive. It then ends.
+/// True if the run has had worse faults than the manual promises to survive. Such a run proves
+/// nothing, so it ends early.
 bool Simulator::is_void() const {
   return has_damaged_majority_ || (operated_ && operated_->is_void());
 }
@@ -512,8 +515,8 @@ void Simulator::judge_volumes() {
   if (wrong && is_running()) {
     world_.fail(wrong->invariant, wrong->detail);
   }
-  // Once all disks are idle, another program that shares the quota takes all that is left of it.
-  // The nodes' files must not grow after that.
+  // Check that idle nodes take no more space. Once all disks are idle, assume that another program
+  // needs the rest of the shared quota. The run fails if the nodes' files grow after that.
   if (scenario_.disk.limit == SpaceLimit::quota && !rest(volumes_rest / 2)) {
     for (const auto& each : nodes_) {
       each->leave_rest_to_neighbour();
@@ -546,7 +549,7 @@ bool Simulator::is_undisturbed(const Fault& fault) const {
          scenario_.host == HostSpec{} && std::ranges::all_of(scenario_.faults, is_apart);
 }
 
-/// Whether a running replica has a disk of that node in its member list.
+/// Whether a running replica has a disk ID for that node in its member list.
 bool Simulator::is_listed(NodeId node) const {
   return std::ranges::any_of(replicas_, [node](const Replica* replica) {
     const Introduction introduction = introduction_of(replica);

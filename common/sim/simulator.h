@@ -30,7 +30,8 @@ struct Outcome {
   Instant ended{};
   Counts counts;
   std::uint64_t fingerprint = 0;  // a hash of everything that happened
-  /// Why the cluster need not recover; only a run with an operator can have such an excuse.
+  /// If the faults were so severe that the cluster was not required to recover, this says why. It
+  /// is always Excuse::none in a run without a simulated operator.
   Excuse excuse = Excuse::none;
 };
 
@@ -52,10 +53,10 @@ class Simulator {
   /// The simulator copies the scenario. All other arguments must outlive it; `notes` and `progress`
   /// may be null.
   ///
-  /// Throws std::invalid_argument if the scenario has no node, has a negative or endless time, or
-  /// names a node that does not exist in a `who` or `to`. Some nodes are checked only when the run
-  /// reaches them, so run() or run_until() throws instead: those in `answers_from`, and those of an
-  /// event that has a trigger or comes after `ends`.
+  /// Throws std::invalid_argument if the scenario has no nodes, if a time is negative or endless,
+  /// or if a `who` or `to` names a node that does not exist. Some node numbers are checked only
+  /// when the run uses them, so run() or run_until() throws instead. These are the numbers in
+  /// `answers_from`, and the numbers in an event that has a trigger or comes after `ends`.
   Simulator(Protocol& protocol, Scenario scenario, std::uint64_t seed, NoteSink* notes = nullptr,
             Progress* progress = nullptr);
   ~Simulator();
@@ -162,11 +163,13 @@ class Simulator {
   Random random_;  // the generator for the random choices of faults
   std::vector<std::unique_ptr<Node>> nodes_;
   Clients clients_;
-  /// Holds the scenario while the restore drill before it runs.
+  /// A run may begin with a restore drill, which loses a cluster and restores it from a backup.
+  /// This field keeps the run's real scenario until the drill has ended.
   std::unique_ptr<Scenario> waiting_scenario_;
   Instant began_{};  // when the scenario began
-  /// The restore drill after it has ended. It still owns the nodes' flags and connections. Such a
-  /// run had several clusters, so Protocol::check() does not apply.
+  /// The finished restore drill, or null. It is kept because it owns the nodes' command-line flags
+  /// and connections. If it is set, Protocol::check() is skipped: that check assumes one cluster,
+  /// but the drill has created several.
   std::unique_ptr<OperatorDriver> ended_drill_;
   std::unique_ptr<OperatorDriver> operated_;  // null without an operator
   std::unique_ptr<Flood> flood_;

@@ -1,8 +1,9 @@
 // Judges a run in which a replica's memory is damaged.
 //
-// The damage excuses two things: the damaged replica's answers to guests (see
-// Node::hides_from_guests()), and the snapshots that it sends before a digest has revealed the
-// damage. All checks stay on for the other replicas and their clients.
+// The damaged replica may get two things wrong without failing the run. One is its answers to the
+// Redis clients (see Node::hides_from_guests()). The other is the snapshots that it sends before
+// the replicas have compared their data and noticed the damage. All checks stay on for the other
+// replicas and their clients.
 #include <algorithm>
 
 #include "common/core/quorum.h"
@@ -28,8 +29,9 @@ bool Simulator::begin_damage(Node& victim) {
   return true;
 }
 
-/// Repeats the write that depends on the damaged value until a node has executed it, or is found to
-/// be damaged. Another fault or a conflict may have stopped the earlier attempts.
+/// The replicas notice the damage only through a write whose result depends on the damaged value.
+/// This function repeats that write until some node has executed it, or is found to be damaged.
+/// Another fault or a conflict may have stopped the earlier attempts.
 void Simulator::expose_damage() {
   const auto has_met_write = [](const auto& each) {
     return each->has_executed_dependent_write() || each->verdict() == DataVerdict::damaged;
@@ -75,9 +77,10 @@ std::optional<Violation> Simulator::check_sound_replicas(NodeId stepped) {
   return protocol_.check(sound, stepped);
 }
 
-/// Checks that each running node knows by now whether its data is damaged. If the undamaged nodes
-/// are no majority (a tie), every node must consider its data disputed. A restart may have undone
-/// the damage.
+/// Checks that each running node knows by now whether its data is damaged. If too few nodes are
+/// undamaged to form a majority (a tie), the replicas can't tell whose data is right. Every node
+/// must then consider its data disputed. A restart may have undone the damage, so only nodes that
+/// are damaged now count as damaged.
 void Simulator::judge_damage() {
   const auto runs = [](const auto& each) { return each->up() && !each->paused(); };
   const auto sound = static_cast<std::size_t>(std::ranges::count_if(

@@ -256,8 +256,9 @@ NodeId Simulator::resolve(const std::string& who) {
 }
 
 void Simulator::log_fault(const char* event, const Fault& fault, const Active& active) {
-  // The log line omits the fault's length, because the line is part of the fingerprint. A fault
-  // that a trigger or the playground ends gets its length only later, and must give the same run.
+  // The log line omits the fault's length, because the line is part of the fingerprint. If a
+  // trigger or the playground ends a fault, its length is not known when it begins. The fingerprint
+  // must still equal that of a run in which the length was known.
   Fault without_end = fault;
   without_end.lasts.reset();
   world_.note({0}, Level::warn, fault_fields(event, without_end, active.node, active.links));

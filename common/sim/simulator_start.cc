@@ -1,4 +1,5 @@
-// How the Simulator begins its scenario: on a new cluster, or on the one that a restore has left.
+// How the Simulator begins its scenario: on a new cluster, or on a cluster that was just restored
+// from a backup.
 #include <algorithm>
 #include <utility>
 
@@ -13,7 +14,8 @@ namespace {
 OperatorHabits habits_for(const OperatedProtocol& protocol, const Scenario& scenario,
                           std::uint64_t seed) {
   OperatorHabits habits = draw_habits(scenario.nodes, seed);
-  // With majorities, writes continue while a member is missing, so the operator waits longer.
+  // If the protocol needs only a majority, writes continue while a member is missing. So the
+  // operator waits longer before it removes that member.
   habits.missing_max *= protocol.needs_majority() ? 3 : 1;
   if (std::ranges::count(scenario.faults, FaultKind::damage, &Fault::kind) > 0) {
     habits.awaits_damage = true;
@@ -77,8 +79,9 @@ void Simulator::start_operator(std::uint64_t seed) {
   operated_ = std::move(cluster);
 }
 
-/// Begins the restore drill, with those of the scenario's faults that suit a restore. The scenario
-/// itself waits until the drill has ended.
+/// Begins the restore drill, which loses a cluster and restores it from a backup. The drill uses
+/// those of the scenario's faults that suit a restore. The scenario itself waits until the drill
+/// has ended.
 void Simulator::begin_restore(std::uint64_t seed) {
   check(dynamic_cast<OperatedProtocol&>(protocol_).restores());
   waiting_scenario_ = std::make_unique<Scenario>(scenario_);
@@ -89,7 +92,8 @@ void Simulator::begin_restore(std::uint64_t seed) {
   start_operator(seed);
 }
 
-/// Begins the waiting scenario. The drill has stopped all nodes, and all its faults have ended.
+/// Begins the real scenario after the restore drill. By now the drill has stopped all nodes, and
+/// all its faults have ended.
 void Simulator::end_restore(std::uint64_t seed) {
   ended_drill_ = std::move(operated_);
   dynamic_cast<OperatedProtocol&>(protocol_).end_restores();

@@ -25,7 +25,7 @@ constexpr std::uint32_t repeated_crash_value_bytes = 2000;  // several sectors
 constexpr Duration per_kib_drawn_max = milliseconds{2};     // half a MB a second
 constexpr std::uint32_t long_writes_max = 300;
 constexpr Duration quiet_around_loss = std::chrono::seconds{1};
-/// Most clusters have been founded by this time.
+/// By this time, the first members of most clusters have connected and formed their cluster.
 constexpr Duration founded_at = milliseconds{700};
 constexpr std::uint32_t operations_drawn_max = 4000;
 constexpr std::uint32_t faults_drawn_max = 12;
@@ -362,8 +362,9 @@ void Swarm::draw_member_faults() {
     Load& load = scenario_.load;
     load.value_bytes = static_cast<std::uint32_t>(random.between(20'000, 200'000));
     load.operations = std::min(load.operations, long_writes_max);
-    // A lost message of that length is sent again only after half a second. By then, clients with
-    // short timeouts have sent more than the cluster can handle. So no answer time is required.
+    // If the network loses a message with such a long value, the message is sent again only after
+    // half a second. By then, clients with short timeouts have sent more than the cluster can
+    // handle. So no answer time is required.
     if (scenario_.weather.loss > Share{}) {
       scenario_.expect.answers_within.reset();
     }
@@ -375,9 +376,9 @@ void Swarm::draw_member_faults() {
   draw_losses(random);
 }
 
-/// Draws how many disks are lost. Usually the operator's smallest cluster could survive losing them
-/// all at once. More losses are drawn rarely, because such a cluster often need not recover, and
-/// the run then proves little.
+/// Draws how many disks are lost. The operator may shrink the cluster to `members_least` members.
+/// Usually even that cluster could survive all the drawn losses at once. More losses are rare,
+/// because after them the cluster is often not required to recover, and the run proves little.
 void Swarm::draw_losses(Random& random) {
   const std::uint32_t least = draw_habits(scenario_.nodes, seed_).members_least;
   const std::uint32_t spare = protocol_.one_disk_is_enough ? least - 1 : (least - 1) / 2;
@@ -470,12 +471,13 @@ void Swarm::draw_last_deaths(Random& random, std::uint32_t deaths) {
   }
 }
 
-/// Lets a node, often the first founder, return on an older copy of its disk or on an empty disk.
-/// Later its process crashes once more. No other fault strikes meanwhile, because the other nodes
-/// must have received all messages that the node sent before the loss: these still count until the
-/// loss is noticed.
+/// Crashes one node, often node 1, three times. After the second crash, the node returns on an
+/// older copy of its disk, or on an empty disk. No other fault strikes meanwhile. The reason is
+/// that the node's messages from before the loss still count until its peers notice the loss. So
+/// these messages must all have arrived before the node returns.
 void Swarm::draw_quiet_loss(Random& random) {
-  // Make the network reliable. Then even a restart with a founder's old flags must do no harm.
+  // Sometimes make the network reliable, so that the peers notice the loss at once. The node must
+  // then do no harm, even if it restarts with the flags that once created the cluster.
   if (random.chance(0.3)) {
     scenario_.weather.loss = scenario_.weather.flip = scenario_.weather.late = {};
   }
@@ -506,8 +508,8 @@ void Swarm::draw_unheard_starts(Random& random, const Fault& loss) {
   }
 }
 
-/// Lets some broken links refuse connections. A machine that stays up refuses them when its process
-/// is dead, and a firewall refuses them for a living process.
+/// Lets some broken links refuse connections. In real life, a refusal can mean that the process is
+/// dead while its machine is up. It can also come from a firewall, while the process is alive.
 void Swarm::draw_refusals() {
   Random random{wire::checksum("refusals", seed_)};
   if (random.chance(0.5)) {
@@ -523,9 +525,9 @@ void Swarm::draw_refusals() {
 
 void Swarm::draw_clock(Fault& fault) {
   fault.who = any_node();
-  // If the operator removes a living member while a clock is too inaccurate for leases, wrong
-  // answers are allowed, and the run proves nothing. So most such runs keep their clocks accurate
-  // enough.
+  // Removing a member that still runs is safe only if its read lease expires in time, which needs
+  // accurate clocks. With a worse clock, wrong answers are allowed and the run proves nothing. So
+  // most runs with such removals keep each clock's rate within 5 %.
   const bool fit_leases =
       protocol_.removes_the_living && Random{wire::checksum("clocks", seed_)}.chance(0.85);
   if (const std::uint64_t off = (fit_leases ? percent(5) : protocol_.clock_off_max).ppm; off != 0) {

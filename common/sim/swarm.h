@@ -1,5 +1,6 @@
 // Draws a scenario from a seed (swarm testing). Each seed has its own sizes and link faults, and
-// only some kinds of faults, because a fault that occurred in every run would hide rare cases.
+// uses only some kinds of faults. One kind of fault can prevent the states in which another bug
+// shows, so no kind occurs in every run.
 #pragma once
 
 #include <cstdint>

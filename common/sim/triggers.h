@@ -1,4 +1,5 @@
-// Reads the log of a run for the lines that its scenario waits for: `when` and `until`.
+// Watches the log of a run. A scenario can begin or end an event when certain log lines appear,
+// with the words `when` and `until`. Such a condition is a trigger.
 #pragma once
 
 #include <cstddef>

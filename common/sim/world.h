@@ -125,8 +125,8 @@ struct Counts {
   }
 };
 
-/// The set of things that have happened in a run, for coverage. A log line adds `event=NAME;`, and
-/// a refusal adds `REASON;`.
+/// Texts that show which rare branches a run has reached (see RareBranch). Each log line adds the
+/// text `event=NAME;`, and each refused request adds `REASON;`.
 using Marks = std::set<std::string, std::less<>>;
 
 /// The largest sizes that any node has seen so far. If a scenario sets DiskSpec::planned, the size
@@ -214,19 +214,21 @@ class World {
   /// the message's description for the log.
   void send(NodeId from, const Send& send, std::uint64_t connection = 0,
             const Replica* sender = nullptr);
-  /// Call it when a link has broken. With this chance, `link.from` dials again and is refused, and
-  /// its replica gets a signal that says so.
+  /// Call it when a link has broken. With the probability `chance`, node `link.from` tries to
+  /// reconnect and finds the peer's port closed. Its replica then gets a message from its own
+  /// transport that reports the refused connection.
   void refuse_redial(Link link, Share chance);
   /// Returns the latest arrival time of all messages that this node has sent so far.
   Instant last_arrival_from(NodeId node) const { return last_arrivals_.at(node.value - 1); }
   void answer(const Answer& answer);
-  /// Sends a client's request to the front door of `to`.
+  /// Sends a client's request to the client port of node `to`.
   void ask(NodeId to, RequestId id, const Command& command,
            const std::optional<MemberChange>& change = std::nullopt);
 
   /// Writes a log line that is part of the fingerprint.
   void note(NodeId node, Level level, std::string_view fields);
-  /// Writes a log line that is not part of the fingerprint, because it depends on the log level.
+  /// Writes a log line that is not part of the fingerprint. Use it for lines that only runs with a
+  /// log produce, because logging must not change the fingerprint.
   void trace(NodeId node, Level level, std::string_view fields);
   bool noting() const { return notes_ != nullptr; }
   /// A check() fails unless noting() is true.
@@ -263,8 +265,8 @@ class World {
   /// call of each process of the node.
   std::function<void(NodeId, bool is_first, std::vector<ChangeBatch>&)> publish = [](auto&&...) {};
   std::function<bool(NodeId)> is_watched = [](NodeId) { return false; };
-  /// Called when a process of the node begins, with the subscriber counts for its front door.
-  /// Called with null when the process has ended.
+  /// Called when a process of the node begins, with its counts of the clients that subscribe to
+  /// channels. Called with null when the process has ended.
   std::function<void(NodeId, std::shared_ptr<SubscriberCounts>)> see_process = [](auto&&...) {};
   /// Called like see_process, but with the process's host.
   std::function<void(NodeId, const host::HostCore*)> see_host = [](auto&&...) {};

@@ -27,8 +27,9 @@ class AilmentDraws {
         random_(random),
         scenario_{.title = drawn.title, .nodes = drawn.nodes, .disk = drawn.disk} {
     scenario_.has_default_timeouts = true;
-    // Writes wait while a segment is nearly full, and the shortest segments are always nearly full.
-    // So use the size of a server's first segment.
+    // Use journal segments as large as a real server's first one. Writes wait for the next segment
+    // while the current one is nearly full. A drawn segment can be so small that it always counts
+    // as nearly full. Writes would then wait far more often than in a server.
     scenario_.disk.segment_bytes = storage::SegmentSizes::first_bytes_default;
     scenario_.disk.first_segment_bytes = 0;
     Load& load = scenario_.load;
@@ -113,7 +114,8 @@ class AilmentDraws {
     scenario_.weather.loss = elects_ && random_.chance(0.3) ? percent(1) : Share{};
     const std::string last = std::to_string(scenario_.nodes);
     const std::uint64_t percentile = random_.below(100);
-    // Pause a minority, so that the sound replicas lack a majority until the paused nodes return.
+    // Pause a minority, so that the undamaged replicas can't outvote the damaged one until the
+    // paused nodes return.
     if (percentile < 30 && elects_) {
       for (std::uint32_t node = 1; node <= (scenario_.nodes - 1) / 2; ++node) {
         add(FaultKind::pause, std::to_string(node), begins - milliseconds{500}, seconds{6});
@@ -138,8 +140,9 @@ class AilmentDraws {
     return scenario_;
   }
 
-  /// Adds slow disks or a burst to the temporary faults of `drawn`. Those faults make requests
-  /// fail, so only answers are required.
+  /// Adds slow disks or a burst to the temporary faults of `drawn`. Those faults may make requests
+  /// fail. So the scenario only requires that clients get answers, and not that their requests
+  /// succeed.
   Scenario among_faults(const Scenario& drawn) {
     if (random_.chance(0.5)) {
       add_slow_disks(seconds{5});
@@ -162,7 +165,7 @@ class AilmentDraws {
   }
 
  private:
-  /// The ailments begin at this time, when the cluster is founded and has its leader.
+  /// The ailments begin at this time, when the cluster has formed and has its leader.
   static constexpr Duration begins = seconds{4};
 
   std::uint64_t slowest_sync_ms() const { return elects_ ? 1000 : 450; }
@@ -179,8 +182,9 @@ class AilmentDraws {
                                .value = "sound",
                                .padded_bytes = bytes});
   }
-  /// Sends the last put to every node, because the network may lose a single request, or its node
-  /// may not be a member.
+  /// Repeats the scenario's last put at every node, so that the value is almost certainly written.
+  /// The network could lose a single request, or the request could go to a node that is not a
+  /// member.
   void repeat_put_at_all_nodes() {
     Asked put = scenario_.asked.back();
     for (std::uint32_t node = 1; node <= scenario_.nodes; ++node) {

@@ -1,6 +1,6 @@
-// Draws runs in which replicas are unhealthy but alive: their disks are slow, a burst of reads
-// swamps one of them, writes overload them, or memory is damaged. The other replicas must keep
-// serving. node_ailments.cc implements the faults.
+// Draws runs with an ailment, which is a fault that leaves a replica alive but unhealthy. There are
+// four: slow disks, a burst of reads, an overload of writes, and damaged memory. The other replicas
+// must keep serving. node_ailments.cc implements the faults.
 #pragma once
 
 #include <cstdint>
@@ -12,7 +12,8 @@
 
 namespace kv::sim {
 
-/// The faults `burst` and `damage` use the value of this key, which the scenario must have put.
+/// The faults `burst` and `damage` use the value of this key, so the scenario must write the key
+/// before these faults begin.
 inline constexpr std::string_view ailing_key = "ailing";
 /// The client number of the requests that these faults send. Their answers are ignored.
 inline constexpr std::uint32_t ailing_client = 0x7ffffd;
@@ -26,7 +27,8 @@ Scenario with_audit(Scenario scenario);
 Scenario with_ailments(const Scenario& scenario, const ProtocolTraits& protocol,
                        std::uint64_t seed);
 
-/// Gives every seed an ailment, alone or among the scenario's faults, and applies with_audit().
+/// Works like with_ailments(), but every seed gets slow disks, a burst of reads or damaged memory.
+/// Some seeds also keep the scenario's temporary faults.
 Scenario with_an_ailment(const Scenario& scenario, const ProtocolTraits& protocol,
                          std::uint64_t seed);
 

@@ -37,8 +37,8 @@ bool excludes(const DisksOfCluster& list, const Introduction& its) {
          (list.cluster != its.list.cluster || list.version > its.list.version);
 }
 
-/// Whether the message may pass. A joining node exchanges only handshakes until a cluster invites
-/// it.
+/// Whether the process with this table may send or receive the message. A joining node exchanges
+/// only handshakes until a cluster invites it.
 bool passes(const PeerTable& table, ByteView message) {
   return !table.awaits_invitation() || message.starts_with(wire::introduction_tag);
 }
@@ -96,8 +96,8 @@ std::string Connections::wrong_address_of(NodeId node) {
                                               : unused_.at(random_.below(unused_.size()));
 }
 
-/// Draws a member of a second cluster. That cluster has the same node numbers, and by a typing
-/// error some of this cluster's addresses.
+/// Draws a member of a second cluster. That cluster uses the same node numbers. Its --peers has
+/// some of this cluster's addresses, as after a typing error, so the member dials our nodes.
 Connections::Machine Connections::draw_second_cluster() {
   const NodeId self{static_cast<std::uint32_t>(random_.between(1, machines_.size()))};
   Machine stranger{.node = self, .address = address_of_machine("other", self.value)};
@@ -114,9 +114,9 @@ Connections::Machine Connections::draw_second_cluster() {
   return stranger;
 }
 
-/// Boots strangers: machines that are not members, but dial this cluster. A stranger has no
-/// replica, and so can't take part in a protocol. Therefore it boots only when some node has a
-/// member list that excludes it.
+/// Boots strangers: machines that are not members, but dial this cluster. A simulated stranger has
+/// no replica, so it could not play its part if the cluster accepted it. Therefore it boots only
+/// once some node has a member list that excludes it.
 void Connections::boot_strangers() {
   std::erase_if(strangers_, [this](const Machine& stranger) {
     const auto is_without_it = [&stranger](const Machine& machine) {
@@ -377,8 +377,8 @@ void Connections::introduce(const Process& to, const Process& from) {
 
 // --- invariants ----------------------------------------------------------------------------------
 
-/// Delivers the caller's hello to the callee. If the callee's member list excludes the caller, the
-/// run fails if the hello changes the addresses that the callee dials.
+/// Delivers the caller's hello to the callee. A non-member must not be able to redirect the callee.
+/// So the run fails if a hello from a non-member changes the addresses that the callee dials.
 PeerTable::Verdict Connections::say_hello(const Process& caller, Process& callee,
                                           Connection connection) {
   const bool is_excluded = caller.is_stranger && !callee.is_stranger &&

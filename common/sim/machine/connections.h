@@ -5,8 +5,9 @@
 // server, with the same intervals. A hello or a poll takes no time, and only needs an open path.
 // Messages travel through the Network, and arrive only if the table then accepts their connection.
 //
-// The network also has strangers: a replaced machine that boots again, and a member of a second
-// cluster. A stranger has a PeerTable and a handshake, but no replica.
+// The network also has strangers, which are machines that dial the cluster without being members. A
+// stranger is a replaced machine that boots again, or a member of a second cluster. A stranger has
+// a PeerTable and a handshake, but no replica.
 #pragma once
 
 #include <cstdint>
@@ -45,7 +46,7 @@ class Connections {
   void close(NodeId node);
   void meet(NodeId node, const MemberList& members);
   /// Returns the connection that carries the message. Returns nothing if the message is dropped, or
-  /// goes to a stranger.
+  /// goes to a machine outside the cluster.
   std::optional<Connection> route(NodeId from, const Send& send) const;
   /// Whether a message that has arrived reaches the replica.
   bool admits(NodeId to, NodeId from, Connection connection, ByteView message);
@@ -63,8 +64,9 @@ class Connections {
   void forget_flags(NodeId node) { machines_.at(node.value - 1).flags.clear(); }
   /// Moves the node, which must be down, to another address. The old machine may boot again.
   void replace_machine(NodeId node);
-  /// Sets how the data directory for the node's next start was created: for a founder or for a
-  /// joining node, and from which backup, if any.
+  /// Sets where the data directory for the node's next start comes from. `is_founder` is true for
+  /// one of a new cluster's first members, and false for a node that joins later. `restored_from`
+  /// names the backup that the directory was restored from, or is empty.
   void set_descent(NodeId node, bool is_founder, std::string restored_from);
   /// Returns why the last attempt of `from` to connect to `to` failed. The text is empty if `from`
   /// is connected, or down.

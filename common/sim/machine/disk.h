@@ -5,8 +5,9 @@
 //
 // At a crash, each unsynced sector of 512 bytes is either written or not, independently of the
 // others, and never half written. Any number of the folder's latest unsynced changes may be lost
-// too. But a disk writes units of eight sectors. If the power fails during such a write, the whole
-// unit may read as zeros or ones, including synced data.
+// too. A crash can also destroy synced data, because a disk writes in units of eight sectors. If
+// the power fails during such a write, the whole unit may read as zeros or ones, including synced
+// data.
 #pragma once
 
 #include <algorithm>
@@ -68,8 +69,8 @@ class Disk {
   /// was written.
   void crash(Random& random);
   /// Flips one bit on the medium. Returns the file's name, or an empty text if there is no data.
-  /// Half of the time, the bit is in the data that was synced last, where damage looks most like a
-  /// torn write.
+  /// Half of the time, the bit is in the data that was synced last. Recovery could most easily
+  /// mistake damage there for a write that a crash interrupted.
   std::string rot(Random& random);
   /// Returns the files with flipped bits. A replica may refuse to start on them.
   const std::set<std::string>& rotten() const { return rotten_; }

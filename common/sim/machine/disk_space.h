@@ -1,9 +1,9 @@
 // Limits how many bytes the files of one node may take: the size of its volume or quota, minus the
 // space that faults take away.
 //
-// A planned size is computed from the largest state and the longest write that the whole cluster
-// has had so far. So it is always the smallest size that the manual allows, with any load, and also
-// after a failure has been shrunk.
+// If the scenario sets DiskSpec::planned, the limit is not a fixed number. It follows the manual's
+// formula, for the largest state and the longest write that the cluster has had so far. So a run
+// can test the smallest disk that the manual allows, even after shrinking has changed its load.
 #pragma once
 
 #include <cstdint>

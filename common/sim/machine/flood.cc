@@ -19,7 +19,7 @@ constexpr std::uint32_t key_space_bytes = 3 * measuring_bytes;
 /// If the cluster is faster than this, the flood ends without a verdict, because the run would take
 /// hours. That happens, for example, after shrinking has removed the slow disks.
 constexpr double bytes_per_second_max = 32e6;
-/// All writes must have their answers this long after the flood's end.
+/// All writes must be answered within this time after the flood's end.
 constexpr Duration answers_within = seconds{30};
 constexpr Duration probe_pause = milliseconds{100};
 

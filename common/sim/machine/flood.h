@@ -1,8 +1,8 @@
 // The fault `flood`: clients offer a cluster more writes than it can take.
 //
 // During the first quarter of the fault, a few clients measure the cluster's capacity. Then writes
-// arrive at a multiple of that rate, whatever the answers are. Unanswered writes have different
-// keys, and no write is retried. The run fails unless the cluster does what
+// arrive at a multiple of that rate, whatever the answers are. No two writes in flight have the
+// same key, and no write is retried. The run fails unless the cluster does what
 // docs/operations/ailing.md promises.
 #pragma once
 

@@ -20,8 +20,8 @@ using std::chrono::hours;
 using std::chrono::microseconds;
 
 constexpr Duration wake_ahead_max = hours{24};
-/// The message number of a signal about a link's state. The transport makes such signals itself, so
-/// they have no real number.
+/// The message number of a link signal: a notice such as "the connection was refused", which the
+/// transport gives to its own replica. No peer has sent it, so it has no real number.
 constexpr std::uint64_t link_signal_msg = 0;
 
 }  // namespace
@@ -100,7 +100,7 @@ void Node::receive(const Envelope& envelope) {
     return;
   }
   if (frame.msg == link_signal_msg && process_->core->members() == nullptr) {
-    return;  // a protocol without a member list understands no signals about links
+    return;  // only protocols with a member list can read the transport's notices about links
   }
   if (!world_.hosts_drop_messages) {
     process_->queue.set_message_bytes_max(HostSpec{}.input_bytes);
@@ -161,7 +161,8 @@ void Node::take_turn() {
 void Node::take_input() {
   process_->queue.take(process_->input);
   for (host::WaitingRequest& request : process_->input.requests) {
-    // The request's timeout starts now, because a paused process has not read its sockets.
+    // Start the request's timeout now instead of at its arrival. A real process that was paused
+    // would only now read the request from its socket.
     request.submitted = now();
   }
 }
@@ -180,7 +181,8 @@ void Node::end_busy() {
   }
 }
 
-/// The disk's jobs wait during a long turn, as if the journal's thread had taken that turn.
+/// Begins a turn that lasts as long as the node is busy. In a server, the journal's thread may run
+/// a turn, and can't write meanwhile. To simulate that case, the disk's jobs wait during the turn.
 void Node::begin_long_turn() {
   Process& process = *process_;
   process.long_turn_at = process.command_began_at = now();
@@ -217,8 +219,8 @@ void Node::monitor_long_turn() {
   schedule(EventKind::busy, until(reading.next));
 }
 
-/// Runs the long turn. Often another turn follows before any new input is read, as if the sockets'
-/// thread had taken the long turn.
+/// Runs the long turn. In a server, the thread that reads the sockets may run that turn, so nothing
+/// is read meanwhile. To simulate that case, an extra turn without input often follows.
 void Node::end_long_turn() {
   Process& process = *process_;
   process.runs_long_turn = true;
@@ -236,7 +238,8 @@ void Node::end_long_turn() {
 
 // --- after an event ------------------------------------------------------------------------------
 
-/// Ends an event after the production code has returned. Only now can the process be destroyed.
+/// Ends an event after the production code has returned. If the process has reached a crash point,
+/// it is destroyed only here, when none of its functions is running.
 void Node::finish_event() {
   Process& process = *process_;
   if (std::exchange(process.released, false)) {
@@ -331,9 +334,9 @@ bool Node::dies_releasing() {
   return process_->struck.has_value();
 }
 
-/// Checks rule 4 of common/replica/members/disk_identity.h: a disk that the other nodes have
-/// refused never founds a cluster. Only handshakes that were sent after the journal's sync are
-/// checked, because only these show what the disk holds.
+/// Checks rule 4 of common/replica/members/disk_identity.h: a node whose disk ID the other nodes
+/// have refused must never start a new cluster on that disk. Only handshakes that were sent after
+/// the journal's sync are checked, because only these show what the disk holds.
 void Node::check_standing(const Send& send) {
   const auto said = send.after_records ? wire::introduction_in(send.message) : std::nullopt;
   if (said && said->standing == DiskStanding::waiting) {
@@ -366,8 +369,9 @@ void Node::note(Level level, std::string_view fields) {
   if (!process_->struck) {
     world_.note(self_, level, fields);
   }
-  // A replica logs `why_contradicted` if a peer contradicts its data. Only lost disks could justify
-  // that, and a run that has lost too many disks has already ended. So the line reveals a bug.
+  // A replica logs `why_contradicted` if a peer contradicts its data. With a correct protocol, that
+  // happens only after too many disks were lost. Such a run would have ended before now, so the
+  // line reveals a bug.
   if (level == Level::error && fields.find(why_contradicted) != std::string_view::npos) {
     world_.fail("no_replica_is_contradicted",
                 "node " + std::to_string(self_.value) +

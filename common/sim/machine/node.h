@@ -1,8 +1,9 @@
 // One simulated machine: a disk, a clock, and a process with a replica.
 //
 // The process runs the production code: a host::HostCore, with the real journal and snapshot files.
-// The node is their driver. It uses events where a server uses threads and sockets, and it injects
-// faults below the production code. The process can crash between any two of its effects.
+// This class supplies that code's time, network and disk. It uses simulated events where a server
+// uses threads and sockets, and it injects the faults. The process can crash between any two of its
+// effects.
 #pragma once
 
 #include <array>
@@ -75,10 +76,12 @@ class Node final : private host::HostDriver, private storage::DiskDriver {
   void return_space(std::uint32_t number);
   bool kill_role(const std::string& role);
   void start_role(const std::string& role);
-  // The next two functions return false if the node lacks the value of ailing_key: see ailments.h.
+  // The next two functions begin the faults `burst` and `damage`. Both need a value under
+  // ailing_key (see ailments.h), and return false if the node's store has none.
   bool begin_burst(std::uint32_t reads);
   bool damage();
-  /// Lets this node recognize the victim's damaged value, which a snapshot may bring here.
+  /// Tells this node what the victim's damaged value is. A snapshot may copy that value to this
+  /// node, and is_damaged() must then recognize it.
   void expect_damage_of(const Node& victim) { damaged_value_ = victim.damaged_value_; }
   /// Sends again the write whose result depends on the value that damage() has changed. The
   /// replicas can't notice the damage until that write is executed.
@@ -134,9 +137,10 @@ class Node final : private host::HostDriver, private storage::DiskDriver {
     host::InputQueue queue;
     host::TurnInput input;
 
-    /// Set during a long turn: the time, by the node's clock, at which the turn began and took
-    /// `input`. The simulator runs the turn only when the `busy` fault ends, and the node's clock
-    /// shows this time until the turn has produced its effects.
+    /// The time, by the node's clock, at which the current long turn began and took `input`. It is
+    /// empty outside a long turn. The simulator executes the turn only when the `busy` fault ends.
+    /// The replica must still see the turn's start time, so the node's clock shows this time until
+    /// the turn has produced its effects.
     std::optional<Instant> long_turn_at;
     Instant command_began_at{};
     bool runs_long_turn = false;
@@ -157,7 +161,8 @@ class Node final : private host::HostDriver, private storage::DiskDriver {
     bool released = false;
     bool has_published = false;
     bool was_damaged = false;
-    Instant unconfirmed_until{};  // set if the process has started from damaged files
+    /// A process that started with damaged data must not send it to its peers before this time.
+    Instant unconfirmed_until{};
     /// The crash point that the process has reached. Nothing that the process does after that has
     /// an effect.
     std::optional<Armed> struck;
@@ -253,7 +258,8 @@ class Node final : private host::HostDriver, private storage::DiskDriver {
   Disk disk_;
   MountedDisk mounted_{disk_};
   DiskSpace space_{scenario_.disk, world_.peaks, disk_, mounted_};
-  /// A copy of the disk at the last start. It is kept only if a fault will bring it back.
+  /// A copy of the disk at the last start. It is kept only if the scenario has a fault that may
+  /// roll the disk back to this copy.
   std::optional<Disk> older_disk_;
   RecordLedger ledger_;
   std::vector<Armed> armed_;
@@ -275,7 +281,7 @@ class Node final : private host::HostDriver, private storage::DiskDriver {
   bool lost_only_copy_ = false;
   bool refused_ = false;
   bool awaits_disk_ = false;  // the node's start failed, because the disk is full or read-only
-  bool disk_waited_ = false;  // the node has told its peers that its disk waits to become a member
+  bool disk_waited_ = false;  // the node has told its peers that it waits to be added as a member
   std::uint64_t hung_up_requests_ = 0;
   std::optional<Bytes> damaged_value_;
   std::optional<Command> dependent_write_;  // the write whose result depends on damaged_value_

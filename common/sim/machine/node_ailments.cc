@@ -101,9 +101,9 @@ bool Node::may_spread_damage() const {
          world_.now() >= process_->unconfirmed_until;
 }
 
-/// Whether the guests (the Redis clients) get neither replies nor changes from this process. A
-/// damaged process may tell them anything, and their scripts would copy that to the other replicas.
-/// The scenario's own clients use no revisions, so their answers must still be right.
+/// True if this process's replies and changes must be kept from the Redis clients (the guests). A
+/// damaged process may give them wrong data, which their scripts would then write to the other
+/// replicas. The scenario's own clients use no revisions, so their answers must still be right.
 bool Node::hides_from_guests() const {
   return process_->was_damaged || is_damaged();
 }

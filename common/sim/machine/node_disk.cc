@@ -131,8 +131,8 @@ Duration Node::draw_sync() {
 template <typename Step>
 DiskStep Node::run_step(DiskJob job, Step step) {
   const auto count_syncs = [&] {
-    // A simulated snapshot stands for a real one that is scale_of() times as long. The disk counts
-    // the syncs of only one such part, so add those of the other parts.
+    // A simulated snapshot stands for a real one that is scale_of() times as long. The real
+    // snapshot would need more syncs than the simulated disk has counted, so add the missing ones.
     const std::uint64_t other_parts = job == DiskJob::snapshot ? scale_of(scenario_.disk) - 1 : 0;
     return mounted_.syncs() +
            other_parts * mounted_.written_bytes() / process_->snapshot_writer->sync_bytes();
@@ -151,9 +151,10 @@ DiskStep Node::run_step(DiskJob job, Step step) {
 }
 
 void Node::take_step(DiskJob job) {
-  // In a server, a disk job's thread may also run the replica's turn, and the job then waits until
-  // a long turn ends. That can't happen in the middle of a job's step, or to the thread that
-  // prepares segments. In these two cases the job continues.
+  // In a server, a disk job's thread may also run the replica's turn. So a job waits while a long
+  // turn lasts, with two exceptions. A job in the middle of a step continues, because its thread
+  // can't be running the turn. The job that prepares segments continues too, because its thread
+  // never runs turns.
   const bool works_on = owed_syncs(job) > 0 ||
                         (job == DiskJob::segments && scenario_.disk.timed_syncs == TimedSyncs::all);
   const bool awaits_turn = process_->long_turn_at && !works_on;
@@ -189,8 +190,8 @@ void Node::write_records() {
   }
   const bool has_records = journal.durable_records() < journal.next_record();
   if (has_records && is_armed(CrashPoint::after_write)) {
-    // The power fails after up to 14 changes of the disk, which are enough to create a new, longer
-    // segment.
+    // The power fails after 1 to 14 changes of the disk. Creating a new, longer segment takes at
+    // most 14 changes, so the failure can hit any of them.
     plan_power_loss(CrashPoint::after_write, 1, 14);
     journal.write();
     journal.prepare_segments();

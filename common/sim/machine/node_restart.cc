@@ -177,8 +177,9 @@ Result<host::HostCore::Recovery> Node::recover() {
 }
 
 host::HostCore::Options Node::core_options() {
-  // The snapshot interval counts the bytes of the records, because a simulated journal's files are
-  // mostly padding. A large snapshot is only worthwhile after at least as many bytes of changes.
+  // A snapshot is due after `snapshot_after` bytes of records. The files' size is no good measure,
+  // because a simulated journal's files are mostly padding. If the last snapshot was larger than
+  // `snapshot_after`, wait for as many bytes as it had, so that snapshots stay worth their cost.
   const std::function<bool(const host::JournalGrowth&)> is_due =
       [after = std::uint64_t{scenario_.disk.snapshot_after}](const host::JournalGrowth& growth) {
         return after > 0 && growth.record_bytes + growth.batches * wire::journal_block_bytes >=
@@ -301,10 +302,11 @@ void Node::crash(const Armed& armed) {
   }
 }
 
-/// Flips a bit on the disk, and notes whether that hit a snapshot which no older snapshot and
-/// journal (the spare copy) can replace. Such damage loses the disk, as damage to the journal does.
-/// The spare copy may be missing in only two cases: the node has deleted it because space can run
-/// short, or the directory was restored from a backup.
+/// Flips a bit on the disk. A node normally survives a damaged snapshot, because it keeps an older
+/// snapshot and the journal since then (the spare copy). Without a spare copy the node may refuse
+/// to start, so lost_only_copy_ records that case. The spare copy may be missing for only two
+/// reasons: the node has deleted it because space can run short, or the directory was restored from
+/// a backup.
 void Node::rot_disk() {
   const DiskSpec& spec = scenario_.disk;
   const bool may_lack_spare =

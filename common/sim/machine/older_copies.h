@@ -1,6 +1,6 @@
-// Checks rule 5 of common/replica/members/disk_identity.h. A replica that knows a peer's disk never
-// accepts an older copy of that disk, and a disk that lost nothing is never mistaken for an older
-// copy.
+// Checks rule 5 of common/replica/members/disk_identity.h. Suppose that a peer restarts on an older
+// copy of its disk. A replica that has seen the newer state must not accept that peer. Also, a disk
+// that has lost nothing must never be mistaken for an older copy.
 #pragma once
 
 #include <cstdint>
@@ -25,7 +25,8 @@ class OlderCopies {
     known_.erase(node);
   }
 
-  /// Call it when the node's disk is replaced by one that lacks the node's last start.
+  /// Call it when the node's disk is wiped or rolled back, so that it has no record of the node's
+  /// last start.
   void lose_disk(NodeId node) {
     damaged_.insert(node);
     if (const auto own = own_.find(node); own != own_.end()) {

@@ -17,9 +17,10 @@ class RecordLedger {
   /// The journal says that all records below this number are durable.
   void see_synced(std::uint64_t records) { synced_ = records; }
 
-  /// Call these three when a recovery begins, for each record that it finds, and when it has
-  /// succeeded. `from` is the number of its first record. end_recovery() returns an error if
-  /// records were lost or changed without the journal noticing it.
+  /// Call begin_recovery() when a recovery begins, see_recovered() for each record that it finds,
+  /// and end_recovery() when it has succeeded. `from` is the number of the first recovered record.
+  /// end_recovery() returns an error if records were lost or changed without the journal noticing
+  /// it.
   void begin_recovery() { recovered_.clear(); }
   void see_recovered(ByteView record);
   Result<> end_recovery(std::uint64_t from);

@@ -86,8 +86,9 @@ class VolumeDraws {
     }
   }
 
-  /// Draws a load that overwrites the store about ten times. The store is so large that it exceeds
-  /// the constant term in the manual's formula for the volume's size.
+  /// Draws a load that overwrites the store about ten times. The manual's formula for the volume's
+  /// size has a constant part, and a part that grows with the store. This store is large enough to
+  /// test the growing part.
   void draw_large_store() {
     Load& load = scenario_.load;
     load.value_bytes = number(scaled(value_bytes_max) / 2, scaled(value_bytes_max));

@@ -1,8 +1,9 @@
-// Draws runs on volumes of limited size, with the servers' snapshot rule, scaled down.
+// Draws runs on volumes of limited size, where nodes take snapshots by the same rule as real
+// servers. All sizes are scaled down, so that the runs stay fast.
 //
 // The store grows, is overwritten and shrinks, on a volume that is large enough by the manual's
-// formula. For a while the volume may be too small, or a neighbour's file may take its space. After
-// the clients have ended, the nodes rest. Then each node must have free space, and must have
+// formula. For a while the volume may be too small, or another program's file may take its space.
+// After the clients have ended, the nodes rest. Then each node must have free space, and must have
 // released as much space as the manual promises.
 #pragma once
 
@@ -23,8 +24,8 @@ inline constexpr Duration volumes_rest = std::chrono::seconds{3};
 /// Returns nothing if the scenario takes snapshots at a fixed interval instead.
 std::optional<host::SnapshotRule> snapshot_rule_of(const DiskSpec& disk);
 
-/// Returns how many bytes of a real server one simulated byte stands for. The result is 1 without
-/// the servers' snapshot rule.
+/// Returns how many bytes of a real server one simulated byte stands for. The result is 1 if the
+/// scenario takes snapshots at a fixed interval, because its sizes are then not scaled.
 std::size_t scale_of(const DiskSpec& disk);
 
 /// Gives a drawn scenario the servers' snapshot rule and sizes, scaled down. Every sync then takes
@@ -35,7 +36,7 @@ Scenario with_snapshot_rule(Scenario scenario);
 /// Says how much of a scenario on_volumes() may replace.
 enum class VolumeLoad : std::uint8_t {
   alone,   // like `shared`, but some seeds replace all faults by slow syncs
-  shared,  // the plain clients get a heavy load, and further faults take space away
+  shared,  // the scenario's own clients get a heavy load, and further faults take space away
   kept,    // the load, the faults and the expectations stay
 };
 

@@ -129,8 +129,9 @@ constexpr TimedSyncs last_of(TimedSyncs) {
   return TimedSyncs::all;
 }
 
-/// The effect of reserving space for a file. `length` is a file system without fallocate(): the
-/// file only gets its length, and each write takes its space later.
+/// What happens when a node reserves space for a file. With `space`, the file takes that space at
+/// once. `length` simulates a file system without fallocate(): the file only gets its length, and
+/// each write takes its space later.
 enum class Reserves : std::uint8_t { space, length };
 constexpr Reserves last_of(Reserves) {
   return Reserves::length;
@@ -190,8 +191,8 @@ struct HostSpec {
   Duration reads_every{};
   Duration compares_every{};  // how often the replicas compare their data; 0: never
   Duration read_kib{};        // how long a turn takes for each KiB that its reads return
-  /// The host limits the bytes of writes that its protocol handles at once. This is the lowest
-  /// value of that limit.
+  /// The host limits how many bytes of writes its protocol handles at once, and adjusts that limit
+  /// while it runs. The limit never falls below this value.
   std::uint32_t window_bytes = 1024 * 1024;
 
   bool operator==(const HostSpec&) const = default;
@@ -221,7 +222,7 @@ enum class FaultKind : std::uint8_t {
   disk,       // the node's disk is slow, hangs or lacks space: see DiskState
   kill,       // one role of a node ends; it restarts after the fault
   busy,       // the node's next turn lasts until the fault ends: long commands, or a hung thread
-  burst,      // many clients send the node one read of a long value each, and hang up
+  burst,      // many clients each ask the node for a long value, and then hang up
   damage,  // a bit of a value flips in the node's memory, and the next write depends on that value
   flood,   // clients send the node more writes than the cluster can take
 };
@@ -318,8 +319,8 @@ struct Fault {
   std::string role;           // kill: the role that ends
   Trigger when;               // if not empty, the fault waits for this trigger, from `at` on
   Trigger until;  // if not empty, this trigger ends the fault, which then has no `lasts`
-  /// For crash, cut and partition: the share of the nodes that find, after losing a link, that the
-  /// port at its other end refuses connections. The other nodes just get no answer.
+  /// For crash, cut and partition. A node that has lost a link tries to reconnect. This is the
+  /// probability that its attempt is refused at once. Otherwise the attempt gets no answer.
   Share refusals{};
   Duration command{};         // busy: how long each command of the turn takes; 0: there is only one
   std::uint32_t reads = 600;  // burst: the number of reads

@@ -22,8 +22,8 @@ struct ScenarioError {
 /// roles.
 std::variant<Scenario, ScenarioError> parse_scenario(std::string_view text);
 
-/// Parses like the function above, but each role must exist in some phase of Quintet, or be in
-/// `more`.
+/// Parses like the function above, but also refuses unknown roles. A role is known if some phase of
+/// Quintet has it, or if `more` lists it.
 std::variant<Scenario, ScenarioError> parse_scenario(std::string_view text,
                                                      const std::vector<std::string_view>& more);
 

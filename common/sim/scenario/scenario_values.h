@@ -139,7 +139,8 @@ inline bool read(std::string_view text, std::vector<std::vector<NodeId>>& groups
   }
 }
 
-// Each example() returns the value that a person probably meant by the invalid `text`.
+// Each example() returns a valid value for an error message to suggest. Where possible, it is the
+// value that the person probably meant by the invalid `text`.
 
 inline bool is_decimal(std::string_view text) {
   std::uint64_t ignored = 0;
