@@ -345,7 +345,10 @@ void Runner::shrink_and_print(const DrawnRun& run, std::uint64_t seed, const Rep
     print_unwrapped(fmt::format("repeat: {}{} --seed {} --scenario {}\n", options_.program,
                                 flags_of(run.features & features_beside_scenario), seed, path));
   } else {
-    print("the shrunk scenario could not be written to {}\n", path);
+    print(
+        "the shrunk scenario could not be written to {}; copy it from the lines above into a file, "
+        "and pass that file to --scenario\n",
+        path);
   }
 }
 
@@ -370,13 +373,13 @@ void Runner::print_left_out() const {
       print("not covered: {}: {}\n", what, count);
     }
   };
-  left_out(
-      sum_.faults_skipped,
-      "faults skipped, because no node had the role that they strike, or the run ended before");
+  left_out(sum_.faults_skipped,
+           "faults skipped, because no node had the role that they strike, or the run ended before "
+           "their time");
   left_out(
       sum_.operations_left_out,
       "operations not played, because too few nodes were left to serve, no node had the role that "
-      "they ask, or the run ended before");
+      "they are sent to, or the run ended before their time");
   left_out(sum_.histories_not_judged,
            "histories not judged for linearizability, because too many operations have an unknown "
            "outcome");
@@ -445,7 +448,10 @@ int run_simulations(const RunSource& source, const RunnerOptions& options) {
   try {
     return Runner{source, options}.run_all();
   } catch (const NoProcess& error) {
-    std::fprintf(stderr, "%s: cannot start a run: %s\n", options.program.c_str(), error.what());
+    std::fprintf(stderr,
+                 "%s: cannot start a run: %s; check the limits on processes and open files (ulimit "
+                 "-u, ulimit -n)\n",
+                 options.program.c_str(), error.what());
     return exit_wrong_use;
   }
 }

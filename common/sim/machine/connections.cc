@@ -408,10 +408,12 @@ void Connections::check_polled(const Process& caller, const Process& callee,
   const std::string what =
       "node " + std::to_string(callee.node.value) + " accepts messages from " + caller.address;
   if (its.list.cluster == second_cluster_id) {
-    world_.fail("a_replica_hears_only_its_own_cluster", what);
+    world_.fail("a_replica_hears_only_its_own_cluster",
+                what + ", which belongs to another cluster");
   } else if (its.standing == DiskStanding::member && !callee.table.uses_link(caller.node) &&
              !callee.table.return_path(caller.node)) {
-    world_.fail("a_replica_can_answer_whom_it_hears", what);
+    world_.fail("a_replica_can_answer_whom_it_hears",
+                what + ", but has no connection on which it could answer");
   }
 }
 

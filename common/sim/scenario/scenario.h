@@ -396,8 +396,8 @@ bool takes_space(const Fault& fault);
 /// Whether a `flood` has settings that the simulator can play.
 bool is_playable_flood(const Fault& fault);
 inline constexpr const char* why_flood_is_wrong =
-    "a flood must last 1s to 10min, with times from 1 to 100, bytes from 1000 to 1000000, and "
-    "nodes from 1 to 9";
+    "a flood must last from 1s to 600s, and its settings must be in these ranges: times= from 1 "
+    "to 100, bytes= from 1000 to 1000000, and nodes= from 1 to 9";
 
 /// Returns the time by which every fault with an end has ended, and all its links have healed.
 Duration calm_after(const Scenario& scenario);

@@ -552,7 +552,8 @@ std::string Parser::take_quoted(std::string_view what) {
   const std::size_t bytes = read_quoted(rest_, text);
   if (bytes == 0) {
     fail(std::string{what} +
-         R"( in quotes is missing; the valid escapes are \" \\ \n \r \t and \u00NN)");
+         R"( in quotes is missing or malformed; write it between two " characters, and use only)"
+         R"( the escapes \" \\ \n \r \t and \u00NN)");
   }
   skip(bytes);
   return text;
