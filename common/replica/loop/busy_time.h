@@ -27,7 +27,8 @@ namespace kv::host {
 /// A turn of the host's loop counts as long after this time. The signals that tell the peers "busy,
 /// not dead" repeat at the same interval.
 inline constexpr Duration busy_after = std::chrono::milliseconds{40};
-/// A thread counts as hung if its turn begins no new command for this time.
+/// A thread counts as hung if it stays in one turn of the loop for this long without beginning a
+/// new command.
 inline constexpr Duration hang_after = std::chrono::seconds{10};
 
 /// Lets a monitoring thread see how long the current turn of the host's loop has lasted. The
@@ -81,10 +82,11 @@ class LocalBusySignals {
   void on_message(const PeerMessage& message);
   void end_turn(Duration length) { total_ = length >= busy_after ? total_ + length : total_; }
   bool are_due() const { return total_ > Duration{}; }
-  /// Returns the busy signals for the long turns since the last call. A peer gets a signal in its
-  /// name only if it has sent a message since the last call. The local disk gets a signal unless
-  /// records have waited for the disk and none has become durable. So even a series of long turns
-  /// can't hide a dead peer or a hung disk.
+  /// Returns the busy signals for the long turns since the last call. Each signal makes the replica
+  /// wait longer for one peer, or for its own disk. A peer's signal is made only if that peer has
+  /// sent a message since the last call. The disk's signal is left out if records have waited for
+  /// the disk and none has become durable. So even a series of long turns can't hide a dead peer or
+  /// a hung disk.
   std::vector<PeerMessage> take(std::uint64_t durable_records, bool records_wait);
 
  private:

@@ -1,5 +1,5 @@
-// Remembers which writes with an operation ID were delivered to the protocol. The host must never
-// answer a retry of such a write with "certainly not executed".
+// Remembers which writes with an operation ID were delivered to the protocol. Such a write may
+// still take effect, so the host must never answer a retry of it with "certainly not executed".
 //
 // The table has a fixed size and never forgets a write, but it may wrongly report a new write as
 // delivered. It keeps only each client's highest sequence number. When a new client takes over a

@@ -18,8 +18,8 @@ constexpr Duration space_awaited_max = std::chrono::seconds{5};
 
 }  // namespace
 
-/// Until the first decision, the journal gets a quota of 0. So no spare segment takes space that a
-/// snapshot may need.
+/// Until the keeper has first decided how to share the disk, the journal gets a quota of 0. So the
+/// journal creates no segments in advance, which could take space that a snapshot needs.
 DiskKeeper::DiskKeeper(const SnapshotRule& rule, NodeId self, Replica& replica,
                        storage::Journal& journal, storage::SnapshotFiles& files,
                        SnapshotTaker& taker)
@@ -76,7 +76,8 @@ Instant DiskKeeper::due() const {
 }
 
 void DiskKeeper::suspend() {
-  // After a start, no decision has limited the segments yet.
+  // Limit the length of new segments here, because right after a start no earlier decision has set
+  // a limit.
   decision_ = {.journal = {.segment_bytes =
                                std::min(decision_.journal.segment_bytes, rule_.journal_bytes_least),
                            .reusable_bytes_max = storage::unlimited_bytes},
@@ -111,7 +112,7 @@ bool DiskKeeper::admit(Instant now, ByteView message) {
   if (!exceeds_quota_ && bytes <= decision_.unapplied_bytes_max) {
     drop_interval_ = {};
     if (taker_.is_deferred() && is_write()) {
-      // The first term allows for the padding of a journal batch.
+      // The journal pads each batch of records, so count one unit of padding for each message.
       deferred_write_bytes_ += wire::journal_unit_bytes + message.size();
     }
     return true;
@@ -127,9 +128,10 @@ bool DiskKeeper::admit(Instant now, ByteView message) {
   if (!begins && has_journal_space && bytes <= bytes_at_last_pass_) {
     return true;
   }
-  // Let single writes through at growing intervals, because a new leader may also need new entries
-  // before it can commit. Only a write that is let through takes space, so only such a write
-  // doubles the interval. The interval starts again if the unapplied bytes have shrunk.
+  // Don't drop all writes: a new leader may need to store a new entry here before it can commit
+  // anything. So let single writes through, at growing intervals. Only a write that is let through
+  // takes space, so only such a write doubles the interval. The interval starts again if the
+  // unapplied bytes have shrunk.
   const bool passes = !begins && now >= admits_one_at_;
   if (passes || begins) {
     const bool has_shrunk = bytes < std::exchange(bytes_at_last_pass_, bytes);
@@ -202,9 +204,10 @@ void DiskKeeper::end_task() {
 }
 
 /// While the SnapshotTaker works, the journal may write only `paced_bytes`. This function spreads
-/// those bytes evenly over the task, so that writes slow down but never stop. If the journal writes
-/// at least half as fast as the even pace, the snapshot is written at full speed. If the journal is
-/// ahead of that pace by a quarter of `paced_bytes`, it pauses.
+/// those bytes evenly over the task, so that writes slow down but never stop. If the journal uses
+/// up those bytes at half of the even pace or faster, the snapshot is written at full speed, so
+/// that it ends in time. If the journal gets ahead of the even pace by a quarter of `paced_bytes`,
+/// the journal pauses.
 void DiskKeeper::pace_journal() {
   const std::optional<std::uint64_t> done = taker_.writer().bytes_done();
   if (!done) {
@@ -228,7 +231,8 @@ void DiskKeeper::end_task_if_in_the_way(Host host) {
     taker_.abandon();
   }
   if (host != Host::lacks_role) {
-    // Stop the test for free space (the trial), because no role can restart while it runs.
+    // The test for free space (the trial) is only needed while a role is down. Stop it now, because
+    // a running trial keeps that role from restarting.
     taker_.end_trial();
   }
 }
@@ -242,8 +246,8 @@ Bytes DiskKeeper::make_decision(Instant now, const storage::JournalUsage& usage)
   quota_.proven_bytes = std::max(quota_.proven_bytes, held_bytes_);
   decision_ = decide(rule_, facts(now, usage));
   if (quota_.refuses && decision_.step == DiskDecision::Step::drop_snapshot) {
-    // Rely only on the space that the files hold now, because other programs may have taken the
-    // rest.
+    // The disk has refused a write. Rely only on the space that the replica's files occupy now,
+    // because other programs may have taken the space that was available earlier.
     quota_.proven_bytes = held_bytes_;
     const bool is_quota = volume_bytes_ > held_bytes_ + decision_.needed_bytes;
     quota_.cautious_snapshots = is_quota ? snapshots_after_refusal : 0;
@@ -278,7 +282,8 @@ Bytes DiskKeeper::carry_out(Instant now, const storage::JournalUsage& usage) {
   send_plan_to_journal();
   exceeds_quota_ = usage.segment_bytes > plan.quota_bytes;
 
-  // A Replica that has deferred a snapshot may hold other work back until the snapshot is taken.
+  // Keep asking for a snapshot that the Replica has deferred, unless space is being freed first.
+  // The Replica may hold other work back until that snapshot is taken.
   const bool frees_space =
       drops || plan.trims || (decision_.step == Step::await_space && usage.spare_bytes > 0);
   const bool wants = decision_.step == Step::snapshot || (taker_.is_deferred() && !frees_space);

@@ -62,9 +62,10 @@ class DiskKeeper {
   VolumeNeed need() const;
 
  private:
-  /// The most snapshots in a row that are taken while no new record is written. With ample space,
-  /// the journal's old segments can be deleted after two snapshots. A third snapshot is needed if
-  /// the first began while a long segment was still being written.
+  /// The most snapshots in a row that are taken while no new record is written. An idle replica
+  /// takes them only to free its old journal segments. With ample space, those segments can be
+  /// deleted after two snapshots. A third snapshot is needed if the first began while a long
+  /// segment was still being written.
   static constexpr int idle_snapshots_max = 3;
 
   Duration measure_interval() const;

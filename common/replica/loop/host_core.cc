@@ -138,7 +138,8 @@ std::size_t HostCore::take_input(TurnInput& input) {
   log_dropped(driver_, input.messages_dropped,
               "this replica is behind: its queue of messages from peers is full");
   if (input.has_refused_requests) {
-    // The input queue is full, so refuse waiting writes sooner to make space for reads.
+    // The input queue was full and has refused requests. Shorten the time for which writes may
+    // wait, so that waiting writes don't fill the queue and keep reads out.
     open_.window().begin_short_waits();
   }
   std::size_t used_bytes = 0;
@@ -223,8 +224,9 @@ void HostCore::serve_requests() {
   stamp.feature_level = feature_level();
   HostFacts host = facts();
   host.knows_time = stamp.now_ms != Stamp::time_unknown;
-  // Commands wait for the founders only to learn the cluster's feature level, which goes into their
-  // stamp. If the driver provides no stamp, there is nothing to wait for.
+  // In a new cluster, commands wait until its first members (the founders) have agreed on the
+  // feature level, because that level goes into each command's stamp. If the driver provides no
+  // stamp, there is nothing to wait for.
   host.awaits_founders = host.awaits_founders && stamp.now_ms != 0;
   bool is_first = true;
   const auto on_leave = [&](WaitingRequest& request, Admission admission) {
@@ -360,8 +362,9 @@ void HostCore::report_members() {
   }
 }
 
-/// A follower learns of a commit with the leader's next message. If clients watch keys at this
-/// follower, it therefore asks the leader to announce each commit at once.
+/// A follower learns of a commit with the leader's next message. That would delay the notifications
+/// of clients that watch keys at this follower. So while such clients exist, the follower asks the
+/// leader to announce each commit at once.
 void HostCore::announce_watchers() {
   if (members_ == nullptr || now_ < announces_watchers_at_ || !driver_.is_watched()) {
     return;
@@ -404,8 +407,8 @@ void HostCore::release_durable() {
   }
 }
 
-/// Publishes the changes before the answers, so a client that has its answer finds its write in the
-/// history of changes that watches read.
+/// Publishes the changed keys to watchers first, and then sends the answers. So when a client gets
+/// the answer to its write, a watch can already see that write.
 void HostCore::release_answers(std::vector<ChangeBatch>& changes,
                                const std::vector<Answer>& answers) {
   if (!changes.empty()) {

@@ -62,13 +62,15 @@ class HostCore {
     /// could delay answers, timers and snapshots indefinitely.
     std::size_t turn_requests_max = 512;
     std::size_t turn_bytes_max = std::size_t{1024} * 1024;
-    /// True if the Replica understands wire::LinkSignal. The core then signals the Replica after
-    /// each long turn: see busy_time.h.
+    /// True if the Replica understands wire::LinkSignal, the control messages that say "busy" or
+    /// "slow disk", for example. After each long turn, the core then tells the Replica that the
+    /// host was busy: see busy_time.h.
     bool link_signals = false;
     /// How many clients of this process subscribe to each pub/sub channel, or null if the process
     /// does not count subscribers. The counts must outlive the core. Call turn() when they change.
     SubscriberCounts* subscribers = nullptr;
-    /// Passed to the constructor of SubscriberExchange, which explains it.
+    /// The first stream number for sending subscriber counts to peers. It should be higher than all
+    /// numbers that this node used before a restart: see SubscriberExchange.
     std::uint64_t first_stream = 0;
     /// Decides when to take snapshots; set either this rule or `snapshots.is_due`.
     std::optional<SnapshotRule> snapshot_rule{};

@@ -41,8 +41,8 @@ bool HostCore::take_host_message(const PeerMessage& message) {
 
 // --- long turns and slow disks -------------------------------------------------------------------
 
-/// Signals to the Replica that its last turn was long. The Replica must learn this before its next
-/// tick, or it would blame its peers for the silence.
+/// Tells the Replica that the host was busy with a long turn, and read no messages meanwhile. The
+/// Replica must learn this before its next tick, or it would take its peers for dead.
 void HostCore::deliver_busy_signals() {
   if (!busy_signals_.are_due() || input_paused()) {
     return;
@@ -55,9 +55,9 @@ void HostCore::deliver_busy_signals() {
 }
 
 /// Signals to the Replica and its peers that this disk still works, so that they don't consider it
-/// hung. A signal follows each of the syncs that a new segment needs, because records wait for all
-/// of them. Signals also go out while records wait for a snapshot to free space, until the disk
-/// counts as full.
+/// hung. Creating a journal segment takes several syncs, and no record becomes durable meanwhile.
+/// So a signal follows each of those syncs. Signals also go out while records wait for a snapshot
+/// to free space, until the disk counts as full.
 void HostCore::signal_new_segment() {
   if (withheld_.empty() || !options_.link_signals || input_paused()) {
     return;
@@ -92,8 +92,8 @@ void HostCore::watch_syncs() {
 // --- disk space ----------------------------------------------------------------------------------
 
 /// Manages the disk space and advances the snapshot. A replica whose data is disputed or damaged
-/// does neither: it keeps all its files, because they may be older than the damage. A snapshot that
-/// has already begun stays unfinished meanwhile.
+/// does neither: it keeps all its files, because the older ones may still hold the data from before
+/// the damage. A snapshot that has already begun stays unfinished meanwhile.
 void HostCore::keep_disk() {
   if (auditor_.distrusts_data()) {
     return keeper_ ? keeper_->suspend() : void();

@@ -32,10 +32,9 @@ Result<HostCore::Recovery> HostCore::recover() {
     driver_.see_recovered(record);
     replica_.recover(record);
   });
-  // Remove an unfinished snapshot only if the whole journal could be read. If recovery failed
-  // because the disk is full, the journal was read completely too, because it writes only after
-  // reading everything. Removing the unfinished snapshot may then free the space that the journal
-  // needs.
+  // Remove an unfinished snapshot only if the whole journal could be read. That is also the case if
+  // recovery failed on a full disk: recovery reads everything before its first write. Removing the
+  // unfinished snapshot may then free the space that the journal needs.
   const bool is_whole = read || storage::is_full(read.error().code);
   const Result<> removed = is_whole ? snapshot_files().remove_unfinished() : Result<>{};
   if (!read || !removed) {
@@ -66,8 +65,8 @@ void HostCore::forget_spare_copy(const std::string& why) {
   }
 }
 
-/// Falls back to an older snapshot if the newest one is damaged. The journal then checks that its
-/// records reach back far enough.
+/// Falls back to an older snapshot if the newest one is damaged. The journal's recovery later
+/// checks that it still has all records since that older snapshot.
 Result<std::uint64_t> HostCore::restore_snapshot(const storage::JournalFiles::OnRecord& on_chunk) {
   return snapshot_files().restore(on_chunk, [this](const std::string& why) {
     driver_.note(Level::error,

@@ -9,8 +9,9 @@
 namespace kv::host {
 namespace {
 
-/// Changes of members may exceed the limit of requests by this number. Otherwise the clients that
-/// wait for a dead member could fill the queue, and keep out the request that removes that member.
+/// When the queue has reached its limit of requests, it still accepts this many requests to change
+/// the cluster's members. Otherwise the clients that wait for a dead member could fill the queue,
+/// and keep out the request that removes that member.
 constexpr std::size_t extra_requests_for_changes = 8;
 constexpr std::size_t requesters_reserved = 16;
 

@@ -152,8 +152,9 @@ void OpenRequests::answer(RequestId id, const Reply& reply) {
   }
   Open& open = found->second;
   if (needs_time(reply) && open.command && open.requesters.empty()) {
-    // Note whether the command may have been submitted before. If a write has an operation ID,
-    // another attempt may still be in flight, so a later failure must be reported as `unknown`.
+    // The Replica needs the cluster's time for this command, so the command is submitted again. If
+    // it is a write with an operation ID, another attempt of it may still be in flight. Remember
+    // that, because a later failure must then be reported as `unknown`.
     open.is_repeated = open.kind == Kind::read || !open.command->origin.client.empty();
     return on_return_(id, *std::exchange(open.command, std::nullopt));
   }

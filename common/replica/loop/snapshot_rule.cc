@@ -43,7 +43,8 @@ class DiskDecider {
  private:
   // --- when a snapshot is due ---
 
-  /// True if the disk might not hold both a snapshot from a peer and the next local snapshot.
+  /// True if the free space may be too small for two more snapshots: one that a peer may send at
+  /// any time, and this replica's next one.
   bool is_space_short() const {
     const std::uint64_t sure_free = minus(proven_, needed_ + spare_copy_);
     const std::uint64_t free = quota_.cautious_snapshots > 0 ? std::min(free_, sure_free) : free_;
@@ -61,8 +62,9 @@ class DiskDecider {
   std::uint64_t usual_interval() const { return std::max(least_, 2 * state_); }
 
   /// Returns the bytes of journal between two snapshots. Each snapshot must also store the log
-  /// entries that are not applied yet. To make up for that cost, the interval grows by 16 MiB, but
-  /// by at least twice and at most 8 times the size of those entries.
+  /// entries that are not applied yet. That makes snapshots more costly, so they are taken less
+  /// often: the interval grows by 16 MiB. This addition is kept between 2 and 8 times the size of
+  /// those entries.
   std::uint64_t interval() const {
     return staggered(usual_interval(), facts_.node) +
            std::clamp(2 * least_, 2 * facts_.surplus_bytes, 8 * facts_.surplus_bytes);
@@ -95,8 +97,8 @@ class DiskDecider {
   /// soon reach their usual interval.
   bool fills_sure_share() const { return tail_ + (sure_next_ + 5 * least_) / 4 > sure_share_; }
 
-  /// True while the store is only being filled: the journal holds almost only live data, and less
-  /// than 256 MiB.
+  /// True while the store is only being filled. Almost nothing in the journal has been overwritten
+  /// then, so a snapshot would free little space. From 256 MiB of journal on, the result is false.
   bool is_only_filling() const {
     return journal_.is_complete &&
            journal_.written_bytes < std::min(state_ + state_ / 5, 32 * least_);
@@ -107,9 +109,10 @@ class DiskDecider {
   /// size says nothing about the space that will be needed.
   bool stores_peer_snapshot() const { return facts_.is_deferred && !quota_.refuses_again; }
 
-  /// True if the volume is smaller than the recommended size (volume_bytes_enough()), and with more
-  /// records even a volume of that size might not hold the next snapshot. Then the journal must
-  /// stay strictly within its quota until that snapshot has begun.
+  /// True if the journal must stay strictly within its quota until the next snapshot has begun.
+  /// That is needed on a volume that is smaller than the recommended size (volume_bytes_enough()),
+  /// once the files have grown too large. With more records, the next snapshot might not fit even
+  /// after the operator has enlarged the volume to that size.
   bool must_await_planned_size() const {
     const std::uint64_t planned = rule_.volume_bytes_enough(state_, 0);
     return needed_ + spare_copy_ + free_ + least_ / 8 < planned &&
@@ -167,7 +170,8 @@ class DiskDecider {
 
   /// Plans a trial, which writes a file of zeros to test how much space there really is. While a
   /// role is dead, no snapshot frees the journal or proves that there is more space. Without a
-  /// trial, the journal would either stop although the disk is ample, or fill a quota for good.
+  /// trial, the replica would have to guess. Its journal would either stop although the disk has
+  /// ample space, or fill a disk quota so that no snapshot ever fits again.
   DiskDecision trial() const {
     DiskDecision decision = decision_for(Step::try_space);
     decision.trial_bytes = trial_bytes();
@@ -189,9 +193,9 @@ class DiskDecider {
     return sure_share_ < usable_ / 2 && needed_ + spare_copy_ + trial_bytes() > proven_;
   }
 
-  /// Decides for a volume on which no snapshot fits. The journal may fill the volume, but only so
-  /// far that a snapshot can free it once the operator has enlarged the volume to
-  /// volume_bytes_enough().
+  /// Decides for a volume on which no snapshot fits. The journal may keep growing, but only up to a
+  /// limit. That limit ensures that a snapshot fits, and frees the journal, once the operator has
+  /// enlarged the volume to volume_bytes_enough().
   DiskDecision without_snapshots() const {
     DiskDecision decision = decision_for(Step::none);
     storage::JournalPlan& plan = decision.journal;
@@ -249,8 +253,8 @@ class DiskDecider {
                                       !quota_.refuses && quota_.cautious_snapshots == 0;
   const std::uint64_t sure_ = spare_copy_is_reserve_ ? storage::unlimited_bytes : proven_;
   const std::uint64_t sure_left_ = minus(sure_, facts_.newest_snapshot_bytes);
-  /// The size limit of the journal after the newest snapshot. Under a quota, the journal gets at
-  /// least as much as on a volume of the same size.
+  /// The size limit of the journal after the newest snapshot. Under a disk quota, the journal may
+  /// grow at least as far as it could on a volume of the quota's size.
   const std::uint64_t sure_share_ =
       std::max(minus(sure_left_, sure_reserve_), minus(sure_left_, sure_next_) / 2);
   /// The space that is free while the next snapshot is written, after the spare copy is removed.

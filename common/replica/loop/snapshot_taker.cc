@@ -30,8 +30,8 @@ void SnapshotTaker::advance(Instant now, bool may_begin) {
     writer_.finish();
     stage_ = Stage::finishing;
   }
-  // Keep taking chunks from the Replica even if the writer has failed, because the Replica must
-  // hand over all chunks.
+  // Don't look at the writer's outcome while chunks are still being taken from the Replica. Even if
+  // the writer has failed, the Replica must hand over all chunks of a snapshot that it has begun.
   const auto outcome = idle() || stage_ == Stage::pulling ? std::nullopt : writer_.outcome();
   if (outcome && takes_snapshot()) {
     end(now, *outcome);

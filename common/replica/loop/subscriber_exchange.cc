@@ -30,9 +30,9 @@ void SubscriberExchange::meet(const MemberList& members) {
   due_ = counts_.has_own() ? Instant{} : due_;
 }
 
-/// Advances clock_, by at most one heartbeat_interval. While a timer runs, turns come at least that
-/// often. So a longer gap was a pause or a long turn of this replica, and must not count as silence
-/// of the peers.
+/// Advances clock_, by at most one heartbeat_interval. While any timer of this class is set, the
+/// host's loop calls it at least that often. So a longer gap was a pause or a long turn of this
+/// replica, and must not count as silence of the peers.
 void SubscriberExchange::advance_clock(Instant now) {
   clock_ += std::clamp(now - std::exchange(seen_at_, now), Duration{}, heartbeat_interval);
 }
@@ -147,8 +147,8 @@ void SubscriberExchange::set_count(Incoming& in, const SubscriberCount& count) {
   }
 }
 
-/// Drops a peer's subscriber counts. The stream's number stays, so that late updates of earlier
-/// streams are still ignored.
+/// Drops a peer's subscriber counts. The number of the peer's current series of updates (its
+/// stream) is kept, so that late updates of earlier streams are still ignored.
 void SubscriberExchange::forget(Incoming& in) {
   for (const auto& [key, count] : in.counts) {
     counts_.count_peer({key.first, key.second, 0}, count);
@@ -192,8 +192,8 @@ Instant SubscriberExchange::serve(NodeId node, Outgoing& out, std::uint64_t vers
                                   std::vector<Send>& sends) {
   const bool is_silent = has_owed(out, silence_timeout);
   if (is_silent && out.has_counts) {
-    // Start afresh. Otherwise every channel that has lost its subscribers would have to be
-    // remembered until this silent peer answers.
+    // Begin a new stream, which will send all counts again. Otherwise every channel that has lost
+    // its subscribers would have to be remembered until this silent peer answers.
     begin_stream(out);
   }
   if (out.acknowledged < version && out.awaited == 0 && !is_silent) {

@@ -13,8 +13,9 @@
 
 namespace kv::wire {
 
-/// The first two bytes of a SubscriberMessage: the byte that begins every link signal, and a byte
-/// that no LinkEvent uses. So the message can't be mistaken for one of 2PC, Paxos or Raft.
+/// The first two bytes of a SubscriberMessage. The first byte also begins every wire::LinkSignal (a
+/// control message that all protocols share), and the second is one that no LinkEvent uses. So the
+/// message can't be mistaken for one of 2PC, Paxos or Raft.
 inline constexpr ByteView subscriber_message_tag = "\xfe\x7f";
 
 /// An update of a replica's subscriber counts, or the answer to such an update. An answer repeats

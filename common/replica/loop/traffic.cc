@@ -12,7 +12,7 @@ namespace kv::host {
 namespace {
 
 /// The label of the messages by which replicas compare their data. They always count as idle
-/// traffic, because they have no reply and never serve a read.
+/// traffic (messages that serve no client), because they have no reply and never serve a read.
 constexpr MessageLabel digests_label{.name = "digests", .purpose = MessagePurpose::idle};
 
 std::string message_line(wire::LogFields fields, const Replica* replica, ByteView message) {

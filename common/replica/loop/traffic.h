@@ -34,7 +34,8 @@ std::string receive_line(const Replica* replica, std::uint64_t msg, NodeId from,
 /// messages are idle, unless a client's read waits for them. Use it from one thread at a time.
 class Traffic {
  public:
-  /// The leader stops expecting to answer a peer's read query after this time.
+  /// A follower asks the leader before it answers a client's read. If the leader has not replied
+  /// after this time, that read no longer counts as waiting.
   static constexpr Duration read_timeout = std::chrono::seconds{1};
 
   struct Message {
@@ -71,8 +72,8 @@ class Traffic {
     Direction in;
     /// True if the peer waits for this leader's permission (the grant) to answer a client's read.
     bool awaits_grant = false;
-    /// The number of the read that the peer waits for. It is needed because the grant for an
-    /// earlier health probe may be sent first.
+    /// The number of the read that the peer waits for. The leader may first send the grant for an
+    /// earlier health probe, and this number tells the two grants apart.
     std::uint64_t awaited_read = 0;
     std::uint64_t wanted_round = 0;  // the round of the last heartbeat for a client's read
     /// How many more replies may be logged while the reply to `wanted_round` is outstanding.

@@ -175,9 +175,9 @@ void HostMetrics::on_effects(const Effects& effects) {
   write_records_end_ = journal_->next_record() + effects.records.size();
 }
 
-/// At level debug, logs the syncs that have finished, after each call of the Replica. on_sends()
-/// does that too, but never sees a message from the replica to itself. The log must show the sync
-/// that such a message waited for before it shows the message's effects.
+/// At level debug, logs the finished syncs after each call of the Replica. If a message has waited
+/// for a sync, the log must show the sync before the message's effects. on_sends() ensures that for
+/// messages to peers. This function ensures it for messages from the replica to itself.
 void HostMetrics::on_call() {
   if (writer_.wants(Level::debug) && durable_seen_ < write_records_end_) {
     count_syncs();

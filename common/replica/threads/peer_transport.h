@@ -50,7 +50,8 @@ class PeerTransport {
   /// transport must then allow calls of send() from inside that callback.
   virtual bool lends_threads() const { return false; }
 
-  /// True if the replicas at both ends understand wire::LinkSignal.
+  /// True if the replicas at both ends understand wire::LinkSignal, the control messages that say
+  /// "busy" or "slow disk", for example.
   virtual bool carries_link_signals() const { return false; }
 
   /// Signals to all peers that this replica is alive, but has been busy with one turn of its loop

@@ -245,7 +245,7 @@ void ReplicaHost::Driver::stop() {
   }
 }
 
-// --- the front door ------------------------------------------------------------------------------
+// --- submitting requests -------------------------------------------------------------------------
 
 void ReplicaHost::Driver::add(const Command& command, Done done, ReplicaInbox::Wake wake) {
   if (refuse_if_forked(done)) {

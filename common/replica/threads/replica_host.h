@@ -1,4 +1,5 @@
-// Runs a Replica on real threads, disks and sockets. The front door uses it as its Service.
+// Runs a Replica on real threads, disks and sockets. The front door (the code behind the client
+// ports) submits clients' commands to it, through the interface Service.
 //
 // The host drives a HostCore, which works in turns: iterations of its main loop. One thread at a
 // time runs a turn. A thread that brings requests, peers' messages or a finished sync runs the turn
@@ -111,14 +112,14 @@ class ReplicaHost : public Service {
     std::function<Stamp()> stamp{};
     /// The host calls this at the start, and during a turn in which the members have changed.
     std::function<void(const MemberList&)> on_members{};
-    /// For this long after the start, `outage` may not know of an outage yet. Meanwhile writes wait
-    /// until `outage` reports one or `serving` is true. The Replica has not received these writes,
-    /// so they can still fail as `unavailable`.
+    /// For this long after the start, the function `outage` may not have noticed yet that too many
+    /// replicas are unreachable. Meanwhile writes wait until `outage` reports one or `serving` is
+    /// true. The Replica has not received these writes, so they can still fail as `unavailable`.
     Duration outage_known_after{};
     /// How many bytes of recent changes feed() keeps for watches; feed() is never null.
     std::uint64_t history_bytes = history_bytes_default;
-    /// Set this if the Replica answers reads with Store::read() and passes on Reply::view. Scripts
-    /// then read the Replica's store directly.
+    /// Set this if the Replica answers reads with Store::read(), and keeps the Reply::view that
+    /// this call returns in its answer. Scripts then read the Replica's store directly.
     bool gives_views = false;
     /// If set, the host chooses the snapshot interval and its use of disk space according to the
     /// size of the Replica's state, and `snapshot_every_bytes` is ignored. See

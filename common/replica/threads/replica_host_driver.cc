@@ -14,8 +14,9 @@
 namespace kv::host {
 namespace {
 
-/// A *borrowed* thread belongs to the front door, the transport, the journal or a role, and has
-/// other work to do. So it runs at most this many turns in a row.
+/// A *borrowed* thread is one that runs turns of the host's loop although it has other work to do:
+/// it serves the client ports, the transport, the journal or a role. So it runs at most this many
+/// turns in a row.
 constexpr int borrowed_turns_max = 4;
 
 /// After a long turn, the host's own thread runs all turns for this time, because more long turns
@@ -138,7 +139,7 @@ void ReplicaHost::Driver::turn(HostCore::Pace pace) {
   const Instant began = run_now();
   const WorkMeter::Turn metered{busy_monitor_.meter(), began};
   // Only the host's own thread (Pace::any) may stop a role. Any other thread that runs a turn might
-  // belong to that very role.
+  // belong to that very role, and a thread can't wait for its own end.
   if (pace == HostCore::Pace::any && !input_.stopping) {
     roles_.inject_failures(*core_);
   }

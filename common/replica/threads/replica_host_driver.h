@@ -30,8 +30,8 @@ class ReplicaHost::Driver final : public ReplicaHost, private HostDriver {
  public:
   Driver(std::unique_ptr<Replica> replica, PeerTransport& transport, Log& log, Options options);
   ~Driver() override;
-  /// Skips the destructor in a forked child. The members' destructors would wait there for threads
-  /// that exist only in the parent.
+  /// Skips the destructor in a forked child. There, the destructors of this object's fields would
+  /// wait for threads that exist only in the parent.
   static void operator delete(Driver* driver, std::destroying_delete_t);
 
   Result<> prepare_failures() { return roles_.plan_failures(*replica_); }

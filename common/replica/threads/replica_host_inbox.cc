@@ -109,8 +109,8 @@ void ReplicaInbox::wait_for_work(Batch& batch) {
       break;
     }
     asleep_ = true;
-    // If a turn is due, another thread is running it, and wakes this thread afterwards if
-    // necessary.
+    // If a turn is already due at this point, another thread is the worker. Sleep without a
+    // timeout, because that worker wakes this thread afterwards if necessary.
     asleep_until_ = is_due ? never : due_;
     if (asleep_until_ == never) {
       wakes_.wait(lock);

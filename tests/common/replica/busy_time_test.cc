@@ -32,8 +32,8 @@ Senders signalled(LocalBusySignals& signals, std::uint64_t durable_records, bool
 
 }  // namespace
 
-BOOST_AUTO_TEST_CASE(
-    as_one_turn_of_the_host_loop_drags_on_the_meter_reports_free_then_busy_then_hung) {
+// A turn is one iteration of the host's loop.
+BOOST_AUTO_TEST_CASE(a_long_turn_counts_first_as_busy_and_later_as_hung) {
   WorkMeter meter;
   BOOST_TEST((meter.read(turn_began).state == State::free));
   {
@@ -47,8 +47,8 @@ BOOST_AUTO_TEST_CASE(
   BOOST_TEST((meter.read(turn_began + 2 * hang_after).state == State::free));
 }
 
-BOOST_AUTO_TEST_CASE(
-    a_long_turn_of_the_host_loop_does_not_count_as_hung_while_it_keeps_starting_new_commands) {
+// A turn is one iteration of the host's loop. mark_progress() reports the start of a command.
+BOOST_AUTO_TEST_CASE(a_long_turn_is_not_hung_while_it_keeps_starting_commands) {
   WorkMeter meter;
   const WorkMeter::Turn turn{meter, turn_began};
   Instant now = turn_began;
@@ -65,7 +65,9 @@ BOOST_AUTO_TEST_CASE(a_short_turn_of_the_host_loop_causes_no_busy_signal) {
   BOOST_TEST(!signals.are_due());
 }
 
-BOOST_AUTO_TEST_CASE(after_the_host_was_busy_only_the_peers_that_sent_a_message_count_as_alive) {
+// After a long turn of its loop, the host gives its replica a busy signal for each peer that seems
+// alive. The signal extends that peer's timeout. Node 1 is the replica itself.
+BOOST_AUTO_TEST_CASE(a_busy_host_extends_timeouts_only_for_peers_that_sent_a_message) {
   LocalBusySignals signals{{1}};
   signals.on_message({.from = {2}, .bytes = "a"});
   signals.on_message({.from = {3}, .bytes = "b"});
@@ -78,8 +80,9 @@ BOOST_AUTO_TEST_CASE(after_the_host_was_busy_only_the_peers_that_sent_a_message_
   BOOST_TEST(signalled(signals, 0, false) == Senders{1});
 }
 
-BOOST_AUTO_TEST_CASE(
-    after_the_host_was_busy_a_disk_that_synced_none_of_the_waiting_records_is_not_reported_alive) {
+// The busy signal from node 1, the replica itself, extends the timeout of its disk. In the second
+// call, records still wait and the number of durable records has stayed at 5.
+BOOST_AUTO_TEST_CASE(a_busy_host_does_not_extend_the_timeout_of_a_stuck_disk) {
   LocalBusySignals signals{{1}};
   BOOST_TEST(signalled(signals, 5, true) == Senders{1});
   BOOST_TEST(signalled(signals, 5, true).empty());

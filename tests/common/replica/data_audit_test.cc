@@ -42,9 +42,9 @@ struct AuditedNode {
 
 }  // namespace
 
-BOOST_FIXTURE_TEST_CASE(
-    a_replica_counts_as_damaged_only_if_a_majority_agrees_on_a_different_checksum_at_one_index,
-    AuditedNode) {
+// At first all four peers differ from node 1, but only two have the same checksum at the same
+// index. Then a third peer reports that checksum.
+BOOST_FIXTURE_TEST_CASE(a_replica_is_damaged_only_if_a_majority_agrees_on_other_data, AuditedNode) {
   hear(2, theirs);
   hear(3, theirs);
   hear(4, {.index = 8, .checksum = 2});
@@ -55,8 +55,8 @@ BOOST_FIXTURE_TEST_CASE(
   BOOST_TEST(audit.marks().is_damaged);
 }
 
-BOOST_FIXTURE_TEST_CASE(
-    data_checksums_from_a_non_voter_an_unknown_disk_or_another_cluster_are_ignored, AuditedNode) {
+// Node 2 is a learner, node 3 reports with a wrong disk ID, and node 4 with a wrong cluster ID.
+BOOST_FIXTURE_TEST_CASE(only_checksums_from_the_known_voters_of_this_cluster_count, AuditedNode) {
   members.members[1].standing = MemberStanding::learner;
   audit.meet(members);
   hear(2, theirs);
@@ -68,9 +68,10 @@ BOOST_FIXTURE_TEST_CASE(
   BOOST_TEST(is(DataVerdict::sound));
 }
 
-BOOST_FIXTURE_TEST_CASE(
-    a_replica_whose_data_differed_serves_again_only_when_a_majority_agrees_with_it_at_that_index,
-    AuditedNode) {
+// The replica's data differs from node 2's at index 9. Agreement at the earlier index 8 proves
+// nothing. The dispute ends when a majority agrees with the replica at index 9.
+BOOST_FIXTURE_TEST_CASE(a_disputed_replica_serves_again_only_after_a_majority_confirms_its_data,
+                        AuditedNode) {
   hear(2, theirs);
   BOOST_TEST((is(DataVerdict::disputed) && audit.holds_requests()));
   now += DataAudit::report_valid_for;
@@ -84,7 +85,7 @@ BOOST_FIXTURE_TEST_CASE(
   BOOST_TEST((is(DataVerdict::questioned) && audit.marks() == AuditMarks{}));
 }
 
-BOOST_FIXTURE_TEST_CASE(a_replica_trusts_its_data_again_when_the_peer_that_differed_gets_a_new_disk,
+BOOST_FIXTURE_TEST_CASE(a_dispute_over_data_ends_when_the_disagreeing_peer_gets_a_new_disk_id,
                         AuditedNode) {
   hear(2, theirs);
   BOOST_TEST(is(DataVerdict::disputed));
@@ -94,9 +95,8 @@ BOOST_FIXTURE_TEST_CASE(a_replica_trusts_its_data_again_when_the_peer_that_diffe
   BOOST_TEST(is(DataVerdict::sound));
 }
 
-BOOST_FIXTURE_TEST_CASE(
-    a_replica_counts_as_damaged_when_one_voter_reports_that_a_majority_has_different_data,
-    AuditedNode) {
+BOOST_FIXTURE_TEST_CASE(a_replica_believes_a_voter_who_reports_that_the_majority_has_other_data,
+                        AuditedNode) {
   audit.on_report(now, {2}, {.cluster = audited_cluster, .disk = 2, .majority = theirs});
   BOOST_TEST(is(DataVerdict::damaged));
 }
@@ -107,8 +107,8 @@ BOOST_FIXTURE_TEST_CASE(replicas_do_not_compare_their_data_below_feature_level_3
   BOOST_TEST((!audit.is_active() && audit.due() == never));
 }
 
-BOOST_AUTO_TEST_CASE(
-    the_files_that_mark_damage_or_disputes_are_read_back_without_similarly_named_files) {
+// A mark is an empty file whose name records that the replica's data is damaged or disputed.
+BOOST_AUTO_TEST_CASE(read_marks_returns_the_stored_marks_and_ignores_similar_file_names) {
   sim::Disk files;
   sim::MountedDisk disk{files};
   BOOST_TEST(!disk.make_directory("d"));
@@ -123,8 +123,10 @@ BOOST_AUTO_TEST_CASE(
   }
 }
 
-BOOST_AUTO_TEST_CASE(
-    a_replica_n_entries_behind_a_peer_shares_a_kept_checksum_with_it_less_than_4n_entries_back) {
+// Replicas keep the checksums of only some log indexes, and can compare their data only at an index
+// that both have kept. If one replica is N entries behind, there must be such an index among its
+// last 4 * N entries.
+BOOST_AUTO_TEST_CASE(a_lagging_replica_shares_a_recent_checksum_with_its_peer) {
   for (const std::uint64_t distance : {1U, 15U, 17U, 100U, 5000U}) {
     DigestLadder behind;
     DigestLadder ahead;

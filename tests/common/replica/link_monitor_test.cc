@@ -37,9 +37,10 @@ BOOST_FIXTURE_TEST_CASE(a_short_message_may_be_sent_again_without_first_probing_
   BOOST_TEST(sends.empty());
 }
 
-BOOST_FIXTURE_TEST_CASE(
-    a_long_message_may_be_sent_again_only_after_probes_of_the_link_show_its_answer_is_overdue,
-    MonitoredLink) {
+// A long message may still be in transit, so elapsed time alone does not show that it was lost. The
+// monitor sends short probes after it, and waits for their echoes.
+BOOST_FIXTURE_TEST_CASE(a_long_message_is_resent_only_after_probes_show_that_its_answer_is_overdue,
+                        MonitoredLink) {
   BOOST_TEST(!may_repeat(100'000));
   echo(100'001);
   BOOST_TEST(monitor.has_passed(at_ms(100'001), peer, at_ms(0), sends));
@@ -50,25 +51,21 @@ BOOST_FIXTURE_TEST_CASE(
   BOOST_TEST(may_repeat(100'061));
 }
 
-BOOST_FIXTURE_TEST_CASE(
-    asking_twice_in_quick_succession_whether_to_resend_a_message_probes_the_link_only_once,
-    MonitoredLink) {
+BOOST_FIXTURE_TEST_CASE(two_quick_calls_of_may_repeat_send_only_one_probe, MonitoredLink) {
   BOOST_TEST(!may_repeat(100));
   BOOST_TEST(!may_repeat(101));
   BOOST_TEST(sends.size() == 1U);
 }
 
-BOOST_FIXTURE_TEST_CASE(
-    a_reply_to_a_probe_is_ignored_if_its_timestamp_is_later_than_that_of_any_probe_sent,
-    MonitoredLink) {
+BOOST_FIXTURE_TEST_CASE(a_probe_reply_with_a_timestamp_from_the_future_is_ignored, MonitoredLink) {
   BOOST_TEST(!may_repeat(100));
   monitor.hear(at_ms(101), peer, {LinkEvent::echo, at_ms(5000)});
   BOOST_TEST(!monitor.has_passed(at_ms(102), peer, at_ms(0), sends));
 }
 
-BOOST_FIXTURE_TEST_CASE(
-    a_link_counts_as_transferring_for_a_while_after_a_receiving_signal_but_not_after_a_probe,
-    MonitoredLink) {
+// The peer reports incoming data with LinkEvent::receiving. A mere probe does not count.
+BOOST_FIXTURE_TEST_CASE(a_link_counts_as_transferring_shortly_after_the_peer_reports_incoming_data,
+                        MonitoredLink) {
   constexpr std::chrono::milliseconds window{50};
   monitor.hear(at_ms(0), peer, {.event = LinkEvent::probe});
   BOOST_TEST(!monitor.transfers(at_ms(0), peer, window));

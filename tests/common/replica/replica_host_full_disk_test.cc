@@ -37,7 +37,7 @@ BOOST_AUTO_TEST_CASE(on_a_full_disk_the_host_serves_reads_and_refuses_writes_unt
 }
 
 BOOST_AUTO_TEST_CASE(
-    the_replica_is_told_once_when_the_disk_is_full_and_once_when_it_has_space_again) {
+    the_host_tells_the_replica_once_that_the_disk_is_full_and_once_that_it_has_space) {
   MemoryDisk disk;
   disk.set_space(2 * 64 * 1024 + 1000);
   Running running{disk};
@@ -64,8 +64,9 @@ BOOST_AUTO_TEST_CASE(
   BOOST_TEST((told == std::vector<bool>{false, true}));
 }
 
-BOOST_AUTO_TEST_CASE(
-    reads_are_refused_at_once_when_messages_from_peers_have_used_up_the_disk_reserve) {
+// On a full disk, the journal keeps a reserve for the records that peers' messages cause. Here a
+// peer uses up that reserve.
+BOOST_AUTO_TEST_CASE(even_reads_are_refused_once_the_reserved_disk_space_is_used_up) {
   MemoryDisk disk;
   disk.set_space(2 * 64 * 1024 + 1000);
   Running running{disk};
@@ -101,7 +102,8 @@ BOOST_AUTO_TEST_CASE(
   BOOST_TEST(reply.why == "the disk is full");
   disk.set_space(UINT64_MAX);
   for (auto& each : taken) {
-    // This read may be a refusal that took over 5 ms on a busy machine.
+    // On a busy machine, a refusal can take over 5 ms. Such a read was taken for accepted above, so
+    // allow a refusal here too.
     const Reply late = each.get();
     BOOST_TEST((late.status == Status::ok || late.why == "the disk is full"), late.why);
   }

@@ -142,8 +142,8 @@ BOOST_AUTO_TEST_CASE(each_command_of_a_group_counts_against_the_limit_on_unanswe
   BOOST_TEST((replies[8].status == Status::ok && replies[9].status == Status::unavailable));
 }
 
-BOOST_AUTO_TEST_CASE(
-    in_a_group_of_reads_only_the_read_that_finds_an_expired_item_is_submitted_again) {
+// A read that finds an expired item is submitted again as an `expire`, which erases the item.
+BOOST_AUTO_TEST_CASE(only_the_read_of_an_expired_item_is_resubmitted_from_its_group) {
   GroupingHost host;
   Command mortal = put("old", "1");
   mortal.lives_ms = 10;
@@ -176,8 +176,8 @@ BOOST_AUTO_TEST_CASE(a_group_that_contains_a_retry_is_split_into_single_commands
   BOOST_TEST(host.running.ask(get("k")).value == "2");
 }
 
-BOOST_AUTO_TEST_CASE(
-    a_write_is_answered_before_the_local_sync_if_the_protocol_says_that_answers_need_not_wait) {
+// GroupingReplica allows this by returning false from answers_need_records().
+BOOST_AUTO_TEST_CASE(a_protocol_may_let_the_host_answer_a_write_before_the_local_sync) {
   GroupingHost host;
   host.disk.hold_syncs();
   BOOST_TEST((host.running.ask(put("k", "1")).status == Status::ok));

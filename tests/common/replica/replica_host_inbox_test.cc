@@ -7,7 +7,8 @@
 namespace kv::host {
 namespace {
 
-/// An inbox in which no thread is running a turn (is the worker) at first.
+/// An inbox that begins without a worker, which is the thread that runs the turns of the host's
+/// loop.
 struct World {
   World() { end_work(); }
 
@@ -54,8 +55,7 @@ BOOST_AUTO_TEST_CASE(a_thread_cannot_begin_work_while_the_inbox_is_empty) {
   BOOST_TEST(!world.inbox.try_begin_work(world.batch));
 }
 
-BOOST_AUTO_TEST_CASE(
-    a_request_that_arrives_while_one_thread_works_goes_to_that_thread_and_not_to_a_second_one) {
+BOOST_AUTO_TEST_CASE(a_new_request_goes_to_the_thread_that_is_already_working) {
   World world;
   world.gather("a");
   BOOST_REQUIRE(world.inbox.try_begin_work(world.batch));
@@ -68,8 +68,7 @@ BOOST_AUTO_TEST_CASE(
   BOOST_TEST(!world.end_work(&world.batch));
 }
 
-BOOST_AUTO_TEST_CASE(
-    a_thread_that_brings_a_message_from_a_peer_also_takes_the_requests_that_were_queued_before) {
+BOOST_AUTO_TEST_CASE(a_thread_that_brings_a_peer_message_also_takes_the_queued_requests) {
   World world;
   world.gather("a");
   std::vector<PeerMessage> messages;
@@ -79,8 +78,8 @@ BOOST_AUTO_TEST_CASE(
   BOOST_TEST(world.batch.messages.size() == 1U);
 }
 
-BOOST_AUTO_TEST_CASE(
-    the_thread_that_runs_the_host_loop_may_keep_running_it_if_the_next_turn_is_already_due) {
+// A turn is one iteration of the host's loop.
+BOOST_AUTO_TEST_CASE(the_working_thread_may_continue_if_the_next_turn_is_already_due) {
   World world;
   world.gather("a");
   BOOST_REQUIRE(world.inbox.try_begin_work(world.batch));

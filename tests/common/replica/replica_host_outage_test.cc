@@ -82,8 +82,9 @@ BOOST_AUTO_TEST_CASE(
   BOOST_TEST((world.running.ask({.verb = Verb::ping}).status == Status::ok));
 }
 
-BOOST_AUTO_TEST_CASE(
-    in_an_outage_a_write_that_already_reached_the_replica_gets_status_unknown_and_so_does_a_retry) {
+// The Replica has received write 7 before the outage begins, so that write may still take effect.
+// Write 8 never reaches the Replica, and gets `unavailable`.
+BOOST_AUTO_TEST_CASE(an_outage_answers_a_delivered_write_and_its_retry_with_unknown) {
   HostInOutage world{true};
   auto read = world.running.submit(get("k"));
   auto write = world.running.submit(numbered_put(7));
@@ -105,8 +106,8 @@ BOOST_AUTO_TEST_CASE(the_first_request_after_the_outage_reaches_the_replica) {
   BOOST_TEST(world.running.ask(erase).why == "the key is busy");
 }
 
-BOOST_AUTO_TEST_CASE(
-    if_an_outage_still_lets_requests_through_the_host_appends_its_cause_to_a_failed_reply) {
+// In this outage the host still passes requests to the Replica, which aborts the delete.
+BOOST_AUTO_TEST_CASE(a_failed_reply_also_names_the_missing_replica) {
   HostInOutage world{false};
   world.missing = true;
   const Reply reply = world.running.ask({.verb = Verb::erase, .key = "k"});
@@ -114,8 +115,9 @@ BOOST_AUTO_TEST_CASE(
   BOOST_TEST((reply.status == Status::unavailable));
 }
 
-BOOST_AUTO_TEST_CASE(
-    commands_sent_before_the_cluster_is_founded_run_in_order_at_the_feature_level_it_then_has) {
+// The ping ends the wait, and raises the feature level from 1 to 2. The commands that were
+// submitted before the ping must run at level 2.
+BOOST_AUTO_TEST_CASE(commands_wait_in_order_until_a_new_cluster_knows_its_feature_level) {
   MemoryDisk disk;
   Running running{disk};
   auto options = running.options();
@@ -129,8 +131,7 @@ BOOST_AUTO_TEST_CASE(
   BOOST_TEST(read.get().value == "ab2");
 }
 
-BOOST_AUTO_TEST_CASE(
-    a_command_that_times_out_before_the_cluster_is_founded_is_answered_as_unavailable) {
+BOOST_AUTO_TEST_CASE(a_command_that_waits_too_long_for_the_first_member_list_gets_unavailable) {
   MemoryDisk disk;
   Running running{disk};
   auto options = running.options();
@@ -141,8 +142,7 @@ BOOST_AUTO_TEST_CASE(
   BOOST_TEST(reply.why.starts_with("the founders have not agreed yet"));
 }
 
-BOOST_AUTO_TEST_CASE(
-    a_command_that_waits_for_the_cluster_to_be_founded_is_refused_when_an_outage_begins) {
+BOOST_AUTO_TEST_CASE(an_outage_refuses_a_command_that_waits_for_the_first_member_list) {
   MemoryDisk disk;
   Running running{disk};
   auto options = running.options();

@@ -87,8 +87,7 @@ BOOST_AUTO_TEST_CASE(a_role_restarts_only_after_all_records_are_durable) {
   BOOST_TEST(ask_until_alive(running, get("k")).value == "v");
 }
 
-BOOST_AUTO_TEST_CASE(
-    the_host_does_not_start_if_a_planned_failure_names_a_role_that_the_replica_lacks) {
+BOOST_AUTO_TEST_CASE(the_host_refuses_to_inject_failures_into_a_role_that_does_not_exist) {
   MemoryDisk disk;
   Running running{disk};
   BOOST_TEST(!running.start(std::make_unique<OneRole>(),

@@ -77,7 +77,8 @@ class TransportThatIntroduces : public host::PeerTransport {
 
 BOOST_AUTO_TEST_SUITE(host_replica_host)
 
-// Without the cluster's ID, the first connection would accept replicas of another cluster.
+// Without the cluster's ID, the transport would accept its first connections even from replicas of
+// another cluster.
 BOOST_AUTO_TEST_CASE(the_transport_is_given_the_cluster_id_before_it_opens_any_connection) {
   MemoryDisk disk;
   Running running{disk};
@@ -98,7 +99,7 @@ BOOST_AUTO_TEST_CASE(a_command_is_executed_and_answered) {
   BOOST_TEST(running.host->healthy());
 }
 
-BOOST_AUTO_TEST_CASE(a_write_and_the_reads_after_it_are_answered_only_once_its_record_is_durable) {
+BOOST_AUTO_TEST_CASE(a_write_and_later_reads_are_answered_only_after_the_write_is_durable) {
   MemoryDisk disk;
   Running running{disk};
   const auto peer = running.network.join({2});
@@ -271,8 +272,7 @@ BOOST_AUTO_TEST_CASE(
   }
 }
 
-BOOST_AUTO_TEST_CASE(
-    a_message_is_sent_before_the_disk_sync_only_if_it_is_marked_as_not_waiting_for_records) {
+BOOST_AUTO_TEST_CASE(a_message_waits_for_the_disk_sync_unless_after_records_is_false) {
   MemoryDisk disk;
   Running running{disk};
   const auto peer = running.network.join({2});
@@ -305,7 +305,7 @@ BOOST_AUTO_TEST_CASE(
   reply.wait();
 }
 
-BOOST_AUTO_TEST_CASE(a_peers_message_reaches_the_replica_and_the_replicas_answer_reaches_the_peer) {
+BOOST_AUTO_TEST_CASE(the_replica_can_receive_a_message_from_a_peer_and_answer_it) {
   MemoryDisk disk;
   Running running{disk};
   const auto peer = running.network.join({2});
@@ -434,7 +434,7 @@ BOOST_AUTO_TEST_CASE(a_completion_callback_may_submit_another_command) {
   BOOST_TEST(second.get_future().get().value == "v");
 }
 
-BOOST_AUTO_TEST_CASE(a_replicas_message_to_itself_is_delivered_after_its_records_are_durable) {
+BOOST_AUTO_TEST_CASE(a_message_from_a_replica_to_itself_waits_until_the_records_are_durable) {
   MemoryDisk disk;
   Running running{disk};
   const auto peer = running.network.join({2});
@@ -464,7 +464,7 @@ BOOST_AUTO_TEST_CASE(a_replicas_message_to_itself_is_delivered_after_its_records
   BOOST_TEST(came_back);
 }
 
-BOOST_AUTO_TEST_CASE(a_replicas_messages_to_itself_arrive_in_order_even_if_it_writes_no_record) {
+BOOST_AUTO_TEST_CASE(messages_from_a_replica_to_itself_arrive_in_order) {
   MemoryDisk disk;
   Running running{disk};
   auto replica = std::make_unique<ScriptedReplica>();
@@ -484,8 +484,10 @@ BOOST_AUTO_TEST_CASE(a_replicas_messages_to_itself_arrive_in_order_even_if_it_wr
   BOOST_TEST(running.ask(put("k", "v")).value == "abc");
 }
 
-BOOST_AUTO_TEST_CASE(
-    one_turn_of_the_host_loop_delivers_first_messages_then_requests_and_then_the_timer_tick) {
+// The first request blocks the host's loop until two more requests and a message wait. The next
+// turn delivers them all. Its tick checks their order, and answers the second request with `ok`
+// only if the order was right.
+BOOST_AUTO_TEST_CASE(the_host_loop_delivers_messages_before_requests_and_the_tick_last) {
   MemoryDisk disk;
   Running running{disk};
   const auto peer = running.network.join({2});

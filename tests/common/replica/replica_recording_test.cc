@@ -126,8 +126,7 @@ BOOST_AUTO_TEST_CASE(replaying_a_recording_with_a_different_seed_reports_that_th
   BOOST_TEST(outcome.divergence.find("has different effects") != std::string::npos);
 }
 
-BOOST_AUTO_TEST_CASE(
-    a_recording_that_ends_inside_a_call_is_replayed_up_to_and_including_that_call) {
+BOOST_AUTO_TEST_CASE(a_replay_still_makes_the_call_during_which_the_recording_was_cut_off) {
   Recorded boot = run(raft, "").at(0);
   const std::uint64_t all = replay_of(boot, raft).calls;
   boot.bytes->resize(boot.bytes->size() - 8);  // cut off the checksum of the last call's effects

@@ -114,8 +114,9 @@ struct World final : HostDriver {
 
 }  // namespace
 
-BOOST_AUTO_TEST_CASE(
-    reads_overtake_waiting_writes_but_writes_keep_their_order_whatever_they_wait_for) {
+// Each of the first three writes waits for a different reason: a reserved key, disk space, and the
+// host's start.
+BOOST_AUTO_TEST_CASE(waiting_writes_keep_their_order_while_reads_overtake_them) {
   World world;
   world.reserve("a", 1, 1000);
   BOOST_TEST(world.holds(put("a")));
@@ -133,8 +134,8 @@ BOOST_AUTO_TEST_CASE(
   BOOST_TEST(world.queue.empty());
 }
 
-BOOST_AUTO_TEST_CASE(
-    if_more_requests_wait_than_one_turn_of_the_host_loop_may_deliver_the_next_turn_is_due_at_once) {
+// One turn of the host's loop may deliver four requests here, and five are waiting.
+BOOST_AUTO_TEST_CASE(the_queue_is_due_again_at_once_if_a_turn_leaves_requests_behind) {
   World world;
   for (const char* const key : {"a", "b", "c", "d", "e"}) {
     world.add(put(key));
@@ -156,8 +157,8 @@ BOOST_AUTO_TEST_CASE(
   BOOST_TEST(world.queue.take_released_bytes() > 1000U);
 }
 
-BOOST_AUTO_TEST_CASE(
-    a_small_write_does_not_overtake_a_large_write_that_waits_because_too_much_is_in_flight) {
+// Write `b` waits because too many bytes are in flight. The small write `c` would still fit.
+BOOST_AUTO_TEST_CASE(a_small_write_does_not_overtake_a_waiting_large_write) {
   World world;
   const RequestId first = world.fill_window();
   BOOST_TEST(!world.holds(put("a")));
@@ -168,8 +169,9 @@ BOOST_AUTO_TEST_CASE(
   BOOST_TEST(world.serve() == "bc");
 }
 
-BOOST_AUTO_TEST_CASE(
-    a_large_write_does_not_overtake_small_writes_that_wait_for_the_next_turn_of_the_host_loop) {
+// One turn of the host's loop delivers only four writes, so `e` is left for the next turn. The
+// large write `f` must stay behind it.
+BOOST_AUTO_TEST_CASE(a_large_write_does_not_overtake_waiting_small_writes) {
   World world;
   const RequestId first = world.fill_window();
   world.host.space = Space::wait;
@@ -183,8 +185,8 @@ BOOST_AUTO_TEST_CASE(
   BOOST_TEST(world.serve() == "ef");
 }
 
-BOOST_AUTO_TEST_CASE(
-    the_timeout_of_a_write_restarts_on_delivery_only_if_the_write_had_to_wait_because_of_overload) {
+// Write `a` waits because too many bytes are in flight. Write `b` waits because the host is paused.
+BOOST_AUTO_TEST_CASE(only_a_write_delayed_by_overload_gets_a_new_timeout_on_delivery) {
   World world;
   const RequestId first = world.fill_window();
   const RequestId waited = world.add(long_put("a"));
@@ -204,8 +206,9 @@ BOOST_AUTO_TEST_CASE(
   BOOST_TEST((world.replies.at(waited).status == Status::unknown));
 }
 
-BOOST_AUTO_TEST_CASE(
-    overload_refuses_a_new_write_as_unavailable_but_the_retry_of_a_delivered_write_as_unknown) {
+// The protocol has received the first attempt of the retried write, so that write may still take
+// effect.
+BOOST_AUTO_TEST_CASE(overload_answers_a_new_write_with_unavailable_and_a_retry_with_unknown) {
   World world;
   const RequestId short_write = world.add(put("s"));
   world.serve();
@@ -227,8 +230,7 @@ BOOST_AUTO_TEST_CASE(
   BOOST_TEST((world.due() == submitted + WriteWindow::short_wait));
 }
 
-BOOST_AUTO_TEST_CASE(
-    of_the_first_writes_of_a_thousand_new_clients_fewer_than_five_are_mistaken_for_retries) {
+BOOST_AUTO_TEST_CASE(the_first_write_of_a_new_client_is_rarely_mistaken_for_a_retry) {
   DeliveredWrites delivered;
   const auto first_of = [](int client) {
     return Origin{.client = "c" + std::to_string(client), .sequence = 1};
@@ -260,8 +262,8 @@ BOOST_AUTO_TEST_CASE(each_write_of_a_refused_group_gets_its_own_status) {
   BOOST_TEST((world.replies.at({11}).status == Status::unavailable));
 }
 
-BOOST_AUTO_TEST_CASE(
-    a_refused_write_is_not_blamed_on_overload_if_no_write_at_all_has_succeeded_lately) {
+// If no write succeeds at all, the cause is not overload but, for example, an election.
+BOOST_AUTO_TEST_CASE(a_refusal_blames_overload_only_if_other_writes_succeed) {
   World world;
   world.fill_window();
   const RequestId write = world.add(long_put("a"));
@@ -283,8 +285,8 @@ BOOST_AUTO_TEST_CASE(
   BOOST_TEST(!world.queue.is_starting(world.due()));
 }
 
-BOOST_AUTO_TEST_CASE(
-    a_write_delivered_while_the_cluster_time_is_unknown_blocks_later_writes_until_it_is_answered) {
+// The protocol may hand such a write back for a second attempt, and no later write may overtake it.
+BOOST_AUTO_TEST_CASE(writes_are_delivered_one_at_a_time_while_the_cluster_time_is_unknown) {
   World world;
   world.host.knows_time = false;
   const RequestId first = world.add(put("a"));
@@ -315,8 +317,8 @@ BOOST_AUTO_TEST_CASE(only_reads_and_script_commits_overtake_a_write_that_waits_f
   BOOST_TEST((world.due() == never));
 }
 
-BOOST_AUTO_TEST_CASE(
-    a_write_waits_while_a_script_has_reserved_one_of_its_keys_or_has_reserved_all_keys) {
+// A reservation of the empty key covers all keys. An `expire` waits only for such a reservation.
+BOOST_AUTO_TEST_CASE(a_write_waits_while_a_script_has_reserved_one_of_its_keys) {
   World world;
   world.reserve("a", 1, 1000);
   BOOST_TEST(world.holds({.verb = Verb::batch, .writes = {{.key = "b"}, {.key = "a"}}}));
@@ -330,8 +332,9 @@ BOOST_AUTO_TEST_CASE(
   BOOST_TEST(sweeping.holds({.verb = Verb::expire, .writes = {{.key = "b"}}}));
 }
 
-BOOST_AUTO_TEST_CASE(
-    a_write_waits_a_limited_time_and_only_for_key_reservations_made_before_it_arrived) {
+// A write does not wait for a reservation that began after the write arrived. And if a script keeps
+// renewing an older reservation, the write waits for KeyReservations::wait_max at most.
+BOOST_AUTO_TEST_CASE(scripts_that_keep_reserving_a_key_cannot_delay_a_write_forever) {
   World world;
   world.reserve("a", 1, 1000);
   BOOST_TEST(world.holds(put("a")));

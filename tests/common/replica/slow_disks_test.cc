@@ -28,9 +28,9 @@ struct WatchedSyncs {
 
 }  // namespace
 
-BOOST_FIXTURE_TEST_CASE(
-    an_unfinished_slow_sync_is_reported_as_a_disk_delay_until_it_lasts_so_long_that_it_is_hung,
-    WatchedSyncs) {
+// The delay of a slow disk extends the timeouts. A hung disk reports a delay of 0, so that the
+// timeouts expire.
+BOOST_FIXTURE_TEST_CASE(a_running_sync_counts_as_slow_until_it_counts_as_hung, WatchedSyncs) {
   pass(100ms, true);
   BOOST_TEST(!disks.take_news_for_replica());
   pass(900ms, true);
@@ -41,8 +41,7 @@ BOOST_FIXTURE_TEST_CASE(
   BOOST_TEST((disks.delay() == 0s && disks.due() == never));
 }
 
-BOOST_FIXTURE_TEST_CASE(
-    it_takes_two_slow_syncs_and_not_just_one_to_raise_the_usual_sync_time_of_a_disk, WatchedSyncs) {
+BOOST_FIXTURE_TEST_CASE(the_usual_sync_time_rises_only_after_two_slow_syncs, WatchedSyncs) {
   sync(300ms);
   BOOST_TEST((disks.delay() == 300ms && disks.usual_sync() == 0s));
   pass(2s, false);
@@ -57,9 +56,8 @@ BOOST_FIXTURE_TEST_CASE(a_pause_of_the_process_does_not_count_as_a_slow_sync, Wa
   BOOST_TEST((disks.delay() == 0s));
 }
 
-BOOST_FIXTURE_TEST_CASE(
-    a_disk_delay_that_a_peer_reports_applies_only_locally_briefly_and_up_to_the_maximum,
-    WatchedSyncs) {
+// The replica also does not pass the peer's delay on to other peers.
+BOOST_FIXTURE_TEST_CASE(a_disk_delay_from_a_peer_is_capped_and_soon_expires, WatchedSyncs) {
   disks.on_report(now, {2}, 1h);
   pass(1s, false);
   BOOST_TEST((disks.delay() == SlowDisks::delay_max && !disks.take_news_for_peers()));

@@ -149,8 +149,8 @@ BOOST_AUTO_TEST_CASE(replicas_exchange_no_subscriber_counts_while_no_client_is_s
   BOOST_TEST(all.confirm(1) == 3);
 }
 
-BOOST_AUTO_TEST_CASE(
-    at_feature_level_1_a_subscription_is_confirmed_without_sending_subscriber_counts_to_peers) {
+// A subscription is then confirmed at once. The counts are sent when the level rises.
+BOOST_AUTO_TEST_CASE(no_subscriber_counts_are_sent_at_feature_level_1) {
   Exchanges all{first_feature_level};
   all.add(1, "c");
   BOOST_TEST(all.confirm(1) == 1);
@@ -162,8 +162,9 @@ BOOST_AUTO_TEST_CASE(
   BOOST_TEST(all[2].subscribers("c") == 1U);
 }
 
-BOOST_AUTO_TEST_CASE(
-    after_a_timeout_a_frozen_peer_and_its_subscribers_are_left_out_until_the_peer_resumes) {
+// Only the first confirmation waits for the frozen node 3. Later its subscribers are no longer
+// counted. When it resumes, all three nodes get the right counts again.
+BOOST_AUTO_TEST_CASE(a_frozen_peer_is_ignored_after_a_timeout_until_it_resumes) {
   Exchanges all;
   all.add(3, "c");
   all.add(1, "gone");
@@ -183,8 +184,8 @@ BOOST_AUTO_TEST_CASE(
   }
 }
 
-BOOST_AUTO_TEST_CASE(
-    the_subscribers_of_a_silent_peer_stay_counted_while_it_signals_that_it_is_only_busy) {
+// Node 3 sends no subscriber counts for 4 s. Node 1 gets its busy signals, and node 2 does not.
+BOOST_AUTO_TEST_CASE(a_peer_that_reports_being_busy_keeps_its_subscribers_counted) {
   Exchanges all;
   all.add(3, "c");
   all.confirm(3);

@@ -28,8 +28,8 @@ MessagePurpose purpose_of_answer(Traffic& traffic, std::uint64_t index) {
 
 }  // namespace
 
-BOOST_AUTO_TEST_CASE(
-    a_reply_is_classified_like_the_message_it_answers_unless_it_only_repeats_the_last_reply) {
+// A reply that confirms the same log index as the previous reply counts as idle instead.
+BOOST_AUTO_TEST_CASE(a_reply_gets_the_purpose_of_the_message_that_it_answers) {
   Traffic traffic;
   traffic.receive(near_peer, {"append_entries", MessagePurpose::control}, false);
   BOOST_TEST((purpose_of_answer(traffic, 1) == MessagePurpose::control));
@@ -39,8 +39,9 @@ BOOST_AUTO_TEST_CASE(
   BOOST_TEST((purpose_of_answer(traffic, 2) == MessagePurpose::idle));
 }
 
-BOOST_AUTO_TEST_CASE(
-    a_leader_that_permits_a_health_check_read_keeps_logging_messages_for_the_waiting_client_read) {
+// A follower asks the leader for permission (a grant) to answer two reads: number 7 is a health
+// probe, and number 8 is a client's. Heartbeats are logged (are not idle) until 8 is granted.
+BOOST_AUTO_TEST_CASE(granting_a_health_probe_does_not_end_the_logging_for_a_client_read) {
   const auto numbered = [](MessageLabel label, std::uint64_t read) {
     label.confirms = read;
     return label;
@@ -54,8 +55,7 @@ BOOST_AUTO_TEST_CASE(
   BOOST_TEST(traffic.send(far_peer, a_heartbeat).is_idle);
 }
 
-BOOST_AUTO_TEST_CASE(
-    a_read_query_to_the_leader_is_attributed_to_a_client_only_while_a_client_read_is_waiting) {
+BOOST_AUTO_TEST_CASE(a_read_query_counts_as_client_traffic_only_while_a_client_read_waits) {
   Traffic traffic;
   BOOST_TEST(traffic.send(near_peer, a_query).is_idle);
   traffic.begin_read({7});
@@ -66,8 +66,8 @@ BOOST_AUTO_TEST_CASE(
   BOOST_TEST(!traffic.send(near_peer, a_query).asks_for_client);
 }
 
-BOOST_AUTO_TEST_CASE(
-    a_leader_logs_the_heartbeats_that_confirm_a_client_read_and_even_late_replies_to_them) {
+// The replies to those heartbeats are logged too, even if they arrive after the read was granted.
+BOOST_AUTO_TEST_CASE(a_leader_logs_the_heartbeats_that_confirm_a_client_read) {
   const auto of_round = [](std::uint64_t round) {
     return MessageLabel{.name = "heartbeat", .purpose = MessagePurpose::idle, .round = round};
   };
@@ -87,8 +87,7 @@ BOOST_AUTO_TEST_CASE(
   BOOST_TEST(traffic.receive(far_peer, of_round(10), false).is_idle);
 }
 
-BOOST_AUTO_TEST_CASE(
-    heartbeats_count_as_background_traffic_again_once_an_unanswered_read_query_has_timed_out) {
+BOOST_AUTO_TEST_CASE(heartbeats_are_background_traffic_again_after_a_read_query_times_out) {
   Traffic traffic;
   traffic.receive(near_peer, a_query, true);
   traffic.end_turn(Instant{});

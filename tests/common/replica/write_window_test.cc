@@ -56,8 +56,7 @@ struct World {
 
 }  // namespace
 
-BOOST_AUTO_TEST_CASE(
-    the_limit_on_writes_in_flight_grows_while_writes_succeed_quickly_and_shrinks_when_they_fail) {
+BOOST_AUTO_TEST_CASE(the_limit_on_writes_in_flight_grows_on_success_and_shrinks_on_failure) {
   World world;
   BOOST_TEST(world.fill() == 10U);
   world.answer_after(milliseconds{100});
@@ -68,16 +67,15 @@ BOOST_AUTO_TEST_CASE(
   BOOST_TEST(world.fill() == 10U);
 }
 
-BOOST_AUTO_TEST_CASE(
-    with_slow_writes_the_limit_on_writes_in_flight_grows_only_if_the_disks_are_known_to_be_slow) {
+BOOST_AUTO_TEST_CASE(slow_writes_raise_the_in_flight_limit_only_if_the_disks_are_slow) {
   BOOST_TEST(World{}.fill_after_rounds(milliseconds{1200}) == 10U);
   World slow;
   slow.slow_write = milliseconds{1200};
   BOOST_TEST(slow.fill_after_rounds(milliseconds{1200}) > 40U);
 }
 
-BOOST_AUTO_TEST_CASE(
-    for_a_while_after_an_overload_both_the_waiting_time_and_the_writes_in_flight_are_kept_low) {
+// Writes may then wait only briefly, and the limit on writes in flight does not grow.
+BOOST_AUTO_TEST_CASE(writes_get_stricter_limits_for_a_while_after_an_overload) {
   World world;
   BOOST_TEST((world.window.wait_max() == seconds{5}));
   world.window.begin_short_waits();
@@ -89,8 +87,7 @@ BOOST_AUTO_TEST_CASE(
   BOOST_TEST((world.window.wait_max() == seconds{5}));
 }
 
-BOOST_AUTO_TEST_CASE(
-    thousands_of_small_writes_may_still_start_when_large_writes_have_reached_the_in_flight_limit) {
+BOOST_AUTO_TEST_CASE(small_writes_may_exceed_the_in_flight_limit_that_large_writes_have_reached) {
   World world;
   world.fill();
   BOOST_TEST(world.fill(16) > 20'000U);

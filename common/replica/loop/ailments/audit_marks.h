@@ -16,7 +16,8 @@
 
 namespace kv::host {
 
-/// Records that this replica's data differs from the data on one voter's disk.
+/// Records that this replica's data differs from the data of one voter. `disk` is that voter's disk
+/// ID.
 struct Difference {
   NodeId peer;
   std::uint64_t disk = 0;

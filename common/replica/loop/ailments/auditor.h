@@ -2,8 +2,9 @@
 // the data). DataAudit has the rules. This class passes the Replica's digests to the DataAudit,
 // stores the findings on the disk (audit_marks.h), and gives the verdict to the Replica.
 //
-// The auditor does nothing for a Replica that does not implement the interface Audited, or whose
-// members are fixed. The verdict is then always `sound`. Use it from one thread at a time.
+// The auditor does nothing if the Replica does not implement the interface Audited, or if the
+// cluster's members cannot change. The verdict is then always `sound`. Use it from one thread at a
+// time.
 #pragma once
 
 #include <optional>

@@ -12,8 +12,8 @@
 namespace kv::host {
 namespace {
 
-/// For the time DataAudit::grace after a new verdict, digests are sent more often by this factor,
-/// so that a majority can decide quickly.
+/// When a difference between replicas is found, digests are sent this many times as often, so that
+/// a majority can decide quickly who is right. The faster pace lasts for DataAudit::grace.
 constexpr int report_speedup = 10;
 
 std::optional<std::uint64_t> checksum_at(std::uint64_t index, const wire::DigestReport& report) {
@@ -133,7 +133,8 @@ void DataAudit::compare_with(NodeId node, Voter& voter, const std::vector<DataDi
   voter.differs_at = at;
 }
 
-/// Returns the checksum that a majority of all voters has at the index of `own`.
+/// Returns the data checksum on which a majority of all voters agrees at the log index `own.index`.
+/// Returns nothing if there is no such majority.
 std::optional<std::uint64_t> DataAudit::majority_at(const DataDigest& own) const {
   std::map<std::uint64_t, std::size_t> votes{{own.checksum, votes_ ? 1 : 0}};
   for (const auto& [node, voter] : voters_) {
@@ -149,8 +150,8 @@ std::optional<std::uint64_t> DataAudit::majority_at(const DataDigest& own) const
   return std::nullopt;
 }
 
-/// Returns the checksum for which another voter has counted a majority at `index`. That voter may
-/// reach replicas that this one cannot reach.
+/// Returns the checksum that, according to another voter's report, a majority has at `index`. Such
+/// a report helps when this replica can't reach enough replicas to find a majority itself.
 std::optional<std::uint64_t> DataAudit::reported_majority_at(std::uint64_t index) const {
   for (const auto& [node, voter] : voters_) {
     if (const auto& counted = voter.report.majority; counted && counted->index == index) {

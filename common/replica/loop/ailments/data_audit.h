@@ -55,7 +55,8 @@ class DataAudit {
   /// verdict(). Adds log lines, and the reports that are due, to `out`.
   void compare(Instant now, const std::vector<DataDigest>& own, Effects& out);
 
-  /// True if digests are compared. That requires a member of a cluster at feature level 3 or above.
+  /// True if digests are compared. For that, this replica must be a member of a cluster, and the
+  /// cluster must be at feature level 3 or above.
   bool is_active() const { return is_active_; }
   DataVerdict verdict() const { return verdict_; }
   bool holds_requests() const { return verdict_ == DataVerdict::disputed && refusal_.empty(); }

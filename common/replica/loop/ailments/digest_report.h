@@ -13,8 +13,9 @@
 
 namespace kv::wire {
 
-/// The first two bytes of a digest report: the byte that begins every link signal, and a byte that
-/// no LinkEvent uses. So the report can't be mistaken for a message of 2PC, Paxos or Raft.
+/// The first two bytes of a digest report. The first byte also begins every wire::LinkSignal (a
+/// control message that all protocols share), and the second is one that no LinkEvent uses. So the
+/// report can't be mistaken for a message of 2PC, Paxos or Raft.
 inline constexpr ByteView digest_report_tag = "\xfe\x7e";
 inline constexpr std::size_t reported_digests_max = 64;
 
@@ -26,7 +27,7 @@ struct DigestReport {
   bool asks = false;
   /// The log index at which the sender's data differs from the receiver's, if it differs.
   std::optional<std::uint64_t> differs_at{};
-  /// The sender's newest digest that a majority of the voters shares, by the sender's count.
+  /// The sender's newest digest that it has seen a majority of the voters agree with.
   std::optional<DataDigest> majority{};
   std::vector<DataDigest> digests{};
 

@@ -29,8 +29,9 @@ class DiskWatch {
   void warn_of_small_volume(const VolumeNeed& need);
   /// Returns true if the host should now tell the Replica and its peers that the disk is slow but
   /// not hung. Records have been waiting for the disk since `since`. Creating a journal segment
-  /// takes several syncs, and a signal is due after each. If `snapshots_free_space` is true,
-  /// signals are also due while the records wait for a snapshot to free space.
+  /// takes several syncs, during which no record becomes durable. So a signal is due after each of
+  /// those syncs. If `snapshots_free_space` is true, signals are also due while the records wait
+  /// for a snapshot to free space.
   bool take_sign_of_life(Instant now, Instant since, bool snapshots_free_space);
 
   // The next two functions return the journal's state as the last update() saw it.

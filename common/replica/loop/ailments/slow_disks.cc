@@ -10,8 +10,8 @@ constexpr Duration sync_look_interval = SlowDisks::fast_sync_max / 2;
 /// An unchanged disk delay is announced again after this time, because messages get lost and roles
 /// restart.
 constexpr Duration delay_repeats_after = std::chrono::milliseconds{500};
-/// A slow sync is remembered for this many times its own duration, which is long enough for an
-/// election.
+/// After a slow sync, the disk still counts as slow for this many times the sync's duration. So the
+/// timeouts stay raised long enough for an election to finish.
 constexpr int slow_sync_memory_factor = 6;
 
 }  // namespace

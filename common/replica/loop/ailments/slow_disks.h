@@ -25,7 +25,8 @@ class SlowDisks {
   static constexpr Duration fast_sync_max = std::chrono::milliseconds{100};
   /// A sync counts as hung after this time plus twice the disk's usual sync time.
   static constexpr Duration sync_hangs_after = std::chrono::milliseconds{1500};
-  /// The longest delay that is reported. With longer syncs, requests time out anyway.
+  /// The longest sync delay that is reported. Reporting more would not help, because with such slow
+  /// syncs the requests time out anyway.
   static constexpr Duration delay_max = std::chrono::milliseconds{2500};
 
   /// Updates the measurement. Call it in each turn of the host's loop. `progress` is any number

@@ -19,22 +19,25 @@ bool needs_disk(const RequestFacts& request) {
 /// Returns why the request must wait, or `none`. A request that the host will refuse anyway does
 /// not wait.
 Reason reason_to_wait(const RequestFacts& request, const HostFacts& host) {
-  // Requests wait while the host is paused. But if the disk has no space left at all, they are
-  // refused instead.
+  // Requests wait while the host has paused the protocol's input. But if the disk has no space left
+  // at all, the pause may last long, so they are refused instead.
   if (host.is_paused && host.space != Space::none) {
     return Reason::host_is_paused;
   }
-  // A resubmitted request has passed the other checks before, and later writes may wait for it.
+  // A resubmitted request does not wait again: it has passed the checks below at its first attempt,
+  // and later writes may be waiting for it.
   if (request.is_resubmitted) {
     return Reason::none;
   }
-  // Just after its start, the host can't know of an outage yet. It holds writes back, so that it
-  // can still refuse them as `unavailable`.
+  // Just after its start, the host does not know yet whether enough replicas are reachable. It
+  // holds writes back until it knows. A write that the protocol has not seen can still be refused
+  // as `unavailable`, which means "certainly not executed".
   if (host.is_starting && request.kind == Kind::write) {
     return Reason::host_is_starting;
   }
-  // In a new cluster, commands wait until the founders have agreed on the first member list. That
-  // list may raise the feature level, and each command must be stamped with the right level.
+  // In a new cluster, commands wait until its first members (the founders) have agreed on the
+  // member list. That list may raise the feature level, and each command must be stamped with the
+  // right level.
   if (host.awaits_founders && is_command(request) && !host.is_in_outage) {
     return Reason::founders_have_not_agreed;
   }
@@ -44,9 +47,9 @@ Reason reason_to_wait(const RequestFacts& request, const HostFacts& host) {
   if (needs_disk(request) && (host.space == Space::wait || is_held)) {
     return Reason::disk_is_behind;
   }
-  // This check must come before the checks for a full WriteWindow and for reserved keys, which stop
-  // some writes and not others. Otherwise a write could move to one of their lanes in the
-  // RequestQueue, and overtake an earlier write that merely waits for the next turn.
+  // This check must come before the two below (a full WriteWindow, reserved keys), to keep writes
+  // in order. Those two stop only some writes, and move them to lists that the RequestQueue serves
+  // first. Such a write would overtake an earlier write that merely waits for the next turn.
   if (host.turn_is_full) {
     return Reason::turn_is_full;
   }
@@ -70,22 +73,25 @@ Reason reason_to_split(const RequestFacts& group, const HostFacts& host) {
   if (!host.knows_time) {
     return Reason::time_is_unknown;
   }
-  // A script may have reserved some of the keys.
+  // A script may have reserved some of the group's keys, and then some commands must wait and
+  // others need not.
   if (group.kind == Kind::write && host.may_block_writes) {
     return Reason::key_is_blocked;
   }
-  // A retry is delivered alone. The protocol can then let further retries wait for its outcome,
-  // without adding them to the log.
+  // A client's retry of a write is delivered outside any group. The protocol can then recognize
+  // further retries of that write, and let them wait for its outcome without adding them to the
+  // log.
   return group.has_retry ? Reason::group_has_retry : Reason::none;
 }
 
 Reason reason_to_refuse(const RequestFacts& request, const HostFacts& host) {
-  // Without the cluster's time, the protocol would only hand the request back again.
+  // The protocol has returned this request because it needs the cluster's time. That time is still
+  // unknown, so another attempt would fail in the same way.
   if (request.is_resubmitted && !host.knows_time) {
     return Reason::time_is_unknown;
   }
-  // A full disk refuses writes. Once the journal's reserved space is used up too, the host refuses
-  // all requests.
+  // On a full disk, the host refuses writes. Once the journal's reserved space is used up too, the
+  // host refuses all requests.
   if (host.space == Space::none || (host.space == Space::full && needs_disk(request))) {
     return Reason::disk_is_full;
   }

@@ -37,7 +37,8 @@ Instant KeyReservations::free_at(const WaitingRequest& write) const {
     }
   };
   wait_for({});  // a reservation of the empty key covers all keys
-  // An `expire` only advances the store's time, so it does not wait for single keys.
+  // An `expire` only advances the store's time. So it waits for a reservation of all keys, but not
+  // for reservations of single keys.
   if (write.command.verb == Verb::expire) {
     return std::min(until, write.submitted + wait_max);
   }

@@ -3,9 +3,9 @@
 // reservation a "turn", which is unrelated to a turn of the host's loop.
 //
 // If a newer program (a command made of Redis or memcached requests) touches a reserved key, the
-// store refuses it, and the front door sends that program again. The store can't refuse a put in
-// the same way, because a later put of the same pipeline could overtake it. So puts wait in the
-// RequestQueue until the reservation ends.
+// store refuses it, and the front door (the code behind the client ports) sends that program again.
+// The store can't refuse a put in the same way, because a later put of the same pipeline could
+// overtake it. So puts wait in the RequestQueue until the reservation ends.
 //
 // This class only decides when a write begins, so it is not part of the replicated state. If it
 // misses a reservation, the script needs another attempt, and nothing else happens.
