@@ -279,8 +279,8 @@ void HostCore::refuse_request(const WaitingRequest& request, Admission::Reason r
       return refuse(why_time_is_needed);
     case Admission::Reason::founders_have_not_agreed:
       return refuse(
-          "the founders have not agreed yet on the new cluster's member list: try again when they "
-          "are all running");
+          "the founders have not agreed yet on the new cluster's member list: start all replicas "
+          "that --peers names (the founders), and try again");
     // If the request was answered already, this answer is ignored.
     case Admission::Reason::time_is_over:
       return refuse(why_too_busy);

@@ -127,7 +127,9 @@ Result<> RoleControl::serve(HostCore& core, const Request& request) {
   const Roles* const own = core.roles();
   const auto exists = [own](const std::string& role) { return own->has_role(role); };
   if (own == nullptr || options_.roles.empty() || !std::ranges::all_of(options_.roles, exists)) {
-    return Error{"this replica has no roles that can be killed separately"};
+    return Error{
+        "this replica has no roles that can be killed separately: kill or restart the whole "
+        "replica instead"};
   }
   if (request.role != RoleFailures::all_roles &&
       std::ranges::count(options_.roles, request.role) == 0) {

@@ -50,7 +50,8 @@ void DiskWatch::warn_of_small_volume(const VolumeNeed& need) {
           .add("missing_bytes", need.missing_bytes)
           .add("why",
                need.added_to(
-                   "the disk may become full, because it is too small for the amount of data"))
+                   "the disk may become full, because it is too small for the amount of data") +
+                   ". Enlarge the volume or quota, or delete keys")
           .text());
 }
 
