@@ -517,13 +517,14 @@ BOOST_AUTO_TEST_CASE(the_host_loop_delivers_messages_before_requests_and_the_tic
   BOOST_REQUIRE(running.start(std::move(replica), running.options()));
   running.submit(put("first", "v"));
   busy.get_future().wait();
-  const auto second = running.submit(put("second", "v"));
+  auto second = running.submit(put("second", "v"));
   auto third = running.submit(put("third", "v"));
   std::vector<Send> sends{{.to = {1}, .message = "m"}};
   peer->send(sends, 1);
   input_waits.set_value();
   third.wait();
   BOOST_REQUIRE(ready(second));
+  BOOST_TEST((second.get().status == Status::ok));
 }
 
 BOOST_AUTO_TEST_CASE(a_replica_that_defers_a_snapshot_is_asked_again_and_the_delay_is_logged) {

@@ -7,6 +7,7 @@
 
 #include <boost/test/unit_test.hpp>
 
+#include "common/sim/journaling_replica.h"
 #include "common/sim/protocol.h"
 #include "common/sim/scenario/scenario_text.h"
 #include "common/sim/simulator.h"
@@ -74,14 +75,13 @@ std::vector<Recorded> run(const Make& make, const std::string& faults) {
   return protocol.boots();
 }
 
-ReplayOutcome replay_of(const Recorded& boot, const Make& make, std::uint64_t other_seed = 0,
-                        const ReplayOptions& options = {}) {
+ReplayOutcome replay_of(const Recorded& boot, const Make& make, std::uint64_t other_seed = 0) {
   ByteView bytes = *boot.bytes;
   const auto head = read_head(bytes);
   BOOST_TEST_REQUIRE(head.has_value());
   BOOST_TEST((*head == boot.head));
   const auto replica = make(head->self, head->nodes, head->seed + other_seed);
-  return replay(bytes, *replica, options);
+  return replay(bytes, *replica, {});
 }
 
 void every_boot_replays(const Make& make, const std::string& role) {
@@ -136,25 +136,32 @@ BOOST_AUTO_TEST_CASE(a_replay_still_makes_the_call_during_which_the_recording_wa
   BOOST_TEST(outcome.divergence == "");
 }
 
+// The test makes the calls itself, because in a simulation an operation may go to another replica.
 BOOST_AUTO_TEST_CASE(a_replay_stops_at_the_requested_operation) {
-  const Recorded boot = run(raft, "").at(0);
-  std::string op;
-  ReplayOptions options;
-  options.on_note = [&op](Instant, const LogEvent& note) {
-    const std::size_t at = note.fields.find("op=");
-    if (op.empty() && at != std::string::npos) {
-      op = note.fields.substr(at + 3, note.fields.find(' ', at) - at - 3);
-    }
-  };
-  const std::uint64_t all = replay_of(boot, raft, 0, options).calls;
-  bool told = false;
-  const ReplayOutcome outcome =
-      replay_of(boot, raft, 0, {.until = op, .before_last = [&told] { told = true; }});
-  if (outcome.reached) {  // the operation may have gone to another replica instead
-    BOOST_TEST(told);
-    BOOST_TEST(outcome.calls < all);
+  Bytes recording;
+  RecordingReplica recorder{std::make_unique<sim::JournalingReplica>(),
+                            [&recording](ByteView chunk) { recording += chunk; }};
+  Effects out;
+  recorder.start(Instant{}, out);
+  for (std::uint64_t sequence = 1; sequence <= 3; ++sequence) {
+    const Command write{
+        .verb = Verb::put, .origin = {.client = "c", .sequence = sequence}, .key = "k"};
+    recorder.request(Instant{}, {sequence}, write, out);
   }
-  BOOST_TEST(!replay_of(boot, raft, 0, {.until = "nobody.1"}).reached);
+
+  sim::JournalingReplica stopped;
+  std::vector<std::uint64_t> applied_before_last;
+  const auto before_last = [&] { applied_before_last.push_back(stopped.applied()); };
+  const ReplayOutcome outcome =
+      replay(recording, stopped, {.until = "c.2", .before_last = before_last});
+  BOOST_TEST(outcome.reached);
+  BOOST_TEST(outcome.calls == 3U);  // the start and two requests
+  BOOST_TEST((applied_before_last == std::vector<std::uint64_t>{1}));
+  BOOST_TEST(stopped.applied() == 2U);
+
+  sim::JournalingReplica finished;
+  BOOST_TEST(!replay(recording, finished, {.until = "nobody.1"}).reached);
+  BOOST_TEST(finished.applied() == 3U);
 }
 
 BOOST_AUTO_TEST_CASE(read_head_rejects_bytes_that_are_not_a_recording) {
