@@ -71,8 +71,8 @@ Stamp ClockWatch::stamp() {
   return clock_.stamp(now);
 }
 
-/// Returns an upper bound of the cluster's time. A member without a fresh answer is assumed to have
-/// any time.
+/// Returns an upper bound of the cluster's time. The clock of a member without a recent answer
+/// could show any time, so the bound allows for the worst case.
 std::optional<Duration> ClockWatch::latest_utc(Instant now) const {
   std::vector<Duration> times;
   for (const NodeId member : members_) {
@@ -88,8 +88,9 @@ std::optional<Duration> ClockWatch::latest_utc(Instant now) const {
   return times[members_.size() - majority(members_.size())];
 }
 
-/// The monotonic clock is read before and after the time of day, because the process may be paused
-/// between any two readings.
+/// The process may be paused between two clock readings, which must not look like skew. So the
+/// monotonic clock is read both before and after the time of day, and each comparison uses the
+/// safer reading.
 Duration ClockWatch::skew() {
   const MutexLock lock{mutex_};
   const Instant before = host::run_now();

@@ -18,8 +18,8 @@ namespace {
 /// Only a refusal that lasts this long is reported, because nodes are refused briefly whenever
 /// members change.
 constexpr Duration refusal_reported_after = std::chrono::milliseconds{500};
-/// For this time after a pause, input proves nothing about a peer, because it may have waited in
-/// the sockets during the pause.
+/// For this time after this process resumes from a pause, a peer's message does not prove that the
+/// peer is alive. The message may have waited in a socket during the pause.
 constexpr Duration old_input_read_within = std::chrono::milliseconds{100};
 
 /// Returns a text such as "replica 3" or "replicas 3, 4 and 5".
@@ -116,8 +116,9 @@ std::string why_founders_are_empty(const ReplicaSetup& setup, const std::vector<
                      replicas_text(empty), remedy);
 }
 
-/// Returns how many replicas must answer. The first start may need more than a majority: a founder
-/// votes only after a majority of the other founders has recorded its disk (disk_identity.h).
+/// Returns how many replicas must answer. A cluster's first start may need more than a majority.
+/// Each founder (first member) votes only after a majority of the other founders has recorded its
+/// disk ID (disk_identity.h).
 std::size_t replicas_needed(Quorum quorum, std::size_t voters, bool founding) {
   if (quorum == Quorum::all) {
     return voters;
@@ -313,8 +314,8 @@ std::string why_peers_cannot_write(const ReplicaSetup& setup, const MemberList& 
     if (!hung.empty()) {
       return "no majority can write: " + disks_are(hung, "hung");
     }
-    // If the replica sends probes, let them decide: a probe may still reach a majority through the
-    // leader.
+    // If the replica checks its health with probes (test reads), let them decide: a probe may still
+    // reach a majority through the leader.
     return setup.probes ? "" : "no majority: " + replicas_do_not(unreached, "answer");
   }
   if (setup.quorum != Quorum::all) {
@@ -361,9 +362,9 @@ host::Outage outage_of(const ReplicaSetup& setup, const MemberList& members,
   const bool founding = members.introduction.standing == DiskStanding::founding;
   const std::size_t needed = replicas_needed(setup.quorum, absent.voters, founding);
   const std::size_t present = absent.voters - absent.missing.size();
-  // A member can get its answers over the connections that it opened itself. A founder that may not
-  // vote yet can't (peer_table.h). So while founding, peers that never connect to this replica
-  // don't count as present.
+  // Peers normally can answer this replica over the connections that it opened itself. They don't
+  // do so while this replica is still founding the cluster (peer_table.h). So during that time, a
+  // peer that never connects to this replica does not count as present.
   if (absent.voters == 0 ||
       present - (founding ? absent.not_calling.size() + absent.empty.size() : 0) >= needed) {
     return {};

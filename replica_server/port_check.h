@@ -11,12 +11,13 @@
 
 namespace kv::rpc {
 
-/// Binds `rpc`, which keeps its port, and tests the ports of the front door. Those are released
-/// again, because the front door opens after the replica. The Error has the first failure, and
-/// advice for all ports that are in use.
+/// Binds the RPC port and keeps it. Also tests the client ports, but releases them again, because
+/// the server opens them only after the replica has loaded its data. The Error has the first
+/// failure, and advice for all ports that are in use.
 Result<> check_ports(const host::ServerFlags& server, RpcServer& rpc);
 
-/// Fails, as the front door would, if other machines can reach a port that lacks protection.
+/// Fails if other machines can reach a client port that lacks protection. The same check runs again
+/// when the port is opened.
 Result<> check_exposure(const host::ServerFlags& server,
                         const std::shared_ptr<host::Credentials>& credentials, host::Log& log);
 

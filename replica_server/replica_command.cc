@@ -20,8 +20,9 @@
 namespace kv::rpc {
 namespace {
 
-/// `systemctl start` waits at most this long for a replica to load its data. If the data
-/// contradicts the flags, the start nearly always fails sooner.
+/// `systemctl start` waits at most this long for a replica to load its data. A start whose flags
+/// don't fit the data nearly always fails within this time, so systemctl can still report the
+/// error.
 constexpr Duration load_wait_max = std::chrono::seconds{1};
 
 /// Starts the replica. If loading the data takes longer than load_wait_max, reports to systemd that
@@ -44,7 +45,7 @@ Result<std::unique_ptr<ReplicaServer>> start_replica(ReplicaProgram program,
   return ReplicaServer::start(program, flags);
 }
 
-/// Carries out --found: prepares the data directory of a founder.
+/// Carries out --found: prepares the data directory for one of the first members of a new cluster.
 Result<> found(host::ServerFlags server) {
   server.joins = false;
   if (Result<> founded = found_replica(server); !founded) {
@@ -100,7 +101,8 @@ int run_replica_server(const ReplicaProgram& program, int argc, char** argv) {
     };
   }
   host::prepare_server_process(program.name);
-  // The time limit is two drain timeouts: the front door drains first, and then the host.
+  // The time limit is two drain timeouts: one to finish the requests on the client ports, and then
+  // one for the replica's host.
   host::SignalWatch signals{program.name, 2 * settings.drain_patience};
   const host::ReloadRequests reloads;
   const auto started =

@@ -20,7 +20,8 @@ namespace kv::rpc {
 /// The settings from which a phase creates its replica.
 struct ReplicaSettings {
   NodeId self;
-  /// The founders, sorted. A node that is not among them joins the cluster.
+  /// The founders (the cluster's first members), sorted. A node that is not among them joins the
+  /// cluster.
   std::vector<NodeId> nodes;
   std::uint64_t seed = 0;  // different for each start and node
   Level note_level = Level::info;
@@ -59,8 +60,9 @@ struct ReplicaProgram {
   Quorum quorum = Quorum::none;
   /// Returns the longest election timeout. The server calls this after parsing.
   std::function<Duration()> election_max = [] { return Duration{}; };
-  /// Returns whether a read makes replicas write to their disks. If so, the server sends no probes,
-  /// and judges health only by the pings between replicas. The server calls this after parsing.
+  /// Returns whether a read makes replicas write to their disks. If so, the server sends no probes
+  /// (test reads), and judges health only by the pings between replicas. The server calls this
+  /// after parsing.
   std::function<bool()> reads_are_recorded = [] { return false; };
 };
 

@@ -214,8 +214,8 @@ Result<> ReplicaServer::Parts::open_rest() {
   if (Result<> guarded = check_exposure(flags.server, credentials, *log); !guarded) {
     return guarded;
   }
-  // A later step checks this again. If too few descriptors are left even now, the start fails
-  // before it touches the data directory.
+  // Check the free file descriptors early, so that a hopeless start fails before it touches the
+  // data directory. open_doors() checks again, when the number of peers is known.
   if (Result<> descriptors = host::ensure_descriptors(descriptors_for_files); !descriptors) {
     return descriptors;
   }
@@ -378,8 +378,9 @@ void ReplicaServer::Parts::on_listed(const Introduction& own, const DisksOfClust
   if (founded_by_flags && guard.on_listed(own, list)) {
     access->write(Level::error,
                   LogFields{}.add("event", "second_cluster").add("why", guard.why()).text());
-    // Submit a read to make the host's loop run once. The host updates `serving` only at the end of
-    // a turn of its loop, and must do so before the next client's request.
+    // The replica must now refuse clients. But the host updates `serving` only at the end of an
+    // iteration of its loop. So submit a read, which makes the loop run once before the next
+    // client's request.
     replica->submit({.verb = Verb::get, .key = "any"}, [](const Reply&) {});
   }
 }
@@ -455,8 +456,9 @@ host::ReplicaHost::Options ReplicaServer::Parts::host_options(Random& chance) {
       founded_by_step || host::has_owner(server.data) || began_as_founder(disk, server.data);
   return {
       .self = server.node,
-      // Empty `founders` are not compared with the directory's. A replica that already has data may
-      // be started with --join, or with other --peers than the first time.
+      // The host refuses a directory whose stored founders differ from `founders`. An empty string
+      // turns that check off. That is needed because a replica that already has data may be
+      // restarted with --join, or with other --peers than the first time.
       .claims = {.owner = owner(),
                  .founders =
                      other_first_start || (server.joins && has_begun) ? "" : founders_text(server),
@@ -525,12 +527,13 @@ sockets::FrontDoorOptions ReplicaServer::Parts::door_options() {
     options.sweeps.is_watched = [this] { return replica->feed()->has_readers(); };
   }
   if (flags.server.memory_max.value != 0) {
-    // Sweep more often, because /healthz learns of a full store from the sweeps.
+    // Sweep for expired keys more often. The sweeps also detect a full store, which /healthz should
+    // report soon.
     options.sweeps.pause /= 4;
   }
-  // The numbers with which the front door names operations begin at the start time in microseconds,
-  // times 4096. So this process can use 4096 numbers per microsecond without colliding with the
-  // process after the next restart.
+  // The server numbers the operations that arrive on its client ports. The numbers must not repeat
+  // after a restart, so they begin at the start time in microseconds, times 4096. That allows 4096
+  // operations per microsecond.
   options.names_from = static_cast<std::uint64_t>(host::wall_now().time_since_epoch().count())
                        << 12;
   options.more_figures = [this](std::vector<host::Metric>& metrics) {

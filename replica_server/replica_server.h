@@ -1,5 +1,5 @@
 // The server program of phases 3 to 5: a replica with its journal, an RPC server for peers and RPC
-// clients, and phase 1's front door for all other clients.
+// clients, and phase 1's front door (the client ports) for all other clients.
 //
 //   int main(int argc, char** argv) {
 //     raft::Options options;

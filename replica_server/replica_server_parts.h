@@ -27,7 +27,7 @@
 
 namespace kv::rpc {
 
-/// The founders of the cluster, as the flags name them.
+/// The founders of the cluster (its first members), as the flags name them.
 std::vector<NodeId> founders_of(const host::ServerFlags& server);
 
 /// The fields are created in the order of their declaration, and destroyed in reverse.

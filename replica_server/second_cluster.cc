@@ -15,7 +15,7 @@ namespace {
 
 constexpr const char* addresses_file = "addresses";  // NODE DISK HOST:PORT, for each node
 
-/// Returns the node's disk in a committed list, or 0 if there is none.
+/// Returns the node's disk ID in a committed list, or 0 if there is none.
 std::uint64_t listed_disk_of(NodeId node, const DisksOfCluster& list) {
   const DiskOfMember* const member = list.find(node);
   return list.cluster == 0 || member == nullptr ? 0 : member->disk;
@@ -87,8 +87,8 @@ void SecondClusterGuard::persist() {
   }
 }
 
-// A disk that is not a member yet has founded nothing, so the guard ignores it. DiskIdentity makes
-// such a disk wait.
+// A replica that is not a member yet has founded no cluster, so the guard ignores it. DiskIdentity
+// already keeps such a replica from voting.
 bool SecondClusterGuard::on_listed(const Introduction& own, const DisksOfCluster& list) {
   const std::uint64_t listed = listed_disk_of(self_, list);
   if (own.standing != DiskStanding::member || list.cluster == own.list.cluster || listed == 0 ||

@@ -1,9 +1,10 @@
 // Detects a replica that has founded a second cluster at a member's address, and stops it.
 //
-// A founder that lost its disk founds a new cluster, unless a member of the old one reaches it in
-// time. The members keep dialling its address. Their hello sets `listed_here` if their committed
-// list has that node at the address that they dial. A founder of another cluster that gets such a
-// hello stops serving, unless its cluster was founded on purpose with --found (founding.h).
+// A founder (one of the cluster's first members) that lost its disk founds a new cluster, unless a
+// member of the old cluster reaches it in time. The old members keep dialling its address. Their
+// hello sets `listed_here` if their committed member list has that node at that address. This hello
+// shows the founder its mistake, and the founder stops serving. The exception is a cluster that was
+// founded on purpose, with --found (founding.h).
 //
 // A member's address is the one at which its listed disk last answered. Until the disk has
 // answered, it is the address in the member list. Addresses from flags don't count, because a

@@ -12,8 +12,8 @@ void serve_backups(Dispatcher& dispatcher, host::ReplicaHost& host, Callers call
     host.submit(command_of(step), [&host, about, answer = std::move(answer)](const Reply& reply) {
       BackupAnswer whole = about;
       whole.reply = reply;
-      // Read the level after the backup has frozen the store, so that it is high enough for all the
-      // data.
+      // Read the feature level only after the backup has frozen the store. The level never falls,
+      // so it is then high enough for all data in the backup.
       whole.feature_level = host.feature_level();
       answer(whole);
     });

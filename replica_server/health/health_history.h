@@ -25,8 +25,9 @@ class HealthHistory {
   /// The pause between two probes while they succeed. Otherwise a probe is sent after each look().
   static constexpr Duration probe_interval = std::chrono::milliseconds{180};
   static constexpr std::size_t probes_open_max = 64;
-  /// For this time after the last successful probe, answers to clients count as round trips too.
-  /// Under load, a probe may wait in a queue or find the queue full.
+  /// Under load, a probe may wait in a queue or find the queue full, although the replica works. So
+  /// for this time after the last successful probe, an answer to a client also counts as a round
+  /// trip to a majority.
   static constexpr Duration answers_count_for = std::chrono::seconds{5};
 
   /// The host's counters since its start.

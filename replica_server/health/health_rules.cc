@@ -13,8 +13,9 @@ namespace {
 
 using Offer = ServerHealth::Offer;
 
-/// A busy replica (a long turn of its loop) excuses missing round trips to a majority for at most
-/// this time. After that, requests time out.
+/// While a replica is merely busy (for example with one long command), round trips to a majority
+/// may stop without a fault. That is tolerated for at most this time, because clients' requests
+/// time out afterwards.
 constexpr Duration busy_silence_max = std::chrono::seconds{5};
 
 std::int64_t milliseconds_in(Duration time) {
@@ -44,8 +45,9 @@ class HealthJudge {
     return health;
   }
 
-  /// True if the disk has made no progress for too long. Time that the host's loop spent in one
-  /// long turn is not counted, because the journal's thread may have been running that turn.
+  /// True if the disk has made no progress for too long. The time during which the replica's loop
+  /// was busy is not counted. The journal's thread sometimes runs that loop, and can't write
+  /// meanwhile.
   bool disk_hangs() const {
     const Duration stall = signs_.history.disk_stall;
     return std::min(stall, since_stall(signs_.contacts.own_stall_at)) >=
@@ -57,15 +59,16 @@ class HealthJudge {
     return at == Instant{} ? Duration::max() : signs_.now - at;
   }
 
-  /// Returns the time since the last round trip. A replica without probes can't know it, and gets
-  /// 0.
+  /// Returns the time since the last round trip to a majority. Returns 0 if the replica sends no
+  /// probes (test reads), because it can't measure round trips then.
   Duration since_round_trip() const {
     const HealthHistory::Summary& history = signs_.history;
     return setup_.probes ? signs_.now - history.round_trip_at.value_or(history.awake_since)
                          : Duration{};
   }
 
-  /// Returns the part of since_round_trip() that neither a long turn nor a slow disk explains.
+  /// Returns the time without a round trip to a majority, leaving out the time that a busy replica
+  /// or a slow disk explains.
   Duration silence() const {
     return std::min(since_round_trip() - 2 * signs_.ailments.disk_delay,
                     since_stall(signs_.contacts.any_stall_at));

@@ -37,7 +37,8 @@ constexpr Duration recent_max(const ReplicaSetup& setup) {
   return setup.silence_max * 3 / 2;
 }
 
-/// Returns the replica's health, without regard to a full store: the front door adds that.
+/// Returns the replica's health. The result ignores whether the store is full: the front door (the
+/// code that serves the client ports) checks that itself.
 ServerHealth health_of(const ReplicaSetup& setup, const HealthSigns& signs);
 /// Returns the trouble that this replica reports to its peers.
 PeerTrouble trouble_of(const ReplicaSetup& setup, const HealthSigns& signs);

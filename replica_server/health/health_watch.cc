@@ -10,7 +10,8 @@ namespace kv::rpc {
 namespace {
 
 /// Returns how many reads and writes were served. Pings are subtracted, because they need no round
-/// trip. A ping is counted when it arrives, before its answer, so the result is never too high.
+/// trip to a majority. A ping is counted on arrival, before its answer is, so the result may
+/// briefly be too low but never too high.
 std::uint64_t served_by(const host::ReplicaCounts& counts) {
   std::uint64_t answers = 0;
   for (const Status status : {Status::ok, Status::not_found, Status::conflict}) {
@@ -30,8 +31,8 @@ RespReport resp_report_of(const sockets::FrontDoor& door) {
           .is_announced = !announced.off};
 }
 
-/// Waits until the first connection to each peer has succeeded or failed. A peer's answer says
-/// whether the peer accepts writes.
+/// Waits until the first connection to each peer has succeeded or failed. The peers' answers say
+/// which of them accept writes, and the first Sentinel client needs to know that.
 void await_first_contacts(const RpcPeerTransport& transport) {
   const auto is_pending = [](const PeerContact& link) {
     return link.connected_since == never && link.why.empty();

@@ -1,5 +1,5 @@
-// Probes a replica on a separate thread, and reports the replica's health to the front door and to
-// the peers. health_rules.h has the rules.
+// Probes a replica on a separate thread, and reports the replica's health to the front door (the
+// client ports) and to the peers. health_rules.h has the rules.
 #pragma once
 
 #include <atomic>

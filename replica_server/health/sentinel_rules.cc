@@ -58,10 +58,11 @@ RespAddress resp_address_of(const PeerResp& peer, const PeerContact& link,
                                                          : RespAddress{machine, report.port};
 }
 
-/// Returns the ID of the cluster whose replicas this replica may name to clients. An empty disk has
-/// no ID of its own, and an address in its --peers may belong to another cluster by now. It
-/// therefore uses the ID of the peers that list it, or else that of all peers, provided that they
-/// agree. Returns 0 if they disagree, or if the cluster has no ID yet.
+/// Returns the ID of the cluster whose replicas this replica may name to clients. A replica with an
+/// empty disk has no cluster ID yet, and an address in its --peers may belong to another cluster by
+/// now. Such a replica uses the cluster ID of the peers whose member list names it. If there are
+/// none, it uses the cluster ID of all peers. In both cases the peers must agree. Returns 0 if they
+/// disagree, or if the cluster has no ID yet.
 std::uint64_t cluster_to_name(const HealthSigns& signs) {
   if (const std::uint64_t own = signs.members.introduction.list.cluster; own != 0) {
     return own;
@@ -129,8 +130,8 @@ std::map<NodeId, OtherReplica> other_replicas(const ReplicaSetup& setup, const H
     if (link.refused_at >= peer.at + stalled_after) {
       continue;  // another process has the peer's RPC address, and perhaps its Redis address
     }
-    // A founder may have sent its report before it had a cluster ID, so also accept its listed
-    // disk.
+    // A peer may have sent its report before the new cluster had an ID. So the peer also belongs to
+    // this cluster if the member list has its disk ID.
     const DiskOfMember* const listed = own.list.find(link.node);
     const bool belongs =
         peer.cluster == cluster || (listed != nullptr && listed->disk == peer.disk);
@@ -199,8 +200,8 @@ SentinelRules::Verdict SentinelRules::look(const ReplicaSetup& setup, const Heal
   watched_.try_emplace(setup.self);
   const auto known =
       successors_among(others, takes_writes ? std::optional{setup.self} : std::nullopt, true);
-  // After a pause of this process or a long turn, peers seem silent although they are not. Give
-  // them time to answer.
+  // After this process was paused, or a replica's loop was busy for long, peers seem silent
+  // although they are not. Give them time to answer.
   const Instant judges_from =
       std::max(signs.history.awake_since, signs.contacts.any_stall_at) + setup.silence_max;
   for (auto& [node, watched] : watched_) {
@@ -218,7 +219,8 @@ SentinelRules::Verdict SentinelRules::look(const ReplicaSetup& setup, const Heal
       continue;
     }
     const bool is_silent = other != others.end() && !other->second.answers;
-    // A peer that has answered and is silent now is not just starting, so the short delay applies.
+    // The longer delay is meant for peers that may still be starting. A peer that has answered
+    // before and is silent now has failed, so it gets the short delay.
     watched.switch_at =
         std::min(watched.switch_at, signs.now + (is_silent ? switch_delay : watched.delay));
     if (signs.now >= watched.switch_at && (!(is_self || is_silent) || signs.now >= judges_from)) {

@@ -23,8 +23,8 @@ namespace kv::rpc {
 class SentinelRules {
  public:
   /// A switch is due when a replica has accepted no writes for this time, while another replica
-  /// did. The delay is needed because reports arrive up to one poll late, so the replicas seem to
-  /// recover from an election at different times.
+  /// did. Without the delay, every election would cause switches: reports arrive up to one poll
+  /// late, so some replicas seem to recover later than others.
   static constexpr Duration switch_delay = std::chrono::milliseconds{500};
   /// The delay of a switch for a peer that has accepted no writes since this replica started.
   /// Clients may have used that peer earlier, but it may also just be starting.

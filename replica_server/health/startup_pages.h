@@ -12,12 +12,13 @@
 
 namespace kv::rpc {
 
-/// The pages are served on a separate thread. Destroy this object before the front door opens the
-/// same port.
+/// The pages are served on a separate thread. Destroy this object before the front door (the
+/// server's client ports) opens the same port.
 class StartupPages {
  public:
   /// Does nothing if the kernel picks the port, because nobody knows that port before the `ready`
-  /// line. Also does nothing if the port can't be opened: the front door reports that later.
+  /// line. Also does nothing if the port can't be opened: the server reports that later, when it
+  /// opens its client ports.
   StartupPages(const host::ServerFlags& server, const host::Credentials& credentials);
   StartupPages(const StartupPages&) = delete;
   StartupPages& operator=(const StartupPages&) = delete;

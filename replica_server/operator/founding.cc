@@ -28,8 +28,8 @@ std::vector<NodeId> founders_in(std::string line) {
 
 }  // namespace
 
-/// Only known names count, because a file system may put its own entries into an empty directory,
-/// such as `lost+found`.
+/// Only the names of a replica's own files count, because a file system may put its own entries
+/// into an empty directory, such as `lost+found`.
 bool is_of_a_replica(const std::string& name) {
   return name == "owner" || name.starts_with("segment-") || name.starts_with("snapshot-");
 }

@@ -88,8 +88,8 @@ struct PeerCall {
   Instant trouble_at{};         // when `trouble` was last reported
   Instant trouble_since{};      // when `trouble` was first reported
   bool has_empty_disk = false;  // at the hello, the caller was waiting to be added to a cluster
-  /// The backup that the caller was restored from, if the caller still waits for this node as a
-  /// founder.
+  /// The backup that the caller was restored from. Set only while the caller's new cluster still
+  /// waits for this node to be restored from the same backup.
   std::string awaits_restore_of{};
 };
 

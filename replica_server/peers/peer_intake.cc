@@ -176,10 +176,10 @@ void PeerIntake::add_to(PeerCounts& counts) const {
   counts.messages_dropped += dropped_;
 }
 
-/// Adds the callers' signs of life to `contacts`. A hello shows that a peer is back, a moment
-/// before the link to it connects. A peer's messages count only while the link is up, so that the
-/// peer can be answered. A long turn of this replica counts too, because the peer's messages may be
-/// unread meanwhile.
+/// Adds the callers' signs of life to `contacts`. There are three kinds. A hello shows that a peer
+/// is back, a moment before the link to it connects. A peer's messages count only while that link
+/// is up, because otherwise the peer can't be answered. And while this replica's loop is busy,
+/// connected peers count as alive, because their messages may be waiting unread.
 void PeerIntake::add_to(PeerContacts& contacts) const {
   const ReadLock lock{table_mutex_};
   contacts.any_stall_at = contacts.own_stall_at = own_stall_at_;
@@ -242,8 +242,9 @@ void PeerIntake::record_resp(NodeId node, const Introduction& introduction,
                              const std::optional<RespReport>& report, bool takes_writes) {
   const std::uint64_t cluster = table_.own().list.cluster;
   const std::uint64_t its = introduction.list.cluster;
-  // Ignore the report of a process without a cluster ID if a real member has just reported under
-  // the same node number.
+  // Two processes may claim the same node number, such as a member and a replica with an empty
+  // disk. Prefer the member: ignore a report without a cluster ID if one with a cluster ID has just
+  // arrived.
   const auto known = resps_.find(node);
   const bool is_stand_in = its == 0 && known != resps_.end() && known->second.cluster != 0 &&
                            host::run_now() - known->second.at < stalled_after;
@@ -321,8 +322,9 @@ CallResult PeerIntake::on_hello(const CallContext& context, ByteView body) {
   }
   const std::string who = "node " + std::to_string(hello->from.value);
   const bool trusted = options_.secret.empty() || context.trusted;
-  // Check for a second cluster before the flags are compared, because a second cluster may have
-  // other founders.
+  // The hello may show that this replica has founded a second cluster by mistake
+  // (second_cluster.h). Check that first: the two clusters may have different --peers, so the
+  // comparison of flags below would refuse the hello.
   if (trusted && hello->listed_here && hello->to == options_.self &&
       hello->phase == options_.phase && hello->cluster == options_.cluster &&
       options_.hooks.on_listed) {
@@ -468,8 +470,9 @@ void PeerIntake::on_poll(const CallContext& context, ByteView body, Dispatcher::
     }
     own = table_.own();
     resp = own_resp_;
-    // A replica with an empty disk accepts callers of any cluster. So it takes reports only from
-    // its own cluster here, and otherwise only from the addresses that it dials.
+    // Record a caller's Redis address only if the caller has this replica's cluster ID. The check
+    // is needed because a replica with an empty disk accepts callers of any cluster. Such a replica
+    // learns Redis addresses from the peers that it dials.
     if (is_heard && poll->introduction.list.cluster == own.list.cluster) {
       record_resp(poll->from, poll->introduction, poll->resp,
                   poll->resp ? poll->resp->takes_writes : poll->trouble == PeerTrouble::none);
@@ -550,7 +553,9 @@ void PeerIntake::hear_if_stalled(Instant now, const host::PeerMessage& message) 
 
 void PeerIntake::deliver_signal(NodeId from, wire::LinkEvent event) {
   if (options_.phase == 0) {
-    return;  // a protocol other than phases 3 to 5 does not understand link signals
+    // The replica runs a user's own protocol, which would mistake this notice about the connection
+    // for one of its messages.
+    return;
   }
   std::vector<host::PeerMessage> messages{
       {.from = from, .msg = 0, .bytes = wire::encode_link_signal({.event = event})}};

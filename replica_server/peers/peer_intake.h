@@ -50,7 +50,7 @@ class PeerIntake {
   bool divert(const Send& send, std::uint64_t msg);
   void flush() { returns_.flush(); }
 
-  /// Records that this replica has worked on one turn for `length`.
+  /// Records that this replica has worked on one iteration of its loop for `length`.
   void see_own_turn(Duration length);
 
   void set_own_resp(const RespReport& report);
@@ -67,8 +67,8 @@ class PeerIntake {
   void on_link_lost(NodeId node);
   /// Records a report from the process that was dialled as `node`.
   void on_resp(NodeId node, const Introduction& introduction, const RespReport& report);
-  /// Whether this replica or `node` is in a long turn. Pings may then go unanswered, because the
-  /// thread that reads the connections may be the one that runs the turn.
+  /// Whether this replica or `node` is busy with one long iteration of its loop. Pings may then go
+  /// unanswered, because the same thread may run the loop and read the connections.
   bool is_stalled(Instant now, NodeId node) const;
 
   // Links call these without their lock, because the replica may answer at once.
@@ -87,7 +87,7 @@ class PeerIntake {
   struct LastCall {
     PeerCall call;
     std::atomic<Instant> sent_at{Instant{}};  // when the caller's last messages arrived
-    /// When the caller last signalled a turn of stalled_after or longer.
+    /// When the caller last reported that its loop was busy for stalled_after or longer.
     std::atomic<Instant> stall_at{Instant{}};
   };
 

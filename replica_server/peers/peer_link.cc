@@ -103,8 +103,9 @@ void PeerLink::on_dialed(Result<Dialer::Connected> dialed) {
     contact_.port_closed_at = host::run_now();
   }
   if (!dialed) {
-    // Report a refusal only from the IP address that worked before. The peer may never have
-    // listened at the other addresses of its host name.
+    // The replica takes a refused connection as a sign that the peer has ended. So report it only
+    // for the IP address that worked before: the peer may never have listened at the other
+    // addresses of its host name.
     if (is_refused && attempts_ == attempts_when_up_) {
       intake_.hear_refusal(peer_.node, place());
     }
@@ -259,7 +260,7 @@ void PeerLink::check_live_connection(Instant now) {
   {
     const MutexLock lock{mutex_};
     if (progress_.gets_on() || is_stalled) {
-      core_->alive(now);  // a ping or its answer would be delayed by the data or the long turn
+      core_->alive(now);  // a ping or its answer would be delayed by the data or a busy loop
       contact_.heard = now;
     }
     if (now >= poll_at_) {
@@ -363,10 +364,10 @@ void PeerLink::deliver_to_intake() {
   }
 }
 
-/// Returns the event to report if the last input shows that a long message is being transferred.
-/// While this replica sends a long message, its polls wait behind that message. A peer that sends
-/// its messages in the answers to polls then can't send. Only its answers to pings show that it is
-/// receiving.
+/// Returns the event to report if the last input shows that a long message is being transferred, in
+/// either direction. The outgoing direction matters if the peer sends its messages in the answers
+/// to polls. The polls wait behind this replica's long message, so the peer can't send, and would
+/// seem dead. Its answers to pings show that it is alive and receiving.
 std::optional<wire::LinkEvent> PeerLink::transfer_locked() {
   if (!ready_ || contact_.heard < report_at_) {
     return std::nullopt;
@@ -472,8 +473,8 @@ void PeerLink::hear_welcome_locked(const CallResult& result) {
   refused_ = !failed_.empty();
   if (!refused_) {
     ready_ = true;
-    // Poll before any message is sent, because the poll may tell the peer that this cluster is
-    // adding it.
+    // Poll before any message is sent. A new node ignores this cluster's messages until a poll has
+    // told it that the cluster is adding it.
     poll_locked();
   }
 }

@@ -89,9 +89,9 @@ struct PeerWelcome {
   }
 };
 
-/// This text is mixed into the proof of the secret in a welcome. A caller answers any server's
-/// challenge with a proof made from the secret alone. Without this text, an attacker could pass off
-/// such a proof as the proof in a welcome.
+/// A welcome proves that its sender knows the cluster secret, and this text is mixed into that
+/// proof. The text makes the proof differ from the one that a replica gives to any server that it
+/// dials. Otherwise an attacker could get a proof by posing as a server, and reuse it in a welcome.
 inline constexpr std::string_view welcome_purpose = "welcome ";
 
 /// This text continues a sentence that begins with "node N" or "it".
@@ -99,8 +99,8 @@ inline constexpr const char* lacks_secret =
     " does not know this cluster's secret: give all replicas the same --cluster-secret";
 
 /// Each poll and its answer repeat both introductions, because disks and member lists change while
-/// a connection lasts. They also report both sides' clocks and Redis ports, and the caller's
-/// trouble.
+/// a connection lasts. They also report both sides' clocks and Redis ports, and any problem that
+/// keeps the caller from writing.
 struct PeerPoll {
   Introduction introduction;
   bool invites = false;  // the caller is adding the called node to its cluster

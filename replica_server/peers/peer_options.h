@@ -55,7 +55,7 @@ struct AddressHooks {
 struct PeerOptions {
   NodeId self;
   std::string cluster = "quintet";
-  /// The cluster's founders, sorted; empty if this replica joined later.
+  /// The cluster's founders (its first members), sorted; empty if this replica joined later.
   std::vector<NodeId> founders;
   std::string choices;  // flags that must be the same at all replicas; empty: none
   /// The addresses for this replica's own connections. They take precedence over all others.

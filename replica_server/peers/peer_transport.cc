@@ -54,8 +54,8 @@ class RpcPeerTransport::Links {
     }
   }
 
-  /// Polls `peer` at once. An invitation travels in a poll, and should arrive before the messages
-  /// that follow it.
+  /// Polls `peer` at once. A poll tells a new node that this cluster is adding it. The node ignores
+  /// the cluster's messages until then.
   void poll_soon(NodeId peer) {
     const MutexLock lock{mutex_};
     if (PeerLink* const link = link_to(peer)) {

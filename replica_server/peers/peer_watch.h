@@ -49,7 +49,8 @@ class PeerWatch {
   /// Implements ReplicaHost::Options::outage, and any thread may call it. While the watch is not
   /// running, only the SecondClusterGuard can cause an outage.
   host::Outage outage(const MemberList& members) const;
-  /// Returns how long after the replica's start outage() can first detect an outage, with a margin.
+  /// Peers get some time to answer after the replica's start, and outage() can't report them as
+  /// missing before that. Returns that time, with a margin.
   Duration judges_after() const { return setup_.silence_max + pause_least; }
   const ReplicaSetup& setup() const { return setup_; }
 

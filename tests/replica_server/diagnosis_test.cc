@@ -77,7 +77,7 @@ BOOST_FIXTURE_TEST_CASE(a_learner_counts_neither_for_nor_against_a_majority, Fir
   BOOST_TEST(outage().why.starts_with("no majority: replicas 2 and 3 do not answer"));
 }
 
-BOOST_FIXTURE_TEST_CASE(with_one_replica_missing_two_phase_commit_reports_an_outage_but_still_reads,
+BOOST_FIXTURE_TEST_CASE(two_phase_commit_still_serves_reads_while_one_replica_is_missing,
                         FirstOfFive) {
   setup.quorum = Quorum::all;
   silence({4}, setup.silence_max);
@@ -87,8 +87,9 @@ BOOST_FIXTURE_TEST_CASE(with_one_replica_missing_two_phase_commit_reports_an_out
   BOOST_TEST(outage().refuses);
 }
 
-BOOST_FIXTURE_TEST_CASE(a_founder_that_no_peer_ever_connects_to_is_advised_to_correct_its_rpc_flag,
-                        FirstOfFive) {
+// The replica listens at a:2, but --peers gives its address as a:1. That is an outage only while
+// the cluster is being founded.
+BOOST_FIXTURE_TEST_CASE(the_advice_suspects_the_rpc_flag_if_no_peer_ever_connects, FirstOfFive) {
   contacts.calls.clear();
   BOOST_TEST(outage().why.empty());  // a member gets its answers over its own connections
   members.introduction.standing = DiskStanding::founding;

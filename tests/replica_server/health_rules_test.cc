@@ -61,8 +61,9 @@ const Reply probe_timeout{.status = Status::unavailable, .why = "too late"};
 
 }  // namespace
 
-BOOST_FIXTURE_TEST_CASE(
-    failed_health_probes_leave_a_replica_in_service_while_any_replicas_loop_is_busy, WatchedNode) {
+// The replica's probes (test reads) time out. That is tolerated while some replica is busy with a
+// long iteration of its loop, which delays the probes.
+BOOST_FIXTURE_TEST_CASE(a_busy_cluster_does_not_take_a_replica_out_of_service, WatchedNode) {
   probe_reply = probe_timeout;
   run(4s);
   report(2, PeerTrouble::none);
@@ -84,9 +85,10 @@ BOOST_FIXTURE_TEST_CASE(
   BOOST_TEST(!health().is_out);
 }
 
-BOOST_FIXTURE_TEST_CASE(
-    health_probes_delayed_by_reads_take_a_replica_out_of_service_only_after_five_seconds,
-    WatchedNode) {
+// The replica's probes (test reads) fail because they wait behind clients' reads. The test looks
+// after 4 and after 8 seconds.
+BOOST_FIXTURE_TEST_CASE(a_replica_that_is_overloaded_with_reads_stays_in_service_for_five_seconds,
+                        WatchedNode) {
   probe_reply = {.status = Status::unavailable, .why = why_reads_are_late};
   for (const bool lasts : {false, true}) {
     run(4s);
@@ -153,9 +155,10 @@ BOOST_FIXTURE_TEST_CASE(a_replica_keeps_its_clients_during_a_short_election, Wat
   BOOST_TEST((health().offer == Offer::nothing && !health().dismisses_clients));
 }
 
-BOOST_FIXTURE_TEST_CASE(
-    serving_clients_keeps_a_replica_healthy_for_a_limited_time_although_its_probes_fail,
-    WatchedNode) {
+// The replica's probes (test reads) time out, but its clients get answers. The replica is still
+// healthy after 5 seconds, and unhealthy after 7.
+BOOST_FIXTURE_TEST_CASE(answered_requests_outweigh_failed_health_probes_for_a_limited_time,
+                        WatchedNode) {
   probe_reply = probe_timeout;
   clients_are_served = true;
   signs.lag_entries = 70'000;
@@ -165,8 +168,9 @@ BOOST_FIXTURE_TEST_CASE(
   BOOST_TEST(health().why == "this replica is behind by 70000 entries; a read failed: too late");
 }
 
-BOOST_FIXTURE_TEST_CASE(after_a_pause_of_the_process_only_a_new_probe_makes_the_replica_healthy,
-                        WatchedNode) {
+// The process is paused for 700 ms. A probe (test read) that was sent before the pause does not
+// count.
+BOOST_FIXTURE_TEST_CASE(a_resumed_replica_is_unhealthy_until_a_new_probe_succeeds, WatchedNode) {
   const Instant before = signs.now += 200ms;
   BOOST_REQUIRE(history.begin_probe(before));
   signs.now += 700ms;
@@ -206,8 +210,7 @@ BOOST_FIXTURE_TEST_CASE(a_disk_counts_as_hung_only_while_no_record_becomes_durab
   BOOST_TEST((trouble_of(setup, signs) == PeerTrouble::disk_hangs));
 }
 
-BOOST_FIXTURE_TEST_CASE(a_peers_hung_disk_makes_a_replica_unhealthy_only_if_no_majority_can_write,
-                        WatchedNode) {
+BOOST_FIXTURE_TEST_CASE(a_hung_disk_at_a_peer_is_harmless_while_a_majority_can_write, WatchedNode) {
   report(2, PeerTrouble::disk_hangs);
   BOOST_TEST(health().why.empty());
   signs.contacts.links[1] = {.node = {3}};
@@ -247,13 +250,14 @@ BOOST_FIXTURE_TEST_CASE(a_replica_that_is_stopping_or_is_not_a_member_serves_no_
   BOOST_TEST((health().why == "the server is stopping" && health().offer == Offer::nothing));
 }
 
-BOOST_AUTO_TEST_CASE(
-    a_replica_that_stops_serving_first_disconnects_all_clients_and_later_spares_new_ones) {
+// The first round closes all connections. Later rounds spare the clients that have connected since
+// the previous round, so that they can read the reason.
+BOOST_AUTO_TEST_CASE(a_replica_that_is_out_of_service_disconnects_its_clients_periodically) {
   const ServerHealth out{.offer = Offer::nothing, .is_out = true, .dismisses_clients = true};
   const Instant start = Instant{} + 1min;
   Dismissals dismissals;
   BOOST_TEST((dismissals.due(start - Dismissals::delay, out) == Whom::nobody));
-  // The replica has never served, so even the first time it disconnects only the earlier clients.
+  // The replica has never served, so it spares the newly connected clients even the first time.
   BOOST_TEST((dismissals.due(start, out) == Whom::earlier));
   BOOST_TEST((dismissals.due(start + 1s, {}) == Whom::nobody));
   BOOST_TEST((dismissals.due(start + 2s - Dismissals::delay, out) == Whom::nobody));

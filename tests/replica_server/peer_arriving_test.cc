@@ -29,7 +29,9 @@ BOOST_AUTO_TEST_CASE(the_first_part_of_a_long_message_causes_a_signal_that_it_is
   BOOST_TEST((wire::link_signal_in(first.bytes).value().event == wire::LinkEvent::arriving));
 }
 
-BOOST_AUTO_TEST_CASE(a_protocol_outside_phases_3_to_5_gets_no_link_signals) {
+// Phase 0 stands for a user's own protocol, which would not understand the transport's notice. So
+// the first thing that it receives is the whole message.
+BOOST_AUTO_TEST_CASE(a_custom_protocol_is_not_told_that_a_long_message_is_arriving) {
   BOOST_TEST(first_of_a_long_message(0).bytes.size() == 3'000'000U);
 }
 

@@ -215,7 +215,8 @@ BOOST_AUTO_TEST_CASE(a_replica_of_version_0_1_0_gets_no_message) {
   BOOST_TEST(messages == 0);
 }
 
-BOOST_AUTO_TEST_CASE(a_peer_of_version_0_2_0_is_reported_as_too_old_whether_it_accepts_or_refuses) {
+// The old peer accepts the hello in the first round, and refuses it in the second.
+BOOST_AUTO_TEST_CASE(a_peer_of_version_0_2_0_is_reported_as_too_old) {
   const PeerWelcome its_welcome{.node = {2}, .commands = commands_version};
   for (const CallResult& answer :
        {CallResult{.body = wire::encode(its_welcome)},

@@ -96,8 +96,7 @@ BOOST_AUTO_TEST_CASE(a_replica_without_the_cluster_secret_receives_no_messages) 
   BOOST_TEST(answer == "OK");
 }
 
-BOOST_AUTO_TEST_CASE(
-    a_replica_refuses_to_restart_if_its_peers_flag_differs_from_that_of_its_first_start) {
+BOOST_AUTO_TEST_CASE(a_replica_with_fixed_members_refuses_to_restart_with_other_peers) {
   ReplicaWorld world{2, journaling};
   world.start(1);
   world.servers[0].reset();
@@ -111,7 +110,9 @@ BOOST_AUTO_TEST_CASE(
   world.start(1);
 }
 
-BOOST_AUTO_TEST_CASE(flags_that_all_replicas_must_share_cannot_differ_between_peers_or_restarts) {
+// Node 2 starts with another --presumed than node 1, and is refused. Then node 1 tries to restart
+// with the new value, and fails.
+BOOST_AUTO_TEST_CASE(a_different_value_of_a_cluster_wide_flag_is_refused) {
   ReplicaWorld world{2, primary_backup};
   world.program.choices = [] { return "--presumed abort"; };
   world.start(1);

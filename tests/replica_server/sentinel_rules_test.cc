@@ -84,6 +84,8 @@ BOOST_FIXTURE_TEST_CASE(
   BOOST_TEST(run(1min) == "2>1 ");
 }
 
+// Node 1, the leader, dies, and no node accepts writes for 10 seconds. The other nodes then recover
+// at slightly different times.
 BOOST_FIXTURE_TEST_CASE(a_long_election_redirects_only_the_sentinel_clients_of_the_dead_leader,
                         SentinelNode) {
   silent = {1};
@@ -96,7 +98,9 @@ BOOST_FIXTURE_TEST_CASE(a_long_election_redirects_only_the_sentinel_clients_of_t
   BOOST_TEST(run(1min) == "1>2 ");
 }
 
-BOOST_FIXTURE_TEST_CASE(peers_that_are_silent_while_a_replicas_loop_is_busy_cause_no_master_switch,
+// Some replica is busy with a long iteration of its loop. That can delay the peers' reports,
+// although the peers are fine.
+BOOST_FIXTURE_TEST_CASE(silent_peers_cause_no_master_switch_while_the_cluster_is_busy,
                         SentinelNode) {
   silent = {1, 3};
   for (int i = 0; i < 50; ++i) {
@@ -136,9 +140,10 @@ BOOST_FIXTURE_TEST_CASE(
   BOOST_TEST(!others.at(0).takes_writes);
 }
 
-BOOST_FIXTURE_TEST_CASE(
-    a_starting_peer_that_falls_silent_causes_a_master_switch_after_only_the_usual_delay,
-    SentinelNode) {
+// A peer that may still be starting gets first_switch_delay. Node 3 has answered and then falls
+// silent, so the shorter switch_delay applies.
+BOOST_FIXTURE_TEST_CASE(a_peer_that_dies_while_starting_causes_a_prompt_master_switch,
+                        SentinelNode) {
   rules = {};
   peer(3).takes_writes = false;
   silent = {3};
@@ -152,8 +157,9 @@ BOOST_FIXTURE_TEST_CASE(with_two_replicas_down_a_surviving_replica_repeats_its_l
   BOOST_TEST(run(1min) == "3>2 ");
 }
 
-BOOST_FIXTURE_TEST_CASE(
-    a_removed_member_and_a_silent_peer_of_an_old_release_each_cause_a_master_switch, SentinelNode) {
+// First node 5 is removed from the cluster. Then node 1 falls silent. It runs an old release that
+// reports no Redis port, so the switch names port 0.
+BOOST_FIXTURE_TEST_CASE(a_peer_that_disappears_causes_a_master_switch, SentinelNode) {
   signs.contacts.links.pop_back();
   BOOST_TEST(run(1min) == "5>1 ");
   rules = {};
@@ -163,9 +169,9 @@ BOOST_FIXTURE_TEST_CASE(
   BOOST_TEST(run(1min) == "0>2 ");
 }
 
-BOOST_FIXTURE_TEST_CASE(
-    a_restarted_replica_publishes_a_master_switch_for_a_member_that_it_never_hears_from,
-    SentinelNode) {
+// This replica restarts while node 4 is down. Node 4's Redis port is unknown, so the switch names
+// port 0.
+BOOST_FIXTURE_TEST_CASE(a_member_that_never_answers_causes_a_master_switch, SentinelNode) {
   rules = {};
   signs.contacts.resps.erase({4});
   BOOST_TEST(run(2s) == "");

@@ -23,13 +23,13 @@
 
 namespace kv::wire {
 
-/// While fewer bytes than this are unanswered, a message is repeated without a probe, because the
-/// copy costs little more than the probe would.
+/// A sender normally probes the link before it repeats a message. It skips the probe while fewer
+/// bytes than this are unanswered, because such a short copy costs little more than the probe.
 inline constexpr std::size_t long_message_bytes = 4096;
 
 /// Adds the answer to `signal` to `sends`, if the signal needs one. Call it once for each signal.
 /// The answer leaves after the pending records are durable, like the protocol's answers. So a
-/// replica whose disk hangs stays silent.
+/// replica whose disk hangs sends no answers, and does not look healthy to its peers.
 void answer_link_signal(NodeId from, const LinkSignal& signal, std::vector<Send>& sends);
 
 class LinkMonitor {
@@ -43,8 +43,8 @@ class LinkMonitor {
 
   /// Whether bytes of a long message moved to or from `peer` in the last `window`.
   bool transfers(Instant now, NodeId peer, Duration window) const;
-  /// Returns a time such that the answer to any message sent earlier should have arrived by now.
-  /// Only the echoes of probes advance this time.
+  /// Returns a cutoff time. If a message was sent to `peer` before the cutoff, its answer should
+  /// have arrived by now. Only the echoes of probes advance this time.
   Instant overdue_before(NodeId peer) const;
 
   /// Adds a probe to `sends`. has_passed() and is_overdue() send probes by themselves when
@@ -67,9 +67,11 @@ class LinkMonitor {
     Instant probed_at = Instant::min();
     Instant passed = Instant::min();   // when the newest echoed probe was sent
     Instant overdue = Instant::min();  // messages sent before this time are overdue
-    // `next_overdue` is the send time of a probe whose echo arrived at `next_echoed_at`. It becomes
-    // `overdue` when the echo of another probe arrives that was sent at least answer_timeout after
-    // `next_echoed_at`.
+    // It takes two probes to show that an answer is overdue. The first probe's echo shows that the
+    // earlier messages have arrived or are lost. The peer then gets answer_timeout to answer them,
+    // and a second probe follows. Its echo would arrive behind those answers, so `overdue` can then
+    // advance to the first probe's send time. These fields hold when the first probe was sent, and
+    // when its echo arrived.
     Instant next_overdue = Instant::min();
     Instant next_echoed_at = Instant::min();
   };

@@ -47,8 +47,9 @@ class Announcements {
   static constexpr Duration timeout = std::chrono::seconds{1};
 
   void hear(Announcement announcement);
-  /// Records the progress of an applicant that follows the log. The applicant has caught up when it
-  /// has applied everything that this replica had applied at the applicant's previous report.
+  /// Records the progress of an applicant that follows the log. The log keeps growing, so the
+  /// applicant may never be exactly level with this replica. It counts as caught up once it reaches
+  /// the index that this replica had at the applicant's previous report.
   void see_progress(NodeId node, std::uint64_t disk, std::uint64_t applied_there,
                     std::uint64_t applied_here);
   void forget(NodeId node, std::uint64_t disk);

@@ -29,10 +29,12 @@ enum class DataVerdict : std::uint8_t {
   /// The replica has just started, perhaps from damaged files, and no peer has confirmed its digest
   /// yet. It serves its clients meanwhile.
   unconfirmed,
-  /// The replica's data is trusted, and its digest is needed to judge another replica.
+  /// The replica's own data is trusted. Another replica's data is in doubt, and this replica's
+  /// digest is needed for the comparison.
   questioned,
-  /// The replica differs from a voter, and no majority has decided. It must not give a command's
-  /// reply to a peer. It still replicates, so that more replicas can catch up and decide.
+  /// The replica's data differs from a voter's, and no majority has decided which is right. It must
+  /// not give a command's reply to a peer. It still replicates, so that more replicas can catch up
+  /// and decide.
   disputed,
   /// A majority has other data. The replica must never take part in the protocol again.
   damaged,
@@ -68,7 +70,8 @@ class Audited {
   /// it restarts, unless the data is already disputed or damaged. The host calls this in each turn.
   virtual bool has_halted() const { return false; }
   /// The host calls this when it begins to compare, and when its verdict changes. From the first
-  /// call on, the protocol must not halt only because it differs from its leader.
+  /// call on, the host decides whose data is wrong. So the protocol must no longer halt just
+  /// because its data differs from its leader's.
   virtual void see_verdict(Instant now, DataVerdict verdict, Effects& out) = 0;
 };
 

@@ -21,9 +21,10 @@ void ClusterClock::hear(NodeId node, const ClockReport& report, Instant now) {
   clock.memory_max = report.memory_max;
 }
 
-/// A member that has stopped reporting still counts with its last clock report, which breaks the
-/// tie if the other clocks disagree. But such an old report can't make the cluster's time later
-/// than a majority of the recent reports allows.
+/// The result is the median of the members' clocks. A silent member still counts with its last
+/// report, so that it can break a tie between the other clocks. But an old report may be wrong, and
+/// too late a time would expire items early. So the result is never later than what a majority of
+/// the members have reported recently.
 std::optional<Duration> ClusterClock::utc(Instant now) const {
   boost::container::small_vector<Duration, 8> all;
   boost::container::small_vector<Duration, 8> fresh;

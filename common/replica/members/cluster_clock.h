@@ -34,7 +34,8 @@ class ClusterClock {
   /// The cluster's time is known only while a majority of the members have reported their clocks
   /// within this period.
   static constexpr Duration fresh_for = std::chrono::seconds{10};
-  /// Among a node's reports within this period, the one that was delayed least counts.
+  /// A delayed report shows too early a time. So among a node's reports within this period, the
+  /// clock uses the one that was delayed least.
   static constexpr Duration best_for = std::chrono::seconds{1};
 
   /// Records a node's report. Also call it with this replica's own clock, right before stamp().

@@ -15,9 +15,10 @@ constexpr const char* two_clusters_advice =
     "--join and an "
     "empty --data, and `quintet ctl replace` them. Only if too few members are left for that, ";
 
-/// True if `founder` was restored and has no cluster yet, and `other` belongs to a cluster that
-/// `founder` did not found. DiskIdentity would take that cluster's member list as proof that the
-/// founder has lost its disk, and would make the founder wait forever.
+/// True if `founder` was restored from a backup and has no cluster yet, while `other` belongs to a
+/// cluster that `founder` did not found. The two must not talk. The other cluster's member list
+/// does not name the founder's disk ID, so DiskIdentity would conclude that the founder has lost
+/// its disk, and would make it wait forever.
 bool meets_survivor(const PeerDescent& founder, const PeerDescent& other) {
   const DisksOfCluster& list = other.introduction.list;
   if (founder.restored_from.empty() || founder.introduction.list.cluster != 0 ||

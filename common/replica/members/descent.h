@@ -1,9 +1,9 @@
 // Keeps the replicas of a restored cluster apart from those that began with other data.
 //
-// The founders of a restored cluster never compare their stores: each founder assumes that its
-// first snapshot is the common beginning of the log. So they compare the line that names their
-// backup instead, and the disk IDs that they have seen. Servers and the simulator use the same
-// rules, and give the same advice.
+// The founders (first members) of a restored cluster never compare their stores: each founder
+// assumes that its first snapshot is the common beginning of the log. So they compare the line that
+// names their backup instead, and the disk IDs that they have seen. Servers and the simulator use
+// the same rules, and give the same advice.
 #pragma once
 
 #include <string>
@@ -28,9 +28,9 @@ struct PeerDescent {
 inline constexpr std::string_view restore_all_again =
     "stop all founders, and only then move their directories away and restore again at each";
 
-/// True if `founder` has no cluster yet, and knows a different disk for some node than `other`
-/// does. Among restored founders, this means that one node was restored twice, so two separate
-/// clusters could form.
+/// True if `founder` has no cluster yet, and `founder` and `other` have recorded different disk IDs
+/// for the same node. Among restored founders, this means that one node was restored twice, so two
+/// separate clusters could form.
 bool has_met_other_disks(NodeId founder, const Introduction& own, NodeId other,
                          const Introduction& its);
 
@@ -45,8 +45,8 @@ std::string mismatch_of_founders(const std::vector<NodeId>& callers, NodeId self
 
 /// Returns why a replica whose `directory` was restored without --peers must not start, or an empty
 /// string if it may. `named` are the nodes in its flags, and `members` is the list that it has
-/// recovered. Once that list has other members, the replica may always start: like those of any
-/// other replica, its flags need not match the list.
+/// recovered. The check ends once that list has other members, because a member's flags need not
+/// match its list.
 std::string refusal_of_lone_restore(NodeId self, const std::string& directory,
                                     const std::vector<NodeId>& named, const MemberList& members);
 

@@ -20,7 +20,7 @@ class DigestLadder {
   static constexpr std::uint64_t first_step = 16;
 
   /// Add digests in ascending order of their indexes. Don't skip an index that is a multiple of
-  /// first_step.
+  /// first_step, because replicas that are far apart compare the digests at those indexes.
   void add(const DataDigest& digest) {
     kept_[digest.index % first_step] = digest;
     std::uint64_t step = first_step;

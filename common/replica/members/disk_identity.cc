@@ -9,8 +9,8 @@
 namespace kv {
 namespace {
 
-/// A disk that waits to be added repeats its questions at this multiple of the usual interval,
-/// because only a new member list can end its wait.
+/// A replica that waits to be added queries its peers this many times less often than usual.
+/// Frequent queries would not help, because only a new member list can end the wait.
 constexpr int waiting_interval_factor = 3;
 
 constexpr std::string_view lost_disk =
@@ -137,9 +137,9 @@ bool DiskIdentity::names_this_disk(const DisksOfCluster& list) const {
   return member != nullptr && member->disk == disk();
 }
 
-// When this member is removed, since_ becomes the version of the member list that removed it. The
-// replica's own state may still have an older list that names the disk. That older list must not
-// make the disk a member again.
+// When this member is removed, since_ becomes the version of the member list that removed it, so
+// that older lists can be recognized. The replica's own state may still have an older list that
+// names the disk. That older list must not make the disk a member again.
 void DiskIdentity::learn(const DisksOfCluster& list, IdentityOutput& output) {
   if (list.cluster == 0 || (list.cluster == list_.cluster && list.version <= list_.version)) {
     return;
@@ -175,8 +175,8 @@ void DiskIdentity::on_introduction(Instant now, NodeId from, const Introduction&
     answer(from, introduction, output);
   } else if (!introduction.answers && is_member() && compares_starts() &&
              !compared_.contains(from)) {
-    // The sender has not confirmed this member's start yet, probably because it was down. Ask it
-    // now.
+    // The sender has not yet confirmed that this replica's disk is not an older copy, probably
+    // because it was down. Ask it now.
     output.send(from, question());
   }
 }
@@ -271,8 +271,9 @@ void DiskIdentity::on_answer(Instant now, NodeId from, const Introduction& answe
   if (answer.noted != 0) {
     return begin_waiting(lost_disk, from, output);
   }
-  // The sender waits to join and can't vouch for this disk, but may still become a founder. Don't
-  // give up founding while no member is known: only a member could end this disk's wait.
+  // The sender has an empty disk and waits to join, so it can't confirm this replica's disk ID. But
+  // an operator may still make it a founder. So keep trying to found the cluster, unless a member
+  // is known. If this replica gave up now, there would be no member to add it later.
   if (is_of_an_empty_disk(answer) && !has_heard_member_) {
     return;
   }
@@ -303,8 +304,8 @@ void DiskIdentity::remember_start(NodeId of, const Introduction& introduction,
   }
 }
 
-// Checks whether the answer shows that this disk is an older copy. A waiting disk is checked too,
-// because it may have been copied before a member list accepted it.
+// Checks whether the answer shows that this disk is an older copy. A disk that waits to be added is
+// checked too: it may be a copy that was taken before the original became a member.
 void DiskIdentity::compare_start(NodeId with, const Introduction& answer, IdentityOutput& output) {
   const DiskStart own = own_start();
   const DiskStart& known = answer.known;
@@ -361,14 +362,16 @@ std::vector<NodeId> DiskIdentity::others() const {
 // --- the first disks of founders -----------------------------------------------------------------
 
 /// True if this replica may confirm which disk another founder had first. Only a founder that still
-/// runs on its own first disk may do so, because any other disk may have forgotten.
+/// runs on its own first disk may do so. A replica on a later disk may have lost the disk IDs that
+/// its node had recorded.
 bool DiskIdentity::may_vouch() const {
   return is_founder(self_) && !waited_;
 }
 
-/// Records the disks of the founders that are already members, when one of them accepts this late
-/// founder. Members no longer ask for their disks to be recorded. Without these records, this
-/// founder could carry its promises into a later cluster that is restored with the same founders.
+/// Called when this founder has started late, and another founder accepts it. Records the disk IDs
+/// of the founders that are already members, because members no longer ask for that themselves.
+/// With these IDs, this founder can recognize a later cluster that is restored with the same nodes,
+/// and does not carry its old promises into that cluster.
 void DiskIdentity::note_members(NodeId from, const Introduction& accepted, IdentityOutput& output) {
   const auto note = [&](NodeId node, std::uint64_t disk) {
     if (disk != 0 && is_founder(node) && disks_.try_emplace(node, disk).second) {
@@ -384,8 +387,8 @@ void DiskIdentity::note_members(NodeId from, const Introduction& accepted, Ident
 }
 
 /// Returns the feature level that `node` proposes for a new cluster. `disk` is 0 if the member list
-/// does not name the node's disk yet. A founder that has announced nothing may run any version, so
-/// it counts as level 1.
+/// does not name the node's disk yet. A founder that has announced nothing may run an old release,
+/// so the function assumes level 1 for it.
 FeatureLevel DiskIdentity::offer_of(NodeId node, std::uint64_t disk) const {
   const Announcement* const said = node == self_ ? &own_ : announced_.last_of(node);
   const bool counts = is_founder(node) && said != nullptr && (disk == 0 || disk == said->disk);
@@ -396,8 +399,9 @@ bool DiskIdentity::is_founder(NodeId node) const {
   return std::ranges::find(founders_, node) != founders_.end();
 }
 
-/// Returns how many other founders must record this disk before it may vote. Any two such groups
-/// share a founder, and that founder refuses a second disk of the same node.
+/// Returns how many other founders must record this disk's ID before the replica may vote. The
+/// number is at least a majority of the others, so two disks of the same node would need one
+/// founder in common. That founder refuses the second disk.
 std::size_t DiskIdentity::vouchers_needed() const {
   const std::size_t others = founders_.size() - 1;
   return others == 0 || options_.all_founders ? others : majority(others);

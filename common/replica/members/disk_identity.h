@@ -6,11 +6,12 @@
 //
 // 1. The member list decides. It is replicated state: the cluster's ID, and each member's node,
 //    disk and address. A disk that is not in the newest known list must not vote.
-// 2. Before there is a list, only founders may vote. A founder votes after enough other founders
-//    have durably recorded its disk as the first disk of its node. Two disks of the same node can't
-//    both collect enough such records. A replica that was started to join records no founder's
-//    disk. The founders still don't give up on that replica until they hear from a member, because
-//    an operator may yet make it a founder, with a restore or with --found.
+// 2. Before there is a list, only founders (the cluster's first members) may vote. A founder votes
+//    after enough other founders have durably recorded its disk as the first disk of its node. Two
+//    disks of the same node can't both collect enough such records. A replica that was started to
+//    join records no founder's disk. The founders still don't give up on that replica until they
+//    hear from a member, because an operator may yet make it a founder, with a restore or with
+//    --found.
 // 3. An empty disk must not found a second cluster. So a founder first listens for a moment for
 //    members of an existing cluster.
 // 4. A disk that was refused, removed or found to be outdated waits, even after a restart. Only a
@@ -22,10 +23,11 @@
 //    members may be down. If they know a start or a write (DiskStart::mark) that the disk lacks,
 //    the disk waits. (Phase 3 needs all answers, and compares processes itself. In phase 4,
 //    acceptors answer at once.)
-// 6. A founder's disk that begins empty offers its program's feature level, and keeps that offer.
-//    All other disks offer level 1. While the members are exactly the founders, the list gets the
-//    lowest of their offers. So a new cluster starts at the highest level that all founders
-//    support, and neither a newer program nor a restore raises the level of existing data.
+// 6. Each founder proposes a feature level for the new cluster. A disk that begins empty proposes
+//    its program's level, and keeps that proposal. All other disks propose level 1. While the
+//    members are exactly the founders, the list gets the lowest proposal. So a new cluster starts
+//    at the highest level that all founders support, and neither a newer program nor a restore
+//    raises the level of existing data.
 //
 // In addition, each protocol counts a vote or an acknowledgement only for the disk in its own
 // member list. A promise of one disk never counts for another disk of the same node.
@@ -61,7 +63,7 @@ constexpr DiskStanding last_of(DiskStanding) {
   return DiskStanding::member;
 }
 
-/// The disk and the address of a member.
+/// The disk ID and the address of a member.
 struct DiskOfMember {
   NodeId node;
   std::uint64_t disk = 0;  // 0 for a founder's disk that is not known yet
@@ -76,7 +78,7 @@ struct DiskOfMember {
   }
 };
 
-/// A committed member list, with the disk of each member. A committed list is never undone.
+/// A committed member list, with the disk ID of each member. A committed list is never undone.
 struct DisksOfCluster {
   /// The cluster's ID, a random number that is chosen with the first member list. 0 means that
   /// there is no member list yet.
@@ -154,8 +156,8 @@ struct DiskNote {
   DiskStart start;         // the node's latest start as a member
   // The remaining fields are set only in the note about this replica's own disk.
   bool speaks = false;  // true if the disk belongs to a member, and so may vote
-  /// True if the disk has ever had to wait for a member list. Such a disk never again counts as a
-  /// founder's first disk.
+  /// True if the disk has ever had to wait for a member list. The node may have had an earlier
+  /// disk, so this disk can no longer confirm other founders' disk IDs.
   bool waited = false;
   /// The version of the member list that accepted or removed the disk; 0 for a founder's disk.
   std::uint64_t since = 0;
@@ -272,10 +274,11 @@ class DiskIdentity {
   /// program could not start because its data needs a higher feature level.
   Introduction introduction() const;
   /// Returns the value for MemberList::introduction. Before there is a member list, the result
-  /// names the founders' disks that this replica has recorded. The transport can then refuse a
-  /// founder that appears with a different disk.
+  /// includes the disk IDs that this replica has recorded for the founders (the cluster's first
+  /// members). The transport can then refuse a founder that appears with a different disk ID.
   Introduction introduction_with_founders() const;
-  /// Returns the number of recorded disks. When it rises, introduction_with_founders() has changed.
+  /// Returns the number of recorded disk IDs. When the number rises, the result of
+  /// introduction_with_founders() has changed.
   std::size_t disks_noted() const { return disks_.size(); }
   /// Returns introduction() with a request for an answer. Send it only after all earlier records
   /// are durable.
@@ -295,8 +298,8 @@ class DiskIdentity {
   /// True if the replica still waits for its first member list, which may bring a higher feature
   /// level.
   bool awaits_feature_level() const;
-  /// Returns the feature level that a member list with these members must have at least: the lowest
-  /// level that the founders propose, or level 1 if the members are not exactly the founders.
+  /// Returns the minimum feature level for a member list with these members. If they are exactly
+  /// the founders, that is the lowest level that any of them proposes. Otherwise it is level 1.
   /// `Listed` must have the fields `node` and `disk`.
   template <typename Listed>
   FeatureLevel founding_level(const std::vector<Listed>& members) const {

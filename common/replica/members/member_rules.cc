@@ -141,8 +141,8 @@ Ruling rule_on(const MemberChange& change, const ChangeFacts& facts) {
   Ruling ruling = change.verb == MemberVerb::raise ? rule_on_raise(change.feature_level, facts)
                   : change.verb == MemberVerb::add ? rule_on_add(change, facts)
                                                    : rule_on_remove(change.node, facts);
-  // After an ok, the operator may erase a disk. So don't answer "done" from a member list that may
-  // be outdated.
+  // When the operator sees that a change is done, they may erase a removed member's disk. So don't
+  // answer "done" from a member list that may be outdated.
   if (ruling.step == ChangeStep::done && !facts.is_confirmed) {
     return delay_change("the other members have not confirmed this replica's member list");
   }

@@ -43,8 +43,8 @@ struct ChangeFacts {
   bool answered_since = false;
   bool is_confirmed = true;  // false: another replica may have committed a later list
   std::size_t members_max = 0;
-  /// False if the protocol has no log. A member whose disk is still waiting for its vote then can't
-  /// catch up from a log, and needs a new copy of the data.
+  /// False if the protocol has no log. A new member that has not received all data then can't catch
+  /// up, and must be added again with a new copy of the data.
   bool has_log = true;
 };
 
@@ -52,8 +52,8 @@ enum class ChangeStep : std::uint8_t {
   done,
   refuse,   // the change is refused for good, with the status bad_request
   wait,     // call rule_on() again later
-  admit,    // the applicant becomes a member
-  replace,  // the applicant takes the place of a silent member
+  admit,    // the node that waits to join becomes a member
+  replace,  // the node that waits to join takes the place of a silent member
   promote,  // a learner gets its vote
   move,     // a member gets another address
   remove,
@@ -63,8 +63,8 @@ enum class ChangeStep : std::uint8_t {
 struct Ruling {
   ChangeStep step = ChangeStep::done;
   std::string why;  // set for `refuse` and `wait`
-  /// The next member list, which still has the old version number. It is set for `admit` and all
-  /// steps that are declared after `admit`.
+  /// The next member list, which still has the old version number. It is empty for `done`, `refuse`
+  /// and `wait`.
   DisksOfCluster next;
 
   /// Returns the status for the answer if the change has ended, and nothing otherwise.

@@ -57,8 +57,9 @@ bool PeerTable::awaits_invitation() const {
   if (own_.disk == 0 || own_.standing != DiskStanding::waiting || cluster() != 0) {
     return false;
   }
-  // A cluster that has no ID yet can invite this disk. But that invitation stops counting once a
-  // process with a cluster ID is connected, because the process may belong to another cluster.
+  // A cluster that has no ID yet may begin to add this replica. But without an ID, this replica
+  // can't tell that cluster from others. So as soon as a process with a cluster ID is connected,
+  // the replica waits to be invited again.
   const auto has_id = [](const Process& process) { return process.introduction.list.cluster != 0; };
   return !joins_ ||
          std::ranges::any_of(links_, [&](const auto& each) { return has_id(each.second); }) ||
@@ -89,8 +90,8 @@ void PeerTable::learn(const DisksOfCluster& list) {
   }
 }
 
-/// Returns the node's disk in the newest list. Returns 0 if the list lacks the node, or does not
-/// know its disk.
+/// Returns the node's disk ID in the newest member list. Returns 0 if the list lacks the node or
+/// its disk ID.
 std::uint64_t PeerTable::listed_disk(NodeId node) const {
   const DiskOfMember* const member = newest_.cluster == cluster() ? newest_.find(node) : nullptr;
   return member == nullptr ? 0 : member->disk;
@@ -102,8 +103,8 @@ bool PeerTable::is_listed(const Process& process) const {
          (its.list.cluster == 0 || its.list.cluster == cluster());
 }
 
-/// True if this replica has no member list yet, and has recorded a different disk as the first disk
-/// of that process's node.
+/// True if this replica has no member list yet, and the process's disk ID differs from the first
+/// one that this replica recorded for that node.
 bool PeerTable::has_met_another_disk(const Process& process) const {
   const DiskOfMember* const met = own_.list.find(process.node);
   return own_.list.cluster == 0 && met != nullptr && met->disk != 0 &&
@@ -144,8 +145,8 @@ const char* PeerTable::refusal_of_link(const Process& callee) const {
   if (invited_.contains(callee.node)) {
     return invites(callee.node, callee.address) ? nullptr : not_the_invited_disk;
   }
-  // Refuse a disk that is not in the member list if the node has more addresses, because the
-  // member's real disk may be at the next address.
+  // This process's disk ID is not in the member list. If the node has more addresses, refuse the
+  // process, so that the link tries the next address: the real member may be there.
   const bool tries_next = listed_disk(callee.node) != 0 && addresses_of(callee.node).size() > 1;
   return tries_next || reaches_listed_disk(callee.node) ? not_the_listed_disk : nullptr;
 }
@@ -165,16 +166,18 @@ const char* PeerTable::refusal_of_caller(const Process& caller) const {
   if (reaches_listed_disk(caller.node)) {
     return not_the_listed_disk;
   }
-  // A member of this cluster may have joined or left without this replica's knowledge.
+  // Accept any member of this cluster, even if this replica's member list lacks it. The members may
+  // have changed without this replica's knowledge.
   const bool is_guest =
       cluster() != 0 && its.list.cluster == cluster() && its.standing != DiskStanding::waiting;
   const bool is_waiting = own_.disk != 0 && own_.standing == DiskStanding::waiting;
   return members_.contains(caller.node) || is_guest || is_waiting ? nullptr : no_peer;
 }
 
-/// Decides whether the replica gets the introduction of a refused process. That introduction may
-/// still bring a newer member list, or show that this replica's disk must not vote. But the replica
-/// must not mistake the process for the disk that it is adding.
+/// Decides whether the replica still gets the introduction (handshake) of a refused process. The
+/// introduction is useful if it brings a newer member list, or shows that this replica must not
+/// vote. But it is withheld while that node is being added, because the replica could mistake the
+/// refused process for the new member.
 PeerTable::Verdict PeerTable::verdict(const Process& process, const char* refusal) const {
   if (refusal == nullptr) {
     return {};
@@ -326,8 +329,8 @@ bool PeerTable::uses_only_links() const {
 // --- addresses -----------------------------------------------------------------------------------
 
 /// Stores the address that a caller announces, if the member list names the caller's disk. Two
-/// processes have the same disk ID if one runs on a copy of the other's directory. The later
-/// connection wins, so that their polls do not move the link back and forth.
+/// processes have the same disk ID if one runs on a copy of the other's directory. The address from
+/// the later connection wins. Otherwise each poll of the two processes would change the address.
 void PeerTable::store_address(Connection connection, const Process& caller) {
   if (!is_listed(caller) || caller.address.empty()) {
     return;

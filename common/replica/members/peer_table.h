@@ -17,8 +17,9 @@
 //    lists it. From then on it belongs to that cluster.
 // 5. Messages go over the connection that this replica opened to the node: its *link*. If the link
 //    is down or leads to the wrong disk, they go back over a connection that the node opened: a
-//    *return path*. A founding disk gets no return path, so that a wrong address is noticed at the
-//    first start. But a founder's second disk gets one, because it must be told to wait.
+//    *return path*. A founder (one of the cluster's first members) gets no return path until it may
+//    vote, so that a wrong address is noticed at the first start. The exception is a founder that
+//    comes back with a new disk ID: it must be told that it may not vote.
 //
 // The class does no I/O and reads no clock. Equal addresses must have the same text.
 #pragma once
@@ -51,9 +52,9 @@ class PeerTable {
   /// caller has been silent for this time.
   static constexpr Duration return_path_timeout = std::chrono::seconds{5};
 
-  /// How many times on_refused() returns true after a link is lost. One signal may not be enough:
-  /// the replica can read a last message from a dead leader after the signal, and then follow that
-  /// leader again.
+  /// After a link is lost, the replica is told at most this many times that the peer's process has
+  /// ended (see on_refused()). Once may not be enough: the replica can still read a last message
+  /// from its dead leader afterwards, and would then follow that leader again.
   static constexpr int refusals_told_max = 3;
 
   struct Verdict {
@@ -144,7 +145,8 @@ class PeerTable {
     std::string address;
     int refusals_told = 0;
   };
-  /// The address that a node announced from the disk that the member list names.
+  /// The address that a node has announced. It is stored only if the member list has the node's
+  /// disk ID.
   struct StoredAddress {
     std::uint64_t disk = 0;
     Connection connection = 0;

@@ -61,8 +61,9 @@ class StartHistory {
     return is_long;
   }
 
-  /// True if the disk that now runs as `current` still has everything that it had at `known`. If
-  /// `known` lies outside the range of the history, only its number is compared.
+  /// True if the disk that now runs as `current` still has everything that it had at `known`. The
+  /// history may have been trimmed, or may be full. If it does not cover `known`, only the start
+  /// numbers are compared.
   bool includes(const DiskStart& known, const DiskStart& current) const {
     const auto covers = [&known](const DiskStart& start) {
       return start.number == known.number && start.id == known.id && start.mark >= known.mark;

@@ -117,8 +117,9 @@ const std::vector<NodeId> five{{1}, {2}, {3}, {4}, {5}};
 
 }  // namespace
 
-BOOST_AUTO_TEST_CASE(
-    a_founder_may_vote_once_a_majority_of_the_other_founders_has_recorded_its_disk) {
+// The founders are the first members of a new cluster. Each may vote after a majority of the others
+// has recorded its disk ID.
+BOOST_AUTO_TEST_CASE(a_founder_needs_a_majority_of_the_other_founders_before_it_may_vote) {
   Places places;
   for (std::uint32_t node = 1; node <= 3; ++node) {
     places.start(node, five);
@@ -132,7 +133,7 @@ BOOST_AUTO_TEST_CASE(
   }
 }
 
-BOOST_AUTO_TEST_CASE(if_all_founders_are_required_no_founder_may_vote_while_one_is_missing) {
+BOOST_AUTO_TEST_CASE(the_all_founders_option_delays_voting_until_every_founder_has_started) {
   Places places{{.all_founders = true}};
   places.start(1, three);
   places.start(2, three);
@@ -143,8 +144,10 @@ BOOST_AUTO_TEST_CASE(if_all_founders_are_required_no_founder_may_vote_while_one_
   BOOST_TEST(places.may_vote(1));
 }
 
-BOOST_AUTO_TEST_CASE(
-    a_founder_may_vote_once_its_peers_that_waited_to_join_are_restarted_as_founders) {
+// Node 1 starts as a founder (a first member of a new cluster). Nodes 2 and 3 are started with
+// --join by mistake, so node 1 may not vote. Then both are wiped and restarted as founders, and all
+// three may vote.
+BOOST_AUTO_TEST_CASE(a_founder_keeps_waiting_for_peers_that_were_started_with_join) {
   Places places;
   places.start(1, three);
   places.start(2, {{1}, {3}});
@@ -194,8 +197,9 @@ BOOST_AUTO_TEST_CASE(a_founder_that_lost_its_disk_is_still_refused_after_a_resta
   BOOST_TEST((places.at(1).standing() == DiskStanding::waiting));
 }
 
-BOOST_AUTO_TEST_CASE(
-    a_sole_founder_that_lost_its_disk_founds_no_second_cluster_if_a_member_contacts_it) {
+// Node 1 founds a cluster alone, and nodes 2 and 3 join. Node 1 then loses its disk and restarts
+// with its old flags. Node 3 contacts it in time, so node 1 learns that the cluster exists.
+BOOST_AUTO_TEST_CASE(a_wiped_founder_does_not_start_a_second_cluster) {
   Places places;
   places.start(1, one);
   places.run(seconds{1});
@@ -217,7 +221,9 @@ BOOST_AUTO_TEST_CASE(
   BOOST_TEST(!places.may_vote(1));  // the refusal is durable, so it survives the restart
 }
 
-BOOST_AUTO_TEST_CASE(a_founder_accepts_its_removal_only_from_a_founder_whose_disk_it_has_recorded) {
+// Node 3 has no member list yet. It gets a list that removes it, first from a sender with an
+// unknown disk ID, and then from the real node 1.
+BOOST_AUTO_TEST_CASE(a_founder_ignores_a_removal_from_an_unknown_sender) {
   Places places;
   for (std::uint32_t node = 1; node <= 3; ++node) {
     places.start(node, three);
@@ -235,8 +241,9 @@ BOOST_AUTO_TEST_CASE(a_founder_accepts_its_removal_only_from_a_founder_whose_dis
   BOOST_TEST(places.place(3).said("event=removed"));
 }
 
-BOOST_AUTO_TEST_CASE(
-    a_disk_that_was_given_up_as_outdated_may_not_vote_until_a_member_list_names_its_new_id) {
+// disown() gives the outdated disk a new ID. The replica may vote again once a member list has that
+// ID.
+BOOST_AUTO_TEST_CASE(a_replica_with_an_outdated_disk_must_be_added_again_before_it_votes) {
   Places places;
   places.start(1, one);
   places.run(seconds{1});
@@ -253,7 +260,9 @@ BOOST_AUTO_TEST_CASE(
   BOOST_TEST(places.at(1).since() == 2U);
 }
 
-BOOST_AUTO_TEST_CASE(a_new_node_may_vote_only_once_its_own_member_list_names_it) {
+// Node 4 first hears from node 1 that the new list names it. That is not enough: the list must be
+// in node 4's own state.
+BOOST_AUTO_TEST_CASE(a_new_node_may_not_vote_until_it_has_stored_the_new_member_list) {
   Places places;
   for (std::uint32_t node = 1; node <= 3; ++node) {
     places.start(node, three);
@@ -328,7 +337,7 @@ BOOST_AUTO_TEST_CASE(two_replicas_refuse_each_other_unless_they_can_belong_to_th
 }
 
 /// Five founders restart at random, and one of them may lose its disk repeatedly. No operator adds
-/// a disk. No node may ever be allowed to vote on two different disks.
+/// the new disk to the cluster. So each node must only ever vote with one disk ID.
 BOOST_AUTO_TEST_CASE(a_node_never_votes_with_a_second_disk_after_it_has_lost_its_first_disk) {
   for (std::uint64_t seed = 1; seed <= 200; ++seed) {
     Random random{seed};
@@ -404,8 +413,9 @@ BOOST_FIXTURE_TEST_CASE(a_restarted_member_may_vote_after_a_timeout_if_another_m
   BOOST_TEST(may_vote(1));
 }
 
-BOOST_FIXTURE_TEST_CASE(
-    an_older_disk_copy_is_detected_by_a_member_that_remembers_a_later_start_of_the_disk, Compared) {
+// Node 1's disk is copied, and node 1 restarts once. Then it starts from the copy. Node 3 remembers
+// the restart that the copy lacks.
+BOOST_FIXTURE_TEST_CASE(a_member_detects_that_a_peer_runs_on_an_older_disk_copy, Compared) {
   const std::vector<DiskNote> copy = place(1).notes;
   start(1, three, list);
   run(milliseconds{20});
@@ -441,8 +451,9 @@ BOOST_FIXTURE_TEST_CASE(an_older_disk_copy_is_detected_even_by_a_member_that_com
   BOOST_TEST(at(1).is_older_copy());
 }
 
-BOOST_AUTO_TEST_CASE(
-    an_older_disk_copy_is_detected_however_often_it_was_started_while_the_others_were_down) {
+// Node 1 restarts from an older copy many times while the other members are down. Node 3 returns,
+// and still detects the copy.
+BOOST_AUTO_TEST_CASE(many_restarts_do_not_hide_an_older_disk_copy) {
   for (const std::size_t starts : {std::size_t{1}, std::size_t{20}, StartHistory::starts_max + 9}) {
     Compared places;
     const std::vector<DiskNote> copy = places.place(1).notes;
@@ -460,9 +471,8 @@ BOOST_AUTO_TEST_CASE(
   }
 }
 
-BOOST_FIXTURE_TEST_CASE(
-    a_member_that_missed_many_restarts_of_a_peer_does_not_mistake_it_for_an_older_disk_copy,
-    Compared) {
+// While node 3 is down, node 1 restarts more often than its history of starts can hold.
+BOOST_FIXTURE_TEST_CASE(many_restarts_do_not_make_a_good_disk_look_like_an_older_copy, Compared) {
   restart(1, 3);
   stop(3);
   restart(1, StartHistory::starts_max + 9);
@@ -476,9 +486,8 @@ BOOST_FIXTURE_TEST_CASE(
   BOOST_TEST((place(1).notes.back().history == StartHistory{}));
 }
 
-BOOST_FIXTURE_TEST_CASE(
-    a_disk_copy_taken_from_a_running_replica_is_detected_if_the_replica_wrote_afterwards,
-    Compared) {
+// The disk is copied while node 1 runs. Node 1 then writes once more, and restarts from the copy.
+BOOST_FIXTURE_TEST_CASE(a_disk_copy_that_lacks_later_writes_is_detected, Compared) {
   restart(1);
   write(1);
   run(seconds{1});
@@ -505,8 +514,9 @@ BOOST_FIXTURE_TEST_CASE(a_disk_copy_taken_before_the_node_became_a_member_is_det
   BOOST_TEST(at(4).is_older_copy());
 }
 
-BOOST_FIXTURE_TEST_CASE(
-    a_crash_before_a_start_is_durable_does_not_make_the_disk_look_like_an_older_copy, Compared) {
+// Node 1 starts and contacts node 2. It crashes before the record of this start is durable.
+BOOST_FIXTURE_TEST_CASE(a_crash_during_startup_does_not_make_the_disk_look_like_an_older_copy,
+                        Compared) {
   const std::vector<DiskNote> before = place(1).notes;
   start(1, three, list);
   at(2).on_introduction({}, {1}, at(1).introduction(),
@@ -536,7 +546,9 @@ BOOST_FIXTURE_TEST_CASE(a_replacement_disk_is_not_mistaken_for_an_older_copy_of_
   BOOST_TEST(may_vote(1));
 }
 
-BOOST_AUTO_TEST_CASE(a_removed_disk_waits_after_a_restart_until_a_newer_list_names_it) {
+// Version 5 of the member list removes node 3. The node restarts with an older list that still
+// names it. Only version 6, which adds it again, lets it vote.
+BOOST_AUTO_TEST_CASE(a_restart_does_not_give_a_removed_member_its_vote_back) {
   Places places;
   for (std::uint32_t node = 1; node <= 3; ++node) {
     places.start(node, three);

@@ -73,7 +73,7 @@ void check_cases(const std::vector<RuleCase>& cases) {
 
 }  // namespace
 
-BOOST_AUTO_TEST_CASE(an_add_admits_replaces_promotes_or_moves_a_node_depending_on_its_state) {
+BOOST_AUTO_TEST_CASE(the_next_step_of_adding_a_node_depends_on_the_state_of_that_node) {
   check_cases({
       {add(2), {}, "wait: node 2 does not answer: start it on an empty disk, with --join"},
       {add(2, "b"), {.applicant = 20}, "admit 1=10a 2=20b 3=30c level 2"},
@@ -113,8 +113,7 @@ BOOST_AUTO_TEST_CASE(a_removal_is_refused_only_if_it_would_leave_no_voter) {
   });
 }
 
-BOOST_AUTO_TEST_CASE(
-    the_feature_level_rises_only_after_every_member_has_announced_that_it_supports_the_level) {
+BOOST_AUTO_TEST_CASE(raising_the_feature_level_needs_the_support_of_every_member) {
   const char* const unheard =
       "wait: node 3 has not said that it supports feature level 3: start it, or remove it";
   check_cases({
@@ -143,7 +142,8 @@ BOOST_AUTO_TEST_CASE(
   BOOST_TEST(answers.back().reply.why == another_change_runs);
 }
 
-BOOST_AUTO_TEST_CASE(a_limited_number_of_requests_for_the_same_change_share_one_answer) {
+// Up to askers_max requests wait for the change together. One more request is refused at once.
+BOOST_AUTO_TEST_CASE(requests_for_the_same_member_change_share_one_answer) {
   PendingChange pending;
   std::vector<Answer> answers;
   for (std::uint64_t id = 0; id <= PendingChange::askers_max; ++id) {
@@ -158,8 +158,9 @@ BOOST_AUTO_TEST_CASE(a_limited_number_of_requests_for_the_same_change_share_one_
   BOOST_TEST(pending.invited().empty());
 }
 
-BOOST_AUTO_TEST_CASE(
-    a_joining_node_has_caught_up_once_it_reaches_the_index_this_replica_had_at_its_last_report) {
+// The joining node reports its log index repeatedly (`there`). It has caught up if it has reached
+// the index that this replica had (`here`) at the previous report.
+BOOST_AUTO_TEST_CASE(a_joining_node_counts_as_caught_up_when_it_is_at_most_one_report_behind) {
   Announcements applicants;
   const auto caught_up = [&](std::uint64_t disk, std::uint64_t there, std::uint64_t here) {
     applicants.hear({.node = {9}, .disk = disk});

@@ -66,8 +66,8 @@ struct TableOfNode {
 
 }  // namespace
 
-BOOST_FIXTURE_TEST_CASE(only_the_disk_in_the_member_list_can_change_the_address_of_its_node,
-                        TableOfNode) {
+// Four processes claim to be node 3. Only the last has the disk ID that is in the member list.
+BOOST_FIXTURE_TEST_CASE(only_the_real_member_can_change_the_address_of_its_node, TableOfNode) {
   table.know({{{3}, "flag"}});
   call({3}, member_on(30, old_list()), "old");
   call({3}, waiting_on(99), "empty");
@@ -77,8 +77,9 @@ BOOST_FIXTURE_TEST_CASE(only_the_disk_in_the_member_list_can_change_the_address_
   BOOST_TEST(table.dials()[{3}] == (Texts{"moved", "new", "flag"}));
 }
 
-BOOST_AUTO_TEST_CASE(
-    before_the_first_member_list_a_member_is_accepted_only_with_the_disk_id_recorded_for_it) {
+// Node 1 is a founder (a first member of a new cluster), and has no member list yet. It has
+// recorded disk ID 30 for node 3.
+BOOST_AUTO_TEST_CASE(a_founder_refuses_a_member_with_an_unexpected_disk_id) {
   const DisksOfCluster met{.members = {{{1}, 0, ""}, {{3}, 30, ""}}};
   TableOfNode one{{1}, member_on(10, met)};
   BOOST_TEST(one.call({3}, member_on(83, {}), "foreign") == 0U);
@@ -87,8 +88,9 @@ BOOST_AUTO_TEST_CASE(
   BOOST_TEST(one.call({3}, waiting_on(99), "empty") != 0U);
 }
 
-BOOST_AUTO_TEST_CASE(
-    a_restored_founder_refuses_a_peer_that_has_recorded_a_different_disk_id_for_a_third_node) {
+// Node 3 was restored twice, and got a new disk ID each time. Node 1 has recorded ID 31 for it, and
+// node 2 has recorded ID 30.
+BOOST_AUTO_TEST_CASE(a_restored_replica_refuses_a_peer_from_another_restore) {
   const auto founder_that_met = [](std::uint64_t disk_of_three) {
     return member_on(10, {.members = {{{1}, 0, ""}, {{2}, 20, ""}, {{3}, disk_of_three, ""}}});
   };
@@ -100,7 +102,7 @@ BOOST_AUTO_TEST_CASE(
   BOOST_TEST(one.table.hears(two, {2}));
   one.table.meet(members_of(founder_that_met(31)));
   BOOST_TEST(!one.table.hears(two, {2}));
-  // Node 2 is accepted again once its list has this founder's disk.
+  // Node 2 is accepted again once its member list has node 1's disk ID.
   BOOST_TEST(one.call({2}, member_on(20, old_list()), "two") != 0U);
 }
 
@@ -112,9 +114,9 @@ BOOST_AUTO_TEST_CASE(the_address_of_a_disk_is_dropped_when_the_disk_is_replaced)
   BOOST_TEST(one.table.dials()[{3}] == Texts{"new"});
 }
 
-BOOST_FIXTURE_TEST_CASE(
-    a_disk_outside_the_member_list_is_accepted_only_while_the_members_disk_is_unreachable,
-    TableOfNode) {
+// Two processes claim to be node 3. The member list has disk ID 33, which has replaced 30.
+BOOST_FIXTURE_TEST_CASE(a_replaced_process_is_refused_once_its_replacement_is_reachable,
+                        TableOfNode) {
   const auto old = call({3}, member_on(30, old_list()), "old");
   BOOST_TEST(table.hears(old, {3}));
   BOOST_TEST(dial({3}, member_on(33, new_list()), "new"));
@@ -124,15 +126,15 @@ BOOST_FIXTURE_TEST_CASE(
 }
 
 BOOST_FIXTURE_TEST_CASE(
-    a_connection_to_a_disk_outside_the_member_list_is_refused_if_the_node_has_other_addresses,
-    TableOfNode) {
+    a_process_with_the_wrong_disk_id_is_refused_if_there_is_another_address_to_try, TableOfNode) {
   BOOST_TEST(dial({3}, waiting_on(99), "new"));
   table.know({{{3}, "old"}});
   BOOST_TEST(!dial({3}, member_on(30, old_list()), "old"));
 }
 
-BOOST_AUTO_TEST_CASE(
-    a_replica_that_missed_a_replacement_sends_to_the_new_disk_and_not_over_its_old_link) {
+// Node 1 has missed that node 3 was replaced, and is still connected to the old process. Then the
+// new process calls, and brings the newer member list.
+BOOST_AUTO_TEST_CASE(messages_go_to_the_replacement_of_a_node_as_soon_as_it_calls) {
   TableOfNode one{{1}, member_on(10, old_list())};
   BOOST_TEST(one.dial({3}, member_on(30, old_list()), "old"));
   BOOST_TEST(one.table.uses_only_links());
@@ -141,8 +143,9 @@ BOOST_AUTO_TEST_CASE(
   BOOST_TEST(!one.table.uses_link({3}));
 }
 
-BOOST_FIXTURE_TEST_CASE(
-    an_unknown_member_is_answered_over_its_own_connection_until_it_stops_polling, TableOfNode) {
+// Node 4 belongs to the cluster, but node 1's member list lacks it. So node 1 can't dial it, and
+// sends over the connection that node 4 opened.
+BOOST_FIXTURE_TEST_CASE(an_unknown_member_gets_messages_as_long_as_it_polls, TableOfNode) {
   const auto four = call({4}, member_on(40, old_list()), "four");
   BOOST_TEST((table.return_path({4}) == four));
   BOOST_TEST(!table.hears(four, {2}));
@@ -151,14 +154,18 @@ BOOST_FIXTURE_TEST_CASE(
   BOOST_TEST(table.uses_only_links());
 }
 
-BOOST_FIXTURE_TEST_CASE(a_founder_that_may_not_vote_yet_is_not_answered_over_its_own_connection,
+// A founder (a first member of a new cluster) must be dialled at its configured address. So a wrong
+// address is noticed at the first start.
+BOOST_FIXTURE_TEST_CASE(a_starting_founder_gets_no_messages_over_the_connection_that_it_opened,
                         TableOfNode) {
   BOOST_TEST(call({2}, {.disk = 20, .standing = DiskStanding::founding}, "two") != 0U);
   BOOST_TEST(!table.return_path({2}));
 }
 
+// Node 2 calls with its recorded disk ID, and node 3 with a new one. Node 3 must be told that it
+// may not vote, even if it can't be dialled.
 BOOST_AUTO_TEST_CASE(
-    a_founder_is_answered_over_its_own_connection_only_if_it_comes_with_a_second_disk) {
+    a_founder_that_lost_its_disk_gets_messages_over_the_connection_that_it_opened) {
   TableOfNode one{{1}, member_on(10, {.members = {{{2}, 20, ""}, {{3}, 30, ""}}})};
   BOOST_TEST(one.call({2}, {.disk = 20, .standing = DiskStanding::founding}, "moved") != 0U);
   BOOST_TEST(!one.table.return_path({2}));
@@ -166,8 +173,9 @@ BOOST_AUTO_TEST_CASE(
   BOOST_TEST((one.table.return_path({3}) == second));
 }
 
-BOOST_FIXTURE_TEST_CASE(
-    adding_a_node_accepts_only_the_new_disk_at_the_address_that_the_operator_gave, TableOfNode) {
+// Node 3 is being added again, at the address "given". Other processes that claim to be node 3 are
+// refused, except for the current member.
+BOOST_FIXTURE_TEST_CASE(a_new_member_must_run_at_the_address_that_the_operator_gave, TableOfNode) {
   MemberList members = members_of(member_on(10, new_list()));
   members.invited = {{.node = {3}, .address = "given"}};
   table.meet(members);
@@ -191,8 +199,9 @@ BOOST_FIXTURE_TEST_CASE(an_add_without_an_address_uses_the_address_that_the_new_
   BOOST_TEST(table.invites({4}, "four"));
 }
 
-BOOST_AUTO_TEST_CASE(
-    a_new_node_belongs_to_the_first_cluster_that_adds_it_or_names_it_in_a_member_list) {
+// The node learns that it is being added either from a poll or from a member list. From then on it
+// refuses other clusters.
+BOOST_AUTO_TEST_CASE(a_new_node_stays_with_the_first_cluster_that_adds_it) {
   for (const bool listed : {false, true}) {
     TableOfNode three{{3}, waiting_on(33)};
     const auto foreign = three.call({1}, member_on(81, foreign_list()), "foreign");
@@ -206,8 +215,9 @@ BOOST_AUTO_TEST_CASE(
   }
 }
 
-BOOST_AUTO_TEST_CASE(
-    a_new_node_that_a_cluster_without_an_id_is_adding_exchanges_no_data_with_other_clusters) {
+// A cluster that has no ID yet begins to add node 3. Then a process of another cluster connects.
+// Node 3 waits until the first cluster invites it again, now with an ID.
+BOOST_AUTO_TEST_CASE(a_new_node_exchanges_no_data_while_its_cluster_is_ambiguous) {
   for (const bool dials : {false, true}) {
     TableOfNode three{{3}, waiting_on(33)};
     three.call({1}, member_on(10, {}), "one", true);
@@ -324,8 +334,9 @@ constexpr int crowded_steps = 60;
 
 }  // namespace
 
-BOOST_AUTO_TEST_CASE(
-    in_any_order_of_connections_a_member_talks_only_to_its_cluster_and_dials_only_members) {
+// Processes connect in a random order. The test also checks that the member dials only the
+// addresses of real members.
+BOOST_AUTO_TEST_CASE(a_member_never_talks_to_another_cluster) {
   for (std::uint64_t seed = 1; seed <= crowded_seeds; ++seed) {
     BOOST_TEST_INFO_SCOPE("seed " << seed);
     CrowdedNetwork network{seed, member_on(10, new_list())};
@@ -341,8 +352,8 @@ BOOST_AUTO_TEST_CASE(
   }
 }
 
-BOOST_AUTO_TEST_CASE(
-    in_any_order_of_connections_a_new_node_talks_only_to_the_one_cluster_that_adds_it) {
+// Processes of two clusters connect in a random order.
+BOOST_AUTO_TEST_CASE(a_new_node_talks_only_to_the_cluster_that_adds_it) {
   for (std::uint64_t seed = 1; seed <= crowded_seeds; ++seed) {
     BOOST_TEST_INFO_SCOPE("seed " << seed);
     CrowdedNetwork network{seed, waiting_on(11)};
@@ -370,8 +381,10 @@ BOOST_AUTO_TEST_CASE(
   BOOST_TEST((one.table.dials().at({3}) == Texts{"new"}));
 }
 
-BOOST_FIXTURE_TEST_CASE(
-    a_closed_port_is_reported_a_few_times_and_only_at_the_address_of_the_lost_link, TableOfNode) {
+// A closed port tells the replica that the peer has ended. Only the address of the lost connection
+// counts, because the peer may never have listened at its other addresses.
+BOOST_FIXTURE_TEST_CASE(the_closed_port_of_a_lost_peer_is_reported_a_limited_number_of_times,
+                        TableOfNode) {
   BOOST_TEST(!table.on_refused({3}, "new"));
   BOOST_REQUIRE(dial({3}, member_on(33, new_list()), "new"));
   table.on_link_lost({3});
