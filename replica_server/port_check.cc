@@ -25,7 +25,9 @@ Result<> check_ports(const host::ServerFlags& server, RpcServer& rpc) {
   };
   if (std::string why = server.rpc.off ? "" : rpc.bind(); !why.empty()) {
     if (reason_in(why) == FailureReason::address_is_foreign) {
-      why += ". --rpc must be an address of this machine: check it, and --node";
+      why +=
+          ". --rpc must be an address of this machine: correct --rpc, or check that --node names "
+          "the replica that runs here";
     }
     note_failure("--rpc", Error{std::move(why)});
   }

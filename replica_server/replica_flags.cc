@@ -85,7 +85,7 @@ void declare(host::Flags& flags, const ReplicaProgram& program, ReplicaFlags& ta
             "how long a request may take before it is answered with UNKNOWN or UNAVAILABLE. Under "
             "overload, a write may first wait this long in a queue");
   flags.add("--drain-timeout", target.drain_patience,
-            "after SIGTERM: to answer what has arrived and send it");
+            "after SIGTERM: how long the server may take to answer the requests that have arrived");
   flags.topic("Debugging");
   flags.add("--record", target.record,
             "record every input of the replica in this directory, for quintet replay", "DIR");

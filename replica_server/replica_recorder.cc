@@ -147,7 +147,9 @@ int replay_recording(const ReplicaProgram& program, const ReplayFlags& flags) {
     return fail(program, outcome.divergence);
   }
   if (!flags.until.empty() && !outcome.reached) {
-    return fail(program, "the recording has no request " + flags.until);
+    return fail(program, "the recording has no request " + flags.until +
+                             ": check the operation ID in --until, or use the recording of the "
+                             "replica that got the request");
   }
   std::fprintf(stderr, "%llu calls, all with the same effects%s\n",
                static_cast<unsigned long long>(outcome.calls),

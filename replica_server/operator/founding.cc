@@ -80,7 +80,9 @@ Result<std::vector<NodeId>> founders_by_step(host::Disk& disk, const std::string
   }
   std::vector<NodeId> nodes = founders_in(line);
   if (nodes.empty()) {
-    return Error{path + " is damaged: it must name the founders, such as `nodes 1,2,3`"};
+    return Error{path +
+                 " is damaged: it must name the founders, such as `nodes 1,2,3`. Write that line "
+                 "with the nodes that --peers had at --found"};
   }
   return nodes;
 }

@@ -414,8 +414,8 @@ Result<> PeerIntake::check_hello(const PeerHello& hello) const {
 }
 
 std::string PeerIntake::difference_of(const std::string& theirs, const std::string& ours) const {
-  return fmt::format(" was started with {}, node {} with {}: give all replicas the same", theirs,
-                     options_.self.value, ours);
+  return fmt::format(" was started with {}, node {} with {}: give all replicas the same flags",
+                     theirs, options_.self.value, ours);
 }
 
 void PeerIntake::record_hello(const PeerHello& hello, const std::string& refusal) {

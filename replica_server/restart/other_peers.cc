@@ -28,28 +28,27 @@ Result<std::string> judge_other_peers(const host::ServerFlags& flags, const Firs
   const Introduction& own = members.introduction;
   if (own.standing != DiskStanding::member && own.list.cluster == 0) {
     return Error{fmt::format(
-        "{} was first started with --peers of {}, and this is {}: start it with the same nodes as "
-        "the first time, and with --join if it had that, until it is a member. If the first start "
-        "was a mistake, delete the directory with all its data",
+        "{} was first started with --peers of {}, but --peers now has {}: start it with the same "
+        "nodes as the first time, and with --join if it had that, until it is a member. If the "
+        "first start was a mistake, delete the directory with all its data",
         flags.data, first.line, founders_line(named))};
   }
   const bool is_alone = std::ranges::all_of(
       members.members, [&flags](const Member& member) { return member.node == flags.node; });
   if (flags.rpc.off && !is_alone) {
-    return Error{
-        flags.data +
-        " belongs to a cluster with other members: give this replica an address, with --peers "
-        "and --rpc"};
+    return Error{flags.data +
+                 " belongs to a cluster with other members: give this replica an address, with "
+                 "--peers and --rpc"};
   }
   const std::vector<NodeId> strangers = strangers_in(flags, first.founders, members);
   // A replica that is the only member can't have missed an `add` while it was down.
   if (is_alone && !strangers.empty()) {
-    return Error{fmt::format(
-        "{} is a cluster of its own, and --peers has {}. To add these nodes, start this replica "
-        "with --join, and "
-        "use `quintet ctl add`. If it belongs to their cluster, its first start was a mistake: "
-        "delete the directory with all its data",
-        flags.data, founders_line(strangers))};
+    return Error{
+        fmt::format("{} is a cluster of its own with no other members, but --peers also names {}. "
+                    "To add these nodes to that cluster, start this replica with --join, and use "
+                    "`quintet ctl add`. If this replica should belong to their cluster instead, "
+                    "its first start was a mistake: delete the directory with all its data",
+                    flags.data, founders_line(strangers))};
   }
   return doubt_about_strangers(flags, first.founders, members);
 }

@@ -115,11 +115,11 @@ def test_other_peers_are_refused_until_the_directory_is_a_members(replicas):
         return not replica.ready and replica.err.shows(reason)
 
     replicas.start(1)
-    assert is_refused(1, "first started with --peers of nodes 1,2,3, and this is", peers=replicas.peers({3: None}))
+    assert is_refused(1, "first started with --peers of nodes 1,2,3, but --peers now", peers=replicas.peers({3: None}))
     replicas.start(2, join=True)
     assert is_refused(2, "first started with --peers of a cluster that this node joins")
     replicas.start(3, peers=None).comes_to_answer("PUT k v", "OK")
-    assert is_refused(3, "data3 is a cluster of its own, and --peers has nodes 1,2")
+    assert is_refused(3, "data3 is a cluster of its own with no other members, but --peers also names nodes 1,2")
 
 
 @pytest.mark.parametrize("phase, size", [(4, 1)])

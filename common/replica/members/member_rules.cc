@@ -144,7 +144,9 @@ Ruling rule_on(const MemberChange& change, const ChangeFacts& facts) {
   // When the operator sees that a change is done, they may erase a removed member's disk. So don't
   // answer "done" from a member list that may be outdated.
   if (ruling.step == ChangeStep::done && !facts.is_confirmed) {
-    return delay_change("the other members have not confirmed this replica's member list");
+    return delay_change(
+        "the other members have not confirmed this replica's member list: check that they are "
+        "running, and try again");
   }
   return ruling;
 }
