@@ -27,7 +27,7 @@ BUGS = {
     "figure_8": "a leader adds no entry of its own, and commits those of earlier terms by counting copies",
     "forgets": "it keeps nothing on its disk; needs --kills",
 }
-# These bugs cause no wrong answer, so only the judge's --grade, which demands progress, finds them.
+# These bugs stop the cluster's progress, but cause no wrong answer. So only `quintet judge --grade` finds them.
 PROGRESS_BUGS = {
     "needs_all": "a commit needs all nodes",
     "fixed_leader": "only n2 campaigns",

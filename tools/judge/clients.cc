@@ -18,13 +18,13 @@ constexpr std::string_view swapped_key = "99999";
 /// A value that a node returns is cut to this length. The clients write only shorter values, so the
 /// rest would prove nothing more.
 constexpr std::size_t value_bytes_kept = 100;
-/// Each run writes values from its own block of numbers. Only the first 20,000 values of a block
-/// are recognized as data of an earlier run. A test writes fewer, so a higher number is probably
-/// garbage.
+/// Each run writes values from its own block of numbers, so a value from another block shows that a
+/// node has kept data of an earlier run. Only this many values at the start of each block count as
+/// such data. A test writes fewer, so a higher number is probably garbage.
 constexpr std::uint64_t recognized_values = 20'000;
 constexpr std::uint64_t keys_written_at_once = 2;
-/// Each write adds a weight to a counter. When the counter exceeds this limit, the clients move on
-/// to the next key.
+/// A key gets only a few writes, so that later writes don't hide a lost write. Each write adds a
+/// weight to a counter. When the counter exceeds this limit, the clients move on to the next key.
 constexpr std::uint64_t weight_of_a_key = 24;
 constexpr std::uint64_t weight_of_a_success = 3;  // added to the 1 that each attempted write weighs
 constexpr std::uint64_t puts_per_zero = 40;
@@ -285,7 +285,7 @@ std::string Clients::take_own_key() {
 
 /// Returns the next operation of the client with Habit::swaps: a cas, or a write if its last
 /// operation has not succeeded. Once in a run, the client uses a cas to set its key to 0, and then
-/// a cas that expects 0.
+/// a cas that expects 0. That catches a program which mistakes 0 for an absent key.
 sim::Operation Clients::next_swap() {
   const auto seen = last_seen_.extract(std::string{swapped_key});
   const bool is_to_zero = seen && seen.mapped() != "0" && !has_swapped_zero_;
@@ -305,7 +305,8 @@ std::uint64_t Clients::key_to_read() {
 }
 
 void Clients::learn(const sim::Operation& operation) {
-  // A wrong read may return any text, but a cas can only expect a number.
+  // Remember the value, so that a later cas can expect it. A buggy program may return any text, but
+  // the clients send only numbers.
   if (operation.result == Status::ok && wire::integer_of<std::uint64_t>(operation.value)) {
     last_seen_[operation.key] = operation.value;
   }

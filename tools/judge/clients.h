@@ -50,7 +50,7 @@ class Clients {
   /// The first value that the clients write. It is so high that nobody mistakes it for a term or an
   /// index in a node's messages.
   static constexpr std::uint64_t first_value = 100'001;
-  /// Each run of a grade takes its values from another block of numbers, so that the judge
+  /// With --grade, each run takes its values from another block of numbers, so that the judge
   /// recognizes data that is left from an earlier run. Block 0 begins at first_value. All values
   /// fit into a signed integer of 32 bits.
   static constexpr std::uint32_t value_blocks = 2000;
@@ -90,8 +90,9 @@ class Clients {
   /// Begins a cas on the key of the latest acknowledged write. The cas expects the value that the
   /// clients last saw for that key.
   Request* begin_swap(Duration now, NodeId node);
-  /// Begins a request of the single extra client, which stops waiting for its previous request.
-  /// `verb` may be a read only after begin_review(), while keys are still unread.
+  /// Begins a request of an extra client, which the progress check uses while the other clients are
+  /// stopped. That client stops waiting for its previous request. `verb` may be a read only after
+  /// begin_review(), while keys are still unread.
   Request* begin_alone(Duration now, NodeId node, Verb verb);
 
   /// From now on, begin_due() sends no requests to these nodes.
@@ -118,7 +119,7 @@ class Clients {
     writes,  // mostly writes, always at the same node
     roams,   // reads and writes, and moves to a random node after a failure
     /// Moves between nodes like `roams`, and sends cas requests for a key that no other client
-    /// writes. So a cas succeeds even in a slow program.
+    /// writes. No other write can come between, so these requests succeed even in a slow program.
     swaps,
   };
   struct Client {

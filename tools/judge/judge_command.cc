@@ -243,7 +243,8 @@ int list_tests(const Settings& settings) {
 }
 
 int run_grade(const Settings& settings, std::span<const char* const> arguments) {
-  // Remembers a signal that arrives between two runs, so that it ends the next run.
+  // While this object exists, a signal such as Ctrl-C is remembered even between two runs. It then
+  // ends the next run.
   const sim::Interrupts interrupts;
   judge::Grader grader{settings.run, settings.tests, arguments};
   if (settings.missing_program) {

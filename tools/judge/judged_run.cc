@@ -318,9 +318,9 @@ void JudgedRun::on_started(NodeId node) {
   trace_.on_started(node);
 }
 
-/// A node's first message releases the messages that were held back during its start. This function
-/// routes the node's message before it delivers those. So a node that asks a service during its
-/// `init` gets that answer first.
+/// Messages to a starting node are held back until the node prints its first message. This function
+/// routes that first message before it delivers the held ones. So a node that asks a service during
+/// its `init` gets the service's answer first.
 Result<> JudgedRun::on_printed(NodeId from, const maelstrom::Message& message,
                                std::string_view line) {
   const std::vector<Router::Letter> waited = gate_.open(from);
@@ -364,7 +364,9 @@ Result<> JudgedRun::route(NodeId from, const maelstrom::Message& message, std::s
   }
   const maelstrom::Message answer =
       maelstrom::reply_to(message, message.dest, services_.answer(from, message));
-  if (number_after('c', answer.dest)) {  // the node has forwarded a client's request
+  // A service answers the request's `src`. If that is a client, the node has forwarded the client's
+  // request, and the service's answer counts as the node's answer to that client.
+  if (number_after('c', answer.dest)) {
     return route(from, answer, maelstrom::format_message(answer));
   }
   give(from, answer);
@@ -379,8 +381,9 @@ Result<> JudgedRun::take_answer(NodeId from, const maelstrom::Message& answer,
   note_old_data(from, answer);
   const Instant now = host::run_now();
   const Result<Request*> taken = clients_.take_answer(now - record_.began, from, answer);
-  // A deposed leader may answer with the result of the entry that has replaced the client's. The
-  // round continues despite this error, because its other answers may prove that writes are lost.
+  // The answer has the wrong type, such as read_ok for a write. A buggy leader does that when
+  // another entry has replaced the client's entry in its log. Remember the error, but finish the
+  // round, because other answers may prove that writes are lost.
   if (!taken && part_ == Part::faults && !options_.scenario && is_a_success(answer)) {
     mix_up_ = mix_up_.value_or(
         Error{fmt::format("a line of {}'s output {}: {}", node_name(from), taken.error().message,

@@ -59,8 +59,8 @@ struct Record {
   // These fields are only for a graded test:
   std::optional<Standstill> standstill{};
   std::optional<std::string> why_not_played{};
-  /// The judge has made a node the leader by delivering a single set of its vote requests. That
-  /// shows that the nodes use no pre-votes.
+  /// True if a node chosen by the judge became the leader after a single round of vote requests.
+  /// With pre-votes it would have needed two rounds, so the program uses none.
   bool has_chosen_leader = false;
 
   Instant instant_of(sim::HistoryTime time) const {

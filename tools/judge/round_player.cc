@@ -24,7 +24,7 @@ constexpr Pace paces[] = {{std::chrono::milliseconds{1200}, seconds{40}, seconds
 
 constexpr Duration review_least = seconds{1};
 constexpr Duration leaderless_pause_max = seconds{1};
-/// A link counts as busy unless the busiest link carries more than this many times as many
+/// is_leaderless() ignores a link if the busiest link carries more than this many times as many
 /// messages. Followers may send to each other too, but far less often than their leader sends to
 /// them.
 constexpr std::size_t busy_link_ratio_max = 6;
@@ -69,8 +69,9 @@ void RoundPlayer::time_first_election(Duration time) {
   clients_.adapt_to(recovery_);
 }
 
-/// Returns the median of the measured election times. If there are two times, it takes the longer,
-/// because a program may start with a fixed leader, and then the first time includes no election.
+/// Returns the median of the measured election times. Of two times it takes the longer. The first
+/// time is measured at the program's start, and is too short if the program begins with a fixed
+/// leader.
 Duration RoundPlayer::election() const {
   return elections_.empty() ? Duration{} : elections_[elections_.size() / 2];
 }
@@ -265,7 +266,8 @@ void RoundPlayer::probe(Instant now) {
   }
   const NodeId node{probed_++ % nodes_ + 1};
   const Duration waited = now - progress_.began;
-  // Some programs campaign only when they have a request.
+  // Some programs campaign only when they have a request. So a node whose campaign is overdue gets
+  // a request too.
   const bool is_overdue = is_among(stage.broadcasters, node) && waited > election() * 3 / 2 &&
                           progress_.reached[node].size() <= 1;
   if (is_overdue || ((stage.waits || stage.reviews) && !is_among(stage.apart, node))) {

@@ -32,8 +32,10 @@ Rounds::Rounds(std::uint32_t nodes, bool kills, Random random)
       {Kind::pause, Kind::laggards, Kind::shift, Kind::shift, Kind::shift, Kind::shift},
       {Kind::late_acknowledgements, Kind::succession, Kind::rivals, Kind::late_rival},
       {Kind::kill_leader},
-      // After the round figure_8, a buggy program has a correct store only at its leader. The next
-      // round deposes that leader, so that reads reach another node's store.
+      // A program with the bug of the Raft paper's figure 8 applies entries that are later
+      // replaced. But the last leader of the round figure_8 never applied them, so its answers are
+      // right. The next round therefore deposes that leader, so that reads reach a node with a
+      // wrong store.
       {Kind::figure_8, Kind::late_appends, Kind::late_votes, Kind::reinstate, Kind::late_forwards},
       {Kind::storm, Kind::figure_8, Kind::shuffle, Kind::race, Kind::odd_partition},
       {Kind::succession}};
@@ -67,13 +69,13 @@ std::vector<Stage> Rounds::next(NodeId leader, Duration election, bool is_leader
     stages.push_back(calm());
     stages.back().words = has_said_so ? "" : stages.back().words;
     // Read the keys back, unless the round has just done so. After the rounds `shift` and
-    // `reinstate`, always read them again, because a node that has led or returned may have a wrong
-    // store.
+    // `reinstate`, always read them again. These rounds bring back an old leader, whose store is
+    // wrong if it has kept uncommitted entries.
     if (!reads_itself || is_one_of({Kind::shift, Kind::reinstate})) {
       stages.push_back(Stage::review());
     }
   }
-  // No majority survives a fault, so don't wait for writes during one.
+  // With one or two nodes, no majority survives a fault. So don't wait for writes during one.
   if (nodes_ < nodes_with_a_minority_least) {
     for (Stage& stage : stages) {
       stage.waits = stage.waits && stage.faults.empty();
@@ -91,10 +93,10 @@ std::vector<Stage> Rounds::stages_of(Kind kind, NodeId leader, Duration election
   return has_pre_votes_ ? schedules.with_pre_votes(stages) : stages;
 }
 
-/// If the first node that the judge tries to make the leader does not win, the voters may have
-/// refused a pre-vote. So the judge guesses that the program has pre-votes, and the next round
-/// (rivals) tests that guess. Failures in later rounds prove nothing, because a candidate may then
-/// lose because its log is behind.
+/// The judge tries to get a chosen node elected by delivering its vote requests. If the first such
+/// attempt fails, those requests may have been pre-votes. So the judge guesses that the program has
+/// pre-votes, and drops the guess if the next round (rivals) fails too. Failures in later rounds
+/// prove nothing, because a candidate's log may then be behind.
 void Rounds::note_failed_choice() {
   if (latest_ == Kind::choice || (latest_ == Kind::succession && times_played(latest_) == 1)) {
     has_pre_votes_ = true;

@@ -42,8 +42,8 @@ class Rounds {
     odd_partition,
     kill_leader,
     kill_all,
-    // A test of --grade plays these two rounds first, as a preparation. They measure what the
-    // default plan learns from its earlier rounds:
+    // With --grade, each test starts new processes, and can't learn from earlier rounds. So a test
+    // may begin with these two rounds, to learn how the program elects:
     election,  // measures how long an election takes
     choice     // finds out whether the nodes ask for pre-votes
   };

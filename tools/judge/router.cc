@@ -121,8 +121,8 @@ void Router::recall(NodeId from) {
   });
 }
 
-/// A follower that forwards requests sends many messages, but only to one node. So a node's score
-/// is the traffic of its second busiest link.
+/// A leader has several busy links. A follower that forwards requests sends many messages too, but
+/// only on one link. So a node's score is the traffic of its second busiest link.
 std::vector<NodeId> Router::leader_first(std::vector<NodeId> nodes) const {
   std::map<NodeId, std::pair<std::ptrdiff_t, std::ptrdiff_t>> scores;
   for (const NodeId node : nodes) {

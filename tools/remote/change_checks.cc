@@ -48,9 +48,9 @@ std::optional<Objection> objection_to_servers(const ClusterView& view) {
   return std::nullopt;
 }
 
-/// In phase 3, a change needs all members of the new list. The removal of a silent member is always
-/// sent, even if another member is silent too: the replicas remember each such request until the
-/// operator has named the last silent member.
+/// In phase 3, a change needs every member of the new list, so a silent member blocks it. The
+/// removal of a silent member is still sent, even if a second member is silent too. The replicas
+/// remember each such request, and act once the operator has asked to remove all silent members.
 std::optional<Objection> objection_of_two_phase(const ChangeRequest& request,
                                                 const ClusterView& view) {
   const bool admits = request.verb == ChangeVerb::add || request.verb == ChangeVerb::replace;
@@ -145,8 +145,8 @@ std::optional<Objection> objection_to_stranger(const ChangeRequest& request,
     return std::nullopt;
   }
   if (request.verb == ChangeVerb::replace) {
-    // Raft's replace first removes the node, so an interrupted replace can leave it outside the
-    // list.
+    // In Raft, a replace first removes the node, and then adds it again. If the replace is
+    // interrupted in between, the node is not in the member list.
     return permanent_objection(
         fmt::format("{} is no member. If it is a new node, or an earlier `replace` of it was "
                     "interrupted, run `add {} {}`",

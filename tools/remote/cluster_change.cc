@@ -28,8 +28,8 @@ struct CatchUp {
   double applied_entries = 0;
 };
 
-/// A damaged replica answers `status`, but takes part in nothing else. So the checks may treat it
-/// as stopped.
+/// A replica whose data is damaged answers `status`, but takes part in nothing else. So the checks
+/// may treat it as stopped.
 void count_as_stopped_if_damaged(NodeId node, ClusterView& view) {
   const auto member = std::ranges::find(view.members, node, &MemberView::node);
   if (member != view.members.end() && member->answers() &&
@@ -55,8 +55,9 @@ class ChangeRun {
     if (result) {
       result = carry_out();
     }
-    // In a local cluster, the caller undoes an add that fails. That must not happen to a member
-    // that already votes, so a local add does not wait until the member is healthy.
+    // In a local cluster, the caller runs the processes itself, and undoes an add that fails. By
+    // now the new member votes, and must stay. So a local add skips the wait for the member's
+    // health, which could fail.
     if (result && change_.verb == MemberVerb::add &&
         (own_ == nullptr || request_.verb == ChangeVerb::replace)) {
       result = await_newcomer();
@@ -217,7 +218,8 @@ std::optional<Objection> ChangeRun::check_newcomer() {
                             ": give HOST:PORT after the node's number"};
   }
   Probe newcomer = client_.probe(address);
-  // Behind NAT, the operator reaches the node at another address than the members do.
+  // Behind NAT, the operator reaches the node at another address than the members do. So if
+  // `address` is silent, use the answer of a replica that names `address` as its own.
   const auto take_if_same = [&](const Probe& other) {
     if (!newcomer.status && other.status && other.status->address == address) {
       newcomer = other;
@@ -254,8 +256,8 @@ Result<> ChangeRun::choose_level() {
 }
 
 /// Waits until the members have noticed that the node to remove is silent. Phase 3 aborts a removal
-/// if the node falls silent during it, and a node that was stopped just before the command would
-/// look like that.
+/// if the node falls silent in the middle of it. If the operator has only just stopped the node,
+/// the members would notice that during the removal, and abort.
 void ChangeRun::await_silence() {
   const auto is_noticed = [this] {
     const MemberView* const gone = view_.find(request_.node);

@@ -55,8 +55,8 @@ using Tell = std::function<void(const std::string& line)>;
 
 /// Blocks until the change has ended. `own` is null unless the caller runs the replicas itself. If
 /// the request sets a timeout, the change waits that long for a temporary objection to go away.
-/// With `own` it also waits for the whole timeout, because an injected fault with a time limit may
-/// be the cause.
+/// With `own` it also waits for the whole timeout, because the objection may come from an injected
+/// fault that will soon end.
 ChangeOutcome change_cluster(ClusterClient& client, const ChangeRequest& request, const Tell& tell,
                              const OwnProcesses* own = nullptr);
 

@@ -140,8 +140,8 @@ void RpcClusterClient::start_status(SingleCall& call) const {
         options_.answer_timeout + after_connect_timeout);
 }
 
-/// Returns the reason of a failed call, with a hint at the usual cause. A server tells an
-/// unauthenticated client very little.
+/// Returns the reason of a failed call, with a hint at the usual cause. The hint is needed because
+/// a server tells an unauthenticated client very little.
 std::string RpcClusterClient::explain(const SingleCall& call, const CallResult& result) const {
   std::string why = printable(result.why);
   const bool was_greeted = call.client && call.client->counts().connected > 0;

@@ -65,9 +65,9 @@ void identify_cluster(const std::vector<Probe>& probes, ClusterView& view) {
   }
 }
 
-/// Returns the status with the newest member list. Replicas whose disk belongs to a member are
-/// preferred, because a replica on an empty disk does not list its own node. The cluster must be
-/// known.
+/// Returns the status with the newest member list. Replicas that run on a member's data directory
+/// are preferred, because a replica on an empty disk does not list its own node. The cluster must
+/// be known.
 const ServerStatus& list_source(const std::vector<Probe>& probes, const ClusterView& view) {
   const ServerStatus* const source = best_answer(
       probes, [&view](const Probe& probe) { return !view.is_foreign(*probe.status); },
@@ -93,7 +93,7 @@ std::vector<std::string> addresses_of_member(const MemberView& member, const Ser
 }
 
 /// Two processes can answer as one node, on its old and on its new disk. This function then picks
-/// the process whose disk is in the member list.
+/// the process whose disk ID is in the member list.
 Probe probe_of_member(MemberView member, const std::vector<Probe>& probes, const ClusterView& view,
                       const ServerStatus& source) {
   for (const Probe& probe : probes) {

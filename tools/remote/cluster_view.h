@@ -48,10 +48,10 @@ struct MemberView {
   bool is_connected = false;
 
   bool votes() const { return is_member && standing != MemberStanding::learner; }
-  /// Whether the node answers, but runs on a disk that the cluster does not accept as this
-  /// member's.
+  /// Whether the node answers, but the cluster does not accept its data directory: the directory is
+  /// new, or its disk ID differs from the one in the member list.
   bool is_refused() const;
-  /// Whether the node answers, and runs on the disk that the cluster lists for it.
+  /// Whether the node answers, and has the disk ID that the member list has for it.
   bool answers() const { return probe.status && !is_refused(); }
   /// Whether the node answers(), or is out of the caller's reach but connected to the cluster.
   bool is_alive() const { return probe.status ? !is_refused() : is_connected; }

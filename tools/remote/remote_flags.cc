@@ -60,7 +60,8 @@ Result<rpc::RpcClient::Options> client_options(const RemoteFlags& remote) {
   options.secret = std::move(*secret);
   options.password = std::move(*password);
   options.waits_for_hello = true;
-  // Read the TLS files once for all connections, because the key may come through a pipe.
+  // Read the TLS files once for all connections. The key may come through a pipe, which can be read
+  // only once.
   if (options.tls.wanted()) {
     auto context = host::open_tls(options.tls, host::TlsSide::client);
     if (!context) {

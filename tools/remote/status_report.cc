@@ -44,10 +44,9 @@ std::string problem_of(const MemberView& member) {
                              : member.probe.status->why_unhealthy;
 }
 
-/// A replica that is cut off does not know its lag, so the lag is computed from the other members'
-/// applied entries. For a healthy voter, the lag that it reports itself is used instead. The
-/// members' numbers of applied entries are up to a second old, so under load their difference would
-/// look like lag.
+/// Returns how many entries the member is behind. A replica that is cut off does not know that, so
+/// its applied entries are compared with those of the other members. But these numbers are up to a
+/// second old, which under load would look like lag. So a healthy voter's own figure is used.
 std::optional<std::int64_t> lag_of(const MemberView& member, const ClusterView& view) {
   std::optional<std::int64_t> lag = count_at(member, "lag_entries");
   const auto applied = count_at(member, "applied_entries");
@@ -117,8 +116,8 @@ std::string remarks_on(const MemberView& member, const ClusterView& view) {
     return member.why_missing() +
            (member.is_connected ? ". The other members still reach it\n" : "\n");
   }
-  // A cluster without an ID is still being founded, and can't replace a disk. So don't advise
-  // `replace`.
+  // A cluster has no ID until its first members have formed it, and can't replace a member before
+  // then. So don't advise `replace`.
   if (member.is_refused() && view.id == 0) {
     text = member.why_missing() + "\n";
   } else if (member.is_refused() && member.probe.status->standing == DiskStanding::founding) {
@@ -159,7 +158,8 @@ std::string why_no_member(const Probe& other, const ClusterView& view) {
 
 std::string remark_on_level(const ClusterView& view) {
   if (view.id == 0) {
-    return {};  // a cluster without an ID is still being founded
+    // A cluster without an ID is still starting for the first time, and can't be upgraded yet.
+    return {};
   }
   const SupportedLevel supported = supported_level(view);
   if (supported.by_all > view.feature_level) {

@@ -116,7 +116,8 @@ BOOST_AUTO_TEST_CASE(ruby_and_cpp_errors_of_one_or_two_lines_are_recognized) {
                "terminate called after throwing an instance of 'X' what():  map::at");
 }
 
-BOOST_AUTO_TEST_CASE(a_trace_that_ends_a_thread_is_reported_even_among_caught_exceptions) {
+// The program prints the traces of exceptions that it has caught, before and after a thread dies.
+BOOST_AUTO_TEST_CASE(the_trace_of_a_dead_thread_is_not_hidden_by_other_traces) {
   const auto caught = [](const std::string& name) {
     return "Traceback (most recent call last):\n  File \"a.py\", line 1\n" + name + "Error\n";
   };
@@ -126,8 +127,8 @@ BOOST_AUTO_TEST_CASE(a_trace_that_ends_a_thread_is_reported_even_among_caught_ex
   BOOST_TEST(report.find("CError") != std::string::npos, report);
 }
 
-BOOST_AUTO_TEST_CASE(
-    without_a_stack_trace_the_last_line_of_stderr_is_shown_with_control_characters_escaped) {
+// Control characters in that line are escaped.
+BOOST_AUTO_TEST_CASE(the_last_line_of_stderr_is_shown_if_there_is_no_stack_trace) {
   BOOST_TEST(report_on_errors("Error: no leader yet\nbye \x1b[2J") ==
              "\nIts last words in FILE: bye \\x1b[2J");
   BOOST_TEST(report_on_errors("started\n  no such term\n \n") ==
@@ -135,8 +136,8 @@ BOOST_AUTO_TEST_CASE(
   BOOST_TEST(report_on_errors("") == "\nIts standard error, FILE, shows no reason.");
 }
 
-BOOST_AUTO_TEST_CASE(
-    a_stack_trace_is_written_back_after_the_judge_has_emptied_an_oversized_error_file) {
+// The judge empties a file that has grown too large. For its report, it appends the trace again.
+BOOST_AUTO_TEST_CASE(a_stack_trace_survives_when_the_judge_empties_an_error_file) {
   const tools::HistoryFiles files;
   ErrorFile file{files.add("n0.err", python_thread + log_lines(50000)), small_limit};
   file.watch();
@@ -170,8 +171,8 @@ BOOST_AUTO_TEST_CASE(a_trace_after_a_flood_of_output_is_reported_with_its_correc
              "\nn0 has printed an error. The trace is in line 200001 of FILE: panic: the end");
 }
 
-BOOST_AUTO_TEST_CASE(
-    an_error_file_that_the_program_has_truncated_is_read_again_from_its_beginning) {
+// The judged program itself truncates the file, as it does when it opens /dev/stderr for writing.
+BOOST_AUTO_TEST_CASE(a_truncated_error_file_is_read_again_from_its_beginning) {
   for (const std::size_t lines_after : {0U, 20U}) {
     const tools::HistoryFiles files;
     ErrorFile file{files.add("n0.err", log_lines(10)), small_limit};

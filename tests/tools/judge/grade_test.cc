@@ -100,8 +100,9 @@ struct GradeFixture {
 
 }  // namespace
 
-BOOST_AUTO_TEST_CASE(
-    after_a_round_of_faults_times_out_the_majority_must_work_with_only_the_partition_left) {
+// All nodes stop answering while messages are being lost and the leader is cut off. The judge then
+// ends the loss, but keeps the leader cut off. It demands progress of the other four nodes.
+BOOST_AUTO_TEST_CASE(a_majority_must_make_progress_after_a_round_of_faults_times_out) {
   GradeFixture fixture{"random-faults"};
   fixture.play("cut off the leader n0 too", 9min);
   const Stage& last = fixture.stages.back();
@@ -110,8 +111,9 @@ BOOST_AUTO_TEST_CASE(
   BOOST_TEST((fixture.record.standstill.value().group == Nodes{{2}, {3}, {4}, {5}}));
 }
 
-BOOST_AUTO_TEST_CASE(
-    a_slow_program_gets_time_for_20_elections_if_only_few_nodes_can_become_leader) {
+// In these tests, only a few nodes have a log that can win an election. So a correct program may
+// need many elections. Other tests keep the usual limit of 15 s.
+BOOST_AUTO_TEST_CASE(a_slow_program_gets_time_for_20_elections_in_tests_with_few_electable_nodes) {
   for (const auto& [name, fault] : {std::pair{"paused-leader", "pause the leader"},
                                     {"healed", "cut off n1, n2"},
                                     {"restart-one", "restart n0"}}) {
@@ -127,8 +129,8 @@ BOOST_AUTO_TEST_CASE(
   BOOST_TEST((ordinary.record.standstill.value().limit == 15s));
 }
 
-BOOST_AUTO_TEST_CASE(
-    a_value_written_in_another_run_of_the_judge_is_told_apart_from_arbitrary_numbers) {
+// Such a value shows that the nodes have kept old data. Arbitrary numbers must not count as such.
+BOOST_AUTO_TEST_CASE(the_judge_recognizes_a_value_that_it_wrote_in_another_run) {
   const std::uint32_t last = Clients::value_blocks - 1;
   Clients clients{5, 200, Random{1}, last};
   const std::int64_t value = std::stoll(clients.begin_burst({}, {1}, 1).front()->operation.value);
@@ -140,9 +142,7 @@ BOOST_AUTO_TEST_CASE(
   }
 }
 
-BOOST_FIXTURE_TEST_CASE(
-    the_progress_check_passes_within_a_second_if_one_node_of_the_majority_answers,
-    ProgressFixture) {
+BOOST_FIXTURE_TEST_CASE(one_answering_node_is_enough_to_pass_the_progress_check, ProgressFixture) {
   BOOST_TEST(is_met_if_served([](const Request& each) { return each.node.value == 5; }));
   BOOST_TEST((now < 1s));
 }
@@ -161,9 +161,10 @@ BOOST_FIXTURE_TEST_CASE(a_majority_passes_if_it_begins_to_serve_just_at_the_time
   BOOST_TEST(is_met_if_served([this](const Request&) { return now >= 15s; }));
 }
 
-BOOST_FIXTURE_TEST_CASE(
-    duelling_proposers_pass_the_progress_check_when_it_falls_back_to_a_single_client,
-    ProgressFixture) {
+// The program imitates Paxos proposers that keep overtaking each other: each request prolongs the
+// livelock. The check must send fewer and fewer requests, so that the livelock ends.
+BOOST_FIXTURE_TEST_CASE(the_progress_check_passes_a_program_that_livelocks_under_load,
+                        ProgressFixture) {
   Duration duel_ends = 1s;
   BOOST_TEST(is_met_if_served([&](const Request&) {
     duel_ends = now < duel_ends ? now + 2500ms : duel_ends;
@@ -171,8 +172,8 @@ BOOST_FIXTURE_TEST_CASE(
   }));
 }
 
-BOOST_AUTO_TEST_CASE(
-    a_test_that_the_judge_could_not_play_earns_its_point_only_if_the_first_nine_tests_pass) {
+// A test counts as not played if the judge could not create the situation that it tests.
+BOOST_AUTO_TEST_CASE(a_test_that_was_not_played_earns_its_point_only_if_the_first_nine_pass) {
   TestResults results(tests_before_rounds, {"easy", Outcome::passed});
   results.push_back({"round", Outcome::not_played});
   BOOST_TEST(summary_text(results).starts_with("Score: 10 of 10"));
@@ -184,8 +185,8 @@ BOOST_AUTO_TEST_CASE(
   BOOST_TEST(exit_status_of(results) == 2);
 }
 
-BOOST_AUTO_TEST_CASE(
-    graded_tests_take_down_each_node_in_some_run_but_demand_progress_only_of_a_majority) {
+// Also checks that any-minority-down takes each node down in at least one of its runs.
+BOOST_AUTO_TEST_CASE(graded_tests_demand_progress_only_of_a_majority) {
   for (Nodes all{{2}, {1}, {3}}; all.size() <= sim::nodes_max;) {
     const auto size = static_cast<std::uint32_t>(all.size());
     for (const GradedTest& test : graded_tests(size, /*kills=*/true)) {

@@ -45,8 +45,9 @@ maelstrom::Message message_of(const std::string& body) {
 
 }  // namespace
 
-BOOST_AUTO_TEST_CASE(
-    a_program_that_forwards_all_requests_passes_with_lin_kv_but_not_with_seq_kv_or_lww_kv) {
+// The program only forwards each request to one of Maelstrom's key-value services. lin-kv is
+// linearizable, while seq-kv and lww-kv may return stale values.
+BOOST_AUTO_TEST_CASE(a_forwarding_program_passes_only_with_the_linearizable_service) {
   BOOST_TEST(verdict_of(record_of_a_proxy_to("lin-kv"), "h").sentence.starts_with("Linearizable"));
   for (const char* const weak : {"seq-kv", "lww-kv"}) {
     BOOST_TEST(
@@ -62,8 +63,7 @@ BOOST_AUTO_TEST_CASE(a_program_that_mistakes_the_value_0_for_an_absent_key_fails
   }));
 }
 
-BOOST_AUTO_TEST_CASE(
-    a_passing_verdict_says_which_rounds_of_faults_were_played_and_how_many_were_left_out) {
+BOOST_AUTO_TEST_CASE(a_passing_verdict_reports_the_played_and_the_omitted_rounds_of_faults) {
   Record record = record_of_a_proxy_to("lin-kv");
   record.tried = {{"late votes", 2}};
   BOOST_TEST(verdict_of(record, "h").proof == "Tried:\n    2 x late votes\n");
@@ -74,8 +74,9 @@ BOOST_AUTO_TEST_CASE(
   BOOST_TEST(proof.find("\nThere was no time for 3 of the rounds") != std::string::npos);
 }
 
-BOOST_AUTO_TEST_CASE(
-    the_verdict_is_cannot_tell_if_one_kind_of_operation_or_the_final_reads_never_succeed) {
+// The verdict is "Cannot tell" if no read, no write or no cas succeeds. The same holds if nothing
+// succeeds after the last fault.
+BOOST_AUTO_TEST_CASE(the_judge_does_not_pass_a_program_with_too_few_successes) {
   const Record whole = record_of_a_proxy_to("lin-kv");
   const auto sentence_without = [&whole](const auto& is_silent) {
     Record record = whole;
@@ -95,8 +96,8 @@ BOOST_AUTO_TEST_CASE(
              }).starts_with("Cannot tell: no read succeeded after the last fault"));
 }
 
-BOOST_AUTO_TEST_CASE(
-    a_late_answer_is_recorded_even_after_its_client_has_timed_out_and_taken_a_new_name) {
+// After a timeout, a client continues under a new name. The late answer goes to its old name.
+BOOST_AUTO_TEST_CASE(an_answer_is_recorded_even_after_its_client_has_timed_out) {
   Clients clients{1, 200, Random{1}};
   const Request& first = *clients.begin_due({}).front();
   BOOST_TEST(clients.begin_due(Clients::timeout / 2).empty());
@@ -144,7 +145,8 @@ BOOST_AUTO_TEST_CASE(equal_json_values_get_the_same_canonical_text) {
              R"([{"a":"3","b":3}])");
 }
 
-BOOST_AUTO_TEST_CASE(the_load_includes_a_cas_on_an_absent_key_and_the_first_round_kills_all_nodes) {
+// Also checks that with --kills, the first round of faults kills all nodes.
+BOOST_AUTO_TEST_CASE(the_load_includes_a_cas_on_an_absent_key) {
   const Record record = record_of_a_proxy_to("lin-kv");
   BOOST_TEST(std::ranges::any_of(record.requests, [](const Request& each) {
     return each.operation.verb == Verb::compare_and_set &&
@@ -153,8 +155,9 @@ BOOST_AUTO_TEST_CASE(the_load_includes_a_cas_on_an_absent_key_and_the_first_roun
   BOOST_TEST((Rounds{5, true, Random{1}}.next({1}, {}).front().words == "kill all nodes"));
 }
 
-BOOST_AUTO_TEST_CASE(
-    at_every_cluster_size_each_round_has_valid_faults_and_expects_writes_only_of_a_majority) {
+// Valid means that the faults form a scenario which the parser accepts, and that a stage waits for
+// writes only from a majority.
+BOOST_AUTO_TEST_CASE(the_rounds_of_faults_are_valid_at_every_cluster_size) {
   for (std::uint32_t nodes = 1; nodes <= sim::nodes_max; ++nodes) {
     for (const bool kills : {false, true}) {
       Rounds rounds{nodes, kills, Random{nodes}};

@@ -57,8 +57,8 @@ void expect_part(const std::string& text, const std::string& part) {
 
 }  // namespace
 
-BOOST_AUTO_TEST_CASE(
-    seq_kv_reads_from_any_of_its_last_32_states_but_never_goes_back_in_time_for_a_client) {
+// A read may see any of the last 32 states, but no state older than one that its client has seen.
+BOOST_AUTO_TEST_CASE(the_service_seq_kv_returns_stale_values_but_never_goes_back_for_a_client) {
   Services services = after_writes("seq-kv", 100);
   std::set<std::int64_t> values;
   for (int client = 1; client <= 1000; ++client) {
@@ -71,8 +71,8 @@ BOOST_AUTO_TEST_CASE(
   BOOST_TEST(read_by(services, "seq-kv", "n0") == 100);
 }
 
-BOOST_AUTO_TEST_CASE(
-    seq_kv_uses_the_latest_state_for_a_cas_only_if_the_cas_would_change_the_value) {
+// A cas that would change the value is always executed on the latest state.
+BOOST_AUTO_TEST_CASE(the_service_seq_kv_may_use_a_stale_state_for_a_cas_that_changes_nothing) {
   Services services = after_writes("seq-kv", 2);
   const auto successes = [&services](int first_client, const object& body) {
     int count = 0;
@@ -87,8 +87,8 @@ BOOST_AUTO_TEST_CASE(
   BOOST_TEST(read_by(services, "seq-kv", "n0") == 2);
 }
 
-BOOST_AUTO_TEST_CASE(
-    the_service_lww_kv_keeps_returning_a_stale_value_however_many_other_keys_are_written) {
+// Reads of one key keep returning two different values, even after many writes to other keys.
+BOOST_AUTO_TEST_CASE(the_two_replicas_of_the_service_lww_kv_never_converge) {
   Services services = after_writes("lww-kv", 100);
   for (int key = 2; key < 200; ++key) {
     services.answer(
@@ -147,8 +147,8 @@ BOOST_AUTO_TEST_CASE(broken_json_is_reported_with_the_offset_and_the_cause_of_th
   expect_part(json_break_text("{\"a\":\"\xff\"}"), "byte 7: this byte is not UTF-8");
 }
 
-BOOST_AUTO_TEST_CASE(
-    in_a_message_between_nodes_a_write_is_found_by_its_value_and_a_read_by_its_client_name) {
+// A write is recognized by its value, and a read by the name of its client.
+BOOST_AUTO_TEST_CASE(client_requests_are_recognized_inside_messages_between_nodes) {
   CarriedRequests requests;
   requests.add({.src = "c1", .body = {{"type", "write"}, {"key", 7}, {"value", 100001}}});
   requests.add({.src = "c2", .body = {{"type", "cas"}, {"key", 7}, {"from", 100001}, {"to", 0}}});

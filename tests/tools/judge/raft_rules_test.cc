@@ -132,7 +132,7 @@ BOOST_FIXTURE_TEST_CASE(a_second_vote_in_a_term_is_reported_with_its_rule_and_it
              "    0.004 s n2 to n4: x ...\n");
 }
 
-BOOST_FIXTURE_TEST_CASE(a_campaign_counts_as_the_candidates_vote_for_itself, RaftScript) {
+BOOST_FIXTURE_TEST_CASE(a_campaigning_node_counts_as_having_voted_for_itself, RaftScript) {
   print(2, 3, ask(7));
   vote(2, 4, 7);
   BOOST_TEST(found().starts_with("Broken rule 1: n2 voted twice in term 7: for n2 at"));
@@ -172,8 +172,9 @@ BOOST_AUTO_TEST_CASE(a_reply_is_recognized_by_a_type_that_ends_in_res_ok_reply_o
   }
 }
 
-BOOST_FIXTURE_TEST_CASE(
-    a_reply_without_in_reply_to_is_matched_to_a_request_only_if_exactly_one_was_open, RaftScript) {
+// The ID of a reply is its field in_reply_to. A request is open until it has been answered.
+BOOST_FIXTURE_TEST_CASE(a_reply_without_an_id_is_matched_only_if_a_single_request_is_open,
+                        RaftScript) {
   const std::string granted = R"("type":"request_vote_res","vote_granted":true)";
   vote(2, 0, 7);
   send(4, 2, ask(8));
@@ -188,8 +189,7 @@ BOOST_FIXTURE_TEST_CASE(
   BOOST_TEST(found() == "");
 }
 
-BOOST_FIXTURE_TEST_CASE(a_reply_is_matched_to_no_request_if_two_open_requests_have_the_same_msg_id,
-                        RaftScript) {
+BOOST_FIXTURE_TEST_CASE(a_reply_is_not_matched_if_two_open_requests_share_its_id, RaftScript) {
   vote(2, 0, 7);
   send(4, 2, R"("type":"request_vote","term":8,"msg_id":1)");
   send(4, 2, R"("type":"request_vote","term":7,"msg_id":1)");
@@ -197,8 +197,8 @@ BOOST_FIXTURE_TEST_CASE(a_reply_is_matched_to_no_request_if_two_open_requests_ha
   BOOST_TEST(found() == "");
 }
 
-BOOST_FIXTURE_TEST_CASE(
-    a_drop_in_a_nodes_term_is_reported_only_if_the_node_has_restarted_in_between, RaftScript) {
+// Without a restart, a thread may just have printed an old message late.
+BOOST_FIXTURE_TEST_CASE(a_falling_term_is_reported_only_across_a_restart, RaftScript) {
   print(2, 0, ask(5));
   print(2, 0, ask(4));
   BOOST_TEST(found() == "");
@@ -209,8 +209,8 @@ BOOST_FIXTURE_TEST_CASE(
              "restart (Raft 5.1).");
 }
 
-BOOST_FIXTURE_TEST_CASE(
-    a_restarted_node_may_campaign_again_for_the_same_term_unless_it_has_led_that_term, RaftScript) {
+// A node may repeat a campaign after a restart, as long as it has not led that term.
+BOOST_FIXTURE_TEST_CASE(a_restarted_node_must_not_campaign_for_a_term_that_it_has_led, RaftScript) {
   print(0, 1, ask(1));
   trace.on_started({1});
   elect(0, 1);
@@ -295,8 +295,9 @@ BOOST_FIXTURE_TEST_CASE(a_vote_for_a_candidate_with_a_shorter_log_is_reported, R
              "index 1 of term 1. By 0.006 s, n2 had acknowledged index 2 of term 1 (Raft 5.4.1).");
 }
 
-BOOST_FIXTURE_TEST_CASE(a_voter_may_handle_a_vote_request_before_an_append_that_arrived_earlier,
-                        RaftScript) {
+// n2 receives entries, and then a vote request of n1, which lacks them. A program with threads may
+// handle the vote request first. So the vote breaks no rule.
+BOOST_FIXTURE_TEST_CASE(a_voter_may_handle_its_messages_out_of_order, RaftScript) {
   elect(0, 1);
   const std::uint64_t entries = send(0, 2, append(1, {}, {1, 1}));
   const std::uint64_t campaign = send(1, 2, ask(2));
@@ -305,8 +306,8 @@ BOOST_FIXTURE_TEST_CASE(a_voter_may_handle_a_vote_request_before_an_append_that_
   BOOST_TEST(found() == "");
 }
 
-BOOST_AUTO_TEST_CASE(
-    a_vote_is_not_reported_if_an_append_or_snapshot_may_have_truncated_the_voters_log) {
+// Before it votes, n2 receives an append or a snapshot. Either may have truncated its log.
+BOOST_AUTO_TEST_CASE(a_vote_for_a_shorter_log_is_tolerated_if_the_voter_may_have_lost_entries) {
   for (const bool is_before_campaign : {true, false}) {
     for (const std::string& cut : {RaftScript{}.append(2), RaftScript{}.append(1),
                                    std::string{R"("type":"install_snapshot","term":2)"}}) {
@@ -323,7 +324,9 @@ BOOST_AUTO_TEST_CASE(
   }
 }
 
-BOOST_FIXTURE_TEST_CASE(a_heartbeat_or_a_partly_accepted_append_does_not_prove_where_a_log_ends,
+// n2 accepts a heartbeat, and only the first of two entries. Neither proves that its log is longer
+// than the candidate's, so its vote is not reported.
+BOOST_FIXTURE_TEST_CASE(the_judge_infers_the_end_of_a_log_only_from_a_fully_accepted_append,
                         RaftScript) {
   elect(0, 1);
   copy(0, 2, 1, {1, 9}, {});
@@ -332,8 +335,8 @@ BOOST_FIXTURE_TEST_CASE(a_heartbeat_or_a_partly_accepted_append_does_not_prove_w
   BOOST_TEST(found() == "");
 }
 
-BOOST_FIXTURE_TEST_CASE(
-    a_voter_may_repeat_its_vote_for_a_candidate_that_has_since_become_its_leader, RaftScript) {
+// The old vote request arrives again, and by now the voter's log is longer than the log it names.
+BOOST_FIXTURE_TEST_CASE(a_voter_may_repeat_its_vote_after_the_candidate_has_won, RaftScript) {
   vote(2, 0, 1);
   give_n2_a_log();
   vote(2, 0, 1);
@@ -342,8 +345,7 @@ BOOST_FIXTURE_TEST_CASE(
 
 // --- rule 4 --------------------------------------------------------------------------------------
 
-BOOST_FIXTURE_TEST_CASE(accepting_entries_of_a_term_that_the_node_has_left_is_reported,
-                        RaftScript) {
+BOOST_FIXTURE_TEST_CASE(a_node_that_accepts_entries_of_an_outdated_term_is_reported, RaftScript) {
   elect(0, 1);
   vote(2, 1, 2);
   send(2, 0, accept(send(0, 2, append(1, {}, {1})), 2, /*succeeds=*/false));
@@ -354,9 +356,9 @@ BOOST_FIXTURE_TEST_CASE(accepting_entries_of_a_term_that_the_node_has_left_is_re
              "1 at 0.010 s (Raft 5.1).");
 }
 
-BOOST_FIXTURE_TEST_CASE(
-    an_acknowledgement_that_a_thread_prints_after_a_vote_in_a_newer_term_is_not_reported,
-    RaftScript) {
+// n2 receives entries of term 1, and then votes in term 2. Only then does it print the
+// acknowledgement. A thread may have accepted the entries before the vote, so no rule is broken.
+BOOST_FIXTURE_TEST_CASE(an_acknowledgement_that_is_printed_late_is_not_reported, RaftScript) {
   elect(0, 1);
   const std::uint64_t entries = send(0, 2, append(1, {}, {1}));
   vote(2, 1, 2, {1, 1});
@@ -364,9 +366,9 @@ BOOST_FIXTURE_TEST_CASE(
   BOOST_TEST(found() == "");
 }
 
-BOOST_FIXTURE_TEST_CASE(
-    a_node_that_refuses_a_vote_may_echo_the_candidates_term_without_entering_that_term,
-    RaftScript) {
+// The refusal may only echo the term of the request. So n2 may still accept entries of term 1.
+BOOST_FIXTURE_TEST_CASE(a_refused_vote_does_not_prove_that_the_voter_has_entered_the_new_term,
+                        RaftScript) {
   elect(0, 1);
   send(2, 1, grant(send(1, 2, ask(2)), 2, /*is_granted=*/false));
   copy(0, 2, 1, {}, {1});
@@ -375,7 +377,7 @@ BOOST_FIXTURE_TEST_CASE(
 
 // --- rule 5 --------------------------------------------------------------------------------------
 
-BOOST_FIXTURE_TEST_CASE(a_commit_before_a_majoritys_acknowledgements_have_arrived_is_reported,
+BOOST_FIXTURE_TEST_CASE(a_leader_that_commits_before_a_majority_has_acknowledged_is_reported,
                         RaftScript) {
   give_n2_a_log();
   copy(0, 1, 1, {}, {1});
@@ -445,8 +447,9 @@ BOOST_FIXTURE_TEST_CASE(a_new_leader_may_announce_a_commit_of_an_earlier_leader,
   BOOST_TEST(found() == "");
 }
 
-BOOST_AUTO_TEST_CASE(
-    if_log_indexes_begin_at_0_leader_commit_may_be_an_index_or_a_number_of_entries) {
+// In such a program, leader_commit may be the last committed index, or the number of committed
+// entries.
+BOOST_AUTO_TEST_CASE(the_commit_rule_is_checked_correctly_for_logs_that_begin_at_index_0) {
   for (const int first_commit : {-1, 0}) {
     RaftScript script;
     script.elect(0, 1, {-1, -1});
@@ -463,8 +466,8 @@ BOOST_AUTO_TEST_CASE(
 
 // --- other programs ------------------------------------------------------------------------------
 
-BOOST_FIXTURE_TEST_CASE(no_rule_is_checked_after_a_node_has_relayed_another_nodes_request,
-                        RaftScript) {
+// n2 passes on an append of the leader n1. It must not be mistaken for a leader without votes.
+BOOST_FIXTURE_TEST_CASE(a_relayed_request_ends_the_checking_of_the_raft_rules, RaftScript) {
   give_n2_a_log();
   elect(1, 2, {1, 2});
   print(2, 0, append(2) + R"(,"leader_id":"n1")");
@@ -489,7 +492,7 @@ BOOST_FIXTURE_TEST_CASE(fields_that_are_huge_or_not_integers_count_as_absent, Ra
   BOOST_TEST(leaders_text(trace) == "Leaders: n0 in term 1.\n");
 }
 
-BOOST_FIXTURE_TEST_CASE(the_trace_of_raft_messages_stops_growing_at_messages_max, RaftScript) {
+BOOST_FIXTURE_TEST_CASE(the_trace_of_raft_messages_stops_growing_at_its_limit, RaftScript) {
   const maelstrom::Message message;
   LoggedMessage logged;
   logged.from = {1};
@@ -500,9 +503,7 @@ BOOST_FIXTURE_TEST_CASE(the_trace_of_raft_messages_stops_growing_at_messages_max
   BOOST_TEST(trace.messages().size() == RaftTrace::messages_max);
 }
 
-BOOST_FIXTURE_TEST_CASE(
-    the_list_of_leaders_is_derived_from_the_votes_if_a_program_sends_no_append_entries,
-    RaftScript) {
+BOOST_FIXTURE_TEST_CASE(without_appends_the_judge_infers_the_leaders_from_the_votes, RaftScript) {
   send(0, 1, R"("type":"prepare","ballot":1)");
   BOOST_TEST(leaders_text(trace) == "");
   vote(1, 0, 1);

@@ -81,7 +81,7 @@ struct RoundFixture {
 
 }  // namespace
 
-BOOST_AUTO_TEST_CASE(the_first_rounds_cut_off_the_leader_in_a_minority_once_with_each_follower) {
+BOOST_AUTO_TEST_CASE(each_follower_is_cut_off_together_with_the_leader_in_one_of_the_first_rounds) {
   for (const std::uint32_t nodes : {4U, 5U, 7U}) {
     for (std::uint32_t leader = 1; leader <= nodes; ++leader) {
       Rounds rounds{nodes, false, Random{leader}};
@@ -120,9 +120,10 @@ BOOST_FIXTURE_TEST_CASE(held_messages_can_be_delivered_even_over_a_link_that_is_
   BOOST_TEST(arrived.size() == 2U);
 }
 
-BOOST_FIXTURE_TEST_CASE(
-    the_router_recognizes_the_leader_even_if_it_only_receives_messages_or_only_serves_clients,
-    RoundFixture) {
+// First only node 2 serves clients, so it counts as the leader. Then node 4 receives messages from
+// several peers, which is stronger evidence.
+BOOST_FIXTURE_TEST_CASE(the_router_recognizes_a_leader_that_sends_nothing_to_its_peers,
+                        RoundFixture) {
   const Nodes all{{1}, {2}, {3}, {4}, {5}};
   router.note_served({2});
   BOOST_TEST(router.busiest().value == 2U);
@@ -134,8 +135,8 @@ BOOST_FIXTURE_TEST_CASE(
   BOOST_TEST(router.busiest({{4}}).value == 2U);
 }
 
-BOOST_AUTO_TEST_CASE(
-    messages_to_a_starting_node_wait_until_its_gate_opens_unless_the_node_restarts_first) {
+// A restart drops the waiting messages. A message beyond the limit of bytes is dropped too.
+BOOST_AUTO_TEST_CASE(messages_to_a_starting_node_wait_until_its_gate_opens) {
   const NodeId node{2};
   StartGate gate;
   gate.close(node);
@@ -161,8 +162,9 @@ BOOST_FIXTURE_TEST_CASE(the_partition_heals_early_if_the_minority_acknowledges_n
   BOOST_TEST(player.stands_still(now));
 }
 
-BOOST_FIXTURE_TEST_CASE(
-    a_minority_that_acknowledges_a_write_stays_cut_off_until_the_majority_writes, RoundFixture) {
+// That acknowledgement is a bug. To prove it, the judge keeps the partition, waits for a write of
+// the majority, and then reads the keys back.
+BOOST_FIXTURE_TEST_CASE(a_minority_that_acknowledges_a_write_stays_cut_off, RoundFixture) {
   player.begin_round(now);
   acknowledge(*sent.at(0));
   wait(2 * slow_program);
@@ -190,9 +192,10 @@ BOOST_FIXTURE_TEST_CASE(the_vote_requests_of_two_candidates_are_held_until_both_
   BOOST_TEST(arrived.size() == 4U);
 }
 
-BOOST_FIXTURE_TEST_CASE(
-    in_figure_8_a_leaders_messages_are_held_once_it_has_sent_its_entry_of_an_earlier_term,
-    RoundFixture) {
+// The round plays figure 8 of the Raft paper. A re-elected leader copies an entry of an earlier
+// term to a voter. Its later messages are held, so that no entry of its new term follows.
+BOOST_FIXTURE_TEST_CASE(the_figure_8_round_silences_the_leader_once_it_has_sent_its_old_entry,
+                        RoundFixture) {
   play_until([](const Stage& stage) { return stage.stops_replicator; });
   const NodeId leader = stages.back().replicator;
   const NodeId rival = stages.back().apart.at(0);
@@ -206,12 +209,14 @@ BOOST_FIXTURE_TEST_CASE(
     player.on_sent(now, {leader, voter}, line);
   }
   router.deliver_held({sim::Link{leader, voter}});
-  // The earlier messages were not held, and are still under way.
+  // Only the held message has arrived. The router still delays the two earlier ones, because the
+  // test's event loop never runs.
   BOOST_TEST((arrived == std::vector<std::string>{"later"}));
 }
 
-BOOST_FIXTURE_TEST_CASE(
-    a_new_leader_gets_a_read_each_time_that_it_sends_to_several_peers_up_to_a_limit, RoundFixture) {
+// A node that sends to several peers may be a new leader, which should get a read before its first
+// entry commits. The number of these reads is limited.
+BOOST_FIXTURE_TEST_CASE(the_judge_sends_a_read_to_a_node_that_broadcasts, RoundFixture) {
   play_until([](const Stage& stage) { return stage.reads_at_broadcasts; });
   const std::vector<NodeId> apart = stages.back().apart;
   const Nodes majority = without<NodeId>({{1}, {2}, {3}, {4}, {5}}, apart);
@@ -233,9 +238,10 @@ BOOST_FIXTURE_TEST_CASE(
   BOOST_TEST(sent.size() < before + 20);
 }
 
-BOOST_FIXTURE_TEST_CASE(
-    lagging_voters_get_the_leaders_held_messages_one_by_one_until_two_candidates_campaign,
-    RoundFixture) {
+// The lagging voters get three old messages of the leader per election time. That keeps them from
+// campaigning themselves.
+BOOST_FIXTURE_TEST_CASE(held_messages_are_released_slowly_while_the_judge_waits_for_two_candidates,
+                        RoundFixture) {
   play_until([](const Stage& stage) { return stage.broadcasts == 2 && !stage.trickled.empty(); });
   const sim::Link link = stages.back().trickled.front();
   for (std::uint64_t number = 1; number <= 9; ++number) {
@@ -245,8 +251,10 @@ BOOST_FIXTURE_TEST_CASE(
   BOOST_TEST((arrived == std::vector<std::string>{"1", "2", "3"}));
 }
 
-BOOST_FIXTURE_TEST_CASE(
-    the_node_that_missed_the_new_leaders_campaign_later_gets_the_old_leaders_writes, RoundFixture) {
+// The judge gets a new leader elected, but drops its vote request to one node. The old leader then
+// gets a write. Its messages reach that node only after the new leader has acknowledged a write.
+BOOST_FIXTURE_TEST_CASE(a_late_write_of_the_old_leader_goes_to_a_node_that_missed_the_election,
+                        RoundFixture) {
   play_until([](const Stage& stage) { return !stage.dropped.empty(); });
   const Stage elect = stages.back();
   const NodeId successor = elect.delivered.at(0).from;
@@ -263,8 +271,9 @@ BOOST_FIXTURE_TEST_CASE(
       stages.back().words.ends_with(node_name(successor) + " has just acknowledged a write"));
 }
 
-BOOST_AUTO_TEST_CASE(
-    the_judge_assumes_pre_votes_after_its_chosen_candidate_loses_once_but_not_twice) {
+// The judge tries to get a node of its choice elected. If that fails, the next round delivers
+// pre-votes first. If that round fails too, the judge drops its guess.
+BOOST_AUTO_TEST_CASE(the_judge_guesses_from_a_failed_election_that_the_program_uses_pre_votes) {
   for (const bool fails_again : {false, true}) {
     Rounds rounds{5, false, Random{1}};
     const auto next_has_pre_votes = [&rounds] {
@@ -324,8 +333,7 @@ BOOST_FIXTURE_TEST_CASE(a_few_messages_between_followers_do_not_make_a_program_c
 }
 
 BOOST_FIXTURE_TEST_CASE(
-    the_round_for_figure_8_of_the_raft_paper_is_replaced_if_the_program_has_no_leader,
-    RoundFixture) {
+    a_program_without_a_leader_gets_competing_ballots_instead_of_the_figure_8_round, RoundFixture) {
   player.time_first_election(time_step);
   for (std::uint32_t from = 1; from <= 3; ++from) {
     player.on_sent(now, {{from}, {4}}, "prepare");

@@ -43,7 +43,8 @@ BOOST_AUTO_TEST_CASE(a_change_is_sent_to_the_new_leader_if_the_old_one_dies) {
   BOOST_TEST(cluster.asked_at == (std::vector<std::string>{"n1:1", "n4:1"}));
 }
 
-BOOST_AUTO_TEST_CASE(a_change_fails_if_the_reply_is_ok_but_the_replicas_never_show_the_result) {
+// The leader answers ok, but the replicas' status does not change.
+BOOST_AUTO_TEST_CASE(a_change_fails_if_the_replicas_never_show_its_result) {
   for (const ChangeRequest& request :
        {add_fourth, remove_third, ChangeRequest{.verb = ChangeVerb::transfer, .node = {2}},
         ChangeRequest{.verb = ChangeVerb::upgrade, .level = 2}}) {
@@ -53,8 +54,9 @@ BOOST_AUTO_TEST_CASE(a_change_fails_if_the_reply_is_ok_but_the_replicas_never_sh
   }
 }
 
-BOOST_AUTO_TEST_CASE(
-    an_add_waits_an_hour_for_a_node_that_receives_data_but_times_out_without_progress) {
+// Catching up takes an hour here. At 1 MB a second, the add waits for it. 2 kB a second could be
+// mere heartbeats, so the add times out.
+BOOST_AUTO_TEST_CASE(an_add_keeps_waiting_only_while_the_new_node_receives_enough_data) {
   for (const std::size_t bytes_a_second : {1'000'000U, 2'000U}) {
     FakeCluster cluster{4, 3};
     cluster.start_empty(4);
@@ -74,8 +76,8 @@ BOOST_AUTO_TEST_CASE(
   }
 }
 
-BOOST_AUTO_TEST_CASE(
-    an_add_continues_at_the_new_leader_if_the_old_one_dies_while_the_new_node_catches_up) {
+// The leader dies while the new node catches up. The add continues at the new leader.
+BOOST_AUTO_TEST_CASE(an_add_survives_the_death_of_the_leader) {
   FakeCluster cluster{5, 3};
   cluster.start_empty(4);
   cluster.answer = [&cluster] {
@@ -93,7 +95,7 @@ BOOST_AUTO_TEST_CASE(
   BOOST_TEST(cluster.asked_at.back() == "n2:1");
 }
 
-BOOST_AUTO_TEST_CASE(ctl_refuses_an_operators_mistakes_before_it_sends_the_change_to_a_replica) {
+BOOST_AUTO_TEST_CASE(ctl_refuses_a_mistaken_change_without_sending_it) {
   FakeCluster cluster{5, 3};
   BOOST_TEST(output_has(output_of(cluster, add_fourth), "Check the address"));
   cluster.start_empty(4);
@@ -152,7 +154,8 @@ BOOST_AUTO_TEST_CASE(an_add_with_a_timeout_waits_that_long_for_the_new_node_to_s
   BOOST_TEST((cluster.now() >= Instant{} + *request.timeout));
 }
 
-BOOST_AUTO_TEST_CASE(a_change_waits_for_a_node_whose_port_is_open_but_that_does_not_answer_yet) {
+// The node's port is open, but the node answers only after 20 s.
+BOOST_AUTO_TEST_CASE(a_change_waits_for_a_node_that_is_still_starting) {
   for (const ChangeRequest& request :
        {add_fourth, ChangeRequest{.verb = ChangeVerb::replace, .node = {3}},
         ChangeRequest{.verb = ChangeVerb::transfer, .node = {3}}}) {
@@ -170,7 +173,8 @@ BOOST_AUTO_TEST_CASE(a_change_waits_for_a_node_whose_port_is_open_but_that_does_
   }
 }
 
-BOOST_AUTO_TEST_CASE(replace_is_refused_if_the_members_reach_the_node_but_the_caller_does_not) {
+// The node does not answer ctl, but it may still run on its old disk.
+BOOST_AUTO_TEST_CASE(replace_is_refused_while_the_members_still_reach_the_node) {
   FakeCluster cluster{4, 3};
   cluster.set(1, "peer_connected{peer=\"3\"}", "1");
   cluster.mute_until["n3:1"] = never;
@@ -204,7 +208,8 @@ BOOST_AUTO_TEST_CASE(
   BOOST_TEST(cluster.asked_at.size() == 1);
 }
 
-BOOST_AUTO_TEST_CASE(an_add_fails_if_the_new_member_is_unhealthy_unless_the_cause_is_a_full_store) {
+// A full store is the exception, because the store is then full on all members.
+BOOST_AUTO_TEST_CASE(an_add_fails_if_the_new_member_stays_unhealthy) {
   FakeCluster cluster{5, 3};
   cluster.start_empty(4);
   cluster.admit(4);
@@ -223,8 +228,9 @@ BOOST_AUTO_TEST_CASE(a_local_cluster_starts_no_new_process_for_a_replace_that_is
                         "Phase 3 needs all other members"));
 }
 
-BOOST_AUTO_TEST_CASE(
-    without_force_ctl_declares_a_node_of_phase_3_dead_only_if_it_saw_the_process_end) {
+// In phase 3, a request for a change lists the nodes that are known to be dead. With --force the
+// list is left out, which declares all silent nodes dead.
+BOOST_AUTO_TEST_CASE(ctl_declares_a_node_dead_only_if_it_saw_the_process_end) {
   FakeCluster cluster{3, 3};
   cluster.kill(3);
   cluster.answer = [] { return Reply{.status = Status::aborted, .why = "stop it"}; };
@@ -238,7 +244,8 @@ BOOST_AUTO_TEST_CASE(
   BOOST_TEST((cluster.asked_for.back().dead == std::vector<NodeId>{{3}}));
 }
 
-BOOST_AUTO_TEST_CASE(an_upgrade_stops_at_the_feature_level_of_the_oldest_members_and_names_them) {
+// The output names the members that prevent a higher level.
+BOOST_AUTO_TEST_CASE(an_upgrade_goes_only_to_the_feature_level_that_all_members_support) {
   FakeCluster cluster{4, 3};
   cluster.set(1, "feature_level_max", "3");
   BOOST_TEST(output_has(output_of(cluster, {.verb = ChangeVerb::upgrade}), "stays 1: nodes 2, 3"));

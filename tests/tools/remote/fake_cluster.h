@@ -13,7 +13,7 @@
 
 namespace kv::remote {
 
-/// Node N runs at "nN:1" on the disk 100 + N. Node 1 leads, except in phase 3.
+/// Node N runs at "nN:1", and has the disk ID 100 + N. Node 1 leads, except in phase 3.
 class FakeCluster final : public ClusterClient {
  public:
   FakeCluster(std::uint32_t phase, std::uint32_t size) : phase_(phase) {

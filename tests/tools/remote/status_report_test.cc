@@ -17,8 +17,9 @@ bool report_has(const std::string& report, std::string_view part) {
 
 BOOST_AUTO_TEST_SUITE(tools_status_report)
 
-BOOST_AUTO_TEST_CASE(
-    status_reports_writable_only_with_a_healthy_member_and_a_majority_or_all_in_phase_3) {
+// Raft needs a majority of live members, of which at least one is healthy. Phase 3 needs all
+// members to be alive.
+BOOST_AUTO_TEST_CASE(status_reports_a_cluster_as_writable_only_if_enough_members_work) {
   FakeCluster raft{5, 3};
   raft.kill(3);
   BOOST_TEST(status_result(raft.survey()).has_value());
@@ -41,7 +42,8 @@ BOOST_AUTO_TEST_CASE(a_volume_that_is_too_small_is_named_with_the_size_that_it_n
       report_has(status_text(cluster.survey()), "node 2 is too small: it needs 101 MiB. Add 20"));
 }
 
-BOOST_AUTO_TEST_CASE(columns_that_do_not_fit_continue_in_a_table_with_the_same_first_column) {
+// Each of the tables repeats the first column.
+BOOST_AUTO_TEST_CASE(a_table_that_is_too_wide_is_split_into_several_tables) {
   const std::vector<TableRow> rows{{"node", "address", "role"}, {"1", "", "follower"}};
   for (const std::size_t columns : {0U, 23U}) {
     BOOST_TEST(table_text(rows, columns) == "node  address  role\n1     -        follower\n");
@@ -52,7 +54,7 @@ BOOST_AUTO_TEST_CASE(columns_that_do_not_fit_continue_in_a_table_with_the_same_f
   }
 }
 
-BOOST_AUTO_TEST_CASE(a_member_counts_as_alive_if_its_peers_reach_it_although_the_caller_does_not) {
+BOOST_AUTO_TEST_CASE(a_member_counts_as_alive_if_only_its_peers_reach_it) {
   FakeCluster cluster{5, 3};
   cluster.kill(2);
   cluster.kill(3);
@@ -62,8 +64,8 @@ BOOST_AUTO_TEST_CASE(a_member_counts_as_alive_if_its_peers_reach_it_although_the
   BOOST_TEST(status_result(cluster.survey()).has_value());
 }
 
-BOOST_AUTO_TEST_CASE(
-    the_cluster_takes_no_writes_while_healthy_followers_still_follow_a_dead_leader) {
+// The followers still call themselves healthy, because they have not timed out yet.
+BOOST_AUTO_TEST_CASE(status_reports_no_writes_between_the_death_of_a_leader_and_the_next_election) {
   FakeCluster cluster{4, 3};
   cluster.at(2).members.leader = cluster.at(3).members.leader = NodeId{1};
   cluster.kill(1);
@@ -101,8 +103,9 @@ BOOST_AUTO_TEST_CASE(a_metric_that_is_missing_or_not_a_valid_count_is_shown_as_n
   BOOST_TEST(report_has(status_text(cluster.survey()), "healthy  -    -     3.0MiB"));
 }
 
-BOOST_AUTO_TEST_CASE(
-    a_clock_that_differs_from_the_other_members_is_reported_even_if_it_matches_that_of_ctl) {
+// Node 3 agrees with the clock of ctl, but the other two nodes are 60 s ahead. So node 3 is
+// reported.
+BOOST_AUTO_TEST_CASE(status_compares_each_clock_with_the_clocks_of_the_other_members) {
   FakeCluster cluster{5, 3};
   cluster.at(1).wall_ms = cluster.at(2).wall_ms = 60'000;
   const std::string text = status_text(cluster.survey());
@@ -144,8 +147,8 @@ BOOST_AUTO_TEST_CASE(text_from_a_server_is_escaped_and_cut_to_a_limited_length) 
   }
 }
 
-BOOST_AUTO_TEST_CASE(
-    a_member_without_a_listed_address_is_asked_at_the_address_that_a_peer_has_for_it) {
+// The member list has no address for nodes 2 and 3. Node 1 knows an address of node 2.
+BOOST_AUTO_TEST_CASE(ctl_learns_a_missing_address_from_the_peers_of_another_member) {
   FakeCluster cluster{5, 3};
   cluster.at(1).members.members[1].address = cluster.at(1).members.members[2].address = "";
   cluster.at(1).peers = {{{2}, "proxy:2"}};
@@ -154,7 +157,8 @@ BOOST_AUTO_TEST_CASE(
   BOOST_TEST(report_has(status_text(view_of(probes)), "has no address for this node"));
 }
 
-BOOST_AUTO_TEST_CASE(a_replica_of_another_cluster_at_a_members_address_makes_the_status_fail) {
+// That replica runs at the address which the member list has for node 2.
+BOOST_AUTO_TEST_CASE(status_fails_if_a_replica_of_another_cluster_answers) {
   FakeCluster cluster{5, 3};
   cluster.at(2).committed = {.cluster = 8, .version = 99};
   BOOST_TEST(report_has(status_text(cluster.survey()), "that is node 2 of another cluster"));

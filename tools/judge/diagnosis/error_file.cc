@@ -83,16 +83,17 @@ void ErrorFile::rewind() {
   partial_.clear();
 }
 
-/// Restarts at the file's beginning if the program has truncated it. That happens when a program
-/// opens /dev/stderr for writing.
+/// Reads the file from its beginning again if the program has truncated it. That happens when a
+/// program opens /dev/stderr for writing.
 void ErrorFile::follow_truncation() {
   if (bytes_at(bytes_read_ - last_read_.size(), last_read_.size()) != last_read_) {
     rewind();
   }
 }
 
-/// Output that the program writes between our read and our truncation is lost. To keep that time
-/// short, the slow search comes after the truncation.
+/// Empties the file, and searches its last part for traces. Output that the program writes between
+/// our read and our truncation is lost. To keep that time short, the slow search comes after the
+/// truncation.
 void ErrorFile::empty() {
   const std::uint64_t bytes = file_bytes();
   skip_to(bytes - std::min<std::uint64_t>(bytes, tail_bytes_max));

@@ -16,9 +16,10 @@ namespace kv::judge {
 namespace {
 
 constexpr int test_repetitions_max = 2;
-/// Each run writes values from its own block of numbers. A grade takes its first block from the
-/// wall clock, which advances by one block in each such period. A run takes longer than that, so
-/// the next grade begins beyond the blocks that this grade has used.
+/// Each run writes values from its own block of numbers, so that data left from an earlier run is
+/// recognized. Two invocations of --grade must use different blocks too. So the first block comes
+/// from the wall clock, and rises by one in each such period. A run takes longer than a period, so
+/// the next invocation begins beyond the blocks that this one has used.
 constexpr Duration value_block_period = std::chrono::milliseconds{100};
 constexpr std::string_view repetition_folder = "repeat";
 
@@ -97,8 +98,8 @@ Grader::Grader(RunOptions options, std::vector<GradedTest> tests,
 Result<host::Descriptor> Grader::begin(const TestResults& results) const {
   Result<host::Descriptor> lock = claim_folder(options_.programs.dir);
   Result<> done = lock ? save_results(results_path_, results, {}) : lock.error();
-  // An empty history marks this folder as a judge's. Without it, `quintet compare` would join the
-  // histories of all tests into one.
+  // Each test has a subfolder with its own history. `quintet compare` would join all these
+  // histories into one, unless their parent folder has a history too. So create an empty one.
   done = done ? append_to(options_.programs.dir + "/history.jsonl", "") : done;
   return done ? std::move(lock) : done.error();
 }

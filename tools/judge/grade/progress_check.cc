@@ -56,7 +56,8 @@ Request* ProgressCheck::ask_alone(Duration now) {
     open_ = request;
     return request;
   }
-  // If the client gave up too soon, its old request could compete with its next request.
+  // The timeout grows with the time without progress. If the client gave up too soon, its old
+  // request could compete with its next request, and neither might succeed.
   const Duration waited = now - since_;
   const Duration timeout = waited < limit_ ? std::min(waited / 2, limit_ / 5) : Duration{};
   if (now - called_at(*open_) > std::max(timeout, Clients::timeout)) {

@@ -1,10 +1,10 @@
 // Checks that a connected majority works: it must write, and then read earlier writes. The caller
 // passes in the time and the answers, so the check has no I/O.
 //
-// All clients send requests during the first fifth of the time limit. Then they stop, so that
-// competing proposers stop overtaking each other. After a third of the limit, a single client asks
-// one node after the other. The limit restarts with each answer that the check needs, so that a
-// slow program has the time to read many keys.
+// All clients send requests during the first fifth of the time limit. Then they stop, because under
+// load the proposers of a correct Paxos may keep overtaking each other. After a third of the limit,
+// a single client asks one node after the other. The limit restarts with each answer that the check
+// needs, so that a slow program has the time to read many keys.
 #pragma once
 
 #include <optional>

@@ -14,8 +14,9 @@
 namespace kv::judge {
 namespace {
 
-/// Stalls of the machine excuse a lack of progress if they took at least 1/15 of the time limit,
-/// which is 1 s by default.
+/// A stall is a time in which the machine did not run the judge. If stalls took at least 1/15 of
+/// the time limit (1 s by default), a lack of progress is not blamed on the program, and the test
+/// is undecided.
 constexpr int stall_divisor = 15;
 constexpr std::size_t faults_shown_max = 6;
 

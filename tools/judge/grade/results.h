@@ -1,4 +1,5 @@
-// The results of a grade: their points, and their texts for the terminal and for Gradescope.
+// The results of `quintet judge --grade`: their points, and their texts for the terminal and for
+// Gradescope.
 #pragma once
 
 #include "tools/judge/grade/tests.h"
@@ -21,8 +22,8 @@ struct TestResult {
 /// One result for each test, in the order of graded_tests().
 using TestResults = std::vector<TestResult>;
 
-/// Decides the outcome of one run. A stall of the machine can excuse a lack of progress, but never
-/// a wrong answer or a failure of a node.
+/// Decides the outcome of one run. If the machine has stalled, a lack of progress leaves the test
+/// undecided. A wrong answer or a failure of a node always fails the test.
 TestResult result_of(const GradedTest& test, const Record& record, const Verdict& verdict,
                      Duration progress_within);
 /// Lists the last faults of the run. A failed test's text includes them, because Gradescope shows a

@@ -62,8 +62,9 @@ TestRun lose_one(std::size_t index, bool kills) {
       [=](const Nodes& order) { return survive(take_down({order[index]}, order, kills)); });
 }
 
-/// Takes down each minority in a run of its own, so that no node has to return. Later tests cover
-/// nodes that come back after a fault.
+/// Takes down one minority after the other, until each node has been down. Each minority gets a run
+/// of its own with new processes, so that no node has to come back. Later tests cover nodes that
+/// come back after a fault.
 std::vector<TestRun> lose_each(std::uint32_t nodes, bool kills) {
   std::vector<TestRun> runs;
   for (std::size_t index = 0; index < nodes; index += nodes - majority(nodes)) {
@@ -87,8 +88,9 @@ TestSteps minority_waits(const Nodes& order) {
           load_in(unchanged(split), 1500ms, Goal::load_all), progress_in(unchanged(split))};
 }
 
-/// After the partition heals, two further partitions leave majorities that need nodes of the former
-/// minority. In the second of those majorities, every node has missed some writes.
+/// Tests that nodes catch up after a partition. A minority misses writes, and the partition heals.
+/// Then two further partitions follow, whose majorities need nodes of the former minority. In the
+/// last majority, every node has missed some writes.
 TestSteps healed(const Nodes& order) {
   const Stage split = split_off(minority_at(order, majority(order.size())), order);
   Stage last = split_off(minority_at(order, 0), order);
@@ -106,7 +108,8 @@ TestSteps lossy_network(const Nodes&) {
           progress_in(unchanged(), {.keys = 1}), progress_in(Stage::calm())};
 }
 
-/// The restarted node is the only node of the next majority that has the latest writes.
+/// Kills and restarts the leader, and then cuts off the other nodes that have the latest writes. So
+/// those writes survive only if the restarted node has stored them.
 TestSteps restart_one(const Nodes& order) {
   const Stage before = split_off(minority_at(order, majority(order.size())), order);
   Stage kill = take_down({order[0]}, order, /*kills=*/true);
@@ -160,8 +163,10 @@ std::vector<GradedTest> round_tests(std::uint32_t nodes) {
                  {Kind::rivals, Kind::race}),
       round_test("late-campaign", "a vote that is forgotten within its term", chosen,
                  {Kind::late_rival}, Needs::leader),
-      // After the round figure_8, a buggy program has a correct store only at its leader. The
-      // election deposes that leader, so that reads reach another node's store.
+      // A program with the bug of the Raft paper's figure 8 applies entries that are later
+      // replaced. But the last leader of the round figure_8 never applied them, so its answers are
+      // right. The next round therefore deposes that leader, so that reads reach a node with a
+      // wrong store.
       round_test("figure-8", "an entry of an earlier term that is committed by counting replicas",
                  chosen, {Kind::figure_8, Kind::election, Kind::figure_8}, Needs::leader),
       round_test("late-appends", "a follower that truncates its log for an old message", timed,

@@ -1,6 +1,6 @@
 // The rules for a node that answers requests. The judge can't see when a node handles a request. So
-// it assumes only that the node knew, at that time, what the node itself had printed before the
-// request was delivered.
+// it relies only on the messages that the node had printed before the request was delivered. The
+// node certainly knew their contents when it handled the request.
 #include <algorithm>
 
 #include "tools/judge/raft/findings.h"
@@ -145,8 +145,9 @@ struct VoterRule {
     }
   }
 
-  /// Only a vote in a term above that of the voter's latest leader is checked. A voter may repeat
-  /// its vote for a candidate that has since become its leader, and has sent it entries.
+  /// Checks a vote only if its term is above the term of the voter's latest leader. Otherwise the
+  /// vote may be a harmless repetition: the candidate has won in the meantime, and its entries have
+  /// made the voter's log longer than the old request says.
   void check_vote(const RaftMessage& vote, const RaftMessage& request, const ShownLog& before,
                   const ShownLog& now) {
     const std::optional<LogPosition> end = std::min(before.end, now.end);

@@ -1,7 +1,7 @@
 // Checks rule 2 (no leader without a majority's votes) and rule 5 (no commit without a majority's
-// acknowledgements). When in doubt, the checks favour the program: unless a node's message is a
-// clear refusal, it counts as a vote or acknowledgement for everything that the node had received
-// from the leader before.
+// acknowledgements). When in doubt, the checks favour the program. Any message from a node to the
+// leader counts as agreement, unless it is a clear refusal. It then counts for all campaigns and
+// entries that the node had received from that leader.
 #include <algorithm>
 
 #include "tools/judge/raft/findings.h"
@@ -107,12 +107,14 @@ class LeaderRules {
       check_election(append, leadership);
     }
     leadership.older.raise(append.older_until, append);
-    // An entry of term 0 or lower is a placeholder that every log begins with.
+    // An entry of term 0 or lower is a placeholder that every log begins with. It counts as
+    // committed without any acknowledgement.
     if (append.position && append.position->term <= 0) {
       committed_ = std::max(committed_, append.position->index);
     }
-    // Only a commit index above all earlier commit indexes is checked. A leader may announce an
-    // earlier commit in steps, as far as each follower has the entries.
+    // Only a commit index above all earlier commit indexes is checked. A lower index is no new
+    // commit: a leader may tell a lagging follower only as much of the commit index as that
+    // follower has entries.
     const std::int64_t index = append.leader_commit.value_or(committed_) - commit_offset_;
     if (index > committed_ && leadership.latest_append != nullptr &&
         leadership.latest_append->leader_commit) {

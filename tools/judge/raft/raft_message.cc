@@ -78,7 +78,8 @@ void read_append_request(RaftFields& fields, RaftMessage& request) {
     request.position = request.end = fields.take_position("prev");
   }
   if (request.end && request.end->term > 0 && request.end->term < request.term) {
-    // Term 0 is left out above, because some programs put it into every heartbeat.
+    // The previous entry is of an earlier term. A prev_log_term of 0 does not prove that, because
+    // some programs put 0 into every heartbeat.
     request.older_until = request.end->index;
   }
   for (std::size_t i = 0; request.end && entries != nullptr && i < entries->size(); ++i) {

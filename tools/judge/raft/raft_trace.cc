@@ -13,7 +13,8 @@ void RaftTrace::on_printed(const LoggedMessage& logged, Duration time,
   if (!read) {
     return;
   }
-  // The rules can't follow a request that another node relays.
+  // Stop recording when the trace is full, or when a node relays another node's request. The rules
+  // assume that a request's sender is its candidate or leader.
   if ((read->is_request() && (read->is_relayed || message.src != logged.sender)) ||
       messages_.size() == messages_max) {
     return end();

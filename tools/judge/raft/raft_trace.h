@@ -69,8 +69,8 @@ class RaftTrace {
   std::map<std::uint64_t, RaftMessage> messages_;
   std::vector<std::pair<const RaftMessage*, bool>> events_;
   std::map<const RaftMessage*, const RaftMessage*> requests_;  // maps each reply to its request
-  /// A node has sent a reply without an open request. From then on, only in_reply_to pairs a reply
-  /// with its request.
+  /// True if a node has sent a reply although no request was open. Pairing replies and requests by
+  /// their kind is then unreliable, so only in_reply_to is trusted.
   bool has_unasked_replies_ = false;
   bool has_vote_replies_ = false;
   bool has_append_replies_ = false;

@@ -7,8 +7,9 @@
 namespace kv::judge {
 namespace {
 
-/// In late_rival(), the leader's messages for this many writes reach the lagging voters one by one,
-/// and keep them from campaigning. That takes a little longer than the longest election timeout.
+/// In late_rival(), the lagging voters must not campaign while the judge waits for the candidates.
+/// So the leader's messages for this many writes are held, and then delivered slowly like
+/// heartbeats. They last a little longer than the longest election timeout.
 constexpr std::size_t trickled_writes = 9;
 
 }  // namespace
@@ -95,10 +96,11 @@ Stages Schedules::rivals() const {
                                  .delivered = votes}));
 }
 
-/// Two nodes campaign in one term. The voters get the loser's campaign right after the winner's
-/// first message as leader. The voters have missed writes, so they refuse the winner's entries, and
-/// the loser's log is still up to date enough for their vote. Until then, old messages of the
-/// previous leader keep them from campaigning.
+/// Tests that a voter does not forget its vote when it hears from the winner. Two nodes campaign in
+/// one term. The voters get the winner's first message as leader, and then the loser's campaign.
+/// Beforehand the voters are made to miss writes, so that they refuse the winner's entries.
+/// Otherwise they would refuse the loser just for its shorter log. While they lag, held messages of
+/// the previous leader keep them from campaigning.
 Stages Schedules::late_rival() const {
   const NodeId winner = order_[1];
   const NodeId loser = order_[2];
@@ -137,10 +139,11 @@ Stages Schedules::late_rival() const {
   return joined(stages, write_to_rivals({.delivered = appends}));
 }
 
-/// The old leader gets writes when just enough voters have voted for a successor, and have received
-/// nothing else from it. One more node, the witness, misses the campaign. The witness accepts the
-/// successor's write, and then gets the old leader's write. In the next majority, only the witness
-/// has the successor's write.
+/// Tests that no node obeys an old leader. A bare majority votes for a successor, and receives
+/// nothing else from it. Then the old leader gets writes. One node, the witness, has missed the
+/// campaign. It accepts a write of the successor, and then receives the old leader's write. Finally
+/// the other holders of the successor's write are cut off, so that write is lost if the witness has
+/// obeyed the old leader.
 Stages Schedules::succession() const {
   const NodeId successor = order_[1];
   const Nodes voters = without(first(order_.size() - minority_ + 1), {leader_, successor});
@@ -152,10 +155,10 @@ Stages Schedules::succession() const {
   elect.words = "deliver that campaign only to " + names_of(voters) + ", and " + elect.words;
   elect.held = from_successor;
   elect.dropped = links_of({successor}, all_but(voters));
-  // The old leader's first write has a key of its own, so that no later write hides its loss. The
-  // further writes are needed if the successor begins its term by appending an entry of its own.
-  // The voters' answers are held, so that no refusal deposes the old leader before it has all these
-  // writes.
+  // The old leader's first write has a key of its own, so that no later write hides its loss.
+  // Further writes follow, because the successor may begin its term with an empty entry, which
+  // moves its write to a later index. The voters' answers are held, so that no refusal deposes the
+  // old leader before it has all these writes.
   const Links answers = links_of(voters, {leader_});
   Stage old_write = quiet({.words = "write to the old leader " + node_name(leader_) +
                                     ", which reaches only " + names_of(voters),
@@ -203,7 +206,7 @@ Stages Schedules::figure_8(bool pauses_voters) const {
 
   Stage copies = quiet(elect(leader_, rival));
   copies.words += pauses_voters ? "; each follower gets only its first old entry" : "";
-  // So that none of the voters can win an election.
+  // Cut the links among the voters, so that none of them can win an election.
   copies.faults = joined(copies.faults, cuts_among(voters));
   copies.replicator = leader_;
   copies.stops_replicator = pauses_voters;

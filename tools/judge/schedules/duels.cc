@@ -29,8 +29,9 @@ class Duels {
                  phase(other_, all_), phase(one_, all_), phase(other_, all_)});
   }
 
-  /// One node, the witness, accepts a ballot that it has not promised, and then gets an older
-  /// ballot. In the reader's majority, only the witness has the chosen value.
+  /// One node, the witness, accepts a ballot whose first phase it has missed. Then an older ballot
+  /// reaches it, which it must refuse. A read follows, in whose majority only the witness has the
+  /// chosen value.
   Stages late_accept() const {
     const NodeId witness = rest_.front();
     const NodeId reader = quorum_.back();
@@ -44,8 +45,8 @@ class Duels {
                  read_at(reader, without(all_, knowing))});
   }
 
-  /// A node begins a ballot, and receives delayed promises for its previous ballot, which had a
-  /// majority without them.
+  /// A node finishes a ballot with a bare majority, while the other nodes' answers are held. It
+  /// receives those old promises during its next ballot, and must not count them.
   Stages late_promises() const {
     const Links late = spare_answers();
     Stage accept = phase(other_, without(all_, {one_}));
@@ -57,8 +58,9 @@ class Duels {
                  delivering(late, frozen()), phase(one_, all_)});
   }
 
-  /// A node's requests for acceptance reach no peer, but the node receives delayed answers to its
-  /// previous ballot, which had a majority without them.
+  /// A node finishes a ballot with a bare majority, while the other nodes' answers are held. In its
+  /// next ballot, its requests for acceptance reach no peer. It then receives the old answers, and
+  /// must not count them.
   Stages late_acceptances() const {
     const Links late = spare_answers();
     return duel("give " + node_name(one_) + " old answers in the second phase of a ballot",
@@ -67,7 +69,8 @@ class Duels {
   }
 
   /// A value is accepted only by its proposer. The majority of the first read includes that node,
-  /// and the majority of the second read does not.
+  /// and the majority of the second read does not. If the first read returns the value, the second
+  /// must return it too.
   Stages unfinished_write() const {
     const Stage read = read_at(other_, joined(without(quorum_, {quorum_.back()}), {one_}));
     return duel(

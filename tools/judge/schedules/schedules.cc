@@ -17,9 +17,9 @@ using std::chrono::milliseconds;
 /// A program that recovers from a fault faster than this is assumed to have no leader. It gets only
 /// short bursts of writes, because many writes to one key may livelock it.
 constexpr Duration election_least = milliseconds{100};
-/// The number of keys that are read back after the leader has been deposed. The number is small,
-/// because reads may add log entries, and the majority's log must stay shorter than the log of the
-/// old leader, which has got many uncommitted writes.
+/// The number of keys that are read back after the leader has been deposed. The old leader has got
+/// many uncommitted writes, and a later round tests that they are replaced although its log is the
+/// longest. Reads may add entries to the majority's log, so only a few keys are read.
 constexpr std::uint64_t keys_of_two_shifts = 14;
 constexpr int shuffle_stages = 6;
 
@@ -104,7 +104,7 @@ Stages Schedules::check_minority(Stage stage) const {
 
 /// The leader acknowledges a write, and is cut off before its followers learn of the commit. It
 /// then gets writes that are never committed. Only one node of the new majority was in the old
-/// majority.
+/// majority, so the acknowledged write survives only through that node.
 Stages Schedules::depose(Stage before, Stage after, std::uint32_t writes) const {
   after.reads_at_broadcasts = true;
   after.recalled = leader_;
@@ -172,8 +172,9 @@ Stages Schedules::laggards() const {
   // even on a busy machine.
   after.faults.push_back(
       {.kind = FaultKind::storm, .weather = {.delay = {delivery_time / 2, delivery_time}}});
-  // The old leader gets only a few uncommitted writes: a node that wrongly keeps a few old entries
-  // can still lead, and show the bug. With many old entries, it may only get stuck.
+  // The old leader gets only a few uncommitted writes. A buggy node that keeps a few stale entries
+  // can still lead later, and give a wrong answer. With many stale entries it may just get stuck,
+  // which proves nothing.
   return joined({lag, campaign}, depose(quiet(worded("", lag)), after, short_burst));
 }
 
@@ -219,7 +220,8 @@ Stages Schedules::pause_leader() const {
 }
 
 /// The followers get an old append after a newer append, whose write the leader has already
-/// acknowledged. The next leader must read that write before it gets any other write.
+/// acknowledged. A buggy follower truncates its log, and loses that write. So the next leader gets
+/// only reads at first, and no new write can hide the loss.
 Stages Schedules::late_appends() const {
   const std::string leader = node_name(leader_);
   const Links appends = links_of({leader_}, order_);
@@ -248,7 +250,7 @@ Stages Schedules::late_appends() const {
 }
 
 /// The leader has a write that no follower has, and receives the followers' late acknowledgements
-/// of an earlier write.
+/// of an earlier write. It must not count them for the new write.
 Stages Schedules::late_acknowledgements() const {
   const std::string leader = node_name(leader_);
   const Links answers = links_of(order_, {leader_});
@@ -263,7 +265,8 @@ Stages Schedules::late_acknowledgements() const {
 }
 
 /// The votes for a campaign reach the candidate only during a later campaign, after another leader
-/// has committed writes.
+/// has committed writes. A candidate that counts those old votes becomes the leader without these
+/// writes.
 Stages Schedules::late_votes() const {
   const NodeId candidate = order_.back();
   const std::string name = node_name(candidate);
