@@ -94,7 +94,7 @@ def test_the_history_is_linearizable_while_members_change(box, phase, cluster):
         hand_leadership_to_a_newcomer(cluster)
     renewed = 2 if remove_the_leader(cluster) == 3 else 3
     lose_a_disk_and_come_back_as_a_new_member(cluster, renewed)
-    assert cluster.ctl("remove", 9, status=1).text == "quintet ctl: node 9 is no member\n"
+    assert cluster.ctl("remove", 9, status=1).text.startswith("quintet ctl: node 9 is no member")
     wait_for_100_answers(load)
     load.stop()
     load.check()
@@ -125,4 +125,4 @@ def test_members_change_beside_dead_nodes_and_nodes_that_only_the_replicas_know(
     again = Cluster(box, 5, replicas=5)
     assert 7 not in again
     again.ctl("remove", 7)
-    assert again.ctl("remove", 7, status=1).text == "quintet ctl: node 7 is no member\n"
+    assert again.ctl("remove", 7, status=1).text.startswith("quintet ctl: node 7 is no member")

@@ -350,7 +350,8 @@ Result<> JudgedRun::route(NodeId from, const maelstrom::Message& message, std::s
   }
   const bool is_answer = number_after('c', message.dest).has_value();
   if (!is_answer && !Services::has(message.dest)) {
-    return Error{R"(has a "dest" that is no node, client or service)"};
+    return Error{R"(has a "dest" that is no node, client or service: )"
+                 "use a name from node_ids, or the src of a request"};
   }
   if (!is_answer && test_) {
     return Error{

@@ -38,12 +38,14 @@ std::optional<Objection> objection_to_servers(const ClusterView& view) {
     if (other.status && other.status->standing == DiskStanding::member &&
         view.is_foreign(*other.status)) {
       return permanent_objection(other.address +
-                                 " belongs to another cluster than the other addresses");
+                                 " belongs to another cluster than the other addresses: give "
+                                 "--servers only the addresses of one cluster");
     }
   }
   if (std::ranges::none_of(view.members, &MemberView::answers)) {
     return temporary_objection(
-        "no member answers with the disk that the cluster lists for it: run `status` to see why");
+        "every member is silent, or runs on a data directory that the cluster does not accept. Run "
+        "`status` to see what each member needs");
   }
   return std::nullopt;
 }
@@ -117,7 +119,8 @@ std::optional<Objection> objection_of_cluster(const ChangeRequest& request,
     return objection;
   }
   if (request.verb == ChangeVerb::transfer && !view.is_member(request.node)) {
-    return permanent_objection(node_text(request.node) + " is no member");
+    return permanent_objection(node_text(request.node) +
+                               " is no member: `status` lists the members");
   }
   if (auto objection = view.has_leaders() ? objection_to_majority(request, view)
                                           : objection_of_two_phase(request, view)) {
@@ -129,9 +132,9 @@ std::optional<Objection> objection_of_cluster(const ChangeRequest& request,
   if (request.verb == ChangeVerb::upgrade && request.level == 0) {
     for (const MemberView& member : view.members) {
       if (member.is_member && level_max_of(member) == 0) {
-        return temporary_objection(
-            member.why_missing() +
-            ". Every member must say which level it supports: " + "start it, or remove it");
+        return temporary_objection(member.why_missing() +
+                                   ". An upgrade must learn which feature level each member "
+                                   "supports: start that node, or remove it");
       }
     }
   }
@@ -154,7 +157,8 @@ std::optional<Objection> objection_to_stranger(const ChangeRequest& request,
                     request.address.empty() ? "HOST:PORT" : request.address));
   }
   return request.verb == ChangeVerb::remove
-             ? std::optional{permanent_objection(node_text(request.node) + " is no member")}
+             ? std::optional{permanent_objection(node_text(request.node) +
+                                                 " is no member: `status` lists the members")}
              : std::nullopt;
 }
 
@@ -178,12 +182,15 @@ std::optional<Objection> objection_to_newcomer(const ChangeRequest& request,
   }
   const ServerStatus& status = *newcomer.status;
   if (status.node != request.node) {
-    return permanent_objection(fmt::format("{} is {}, not {}: check the address and its --node",
-                                           newcomer.address, node_text(status.node), node));
+    return permanent_objection(
+        fmt::format("the replica at {} is {}, not {}: correct the address, or restart that replica "
+                    "with the right --node",
+                    newcomer.address, node_text(status.node), node));
   }
   if (status.phase != view.phase || status.cluster != view.name) {
     return permanent_objection(fmt::format(
-        "{} runs phase {} with --cluster {}, but the cluster runs phase {} with --cluster {}",
+        "{} runs phase {} with --cluster {}, but the cluster runs phase {} with --cluster {}. "
+        "Check the address, or restart that replica with the cluster's phase and name",
         newcomer.address, status.phase, status.cluster, view.phase, view.name));
   }
   const MemberView* const member = view.is_member(request.node) ? view.find(request.node) : nullptr;

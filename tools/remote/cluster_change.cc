@@ -169,7 +169,9 @@ Result<> ChangeRun::await(const std::function<std::optional<Objection>()>& objec
 
 std::optional<Objection> ChangeRun::check_cluster() {
   if (request_.force && view_.has_leaders()) {
-    return Objection{.why = "--force is only for phase 3: Paxos and Raft need a majority"};
+    return Objection{.why =
+                         "--force is only for phase 3: Paxos and Raft need a majority for every "
+                         "change. Repeat the command without --force"};
   }
   if (own_ != nullptr && request_.verb == ChangeVerb::replace) {
     count_as_stopped_if_damaged(request_.node, view_);  // prepare_newcomer() will stop it
@@ -294,7 +296,9 @@ Result<> ChangeRun::carry_out() {
     }
     is_in_doubt_ = is_in_doubt_ || reply.status == Status::unknown;
     if (change_.verb == MemberVerb::add && has_own_process_ended()) {
-      return Error{node_text(request_.node) + " has stopped running before it became a member"};
+      return Error{node_text(request_.node) +
+                   " ended while it was being added to the cluster. Read its log for the cause, "
+                   "and then repeat the command"};
     }
     if (client_.now() >= deadline_) {
       return Error{"not done in time: " + reply.why + advice_after_timeout(reply.why)};

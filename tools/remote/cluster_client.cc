@@ -147,7 +147,8 @@ std::string RpcClusterClient::explain(const SingleCall& call, const CallResult& 
   const bool was_greeted = call.client && call.client->counts().connected > 0;
   const FailureReason reason = reason_in(why);
   if (result.code == Code::unimplemented) {
-    return "it is not a replica of phases 3 to 5, or its version is 0.2.0 or older";
+    return "the server does not offer this call: ctl needs a replica of phases 3 to 5, in version "
+           "0.3.0 or later";
   }
   if (result.code == Code::unauthenticated &&
       (reason == FailureReason::secret_is_needed || reason == FailureReason::secret_is_unknown)) {
@@ -174,7 +175,8 @@ Probe RpcClusterClient::probe_from(const SingleCall& call, const CallResult& res
   ServerStatus& status = *answered.answer;
   if (status.phase == 0 || status.node.value == 0 || status.wall_ms > wall_ms_max ||
       std::max(status.members.members.size(), status.peers.size()) > addresses_max) {
-    probe.why_silent = "its answer is not a valid status of a replica";
+    probe.why_silent =
+        "its answer is not a valid status of a replica: check that this is a replica's RPC address";
     return probe;
   }
   probe.clock_ahead_ms =

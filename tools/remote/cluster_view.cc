@@ -237,7 +237,7 @@ Result<> ClusterView::check_known() const {
   const std::vector<std::string> reasons = transformed(
       others, [](const Probe& probe) { return probe.address + ": " + probe.why_silent; });
   return Error{others.empty()
-                   ? "no replica runs"
+                   ? "no replica runs: start or resume a replica first"
                    : fmt::format("no replica gives its status. {}", joined(reasons, "; "))};
 }
 
@@ -280,10 +280,14 @@ Result<> ClusterView::check_writes() const {
   if (lost_leader != NodeId{}) {  // the followers report good health until they time out
     return Error{node_text(lost_leader) + " was the leader, and is missing: wait for the election"};
   }
-  Result<> result = Error{"no member answers with the disk that the cluster lists for it"};
+  Result<> result = Error{
+      "every voting member is silent, or runs on a data directory that the cluster does not "
+      "accept. Check that --servers reaches the members, and that each runs with its original "
+      "--data"};
   for (const MemberView& member : members) {
     if (!has_leaders() && member.votes() && !member.is_alive()) {
-      return Error{node_text(member.node) + " is missing, and phase 3 needs all members"};
+      return Error{node_text(member.node) +
+                   " is missing, and phase 3 needs all members: start that node, or remove it"};
     }
     if (result || !member.votes() || !member.answers()) {
       continue;

@@ -126,7 +126,8 @@ std::string remarks_on(const MemberView& member, const ClusterView& view) {
         "that node on an empty directory with --join, and run `replace {}`\n",
         node, member.node.value);
   } else if (member.is_refused() && member.is_member) {
-    text = fmt::format("{}: `replace {}`\n", member.why_missing(), member.node.value);
+    text = fmt::format("{}: run `replace {}` to make it a member on that disk\n",
+                       member.why_missing(), member.node.value);
   } else if (!member.is_member) {
     text =
         node + (member.standing == MemberStanding::joining ? " is being added\n" : " has left\n");
@@ -141,9 +142,10 @@ std::string remarks_on(const MemberView& member, const ClusterView& view) {
     text += fmt::format("the {} of {} is down\n", role.name, node);
   }
   if (std::abs(member.clock_skew_ms) >= skew_remarked_ms) {
-    text += fmt::format("the clock of {} is {:.1f} s {} the others\n", node,
-                        static_cast<double>(std::abs(member.clock_skew_ms)) / 1000,
-                        member.clock_skew_ms > 0 ? "ahead of" : "behind");
+    text +=
+        fmt::format("the clock of {} is {:.1f} s {} the others: synchronize the clocks with NTP\n",
+                    node, static_cast<double>(std::abs(member.clock_skew_ms)) / 1000,
+                    member.clock_skew_ms > 0 ? "ahead of" : "behind");
   }
   return text;
 }

@@ -117,8 +117,9 @@ BOOST_AUTO_TEST_CASE(a_line_that_maelstrom_rejects_is_reported_with_its_number_a
   const auto answer = [](const std::string& fields) {
     return report_on(line_of("n0", "c1", "{" + fields + "}"));
   };
-  expect_part(answer(R"("type":"write_ok","in_reply_to":1,"value":3,"term":1)"),
-              R"(Maelstrom would reject line 5 of n0's output: write_ok has no field "value".)");
+  expect_part(
+      answer(R"("type":"write_ok","in_reply_to":1,"value":3,"term":1)"),
+      R"(Maelstrom would reject line 5 of n0's output: write_ok must not have a field "value".)");
   expect_part(answer(R"("type":"cas_ok","in_reply_to":3)"), "c1 has sent no such");
   expect_part(answer(R"("type":"cas_ok","in_reply_to":1.0)"), R"("in_reply_to" is no plain)");
   expect_part(answer(R"("type":"cas_ok","in_reply_to":1,"msg_id":null)"), R"("msg_id" is no)");
@@ -135,14 +136,15 @@ BOOST_AUTO_TEST_CASE(a_line_that_maelstrom_rejects_is_reported_with_its_number_a
 
 BOOST_AUTO_TEST_CASE(broken_json_is_reported_with_the_offset_and_the_cause_of_the_error) {
   BOOST_TEST(json_break_text(R"({"a":1})") == "");
-  BOOST_TEST(json_break_text(R"({"é":NaN})") ==
-             "\nThe JSON breaks at byte 7: JSON has no NaN.\n    {\"é\":NaN}\n         ^");
+  BOOST_TEST(
+      json_break_text(R"({"é":NaN})") ==
+      "\nThe JSON breaks at byte 7: NaN is not a valid JSON value.\n    {\"é\":NaN}\n         ^");
   const std::string message = R"({"a":")" + std::string(5000, 'x') + "\"}";
   expect_part(json_break_text(message + message), "byte 5009: a second message begins");
   expect_part(json_break_text(message + message), "xx\"}{\"a\"");
   expect_part(json_break_text(message + " sent"), "more text follows");
   expect_part(json_break_text("{"), "byte 2: the line ends too early");
-  expect_part(json_break_text("2026-01-02 elected"), "byte 1: a message begins with {");
+  expect_part(json_break_text("2026-01-02 elected"), "byte 1: a message must begin with {");
   expect_part(json_break_text("{\"a\":\"\x1b[2J\"}"), "must be escaped.\n    {\"a\":\"\\x1b[2J");
   expect_part(json_break_text("{\"a\":\"\xff\"}"), "byte 7: this byte is not UTF-8");
 }

@@ -125,7 +125,7 @@ BOOST_AUTO_TEST_CASE(ctl_refuses_a_mistaken_change_without_sending_it) {
 
 BOOST_AUTO_TEST_CASE(only_a_member_or_a_joining_node_can_be_removed) {
   FakeCluster cluster{5, 2};
-  BOOST_TEST(output_of(cluster, remove_third) == "node 3 is no member");
+  BOOST_TEST(output_of(cluster, remove_third) == "node 3 is no member: `status` lists the members");
   cluster.at(1).members.members.push_back({{3}, "typo:1", MemberStanding::joining});
   BOOST_TEST(output_of(cluster, remove_third).ends_with("\nok"));
 }

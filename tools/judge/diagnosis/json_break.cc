@@ -33,7 +33,7 @@ std::string cause_of_break(const boost::system::error_code& failure, std::string
   }
   for (const std::string_view word : {"NaN", "Infinity", "None", "True", "False", "undefined"}) {
     if (rest.starts_with(word)) {
-      return fmt::format("JSON has no {}", word);
+      return fmt::format("{} is not a valid JSON value", word);
     }
   }
   return utf8_length(rest) == 0             ? "this byte is not UTF-8"
@@ -59,7 +59,7 @@ std::string json_break_text(std::string_view line) {
   std::string cause = cause_of_break(failure, line.substr(at));
   if (line[first] != '{') {
     at = first;  // the parser would take the date of a log line for a number, and fail later
-    cause = "a message begins with {";
+    cause = "a message must begin with {";
   }
   std::size_t from = at - std::min(at, bytes_around_break);
   while (from < at && !begins_a_character(line[from])) {

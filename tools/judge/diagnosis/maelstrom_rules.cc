@@ -78,9 +78,13 @@ void MaelstromRules::check_answer(const Line& line, const maelstrom::Message& an
     const bool is_id = name == "in_reply_to" || (has_schema && name == "msg_id");
     // Maelstrom's checker treats 3.0 and 3 as different values.
     if (is_id ? !is_json_integer(field.value()) : is_value && field.value().is_double()) {
-      count(line, {Rule::whole_number, "its " + quoted_name(name) + " is no plain integer"});
+      count(line,
+            {Rule::whole_number,
+             "its " + quoted_name(name) +
+                 " is no plain integer: write it without quotes, a decimal point or an exponent"});
     } else if (has_schema && !is_value && !is_id && name != "type") {
-      count(line, {Rule::extra_field, fmt::format("{} has no field {}", type, quoted_name(name))});
+      count(line, {Rule::extra_field,
+                   fmt::format("{} must not have a field {}", type, quoted_name(name))});
     }
   }
 }

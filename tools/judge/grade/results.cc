@@ -165,8 +165,9 @@ std::string summary_text(const TestResults& results) {
     text += "A test that the judge could not play earns its point if the first nine tests pass.\n";
   }
   if (undecided > 0) {
-    text +=
-        fmt::format("The grade is incomplete: it has no result for {} of its tests.\n", undecided);
+    text += fmt::format(
+        "The grade is incomplete: it has no result for {} of its tests. Run --grade again.\n",
+        undecided);
   }
   return text;
 }

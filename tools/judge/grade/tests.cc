@@ -164,9 +164,9 @@ std::vector<GradedTest> round_tests(std::uint32_t nodes) {
       round_test("late-campaign", "a vote that is forgotten within its term", chosen,
                  {Kind::late_rival}, Needs::leader),
       // A program with the bug of the Raft paper's figure 8 applies entries that are later
-      // replaced. But the last leader of the round figure_8 never applied them, so its answers are
-      // right. The next round therefore deposes that leader, so that reads reach a node with a
-      // wrong store.
+      // replaced. But the node that leads after the first round figure_8 never applied them, so its
+      // answers are right. The next round therefore deposes that leader, so that reads reach a node
+      // with a wrong store.
       round_test("figure-8", "an entry of an earlier term that is committed by counting replicas",
                  chosen, {Kind::figure_8, Kind::election, Kind::figure_8}, Needs::leader),
       round_test("late-appends", "a follower that truncates its log for an old message", timed,
