@@ -8,11 +8,12 @@
 namespace kv::logs {
 namespace {
 
-/// While NTP slows a clock down, the clock loses less than this during one operation. So a larger
-/// loss means that the clock was set back.
+/// The most time that a clock may lose during one operation without counting as set back. NTP
+/// corrects a fast clock by slowing it down, which causes a smaller loss than this.
 constexpr Micros slewed_max = 10'000;
-/// The length of the part of an operation ID that follows the client's name and identifies one
-/// start of the client program. A session number may follow that part.
+/// An operation ID begins with the client's name, followed by a tag that identifies one start of
+/// the client program. This constant is the length of that tag. A session number may follow the
+/// tag.
 constexpr std::size_t run_bytes = std::string_view{"-120000-x9qap"}.size();
 
 sim::HistoryTime history_time(Micros at) {
@@ -201,8 +202,8 @@ ClientLog::Client& ClientLog::client_of(std::string_view name) {
   if (last_ == nullptr || name != last_client_) {
     auto found = clients_.find(name);
     if (found == clients_.end()) {
-      // Once `names_max` clients are known, all further clients share the entry with the empty
-      // name.
+      // To limit memory, only `names_max` clients get an entry of their own. All further clients
+      // share the entry with the empty name.
       const bool has_space = clients_.size() < names_max;
       found = clients_.try_emplace(has_space ? std::string{name} : std::string{}).first;
       found->second.number = found->second.number == 0 ? clients_.size() : found->second.number;

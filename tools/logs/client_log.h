@@ -25,7 +25,8 @@ struct ClientOperation {
   std::string_view client;  // the client's name; valid as long as the ClientLog
 };
 
-/// Timestamps in logs are whole microseconds, so a real time may be off by this much either way.
+/// The most by which an event's real time may differ from its timestamp in a log, in either
+/// direction. Timestamps have only whole microseconds.
 inline constexpr std::chrono::microseconds clock_grain{2};
 
 /// Prepares an operation from a log for the checker. The order of events within one microsecond is
@@ -53,8 +54,9 @@ class ClientLog {
   Heard line(Micros at, std::string_view client, Event event, std::string_view fields,
              std::size_t source = 0);
 
-  /// Call this instead of line() for a request that went to the servers of another run. Then
-  /// run_with_gap() does not report the request as missing.
+  /// Call this instead of line() for a request that the caller ignores, because the request went to
+  /// another cluster. The request's sequence number then still counts as seen, so run_with_gap()
+  /// does not report a missing operation.
   void pass_over(std::string_view client, std::string_view op);
 
   ClientOperation& ended() { return ended_.mapped(); }
@@ -65,9 +67,9 @@ class ClientLog {
   /// numbers and durations of the client's operations reveal such a jump.
   Micros set_back() const { return set_back_; }
 
-  /// Each time a client program runs, it numbers its operations consecutively. If the logs lack
-  /// some of these numbers, returns the prefix that the IDs of that client run share. Otherwise
-  /// returns an empty string.
+  /// Detects missing log lines. Each client process numbers its operations consecutively, so a
+  /// missing number means that an operation is in none of the logs. Returns the prefix that the
+  /// operation IDs of that process share, or an empty string if no number is missing.
   std::string run_with_gap() const;
 
   /// Call this after the last file. Passes each request that has no result line to `take`; the
@@ -94,7 +96,8 @@ class ClientLog {
     End end;
     std::string value;  // owns the bytes that `end.value` refers to
   };
-  struct Numbers {  // the sequence numbers of the operations in one run of a client
+  /// The sequence numbers seen so far in the operation IDs of one client process.
+  struct Numbers {
     std::uint64_t last = 0;
     std::uint64_t count = 0;
     std::uint64_t passed_over = 0;

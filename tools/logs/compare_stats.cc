@@ -138,9 +138,9 @@ void Standstills::visit(const std::vector<Interval>& spans, const Micros& least,
   }
 }
 
-/// Finds the standstills in `gap`, the time between two successful operations. The operation that
-/// succeeded at `gap.begin` was itself still open at that moment. So a standstill starts at
-/// `gap.begin` only if some request is still open right after it.
+/// Finds the standstills in `gap`, the time between two successful operations. open_ holds the
+/// times at which some request was waiting. It always contains `gap.begin`, because the operation
+/// that succeeded then had been waiting. So the search begins one step later.
 template <typename Take>
 void Standstills::visit_gap(const Interval& gap, Take take) const {
   const Micros step = open_.precision();
@@ -315,9 +315,9 @@ void OperationStats::add(const Finished& operation, std::size_t source) {
   }
 }
 
-/// Adds a write to the sample, but only if its outcome shows whether the replicas could agree. A
-/// write that changes nothing needs no other replica, and a write that reached no server shows
-/// nothing about the replicas.
+/// Adds a write to the sample that later shows whether the cluster could write during a fault. Two
+/// kinds of writes can't show that, and are skipped: a write that changed nothing, because one
+/// replica may answer it alone, and a write that reached no server.
 void OperationStats::sample_write(const Finished& operation) {
   const bool is_informative = operation.reached_a_server && operation.status != Status::not_found &&
                               operation.status != Status::conflict &&

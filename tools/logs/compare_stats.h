@@ -121,8 +121,9 @@ class Standstills {
   /// Returns each standstill within `spans` that lasts at least `least`. If two standstills touch,
   /// a single success lies between them.
   std::vector<Interval> each_within(const std::vector<Interval>& spans, Micros least) const;
-  /// Like each_within(), but also includes isolated failed requests, however quickly they failed. A
-  /// pause between two failures counts as part of the failure.
+  /// Returns the standstills that each_within() finds, and also the times of isolated failed
+  /// requests, however quickly they failed. Two failures with no success between them are joined
+  /// into one interval.
   std::vector<Interval> failures_within(const std::vector<Interval>& spans, Micros least) const;
   /// Returns the times in `span` in which clients waited, or paused for less than `outage_least`.
   std::vector<Interval> asked_within(const Interval& span) const;
@@ -152,7 +153,7 @@ class OperationStats {
   static constexpr std::size_t statuses = static_cast<std::size_t>(last_of(Status{})) + 1;
 
   /// If a source of operations (such as a client's log) has no request for this long, its clients
-  /// count as idle during that pause, and not as waiting.
+  /// count as idle. Such a pause then lowers no rate, and is no part of an outage.
   static constexpr Micros idle_least = 10'000'000;
 
   /// Starts a new source of operations, for example another file.
@@ -201,8 +202,8 @@ class OperationStats {
   std::vector<Interval> write_outages() const;
   std::vector<Interval> read_outages() const;
   /// Returns how many writes were acknowledged after `time.begin`, until `time.end`. In a run with
-  /// more than `sampled_writes_max` writes, only a sample is counted. So use the result only to
-  /// compare two intervals.
+  /// more than `sampled_writes_max` writes, only an evenly spaced sample is counted. So the result
+  /// may be too low, and only the ratio of two results is meaningful.
   std::uint64_t sampled_acknowledgements(const Interval& time) const;
   /// Returns for each of `times` whether writes succeeded during it. `ignored` holds sorted times
   /// for each node: a write that was sent to the node at such a time does not count.
@@ -229,8 +230,9 @@ class OperationStats {
   Series series_;
   Standstills all_;
   Standstills writes_;
-  /// Like writes_, but without the answers `not_found` and `conflict`. A 2PC replica gives these
-  /// answers without asking the others, so they don't end an outage.
+  /// The standstills of writes, ignoring writes that were answered `not_found` or `conflict`. A 2PC
+  /// replica can give these answers alone, even while the cluster can't write. So such an answer
+  /// must not count as the end of an outage.
   Standstills changes_;
   Standstills reads_;
   std::vector<SampledWrite> sampled_writes_;

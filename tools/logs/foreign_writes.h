@@ -21,7 +21,8 @@ inline Micros micros_of(sim::HistoryTime time) {
 
 struct ForeignWrite {
   enum class Source : std::uint8_t {
-    request,  // the write is a request that a server logged, but no client
+    /// A server logged the write's request, but the client's log of that request is missing.
+    request,
     dialect,  // the write came from a Redis or memcached client
     expiry,
     gap,  // the servers' logs lack lines, which may hide a write
@@ -31,10 +32,12 @@ struct ForeignWrite {
   Verb verb = Verb::update;  // `put` can only store a value, and `erase` can only remove one
   std::string key{};         // empty: the write may have changed any key
   Micros visible_from = 0;
-  /// A put that begins after this time overwrites the foreign write, and cancels its expiry.
+  /// The time by which the foreign write was complete. A put that begins later replaces the value
+  /// and its lifetime, so the foreign write can't explain any answer after that put.
   Micros done_at = INT64_MAX;
-  // Clients' logs and histories are judged separately. So a write in a client's log is foreign only
-  // to the histories, and a write in a history is foreign only to the logs.
+  // A run gets two separate linearizability checks: one of its clients' logs, and one of its
+  // history files. These flags say which of the two checks doesn't see this write, and so must
+  // allow for it. For example, the check of the histories doesn't see a write in a client's log.
   bool concerns_logs = true;
   bool concerns_histories = true;
 };

@@ -31,8 +31,8 @@ struct Outcome {
 
 class Outcomes {
  public:
-  /// The first `size_max` operations are kept. Clients' files may add another `size_max`
-  /// operations.
+  /// A limit on memory. An operation from a server's log is added only while fewer than `size_max`
+  /// operations are kept. For an operation from a client's file, the limit is twice as high.
   static constexpr std::size_t size_max = 100'000;
 
   void add_request(Micros at, std::uint32_t node, std::string_view fields);

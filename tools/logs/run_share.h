@@ -1,4 +1,5 @@
-// Which files, and which of their lines, belong to one run.
+// Says which log files, and which of their lines, belong to one run. A run is one row of `quintet
+// compare`: the servers of one phase in one folder, and the operations sent to them.
 #pragma once
 
 #include <cstdint>
@@ -18,8 +19,8 @@ struct RunShare {
   static constexpr std::uint32_t elsewhere = UINT32_MAX;
 
   Files files;
-  /// The paths in `files` that lie outside the run's folder. In these files, only the lines of
-  /// operations listed in `stores` count.
+  /// The paths in `files` that lie outside the run's folder. Such a file may also hold operations
+  /// of other runs, so only the operations listed in `stores` are read from it.
   std::set<std::string> borrowed;
   /// Only server lines of this phase count. With 0, lines of all phases count.
   std::uint32_t phase = 0;
@@ -33,9 +34,10 @@ struct RunShare {
   /// The changes that the checked operations don't show (writes of other clients, and expiry), each
   /// with the number of the store that it changed.
   std::vector<std::pair<ForeignWrite, std::uint32_t>> written_by_others;
-  /// `switched_off` holds the times in which all servers were stopped on purpose. `unwatched` holds
-  /// made-up lines about the starts and ends of servers that ran without `quintet cluster`.
+  /// The times in which all servers were stopped on purpose.
   std::vector<Interval> switched_off;
+  /// `quintet cluster` logs each start and end of its servers. For servers that were started by
+  /// hand, these made-up lines say the same.
   std::vector<Step> unwatched;
 };
 

@@ -13,7 +13,8 @@
 
 namespace kv::logs {
 
-/// Two-phase commit: `node` does not know how the last write of this key ended.
+/// A time in which a key was locked in two-phase commit: `node` had voted for a write of the key,
+/// and did not know yet whether that write was committed or aborted.
 struct KeyInDoubt {
   Interval when;
   std::string key;

@@ -100,7 +100,7 @@ BOOST_AUTO_TEST_CASE(in_two_phase_commit_a_write_waits_for_the_vote_of_the_node_
   BOOST_TEST(!run.divide(operation("get k", 5, 6.2), {}).front().logged);
 }
 
-BOOST_AUTO_TEST_CASE(a_fault_after_the_answer_is_not_blamed_for_the_operations_latency) {
+BOOST_AUTO_TEST_CASE(a_fault_after_the_answer_is_not_blamed_for_the_latency) {
   const std::vector<Step> later{down(5.316, 2), leads(5.5, 1)};
   for (const std::uint32_t phase : {3U, 4U, 5U}) {
     const std::vector<Part> parts = causes(phase, later).divide(operation("put k", 4, 5), {});
@@ -109,8 +109,9 @@ BOOST_AUTO_TEST_CASE(a_fault_after_the_answer_is_not_blamed_for_the_operations_l
   }
 }
 
-BOOST_AUTO_TEST_CASE(
-    a_wait_for_an_election_is_measured_from_the_leaders_crash_until_a_new_leader_is_elected) {
+// The leader crashes at 5.1 s, and a new leader is elected at 5.6 s. These 500 ms count as waiting
+// for the election.
+BOOST_AUTO_TEST_CASE(an_election_delay_is_measured_from_the_leader_crash) {
   const Causes run = causes(
       5, {leads(1, 2), down(5.1, 2), line(5.5, "node=4 event=candidate"), leads(5.6, 4), up(9, 2)});
   const std::string text = run.explain(operation("put k", 5, 5.7), {});
@@ -128,8 +129,9 @@ BOOST_AUTO_TEST_CASE(a_follower_that_is_down_delays_neither_paxos_nor_raft) {
   }
 }
 
-BOOST_AUTO_TEST_CASE(
-    a_delay_at_a_node_on_the_minority_side_of_a_partition_is_blamed_on_the_partition) {
+// Nodes 1 and 2 are cut off from the leader. A write at node 2 is delayed by the partition, but a
+// write at node 3 is not.
+BOOST_AUTO_TEST_CASE(a_partition_is_blamed_only_for_delays_on_its_minority_side) {
   const Causes run =
       causes(5, {leads(1, 4), of_cluster(5, "fault_begins", 0, "partition 1,2|3,4,5"),
                  of_cluster(6, "fault_ends", 0, "partition 1,2|3,4,5")});
@@ -141,8 +143,9 @@ BOOST_AUTO_TEST_CASE(
   BOOST_TEST(asked(3).front().what == "for the leader, node 4, to get the write stored");
 }
 
-BOOST_AUTO_TEST_CASE(
-    a_slow_read_of_a_key_whose_last_write_is_undecided_is_blamed_on_that_writes_coordinator) {
+// Node 1 does not know yet whether a write of "k" was committed, so a read of "k" must wait. Node 5
+// coordinates that write.
+BOOST_AUTO_TEST_CASE(a_read_that_waits_for_an_undecided_write_blames_the_coordinator) {
   const Causes run =
       causes(3, {}, {{.when = {at(5), at(5.4)}, .key = "k", .node = 1, .coordinator = 5}});
   const std::vector<Step> steps{step(5, 1, "request", "transport=tcp")};
@@ -152,8 +155,9 @@ BOOST_AUTO_TEST_CASE(
   BOOST_TEST(!run.divide(operation("get other", 5, 5.5), steps).front().logged);
 }
 
-BOOST_AUTO_TEST_CASE(
-    one_slow_disk_delays_two_phase_commit_but_raft_is_delayed_only_by_a_slow_majority) {
+// Two-phase commit needs every disk, so one slow disk delays it. Raft needs only a majority, so it
+// is delayed by three slow disks of five, but not by two.
+BOOST_AUTO_TEST_CASE(slow_disks_are_blamed_only_if_the_write_needs_them) {
   const std::vector<Step> steps{step(5, 1, "request", "transport=tcp")};
   const auto slow = [&](std::uint32_t phase, std::uint32_t nodes) {
     std::vector<Wait> disks;
@@ -183,8 +187,7 @@ BOOST_AUTO_TEST_CASE(when_all_nodes_stall_together_no_single_disk_is_blamed) {
   BOOST_TEST(has(words(3), "the disks of nodes 3, 4, 5 were slow together"), words(3));
 }
 
-BOOST_AUTO_TEST_CASE(
-    when_all_nodes_are_paused_the_delay_is_not_blamed_on_the_node_that_got_the_request) {
+BOOST_AUTO_TEST_CASE(a_pause_of_all_nodes_is_blamed_on_no_single_node) {
   std::vector<Step> pauses;
   for (std::uint32_t node = 1; node <= 5; ++node) {
     pauses.push_back(of_cluster(5, "fault_begins", node, "pause " + std::to_string(node)));
@@ -195,13 +198,15 @@ BOOST_AUTO_TEST_CASE(
   BOOST_TEST(part.node == 0U);
 }
 
-BOOST_AUTO_TEST_CASE(a_logged_wait_for_votes_names_the_last_voter_even_if_the_logs_say_phase_1) {
+// The logs claim phase 1, which has no votes. The explanation must still name the node that
+// answered last.
+BOOST_AUTO_TEST_CASE(a_logged_wait_for_votes_names_the_last_voter_in_any_phase) {
   const Wait votes{.when = {at(5), at(5.3)}, .kind = Wait::Kind::votes, .node = 2, .last = 4};
   BOOST_TEST(causes(1, {}, {}, {votes}).divide(operation("put k", 5, 5.4), {}).front().what ==
              "for node 4's answer, the last one needed");
 }
 
-BOOST_AUTO_TEST_CASE(without_a_fault_a_writes_latency_is_explained_as_the_wait_for_the_last_vote) {
+BOOST_AUTO_TEST_CASE(a_write_without_faults_waits_mostly_for_the_last_vote) {
   const std::vector<Step> steps{step(5.001, 1, "request", "transport=tcp"),
                                 step(5.003, 1, "begin"),
                                 step(5.004, 1, "vote", "", 2),
@@ -215,8 +220,7 @@ BOOST_AUTO_TEST_CASE(without_a_fault_a_writes_latency_is_explained_as_the_wait_f
   BOOST_TEST(std::ranges::all_of(parts, &Part::logged));
 }
 
-BOOST_AUTO_TEST_CASE(
-    a_long_wait_that_a_server_logged_names_the_node_that_the_operation_waited_for) {
+BOOST_AUTO_TEST_CASE(the_explanation_of_a_logged_wait_names_the_node_that_caused_it) {
   const std::vector<Step> steps{step(5, 3, "request", "transport=tcp")};
   const auto cause = [&](std::uint32_t phase, std::string what, Wait wait) {
     wait.when = {at(5), at(5.3)};
@@ -236,7 +240,8 @@ BOOST_AUTO_TEST_CASE(
              "for the leader, node 2, to confirm that the read is up to date");
 }
 
-BOOST_AUTO_TEST_CASE(the_pause_before_a_clients_retry_is_explained_by_the_answer_to_its_first_try) {
+// Node 1 answers `unavailable`. The client waits for 500 ms, and then asks node 2.
+BOOST_AUTO_TEST_CASE(a_refused_first_try_explains_the_pause_before_the_retry) {
   const std::vector<Step> steps{step(5, 1, "request", "transport=tcp"),
                                 step(5.1, 1, "answer", "transport=tcp result=unavailable"),
                                 step(5.6, 2, "request", "transport=tcp"),

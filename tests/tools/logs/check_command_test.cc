@@ -53,8 +53,7 @@ BOOST_AUTO_TEST_CASE(a_history_split_over_several_files_is_checked_as_one_histor
   BOOST_TEST(check({files.add("reader", read_a)}).exit_code == 1);
 }
 
-BOOST_AUTO_TEST_CASE(
-    for_a_history_that_is_not_linearizable_the_operations_that_prove_it_are_printed) {
+BOOST_AUTO_TEST_CASE(a_violation_is_printed_with_the_operations_that_prove_it) {
   const Files files;
   const std::string path = files.add("bad", write_a + read_nothing);
   const CheckReport told = check({path});
@@ -85,8 +84,9 @@ BOOST_AUTO_TEST_CASE(line_numbers_in_a_violation_report_start_at_1_in_each_file)
   BOOST_TEST(output.find("(" + writer + ":2)") != std::string::npos, output);
 }
 
-BOOST_AUTO_TEST_CASE(
-    a_violation_report_cites_the_log_line_of_the_answer_even_if_the_lines_are_reordered) {
+// In the reader's log, the answer stands before its request. The report must still cite the
+// answer's line.
+BOOST_AUTO_TEST_CASE(a_violation_report_cites_the_line_of_the_answer) {
   const Files files;
   const std::string writer =
       files.add("writer", log(0, "w event=request op=w.1 verb=put key=k value=a") +
@@ -113,8 +113,8 @@ BOOST_AUTO_TEST_CASE(an_unreadable_file_or_line_is_reported_with_its_name_and_li
              "quintet check: " + path + "-missing: No such file or directory\n" + odd.error);
 }
 
-BOOST_AUTO_TEST_CASE(
-    a_history_from_a_pipe_is_checked_completely_although_it_can_be_read_only_once) {
+// A pipe can be read only once, so the command must not look ahead in it.
+BOOST_AUTO_TEST_CASE(a_history_from_a_pipe_is_checked_completely) {
   int ends[2];
   BOOST_REQUIRE(::pipe(ends) == 0);
   const std::string history = write_a + read_nothing;
@@ -147,8 +147,7 @@ BOOST_AUTO_TEST_CASE(the_logs_of_clients_are_judged_like_a_history) {
   BOOST_TEST(check({files.add("open", open + asked + read)}).exit_code == 0);
 }
 
-BOOST_AUTO_TEST_CASE(
-    a_client_log_that_lacks_needed_information_gives_cannot_tell_with_a_one_line_reason) {
+BOOST_AUTO_TEST_CASE(an_incomplete_client_log_gets_no_verdict_and_a_one_line_reason) {
   const Files files;
   const std::string asked = log(0, "c event=request op=w.1 verb=put key=k value_bytes=300");
   const std::string end = log(10, "c event=answer op=w.1 result=ok us=9000");
@@ -180,7 +179,7 @@ BOOST_AUTO_TEST_CASE(a_search_that_reaches_its_step_limit_says_cannot_tell) {
   BOOST_TEST(told.output.starts_with("cannot tell: 2 operations on 1 key; key k: "), told.output);
 }
 
-BOOST_AUTO_TEST_CASE(a_log_gives_the_same_verdict_however_it_was_saved) {
+BOOST_AUTO_TEST_CASE(encoding_and_line_order_do_not_change_the_verdict_of_a_log) {
   const Files files;
   const std::string put = log(0, "c event=request op=c.1 verb=put key=k value=Paris") +
                           log(1, "c event=answer op=c.1 result=ok us=900");
@@ -251,8 +250,7 @@ BOOST_AUTO_TEST_CASE(the_line_after_a_truncated_line_is_still_read) {
   BOOST_TEST(check({files.add("log", quoted)}).error.empty());
 }
 
-BOOST_AUTO_TEST_CASE(
-    the_files_of_a_rotated_log_are_checked_as_one_log_in_whatever_order_they_are_named) {
+BOOST_AUTO_TEST_CASE(the_files_of_a_rotated_log_may_be_given_in_any_order) {
   const Files files;
   const std::string older = files.add("1", log(0, "c event=request op=c.1 verb=put key=k value=a") +
                                                log(1, "c event=answer op=c.1 result=ok us=900") +
@@ -284,7 +282,7 @@ BOOST_AUTO_TEST_CASE(a_log_whose_middle_part_is_missing_gets_no_verdict) {
       told.error);
 }
 
-BOOST_AUTO_TEST_CASE(lines_lost_from_a_file_prevent_a_verdict_unless_they_were_its_last_lines) {
+BOOST_AUTO_TEST_CASE(lost_lines_prevent_a_verdict_unless_they_end_the_file) {
   const Files files;
   const std::string second = log(4, "c event=request op=c-120000-x9qap.2 verb=get key=k") +
                              log(5, "c event=answer op=c-120000-x9qap.2 result=not_found us=9");
@@ -305,8 +303,9 @@ BOOST_AUTO_TEST_CASE(lines_lost_from_a_file_prevent_a_verdict_unless_they_were_i
   }
 }
 
-BOOST_AUTO_TEST_CASE(
-    reading_a_value_that_no_logged_put_wrote_is_a_violation_only_after_a_put_of_that_key) {
+// A read finds a value that no logged put wrote. The value may be older than the log, so there is
+// no verdict. After a logged put of the key, such a read is wrong.
+BOOST_AUTO_TEST_CASE(an_unexplained_value_is_a_violation_only_after_a_logged_put) {
   const Files files;
   const std::string read = log(0, "c event=request op=c.1 verb=get key=k") +
                            log(1, "c event=answer op=c.1 result=ok us=900 value=old");
@@ -334,8 +333,8 @@ BOOST_AUTO_TEST_CASE(a_truncated_value_is_never_reported_as_a_violation) {
   const CheckReport told = check({writer, reader});
   BOOST_TEST(told.exit_code == 2);
   BOOST_TEST(told.error == "quintet check: " + writer + ": line 1 is cut off before its end\n");
-  // The writer's last line may be the put that explains the reader's answer. This holds at
-  // whichever byte that line is truncated.
+  // Now cut the writer's last line, a put, after each of its bytes. The lost part may explain the
+  // value that the reader found, so the verdict must never be "not linearizable".
   const std::string first = log(0, "w event=request op=w.1 verb=delete key=city");
   const std::string second = log(1, "w event=request op=w.2 verb=put key=city value=Paris");
   const std::string read = log(3, "r event=request op=r.1 verb=delete key=city") +
@@ -348,7 +347,7 @@ BOOST_AUTO_TEST_CASE(a_truncated_value_is_never_reported_as_a_violation) {
   }
 }
 
-BOOST_AUTO_TEST_CASE(an_answer_at_the_end_of_one_file_is_matched_with_its_request_in_a_later_file) {
+BOOST_AUTO_TEST_CASE(an_answer_is_matched_with_its_request_from_a_later_file) {
   const Files files;
   const std::string answer = log(1, "c event=answer op=c.1 result=ok us=900 value=a");
   const std::string end = files.add("end", answer.substr(0, answer.size() - 1));
@@ -364,7 +363,8 @@ BOOST_AUTO_TEST_CASE(a_truncated_last_line_of_a_history_is_left_out_with_a_note)
   BOOST_TEST(told.exit_code == 0);
   BOOST_TEST(told.error ==
              "quintet check: " + path + ": line 3 is cut off before its end, and was left out\n");
-  // The truncated line may have been the write of the value that was read.
+  // Here no complete line writes the value that was read. The truncated line may be that write, so
+  // the verdict is "cannot tell".
   BOOST_TEST(check({files.add("cut", read_a + write_a.substr(0, 30))}).exit_code == 2);
 }
 

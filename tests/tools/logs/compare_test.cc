@@ -105,8 +105,8 @@ BOOST_AUTO_TEST_CASE(a_history_gives_the_exact_operation_counts_latencies_and_st
   BOOST_TEST(!row.messages_per_write.has_value());
 }
 
-BOOST_AUTO_TEST_CASE(
-    a_client_log_gives_exact_statistics_and_its_unanswered_requests_count_as_unknown) {
+// Two of the five requests get no answer, and count as unknown.
+BOOST_AUTO_TEST_CASE(a_client_log_gives_exact_statistics) {
   Logs logs;
   const std::string file = "phase1_sockets/tcp_client.log";
   logs.log(file, 0, "phase=1 client=c event=start name=c run=1");
@@ -172,7 +172,8 @@ BOOST_AUTO_TEST_CASE(without_client_logs_the_operations_come_from_the_servers_lo
                          i));
   }
   logs.log(file, 999, "phase=1 event=request op=x.1 from=1.2.3.4:5 transport=tcp verb=get key=k");
-  // A request without `transport` is the replica's own, and does not count as an operation.
+  // A request line without the field `transport` is internal to the replica. No client sent it, so
+  // it does not count as an operation.
   logs.log(file, 999, "phase=1 event=request op=x.1 verb=get");
   const Row row = logs.rows().at(0);
   BOOST_TEST(!row.seen_by_clients);
@@ -230,7 +231,7 @@ BOOST_AUTO_TEST_CASE(if_there_are_too_many_operations_only_some_keys_are_judged)
              std::string::npos);
 }
 
-BOOST_AUTO_TEST_CASE(a_history_line_gives_the_same_operation_with_and_without_blanks_in_its_json) {
+BOOST_AUTO_TEST_CASE(blanks_in_a_json_history_line_do_not_change_the_operation) {
   Logs logs;
   std::string own = operation("put", 1000, 1400, "ok", "a");
   own.replace(own.size() - 2, 1, R"(,"id":"c.1",)" + std::string{noon});
@@ -250,8 +251,9 @@ BOOST_AUTO_TEST_CASE(a_history_line_gives_the_same_operation_with_and_without_bl
   }
 }
 
-BOOST_AUTO_TEST_CASE(
-    each_phase_gets_a_row_in_order_and_its_rate_counts_overlapping_time_only_once) {
+// Each phase has two history files, and gets one row. The two files of phase 3 overlap in time, and
+// those of phase 1 do not.
+BOOST_AUTO_TEST_CASE(the_rate_of_a_run_counts_overlapping_time_only_once) {
   Logs logs;
   logs.write("phase3_2pc/a.jsonl", anchored(operation("put", 0, 1000, "ok", "a")));
   logs.write("phase3_2pc/b.jsonl", anchored(operation("get", 500, 2000, "ok", "a")));
@@ -337,8 +339,7 @@ BOOST_AUTO_TEST_CASE(a_compressed_part_of_a_log_is_not_read_and_gets_a_note) {
   BOOST_TEST(logs.rows().at(0).notes.at(0) == row.notes.at(0));
 }
 
-BOOST_AUTO_TEST_CASE(
-    an_unreadable_history_file_prevents_a_verdict_but_an_unreadable_server_log_does_not) {
+BOOST_AUTO_TEST_CASE(an_unreadable_file_prevents_a_verdict_only_if_it_is_a_history) {
   for (const auto& [missed, verdict] : {std::pair{"b.jsonl.gz", Verdict::cannot_tell},
                                         std::pair{"B.JSONL.GZ", Verdict::cannot_tell},
                                         std::pair{"a.jsonl.d/server.log.gz", Verdict::yes}}) {
@@ -396,8 +397,9 @@ BOOST_AUTO_TEST_CASE(a_pause_between_requests_does_not_count_as_a_stall) {
   is_exactly(*row.without_reads_s, 0);
 }
 
-BOOST_AUTO_TEST_CASE(
-    requests_refused_in_quick_succession_count_as_an_outage_but_not_if_a_second_apart) {
+// Writes are refused for three seconds. With 100 ms between the writes, that time is an outage.
+// With a second between them, the client counts as idle.
+BOOST_AUTO_TEST_CASE(only_closely_spaced_refusals_count_as_an_outage) {
   for (const int pause_ms : {100, 1000}) {
     Logs logs;
     std::string history = anchored(operation("put", 0, 1, "ok", "a"));
@@ -436,7 +438,7 @@ BOOST_AUTO_TEST_CASE(a_jump_of_the_clock_does_not_count_as_an_outage) {
   }
 }
 
-BOOST_AUTO_TEST_CASE(a_historys_wall_clock_time_is_found_even_if_it_is_not_in_the_first_line) {
+BOOST_AUTO_TEST_CASE(the_wall_clock_field_may_be_in_any_line_of_a_history) {
   Logs logs;
   logs.write("run/h.jsonl",
              operation("get", 2, 3, "ok", "a") + anchored(operation("put", 0, 1, "ok", "a")));
@@ -445,7 +447,7 @@ BOOST_AUTO_TEST_CASE(a_historys_wall_clock_time_is_found_even_if_it_is_not_in_th
   BOOST_TEST(row.longest_stall_s < 0.003);
 }
 
-BOOST_AUTO_TEST_CASE(an_outage_in_a_run_of_three_days_is_measured_to_a_quarter_of_a_second) {
+BOOST_AUTO_TEST_CASE(outages_in_a_three_day_run_are_accurate_to_250_ms) {
   OperationStats stats;
   constexpr Micros second = 1'000'000;
   constexpr Micros day = 86'400 * second;

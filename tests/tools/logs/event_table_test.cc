@@ -204,8 +204,9 @@ void check_scene(const Scene& scene) {
 
 }  // namespace
 
-BOOST_AUTO_TEST_CASE(
-    in_simulated_runs_each_logged_message_has_a_name_and_each_write_shows_its_decision) {
+// Each logged message must have a name. Each successful write must show its decision before its
+// answer.
+BOOST_AUTO_TEST_CASE(the_step_by_step_output_of_simulated_runs_is_complete) {
   for (const std::uint32_t phase : {3U, 4U, 5U}) {
     for (std::uint64_t seed = 1; seed <= 3; ++seed) {
       const LoggedRun run{phase, true, seed};
@@ -219,7 +220,7 @@ BOOST_AUTO_TEST_CASE(
   }
 }
 
-BOOST_AUTO_TEST_CASE(every_log_event_in_the_servers_source_code_is_declared_in_the_event_table) {
+BOOST_AUTO_TEST_CASE(the_event_table_declares_every_event_in_the_server_sources) {
   const std::map<std::string, std::uint32_t> folders{{"phase3_2pc", 3},  {"phase4_paxos", 4},
                                                      {"phase5_raft", 5}, {"common/replica", 5},
                                                      {"common/os", 5},   {"replica_server", 5}};
@@ -233,8 +234,9 @@ BOOST_AUTO_TEST_CASE(every_log_event_in_the_servers_source_code_is_declared_in_t
   }
 }
 
-BOOST_AUTO_TEST_CASE(
-    simulated_runs_log_only_declared_events_and_a_writes_trace_has_only_its_own_steps) {
+// The test also checks the traces of simple writes: each trace must have exactly one decision,
+// before its answer.
+BOOST_AUTO_TEST_CASE(simulated_runs_log_only_declared_events) {
   for (const std::uint32_t phase : {3U, 4U, 5U}) {
     const LoggedRun run{phase};
     for (const std::string& event : run.undeclared) {

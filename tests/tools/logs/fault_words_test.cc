@@ -67,8 +67,7 @@ BOOST_AUTO_TEST_CASE(a_set_of_cut_links_is_summarized_by_groups_of_nodes_instead
   BOOST_TEST(cut("x,>,1>") == "some links are cut");
 }
 
-BOOST_AUTO_TEST_CASE(
-    in_two_phase_commit_writes_are_reported_to_stop_at_each_fault_and_to_resume_at_its_end) {
+BOOST_AUTO_TEST_CASE(any_fault_is_reported_to_stop_two_phase_commit_until_it_ends) {
   ToldCluster told{3, 3};
   const std::string stop = "writes stop: two-phase commit needs all 3 ";
   BOOST_TEST(told.kill(2) == "node 2 is down; " + stop + "replicas, and has 2; ");
@@ -92,8 +91,7 @@ BOOST_AUTO_TEST_CASE(a_dead_coordinator_is_reported_to_stop_only_some_writes) {
              "node 2: its coordinator restarted; writes can continue; ");
 }
 
-BOOST_AUTO_TEST_CASE(
-    a_replicas_advice_about_a_missing_peer_is_hidden_if_the_crash_was_already_reported) {
+BOOST_AUTO_TEST_CASE(advice_about_a_missing_peer_is_hidden_once_its_crash_was_reported) {
   ToldCluster told{3, 3};
   const std::string advice = R"(advice why="start replica 2" about=quorum missing=2)";
   BOOST_TEST(told.server(1, advice) == "node 1: start replica 2; ");
@@ -104,15 +102,15 @@ BOOST_AUTO_TEST_CASE(
   BOOST_TEST(told.server(3, "advice why=enough about=quorum over=yes") == "");
 }
 
-BOOST_AUTO_TEST_CASE(a_line_on_standard_error_is_shown_unless_the_log_has_the_same_advice) {
+BOOST_AUTO_TEST_CASE(a_warning_on_stderr_is_hidden_if_the_log_has_the_same_text) {
   ToldCluster told{5, 3};
   BOOST_TEST(told.server(1, R"(advice why="check --peers" about=replica)") == "");
   BOOST_TEST(told.words.tell_warning(1, "phase5_server: check --peers") == "");
   BOOST_TEST(told.words.tell_warning(1, "phase5_server: a\x1b[2J") == "node 1: a\\x1b[2J");
 }
 
-BOOST_AUTO_TEST_CASE(
-    after_the_first_few_random_role_failures_further_failures_are_only_summarized) {
+// The first few failures are reported one by one. Later failures appear only in a periodic summary.
+BOOST_AUTO_TEST_CASE(frequent_random_role_failures_are_only_summarized) {
   ToldCluster told{4, 5};
   const auto fail = [&told] {
     std::string said = told.server(2, "role_died role=acceptor by=chance");
@@ -129,7 +127,7 @@ BOOST_AUTO_TEST_CASE(
   BOOST_TEST(told.server(1, "totals") == "meanwhile, at random: 2 acceptor failures; ");
 }
 
-BOOST_AUTO_TEST_CASE(the_death_of_a_nodes_raft_thread_is_reported_as_its_raft_role_failed) {
+BOOST_AUTO_TEST_CASE(a_dead_raft_thread_is_reported_as_a_failed_role) {
   ToldCluster told{5, 3};
   BOOST_TEST(told.server(2, "role_died role=raft") == "node 2: its raft role failed; ");
 }
@@ -163,7 +161,9 @@ BOOST_AUTO_TEST_CASE(losing_most_acceptors_is_reported_as_permanent_only_if_they
   BOOST_TEST(diskless.cluster("replica_ready on=2") == "node 2 is up; ");
 }
 
-BOOST_AUTO_TEST_CASE(lost_disks_are_not_reported_as_permanent_loss_if_each_is_replaced_in_time) {
+// All three nodes lose their disks, but node 1 is replaced before the others fail. So the cluster
+// is reported as beyond recovery only at the third loss.
+BOOST_AUTO_TEST_CASE(a_replaced_disk_no_longer_counts_as_lost) {
   ToldCluster told{5, 3};
   BOOST_TEST(told.cluster("replica_ready on=1 disk=lost") ==
              "node 1 is up; node 1 has lost its disk; ");
@@ -177,8 +177,8 @@ BOOST_AUTO_TEST_CASE(lost_disks_are_not_reported_as_permanent_loss_if_each_is_re
                  .ends_with("; the cluster cannot recover: 2 of 3 disks are lost; "));
 }
 
-BOOST_AUTO_TEST_CASE(
-    a_phase_1_server_is_reported_to_lose_its_data_when_killed_but_not_when_stopped_cleanly) {
+// A server of phase 1 keeps its data only in memory. Its orderly stop is not reported as a loss.
+BOOST_AUTO_TEST_CASE(data_loss_in_phase_1_is_reported_only_after_a_kill) {
   ToldCluster told{1, 1};
   BOOST_TEST(told.kill(1) ==
              "node 1 is down; node 1 has lost all data, which was only in its memory; ");
@@ -186,8 +186,9 @@ BOOST_AUTO_TEST_CASE(
   BOOST_TEST(told.cluster("replica_ended on=1 asked=yes for=stop") == "");
 }
 
-BOOST_AUTO_TEST_CASE(
-    while_links_are_cut_the_missing_nodes_are_named_instead_of_advice_to_start_them) {
+// A replica that can't reach its peers advises starting them. While links are cut that advice would
+// mislead, so the terminal only names the unreachable nodes.
+BOOST_AUTO_TEST_CASE(unreachable_nodes_are_not_reported_as_needing_a_start) {
   ToldCluster told{5, 3};
   const std::string advice = R"(advice why="start 1 of them" about=quorum missing=2,3)";
   BOOST_TEST(told.server(1, advice) == "node 1: start 1 of them; ");

@@ -60,8 +60,7 @@ Lines porcupine(const std::vector<std::pair<std::string, std::string>>& operatio
 
 }  // namespace
 
-BOOST_AUTO_TEST_CASE(
-    jepsens_column_format_is_read_without_a_line_prefix_and_with_old_and_new_logger_prefixes) {
+BOOST_AUTO_TEST_CASE(the_jepsen_column_format_is_read_with_any_known_logger_prefix) {
   for (const char* const logger :
        {"", "INFO  jepsen.util - ", "INFO [2026-01-02 03:04:05,678] jepsen worker 1 - jepsen.util ",
         "2026-01-02 03:04:05,678{GMT}\tINFO\t[jepsen worker 1] jepsen.print: "}) {
@@ -81,8 +80,9 @@ BOOST_AUTO_TEST_CASE(ordinary_lines_of_a_jepsen_log_are_ignored_even_if_they_quo
                        " {:process 1, :type :ok, :f :read, :value 9}"}) == 0);
 }
 
-BOOST_AUTO_TEST_CASE(
-    the_error_text_of_a_failed_cas_decides_whether_it_proves_that_the_value_differed) {
+// A failed compare-and-set (cas) says something about the stored value only with an error such as
+// :precondition-failed or :key-does-not-exist.
+BOOST_AUTO_TEST_CASE(the_meaning_of_a_failed_cas_depends_on_its_error_text) {
   const auto with_cas = [](const std::string& from, const std::string& error) {
     return exit_for(after_a_write(
         {"1 :invoke :cas [" + from + " 5]", "1 :fail :cas [" + from + " 5] " + error}));
@@ -110,8 +110,8 @@ BOOST_AUTO_TEST_CASE(an_operation_that_timed_out_or_never_ended_may_take_effect_
                                      "2 :invoke :read nil", "2 :ok :read 4"})) == 1);
 }
 
-BOOST_AUTO_TEST_CASE(
-    jepsens_map_format_may_have_keys_tags_comments_line_breaks_and_an_enclosing_list) {
+// The input has an enclosing list, tags, comments, line breaks inside a map, and values with keys.
+BOOST_AUTO_TEST_CASE(the_jepsen_map_format_is_read_with_all_its_optional_syntax) {
   const auto with_read_of = [](const std::string& key) {
     return exit_for(
         {"; from Maelstrom",
@@ -133,8 +133,9 @@ BOOST_AUTO_TEST_CASE(the_time_fields_order_the_events_even_if_the_lines_are_in_a
                        "{:time 2 :type :ok :process 1 :f :read :value nil}"}) == 0);
 }
 
-BOOST_AUTO_TEST_CASE(
-    in_a_porcupine_history_keys_start_empty_and_a_wrong_read_is_reported_with_the_missed_write) {
+// Each key starts with an empty string. The report of a wrong read names the write that the read
+// has missed.
+BOOST_AUTO_TEST_CASE(porcupine_histories_with_appends_are_checked) {
   BOOST_TEST(exit_for(porcupine({{":get", ""},
                                  {":append", "a"},
                                  {":append", "a"},

@@ -176,8 +176,9 @@ std::vector<Delay> delays_of(std::uint32_t phase, std::uint32_t one, std::uint32
 
 BOOST_AUTO_TEST_SUITE(tools_named_causes)
 
-BOOST_AUTO_TEST_CASE(
-    at_least_95_percent_of_injected_delays_are_blamed_on_the_faulty_node_and_none_on_another) {
+// At least 95 % of the delayed operations must blame the faulty node. No operation may blame a
+// healthy node.
+BOOST_AUTO_TEST_CASE(injected_delays_are_blamed_on_the_faulty_node) {
   const char* const text = std::getenv("CAUSES_SEEDS");
   const std::uint64_t seeds = text == nullptr ? 1 : number_of(text).value_or(1);
   std::string folder = (std::filesystem::temp_directory_path() / "quintet-causes-XXXXXX").string();

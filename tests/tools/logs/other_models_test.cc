@@ -51,8 +51,9 @@ void expect_in_each_form(const std::vector<Call>& calls, int exit_code,
 
 }  // namespace
 
-BOOST_AUTO_TEST_CASE(
-    a_history_that_reads_a_collection_that_was_never_written_is_refused_as_not_a_register) {
+// Such a read suggests that the history tests a bank, a set or a list. The checker supports only
+// registers.
+BOOST_AUTO_TEST_CASE(reading_a_collection_that_nobody_wrote_gives_no_verdict) {
   const std::string why = ": this read returns a collection that no write has written";
   expect_in_each_form({{":read", "nil", "{0 40, 1 60}"}}, 2, "line 2" + why);
   expect_in_each_form({{":write", "7"}, {":read", "nil", "#{7}"}}, 2, "line 4" + why);
@@ -74,8 +75,7 @@ BOOST_AUTO_TEST_CASE(histories_of_counters_queues_and_transactions_are_refused) 
                       2, "line 6: this read has asked for parts");
 }
 
-BOOST_AUTO_TEST_CASE(
-    a_collection_that_is_written_and_read_as_a_whole_is_accepted_as_a_register_value) {
+BOOST_AUTO_TEST_CASE(a_collection_written_as_a_whole_counts_as_one_register_value) {
   const auto expect_for_read = [](const std::string& value, int exit_code) {
     expect_in_each_form(
         {{":write", "{:a 1 :b 1}"}, {":write", "{:a 2 :b 2}"}, {":read", "nil", value}}, exit_code);
@@ -96,7 +96,9 @@ BOOST_AUTO_TEST_CASE(a_json_history_with_a_collection_or_an_unknown_operation_is
   }
 }
 
-BOOST_AUTO_TEST_CASE(a_read_of_a_value_that_a_logged_batch_may_have_written_is_not_a_violation) {
+// A client's log does not say which keys a batch wrote. So after a successful batch, any value may
+// be right.
+BOOST_AUTO_TEST_CASE(a_value_that_a_batch_may_have_written_is_not_a_violation) {
   const auto with_batch = [](const std::string& result) {
     return report_on(
         "2026-01-01T00:00:01.000000Z info client=c event=request op=c.1 verb=put key=k value=a\n"
@@ -113,7 +115,7 @@ BOOST_AUTO_TEST_CASE(a_read_of_a_value_that_a_logged_batch_may_have_written_is_n
   BOOST_TEST(with_batch("aborted").exit_code == 1);
 }
 
-BOOST_AUTO_TEST_CASE(a_batch_cannot_excuse_a_wrong_answer_that_came_before_the_batch_was_sent) {
+BOOST_AUTO_TEST_CASE(a_later_batch_cannot_explain_an_earlier_wrong_answer) {
   const auto with_batch_at = [](const std::string& second) {
     const auto at = [](const std::string& time, const std::string& event) {
       return "2026-01-01T00:00:" + time + "00000Z info client=c event=" + event + "\n";

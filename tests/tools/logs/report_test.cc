@@ -37,7 +37,7 @@ BOOST_AUTO_TEST_CASE(a_statistic_is_written_as_a_json_number_or_as_null_if_it_is
   BOOST_TEST(has(json, R"("trust":"nothing yet","because":"Nothing failed)"), json);
 }
 
-BOOST_AUTO_TEST_CASE(text_from_the_logs_is_escaped_so_that_it_cannot_end_the_script_element) {
+BOOST_AUTO_TEST_CASE(text_from_the_logs_cannot_close_the_html_script_element) {
   Row evil = row();
   evil.name = "</script><script>alert(1)</script><!-- \"'\\ \x01";
   const std::string json = json_of(evil);

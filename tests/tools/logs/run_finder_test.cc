@@ -130,7 +130,9 @@ class ByHand {
 
 BOOST_FIXTURE_TEST_SUITE(tools_run_finder, ByHand)
 
-BOOST_AUTO_TEST_CASE(a_client_that_calls_the_port_of_another_transport_is_assigned_to_no_run) {
+// The server listens only for TCP. A UDP client and an RPC client call the same port number, so
+// their operations can't have reached this server.
+BOOST_AUTO_TEST_CASE(a_client_with_the_wrong_transport_belongs_to_no_run) {
   start(2, "phase2_rpc");
   new_client();
   put("1");
@@ -144,8 +146,8 @@ BOOST_AUTO_TEST_CASE(a_client_that_calls_the_port_of_another_transport_is_assign
   BOOST_TEST(table() == "phase2_rpc 2 yes; ");
 }
 
-BOOST_AUTO_TEST_CASE(
-    if_a_client_uses_several_phases_each_operation_counts_for_the_server_that_logged_it) {
+// One client talks to a server of phase 2, and later to a server of phase 5.
+BOOST_AUTO_TEST_CASE(each_operation_counts_for_the_server_that_logged_it) {
   start(2, "phase2_rpc");
   new_client();
   put("1");
@@ -160,7 +162,7 @@ BOOST_AUTO_TEST_CASE(
   BOOST_TEST(table("phase5_raft") == "phase5_raft 1 yes; ");
 }
 
-BOOST_AUTO_TEST_CASE(a_clients_log_may_have_any_name_and_lie_in_any_folder) {
+BOOST_AUTO_TEST_CASE(a_client_log_may_have_any_name_and_folder) {
   start(4, "phase4_paxos", "d");
   for (const std::string file : {"mine.log", "notes/server-1.log", "before/phase2_rpc/a.log"}) {
     new_client(file);
@@ -180,8 +182,9 @@ BOOST_AUTO_TEST_CASE(servers_of_two_phases_in_one_folder_get_two_rows_in_the_tab
   BOOST_TEST(table() == "phase1_sockets 2 yes; phase2_rpc 2 yes; ");
 }
 
-BOOST_AUTO_TEST_CASE(
-    an_operation_that_no_server_logged_counts_for_the_server_that_listened_at_the_time) {
+// The servers log no requests here. So each operation is assigned by its time and by the address
+// that its client called.
+BOOST_AUTO_TEST_CASE(an_unlogged_operation_counts_for_the_server_that_was_listening) {
   log_requests(false);
   new_client();
   put_in_vain("not_sent", 0);
@@ -209,7 +212,9 @@ BOOST_AUTO_TEST_CASE(operations_of_a_run_that_was_moved_away_are_left_out_with_a
   BOOST_TEST(notes().find("tcp_client.log: 2 operations are left out") != std::string::npos);
 }
 
-BOOST_AUTO_TEST_CASE(a_client_log_from_before_the_servers_in_its_folder_started_is_left_out) {
+// A client's log lies in the folder of phase 2, but was written before that folder's server
+// started.
+BOOST_AUTO_TEST_CASE(operations_older_than_the_servers_are_left_out) {
   log_requests(false);
   new_client("phase2_rpc/tcp_client.log");
   put("1");
@@ -222,8 +227,9 @@ BOOST_AUTO_TEST_CASE(a_client_log_from_before_the_servers_in_its_folder_started_
   BOOST_TEST(notes().find("1 operation is left out") != std::string::npos, notes());
 }
 
-BOOST_AUTO_TEST_CASE(
-    a_clean_stop_is_not_an_outage_and_the_restarted_server_is_checked_as_a_new_store) {
+// A server of phase 1 is stopped on purpose, and restarts empty. The operations before and after
+// the restart are checked separately.
+BOOST_AUTO_TEST_CASE(a_clean_restart_is_neither_an_outage_nor_a_data_loss) {
   start(1, "phase1_sockets");
   new_client();
   put("1");
@@ -249,8 +255,9 @@ BOOST_AUTO_TEST_CASE(a_diskless_server_that_loses_its_data_when_killed_is_recomm
   BOOST_TEST(advice_of(row()).trust.starts_with("caches"));
 }
 
-BOOST_AUTO_TEST_CASE(
-    all_runs_on_a_data_directory_are_checked_together_until_the_directory_starts_empty_again) {
+// The server alternates between two data directories. A start that recovers records continues that
+// directory's history. A start without records begins a new history.
+BOOST_AUTO_TEST_CASE(server_starts_on_the_same_data_are_checked_together) {
   const auto run = [this](const std::string& data, int records, const std::string& found) {
     start(5, "phase5_raft", data, records);
     new_client();
@@ -276,8 +283,9 @@ BOOST_AUTO_TEST_CASE(a_value_written_by_a_client_without_a_log_is_not_reported_a
   BOOST_TEST(table() == "phase5_raft 2 ?; ");
 }
 
-BOOST_AUTO_TEST_CASE(
-    the_recommendation_covers_only_the_operations_that_were_tried_while_a_replica_was_down) {
+// A replica is killed, and the client then tries more and more. The advice about which data to
+// trust the cluster with may grow only with what the client has tried.
+BOOST_AUTO_TEST_CASE(the_advice_claims_only_what_was_tested_during_a_fault) {
   const auto trust = [this] { return table().empty() ? "" : advice_of(row()).trust; };
   for (const int records : {0, 9}) {
     cluster_says("cluster_started replicas=3");
@@ -327,8 +335,9 @@ BOOST_AUTO_TEST_CASE(writes_that_fail_while_a_majority_is_down_do_not_count_agai
   BOOST_TEST(advice_of(row()).because.find("no majority") != std::string::npos);
 }
 
-BOOST_AUTO_TEST_CASE(
-    a_cluster_that_failed_to_start_does_not_count_as_an_outage_of_the_next_server) {
+// A cluster fails to start. Five seconds later a single server starts in the same folder, and works
+// without a fault.
+BOOST_AUTO_TEST_CASE(a_failed_cluster_start_is_not_counted_as_an_outage) {
   cluster_says("cluster_started replicas=5");
   cluster_says(R"(replica_ended on=2 how="exit status 2" asked=no)");
   cluster_says("cluster_stopped");

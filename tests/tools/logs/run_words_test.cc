@@ -48,8 +48,9 @@ BOOST_AUTO_TEST_CASE(a_run_without_faults_or_without_a_verdict_gets_no_recommend
   }
 }
 
-BOOST_AUTO_TEST_CASE(
-    a_wrong_answer_after_a_crash_is_expected_of_a_single_server_but_not_of_replicas) {
+// After a wrong answer, a crashed single server is still recommended for caches. A cluster with
+// replicas is recommended for nothing.
+BOOST_AUTO_TEST_CASE(only_a_single_server_may_lose_data_in_a_crash) {
   Row one = replicated(1.5);
   one.elections.reset();
   BOOST_TEST(says(advice_of(one), "one process", "no copy"));

@@ -50,8 +50,7 @@ const std::string put_returns = "client=c event=answer op=c.1 result=ok";
 
 BOOST_AUTO_TEST_SUITE(tools_scenes)
 
-BOOST_AUTO_TEST_CASE(
-    a_repeated_request_is_shown_as_a_repetition_and_not_as_storing_the_value_again) {
+BOOST_AUTO_TEST_CASE(a_repeated_put_is_shown_as_a_repetition) {
   const std::string text = narrated(
       with_client("steps=yes", {put_asked, put_arrives, put_answered, put_arrives,
                                 "phase=2 event=repetition op=c.1", put_answered, put_returns}));
@@ -59,16 +58,16 @@ BOOST_AUTO_TEST_CASE(
   BOOST_TEST(times_in(text, " repetition ") == 1, text);
 }
 
-BOOST_AUTO_TEST_CASE(
-    if_the_log_does_not_mark_repeated_requests_only_the_first_is_shown_to_store_the_value) {
+// The same request arrives twice. This server logs no steps, so no `repetition` line marks the
+// second arrival.
+BOOST_AUTO_TEST_CASE(a_repeated_put_is_shown_to_store_its_value_only_once) {
   const std::string text = narrated(with_client(
       "", {put_asked, put_arrives, put_answered, put_arrives, put_answered, put_returns}));
   BOOST_TEST(times_in(text, " store ") == 1, text);
   BOOST_TEST(times_in(text, "repetition") == 0, text);
 }
 
-BOOST_AUTO_TEST_CASE(
-    the_rpc_stub_is_shown_to_return_an_answer_only_if_the_client_received_the_answer) {
+BOOST_AUTO_TEST_CASE(an_answer_after_a_timeout_is_not_shown_as_returned_to_the_caller) {
   BOOST_TEST(
       times_in(narrated(with_client("", {put_asked, put_arrives, put_answered, put_returns})),
                "the stub returns it") == 1);
@@ -78,8 +77,9 @@ BOOST_AUTO_TEST_CASE(
   BOOST_TEST(times_in(late, "has stopped waiting") == 1, late);
 }
 
-BOOST_AUTO_TEST_CASE(
-    a_client_that_started_before_the_run_is_shown_but_a_client_of_another_run_is_not) {
+// Neither client's start is in the log. The server logs the request of client c, but not the
+// request of client d.
+BOOST_AUTO_TEST_CASE(only_clients_whose_requests_reach_this_server_are_shown) {
   const std::string text = narrated(
       {"phase=2 event=started", "client=d event=request op=d.1 verb=get key=far", put_asked,
        put_arrives, put_answered, put_returns, "client=d event=timeout op=d.1"});
@@ -100,8 +100,9 @@ BOOST_AUTO_TEST_CASE(a_reply_is_never_shown_in_a_row_above_the_request_that_it_a
   BOOST_TEST(text.rfind("appended") > text.find("index 3 to 4"), text);
 }
 
-BOOST_AUTO_TEST_CASE(
-    a_read_is_shown_with_the_heartbeat_round_that_confirms_it_and_not_with_an_earlier_round) {
+// Before a leader answers a read, it confirms by heartbeats that it still leads. Round 9 does that
+// here. A late message of round 8 must not count.
+BOOST_AUTO_TEST_CASE(a_read_shows_only_the_heartbeat_round_that_confirms_it) {
   const std::string text =
       narrated({"phase=5 node=1 event=leader term=1 members=1,2,3",
                 "phase=5 node=1 event=request op=c.1 verb=get key=k",
@@ -114,8 +115,9 @@ BOOST_AUTO_TEST_CASE(
   BOOST_TEST(times_in(text, "cost: 3 messages") == 1, text);
 }
 
-BOOST_AUTO_TEST_CASE(
-    each_paxos_slot_keeps_its_own_voters_even_if_an_old_member_list_is_logged_last) {
+// The list with five members applies from slot 20 on. A lagging node then logs the older list with
+// three members, which must apply only to the slots before 20.
+BOOST_AUTO_TEST_CASE(a_late_line_with_an_old_member_list_changes_no_paxos_voters) {
   Members members;
   members.see(step_of(1, "phase=4 node=1 event=members from_slot=20 members=1,2,3,4.2,5.3"));
   members.see(step_of(2, "phase=4 node=2 event=members from_slot=2 members=1,2,3"));
@@ -125,8 +127,9 @@ BOOST_AUTO_TEST_CASE(
   BOOST_TEST(members.voters(1, 3, 20).is_majority({1, 4, 5}));
 }
 
-BOOST_AUTO_TEST_CASE(
-    if_an_old_leader_line_lists_no_members_the_members_logged_at_the_nodes_start_are_used) {
+// Before release 0.6.0, a `leader` line has no member list. The voters are then taken from the
+// `raft_start` line.
+BOOST_AUTO_TEST_CASE(a_leader_that_logs_no_members_gets_the_list_from_its_start) {
   Members members;
   members.see(step_of(1, R"(phase=5 node=1 event=raft_start members="1,2,3 learners 4")"));
   members.see(step_of(2, "phase=5 node=1 event=leader term=3 votes=2 of=3"));
@@ -140,8 +143,7 @@ BOOST_AUTO_TEST_CASE(the_step_for_a_lock_event_says_that_the_thread_waited_for_t
   BOOST_TEST(times_in(text, "shard 3 of 8: it had to wait") == 1, text);
 }
 
-BOOST_AUTO_TEST_CASE(
-    a_refused_message_is_shown_with_a_reason_only_if_the_replica_logged_the_reason) {
+BOOST_AUTO_TEST_CASE(a_refusal_is_shown_with_its_reason_only_if_that_was_logged) {
   const std::string refusal =
       "phase=5 node=2 event=send msg=1 to=1 name=appended mismatch=4 term=3";
   const std::string why = "phase=5 node=2 event=append_refused term=3 for=1 previous=4 why=";
@@ -150,16 +152,15 @@ BOOST_AUTO_TEST_CASE(
   BOOST_TEST(times_in(narrated({why + "mismatch", refusal}), "go back") == 1);
 }
 
-BOOST_AUTO_TEST_CASE(
-    a_leader_line_in_an_old_log_format_still_shows_that_the_leader_finishes_earlier_ballots) {
+// Old releases log only the number of adopted values, in the field `adopted` of the `leader` line.
+BOOST_AUTO_TEST_CASE(values_adopted_from_earlier_ballots_are_shown_for_old_logs_too) {
   const std::string text =
       narrated({"phase=4 node=2 event=leader ballot=3.2.1 chosen=4 adopted=1"});
   BOOST_TEST(times_in(text, "node 2 is the leader") == 1, text);
   BOOST_TEST(times_in(text, "earlier ballots") == 1, text);
 }
 
-BOOST_AUTO_TEST_CASE(
-    an_acceptors_restart_is_shown_before_the_promise_that_it_sends_after_the_restart) {
+BOOST_AUTO_TEST_CASE(a_restart_of_an_acceptor_is_shown_before_its_next_promise) {
   const std::string text =
       narrated({"phase=4 node=2 event=role_died role=acceptor",
                 "phase=4 node=1 event=send msg=1 to=2 name=prepare ballot=3.1.1 from_slot=6",

@@ -40,8 +40,8 @@ std::string text_of(const std::vector<Trouble>& troubles) {
 
 }  // namespace
 
-BOOST_AUTO_TEST_CASE(
-    each_fault_lasts_from_its_first_log_line_until_it_ends_or_heals_or_the_node_is_ready) {
+// A crash ends at `replica_ready`. A fault of links ends at `fault_ends` or `healed`.
+BOOST_AUTO_TEST_CASE(each_fault_lasts_until_the_log_line_that_ends_it) {
   const RunLog run = finished({{70, "replica_ended on=1"},
                                {10, R"(fault_begins on=5 what="crash 5")"},
                                {13, "replica_ended on=5"},
@@ -56,7 +56,9 @@ BOOST_AUTO_TEST_CASE(
   BOOST_TEST(text_of(run.timeline().faults({40, 50})) == "cut 1 2 50-60; ");
 }
 
-BOOST_AUTO_TEST_CASE(a_pause_of_the_leader_ends_when_that_node_is_resumed_by_its_node_number) {
+// The fault begins as "pause leader", and its end is logged as "pause 3". The two lines are matched
+// by their node.
+BOOST_AUTO_TEST_CASE(a_pause_may_end_under_another_name) {
   const RunLog run = finished({{10, R"(fault_begins on=3 what="pause leader")"},
                                {20, R"(fault_ends on=3 what="pause 3")"},
                                {30, R"(fault_begins on=3 what="pause 3")"},
@@ -69,8 +71,9 @@ BOOST_AUTO_TEST_CASE(a_pause_of_the_leader_ends_when_that_node_is_resumed_by_its
              "pause leader 10-20; pause 3 30-40; pause 3 35-50; pause 4 60-70; down 70-; ");
 }
 
-BOOST_AUTO_TEST_CASE(
-    a_dead_role_is_not_listed_as_a_fault_and_its_entry_ends_when_the_process_ends) {
+// An acceptor dies twice. It restarts the first time. The second time, its entry ends because the
+// whole process ends.
+BOOST_AUTO_TEST_CASE(dead_roles_are_listed_separately_from_faults) {
   const RunLog run = finished({{10, "role_died role=acceptor"},
                                {20, "role_born role=acceptor"},
                                {30, "role_died role=acceptor"},
@@ -83,8 +86,9 @@ BOOST_AUTO_TEST_CASE(
   BOOST_TEST(run.timeline().faults().at(0).restarts_at == 50);
 }
 
-BOOST_AUTO_TEST_CASE(
-    faults_of_a_removed_node_are_ignored_and_earlier_faults_survive_a_cluster_restart) {
+// Node 2 is paused after its removal, which must not count. The final restart of the cluster must
+// not erase the earlier faults.
+BOOST_AUTO_TEST_CASE(faults_of_a_removed_node_are_ignored) {
   const RunLog run = finished({{1, "replica_ready on=1"},
                                {2, "replica_ready on=2"},
                                {3, "cluster_ready on=0"},
@@ -98,8 +102,9 @@ BOOST_AUTO_TEST_CASE(
   BOOST_TEST(run.timeline().members_at(20, 0).size() == 1U);
 }
 
-BOOST_AUTO_TEST_CASE(
-    a_log_gap_ends_at_the_skipped_lines_event_but_no_lines_are_missing_in_its_last_quiet_us) {
+// A server skips log lines from time 10, and reports the end of that gap at time 30. `quiet_us=10`
+// says that it skipped no line in the last 10 us. So lines can be missing only until time 20.
+BOOST_AUTO_TEST_CASE(no_lines_are_missing_in_the_quiet_end_of_a_log_gap) {
   const RunLog run = finished({{5, "started"},
                                {10, "skips_lines of=info"},
                                {30, "skipped_lines of=info quiet_us=10"},

@@ -76,7 +76,8 @@ std::string messages_of(const std::vector<Step>& steps) {
 
 BOOST_AUTO_TEST_SUITE(tools_trace)
 
-BOOST_AUTO_TEST_CASE(a_trace_shows_only_the_first_commit_line_that_covers_the_entrys_index) {
+// The traced entry has index 7. The first `commit` line with an index of at least 7 commits it.
+BOOST_AUTO_TEST_CASE(a_trace_shows_only_the_commit_line_that_commits_its_entry) {
   const auto steps = steps_of("a.1", log_of(5, {"node=1 event=commit term=1 index=5 from=1",
                                                 "node=1 event=propose op=a.1 index=7 term=1",
                                                 "node=1 event=commit term=1 index=6 from=2",
@@ -115,8 +116,9 @@ BOOST_AUTO_TEST_CASE(an_entry_that_survives_an_election_is_committed_by_the_next
              "3:append>2:acknowledged ");
 }
 
-BOOST_AUTO_TEST_CASE(
-    a_trace_leaves_out_the_steps_of_another_value_that_an_earlier_ballot_put_in_the_same_slot) {
+// Node 1 proposes another value for slot 4. Then node 2 proposes the traced operation for the same
+// slot, with a higher ballot.
+BOOST_AUTO_TEST_CASE(a_trace_leaves_out_another_value_in_the_same_paxos_slot) {
   const auto steps = steps_of(
       "a.1",
       log_of(4,
@@ -128,8 +130,9 @@ BOOST_AUTO_TEST_CASE(
   BOOST_TEST(path_of(steps) == "2:propose 3:accept 2:accepted 2:chosen 2:apply");
 }
 
-BOOST_AUTO_TEST_CASE(
-    a_trace_shows_a_forwarded_write_going_to_the_leader_and_back_and_marks_a_lost_forward) {
+// Node 2 first forwards the write to node 3, which never logs its arrival ("~" marks that). Then
+// node 2 forwards the write to the leader, node 1, which replies.
+BOOST_AUTO_TEST_CASE(a_trace_shows_the_messages_of_a_forwarded_write) {
   const auto steps = steps_of(
       "a.1", log_of(5, {"node=2 event=forwarded op=a.1 to=3", "node=2 event=forwarded op=a.1 to=1",
                         "node=1 event=propose op=a.1 index=7 term=2",
@@ -154,8 +157,7 @@ BOOST_AUTO_TEST_CASE(the_author_of_a_log_line_is_taken_only_from_the_fields_befo
   BOOST_TEST(steps[0].who == "client cluster");
 }
 
-BOOST_AUTO_TEST_CASE(
-    a_trace_leaves_out_the_lines_of_another_phase_even_if_they_are_in_the_same_file) {
+BOOST_AUTO_TEST_CASE(a_trace_leaves_out_lines_of_another_phase_in_the_same_file) {
   const std::string raft =
       log_of(5, {"node=1 event=propose op=a.1 index=7 term=1", "node=1 event=totals",
                  "node=1 event=apply op=a.1 index=7 term=1"});
@@ -164,8 +166,7 @@ BOOST_AUTO_TEST_CASE(
   BOOST_TEST(path_of(steps_of("a.1", raft + paxos)) == "1:propose 1:apply");
 }
 
-BOOST_AUTO_TEST_CASE(
-    a_trace_has_the_lines_of_the_operation_and_its_transaction_and_the_faults_at_that_time) {
+BOOST_AUTO_TEST_CASE(a_trace_includes_transaction_steps_and_concurrent_faults) {
   std::string events;
   for (const Step& step : steps_of("c.7")) {
     events += step.who + ":" + step.event + " ";
@@ -196,8 +197,9 @@ BOOST_AUTO_TEST_CASE(the_sender_of_an_accept_is_taken_from_the_ballot) {
   BOOST_TEST(steps_of("a.1", line).at(0).from == 3U);
 }
 
-BOOST_AUTO_TEST_CASE(
-    a_raft_trace_shows_only_the_first_append_and_acknowledgement_that_cover_the_entrys_index) {
+// The traced entry has index 7. The append up to index 9 is the first that includes it. Only that
+// append and its acknowledgement belong to the trace.
+BOOST_AUTO_TEST_CASE(a_raft_trace_shows_only_the_append_that_stores_its_entry) {
   const std::string at = "2026-11-20T12:00:00.0001";
   const std::string raft =
       at + "00Z debug phase=5 node=1 event=propose op=a.1 index=7 term=1\n" + at +
@@ -216,7 +218,7 @@ BOOST_AUTO_TEST_CASE(
              "from=2; ");
 }
 
-BOOST_AUTO_TEST_CASE(the_text_has_one_line_for_each_step_with_a_mark_in_the_column_of_its_node) {
+BOOST_AUTO_TEST_CASE(a_printed_trace_marks_each_step_in_the_column_of_its_node) {
   const std::string text = to_text(steps_of("c.7"), 3);
   BOOST_TEST(text.find("          ms  cl  1 2 3\n") == 0U, text);
   BOOST_TEST(text.find("0.300      . o    prepare txn=1.2.3 from=1\n") != std::string::npos, text);
@@ -242,8 +244,7 @@ BOOST_AUTO_TEST_CASE(an_operation_that_is_in_no_log_has_no_steps) {
   BOOST_TEST(steps_of("c.9").empty());
 }
 
-BOOST_AUTO_TEST_CASE(
-    the_html_page_of_a_trace_has_the_steps_and_no_text_that_could_end_its_script_element) {
+BOOST_AUTO_TEST_CASE(log_text_cannot_close_the_script_element_of_a_trace_page) {
   std::vector<Step> steps = steps_of("c.7");
   steps.front().rest = "value=</script><script>";
   const std::string page = trace_html("c.7", "why", steps, 3);

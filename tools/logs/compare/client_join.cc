@@ -14,8 +14,8 @@ namespace kv::logs {
 namespace {
 
 constexpr std::uint32_t first_durable_phase = 3;
-/// The margin around a server's logged start and stop. A server accepts connections a moment before
-/// it logs its start, and keeps answering until it has stopped.
+/// A server counts as running for this long before its logged start and after its logged end. The
+/// log is not exact: for example, a server accepts connections a moment before it logs its start.
 constexpr Micros life_slack_us = 100'000;
 
 /// Quickly tests whether a client may have written this log line. The result is true for every line
@@ -292,9 +292,9 @@ void ClientJoin::assign_all_of(Client& client) {
   }
 }
 
-/// Returns the number of the store (see server_lives.h) of the server process that logged the
-/// operation. If two processes with that node number ran at the time, picks the process at the
-/// address that the client called.
+/// Finds the server process that logged the operation, and returns the number of its store (the set
+/// of data that the process served). If two processes with that node number ran at the time, picks
+/// the process at the address that the client called.
 std::uint32_t ClientJoin::store_of(const Operation& logged) const {
   std::optional<std::uint32_t> store;
   const std::vector<ServerLife>& lives = servers_[logged.servers].lives.all();
@@ -313,10 +313,10 @@ std::uint32_t ClientJoin::store_of(const Operation& logged) const {
   return store.value_or(0);
 }
 
-/// `neighbour` is the same client's previous or next operation, which a server has logged. Returns
-/// the neighbour's servers and store, if they were running at the time of `operation`. The
-/// neighbour's two timestamps correct for the difference between the client's and the server's
-/// clock.
+/// Guesses where `operation` went, which no server has logged. `neighbour` is the same client's
+/// previous or next operation, which a server has logged. Returns the neighbour's destination, if
+/// those servers were running at the time of `operation`. Both the client and a server logged the
+/// neighbour's request, which gives the offset between their clocks.
 std::optional<ClientJoin::Destination> ClientJoin::by_neighbour(const Operation* neighbour,
                                                                 const Operation& operation) const {
   if (neighbour == nullptr) {
@@ -331,9 +331,10 @@ std::optional<ClientJoin::Destination> ClientJoin::by_neighbour(const Operation*
   return served ? std::optional{Destination{neighbour->servers, neighbour->store}} : std::nullopt;
 }
 
-/// Whether the server was down and waiting for its restart at time `at`: after its process `life`
-/// ended, and before its next process in the range up to `end` began. Returns false if a client got
-/// an answer in that time, because then the servers of another run were using the address.
+/// Whether the time `at` lies between the end of the server process `life` and that server's
+/// restart. The restart is searched among the processes from `life` up to `end`. Returns false if a
+/// client got an answer in between: this server was down, so another run's server must have used
+/// its address.
 bool ClientJoin::awaits_restart(Micros at, const ServerLife* life, const ServerLife* end) const {
   const ServerLife* const next =
       std::ranges::find(life + 1, end, life->writer, &ServerLife::writer);
@@ -343,7 +344,8 @@ bool ClientJoin::awaits_restart(Micros at, const ServerLife* life, const ServerL
 }
 
 /// Finds the server that listened at the client's target address. If several did, the one that
-/// started last wins. A cluster whose servers log no addresses matches any address.
+/// started last wins. If a cluster's servers logged no addresses, any address may be theirs, so
+/// that cluster always matches.
 std::optional<ClientJoin::Destination> ClientJoin::by_address(const Operation& operation) const {
   std::optional<Destination> destination;
   // The rank of the best match so far: whether that server was certainly running at the time of the

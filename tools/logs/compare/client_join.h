@@ -42,7 +42,8 @@ class ClientJoin {
     std::uint32_t phase = 0;
     ServerLives lives;
     ForeignWriteReader foreign_writes;
-    /// The clocks of these servers and of their clients differ by at least this much.
+    /// The largest proven difference between the clocks of these servers and of their clients. The
+    /// real difference may be larger.
     Micros clock_skew = 0;
   };
   struct File {

@@ -73,9 +73,9 @@ bool is_forwarded(const CloseUp& close_up) {
   });
 }
 
-/// Picks the operation with the median latency among those that a client sent straight to the
-/// leader or coordinator, so that the phases are comparable. If all operations were forwarded by
-/// another replica, picks the median of all.
+/// Picks a typical operation: the operation with the median latency. Forwarding adds messages,
+/// which would make the comparison of phases unfair. So only operations that a client sent straight
+/// to the leader or coordinator are considered, unless there are none.
 CloseUp usual_among(std::vector<CloseUp> fault_free) {
   const bool has_direct = !std::ranges::all_of(fault_free, is_forwarded);
   if (has_direct) {

@@ -82,8 +82,8 @@ fs::path close_up_of(const logs::Group& group, std::string_view ending = "") {
 }
 
 /// Reads the extra runs of `make demo` in which Paxos acceptors fail at random. These runs get no
-/// row in the table, because the other phases did not have such faults. Manual runs are skipped: an
-/// extra run found beside a manual run is left over from an earlier demo.
+/// row in the table, because the other phases did not have such faults. If a user has since run the
+/// phase by hand, its extra run is left over from an earlier demo, and is skipped.
 std::vector<logs::Group> read_lessons(const std::vector<logs::Group>& groups,
                                       const std::vector<logs::Row>& rows) {
   std::vector<logs::Group> lessons;

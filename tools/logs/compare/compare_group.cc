@@ -110,8 +110,9 @@ Result<> Group::read(const std::string& path) {
 void Group::finish(const sim::CheckLimits& limits) {
   end_reading();
   for (const auto& [why, of_a_history] : missed_) {
-    // If the clients wrote history files, an unreadable log is taken to be a server's log. Such a
-    // log cannot hide any operation of the histories.
+    // An unreadable file may hold the operation that proves a violation. An unreadable history
+    // always counts as such a risk. An unreadable log counts only if clients' logs are being
+    // checked; otherwise it is taken to be a server's log.
     histories_.doubt({.why = why, .hides = of_a_history});
     logged_.doubt({.why = why, .hides = !of_a_history && logged_.held() > 0});
   }
@@ -166,9 +167,9 @@ void Group::end_reading() {
   }
 }
 
-/// Two-phase commit: a key is in doubt while a participant waits for a transaction's outcome. If no
-/// line logs the end of that wait, the wait ends at the node's next crash, because a restarted node
-/// does not log how its earlier waits ended.
+/// Two-phase commit: sets the end of each wait for a transaction's outcome that no log line has
+/// ended. A restarted node does not log how its earlier waits ended. So such a wait is taken to end
+/// at the node's next crash.
 void Group::end_doubts() {
   for (const auto& [name, number] : std::exchange(open_doubts_, {})) {
     KeyInDoubt& open = doubts_[number];
@@ -259,14 +260,15 @@ void Group::log_line(Micros at, std::string_view text) {
     if (!seen_.again(text)) {
       client_line(at, head.name, head.id, head.rest);
     } else if (!file_.is_borrowed && !file_.is_default_log) {
-      // The line is a duplicate. Duplicates in a client's default log are expected, so they are
-      // not counted here: client.log holds copies of those lines.
+      // The line is a duplicate, so count it for a note to the user. A duplicate in a client's
+      // default log file gets no note, because client.log normally holds a copy of those lines.
       ++repeated_;
     }
   }
 }
 
-/// Handles a line of a server or of the cluster. The unnamed clients of a simulator are ignored.
+/// Handles a log line that names no client. Such a line comes from a server, from the cluster, or
+/// from a simulated client. Lines of simulated clients are ignored.
 void Group::run_line(Micros at, std::string_view text, const LineHead& head) {
   if (file_.is_borrowed || head.author == Author::client ||
       (share_ && share_->phase != 0 && head.phase != share_->phase)) {
@@ -283,7 +285,8 @@ void Group::run_line(Micros at, std::string_view text, const LineHead& head) {
   if (head.author == Author::server) {
     server_line(at, head.node, head.id, head.rest);
   } else if (head.id == Event::cannot_tell) {
-    // `quintet judge` has logged a reason, not visible in its history, why no verdict is possible.
+    // `quintet judge` has found a problem that prevents a verdict. The history file does not show
+    // that problem, so take the reason from this log line.
     histories_.doubt({.why = text_in(head.rest, "why"), .hides = true});
   } else if (head.id == Event::cluster_stopped && find_field(head.rest, "messages_sent")) {
     // `quintet judge` logs one message count for all nodes together, so the count goes to node 0.
@@ -328,7 +331,8 @@ void Group::client_line(Micros at, std::string_view client, Event event, std::st
   ClientOperation& ended = client_log_.ended();
   const sim::Operation& operation = ended.operation;
   check_truncated_value(operation.key, fields);
-  // The duration that the client measured is right even if the wall clock was set meanwhile.
+  // If the wall clock jumped during the operation, the request's timestamp is misleading. The
+  // duration that the client measured is still right, so use it to limit the request's time.
   const auto us = static_cast<Micros>(client_log_.latency_ns() / 1000);
   const Micros earliest = us > 0 ? at - us - clock_slack : INT64_MIN;
   add_clients({.verb = operation.verb,
@@ -341,7 +345,8 @@ void Group::client_line(Micros at, std::string_view client, Event event, std::st
   hold_logged(ended, client_log_.ended_op());
 }
 
-/// If the file's last line has no line end, the value at its end may be truncated. Records that.
+/// If the file's last line has no line end, the value at its end may be truncated. A truncated
+/// value would look like a wrong answer, so this function warns the checker about it.
 void Group::check_truncated_value(const std::string& key, std::string_view fields) {
   const auto value = tally_.unfinished ? find_field(fields, "value") : std::nullopt;
   if (!value || !fields.ends_with(*value) || (value->size() > 1 && value->ends_with('"'))) {

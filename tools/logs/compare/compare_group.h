@@ -1,5 +1,6 @@
-// The statistics of one finished run: its operations, the servers' counts, and whether the clients'
-// view was linearizable. Its RunLog holds the faults, leaders and members.
+// A Group reads the files of one finished run, and computes the run's statistics: its operations,
+// the servers' message and sync counts, and whether the clients' view was linearizable. Its RunLog
+// holds the faults, leaders and members.
 //
 // There are three kinds of lines, recognized by their content: histories (JSON), clients' logs
 // (client=…) and servers' logs. Operations come from the clients' files, or from the servers' logs

@@ -1,5 +1,6 @@
-// The methods of Group that pick the run's own part of the logs (see RunShare), and that handle
-// servers that logged only a sample of their requests.
+// A log file can hold lines of several runs. These methods of Group select the files and operations
+// that belong to the Group's run, as listed in its RunShare. They also handle writes that the
+// clients' files don't show, and servers that logged only a sample of their requests.
 #include <algorithm>
 #include <utility>
 
@@ -47,8 +48,9 @@ std::uint32_t Group::store_at(Micros at) const {
   return static_cast<std::uint32_t>(std::max<std::ptrdiff_t>(begun - 1, 0));
 }
 
-/// Appends the store's number to the key, if the run's servers started with new data several times.
-/// The checker treats each key independently, so each store is then checked on its own.
+/// If a run's servers started with new data several times, each set of data (a "store") must be
+/// checked on its own. The checker treats different keys independently. So this function appends
+/// the store's number to the key, for all stores but the first.
 std::string Group::key_in_store(std::string key, std::uint32_t store) {
   return store == 0 ? std::move(key) : key + " (store " + std::to_string(store + 1) + ")";
 }
@@ -78,9 +80,10 @@ void Group::allow_for_foreign_writes() {
   if (!share_) {
     return;
   }
-  // If the servers logged fewer than half of a history's writes as requests, the history's clients
-  // used the Redis or memcached protocol. Then the writes in those protocols are the history's own,
-  // and must not count as writes of other clients.
+  // Redis and memcached writes normally count as writes of other clients, which can explain a
+  // wrong-looking answer. That must not happen if the history's own clients used these protocols.
+  // Servers log no `request` line for such writes. So assume that case if the servers have
+  // `request` lines for fewer than half of the history's writes.
   const bool history_speaks_dialect =
       gaps.empty() && 2 * servers_.writes_asked() < clients_.writes_answered();
   const Micros offset = std::max<Micros>(wall_ns_ / 1000, 0);

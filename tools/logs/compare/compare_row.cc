@@ -17,13 +17,15 @@ namespace {
 /// Below this rate of writes, heartbeats make up so much of the servers' traffic that the total
 /// traffic says little about the cost of a write.
 constexpr double busy_writes_per_second = 100;
-/// The average cost of a write is shown only if, for this many logged writes, the servers had at
-/// most one write that no log shows.
+/// The servers' message and sync counts include writes that no log shows, which inflate the average
+/// cost of a write. So that cost is shown only if there is at most one unlogged write for this many
+/// logged writes.
 constexpr std::uint64_t unlogged_one_in = 10;
 /// In a run with fewer writes than this, the messages resent after faults or failed writes distort
 /// the average cost of a write.
 constexpr double writes_that_outweigh_faults = 300;
-/// Even in such a short run, one write in this many may fail without distorting the average cost.
+/// In a run with few writes, the average cost of a write is still shown if at most one write in
+/// this many failed.
 constexpr std::uint64_t failed_one_in = 20;
 /// A run gets a note if more than one in this many of its servers' operations is missing from the
 /// clients' logs.
@@ -33,8 +35,9 @@ constexpr std::uint64_t missing_without_note_one_in = 5;
 constexpr std::uint64_t load_operations_least = 200;
 constexpr double load_per_second_least = 10;
 constexpr Micros load_us_least = 500'000;
-/// The time allowed for an election. An outage shorter than this may end before the replicas have a
-/// new leader, so writes may fail throughout it.
+/// The time allowed for an election. A shorter outage may end before the replicas have a new
+/// leader. So if no write succeeds in such an outage, that alone does not show that the majority is
+/// stuck.
 constexpr Micros election_us_max = 2'000'000;
 /// Nodes with higher numbers are ignored when checking which nodes reach a majority.
 constexpr std::uint32_t reach_nodes_max = 64;
@@ -168,9 +171,9 @@ NodeSet dispensable_nodes(const Group& group, const std::vector<Interval>& fault
 }
 
 /// Counts the outages that test the protocol's fault tolerance, and those in which writes still
-/// succeeded. A slow link stops no phase, and a lost majority stops all phases, so neither counts.
-/// Writes sent to a node that is cut off are ignored, because they don't show whether the majority
-/// could write.
+/// succeeded. Two kinds of faults test nothing, and are not counted: every protocol can write over
+/// a slow link, and no protocol can write without a majority. Writes sent to a node that is cut off
+/// are ignored, because they don't show whether the majority could write.
 void count_outages(const Group& group, Row& row) {
   const HopelessTimes hopeless = hopeless_times_of(group);
   std::vector<Interval> faults;

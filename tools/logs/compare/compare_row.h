@@ -74,9 +74,10 @@ struct Row {
   /// True if a majority was running and connected, but acknowledged no write during an outage that
   /// was long enough for an election.
   bool majority_stood_still = false;
-  /// True if the replicas are another program than Quintet, whose logs don't show the leader. Then
-  /// any node may hold the only copy of the data, so each of the two flags below is set only if its
-  /// condition was met for every node.
+  /// True if the replicas are not Quintet's, and their logs don't show which node leads. Such a
+  /// program might keep all data on one node, and surviving the loss of another node would prove
+  /// nothing. So the two flags below are then set only if every node has been down or cut off, or
+  /// has crashed, as the flag describes.
   bool is_opaque = false;
   bool wrote_without_replica = false;  // a write succeeded while a replica was down or cut off
   bool read_after_crash = false;       // a replica crashed between a write and a successful read

@@ -8,7 +8,8 @@
 namespace kv::logs {
 namespace {
 
-/// A summary of one key's writes so far, from which follows what a read of the key may find.
+/// A summary of one key's writes so far. It is used to decide whether a later read shows that a
+/// write was lost.
 struct KeyState {
   const Outcome* put = nullptr;  // the last acknowledged write, if it stored a value
   // The latest times at which a write other than `put` may have stored a value, or erased the key.
@@ -56,8 +57,8 @@ std::string_view outcome_during(const Trouble& down, const Outcome& operation) {
     const Micros waited = back_at - std::max(when.begin, down.when.begin);
     return when.end >= back_at && waited >= OperationStats::outage_least ? "waited" : "";
   }
-  // A write that changes nothing gets its own word, because a 2PC replica can answer such a write
-  // without asking the other replicas.
+  // A write that changed nothing is not called "done". A 2PC replica can answer such a write alone,
+  // so the answer does not show that the cluster could write.
   return !changes_something(operation.verb) ? "answered"
          : operation.status == Status::ok   ? "done"
                                             : "no change";

@@ -1,5 +1,6 @@
-// The results of the course's experiment in a manual run: what happened to writes and reads while a
-// server was down, and whether earlier writes survived its restart.
+// The course asks students to kill a server by hand, send requests, and restart the server. This
+// file finds the results in the logs: what happened to writes and reads while the server was down,
+// and whether earlier writes survived its restart.
 #pragma once
 
 #include <cstdint>

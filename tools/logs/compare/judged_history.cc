@@ -156,8 +156,9 @@ void JudgedHistory::check_cuts() {
   }
 }
 
-/// A client's log may begin when the store already has data. For each key that had a value before
-/// the first logged write, adds a made-up put of that value. Returns one such key, if there is any.
+/// A client's log may begin when the store already has data, but the checker assumes an empty
+/// store. So for each key that had a value before the first logged write, this function adds a
+/// made-up put of that value. Returns one such key, if there is any.
 std::optional<std::string> JudgedHistory::assume_values_from_before() {
   std::unordered_map<std::string_view, Earliest> keys;
   for (const sim::Operation& operation : held_) {
@@ -184,7 +185,8 @@ std::optional<std::string> JudgedHistory::assume_values_from_before() {
   return before.empty() ? std::nullopt : std::optional{before.front().key};
 }
 
-/// Truncates the history to its state just before `end`.
+/// Cuts the history off at the time `end`. Later operations are dropped, and a write that was still
+/// running gets an unknown outcome.
 void JudgedHistory::end_at(sim::HistoryTime end) {
   drop_if([end](const sim::Operation& operation) {
     return (operation.verb == Verb::get ? operation.returned : operation.call) >= end;
@@ -197,8 +199,9 @@ void JudgedHistory::end_at(sim::HistoryTime end) {
   }
 }
 
-/// Drops the keys and answers for which a seeming violation could be caused by lines that were not
-/// understood. Returns one of the reasons for dropping, or an empty string if there is none.
+/// A missing or unreadable line can make a right answer look wrong. So this function drops the keys
+/// and answers that such lines may affect. Returns one of the reasons for dropping, or an empty
+/// string if there is none.
 std::string JudgedHistory::leave_out_doubtful() {
   std::string why = doubts_.empty() ? why_doubtful_from_ : doubts_.front();
   if (doubtful_from_ != sim::never_returned) {

@@ -61,7 +61,8 @@ class JudgedHistory {
   /// answer. `client` is the client's name, if the operation comes from a log.
   void add(const sim::Operation& operation, std::uint64_t line, std::string_view client = {});
   /// Call this instead of add() for an operation that is not about a single key, such as a batch.
-  /// If that operation may have written, it can explain any answer after its request.
+  /// Such an operation may have changed any key. So unless it certainly wrote nothing, no answer
+  /// after its request counts as a violation.
   void pass_over(const sim::Operation& operation, std::uint64_t line);
   void doubt(Doubt doubt);
   /// Registers a write that is missing from the history. Answers that this write can explain do not
@@ -115,8 +116,8 @@ class JudgedHistory {
   std::unordered_set<std::string> doubtful_keys_;
   std::vector<Cut> cuts_;
   std::vector<ForeignWrite> foreign_writes_;
-  // The request time of the first possible write given to pass_over(), and the reason to show to
-  // the user. Answers from that time on can't be judged.
+  // Answers from this time on can't be judged, because an operation such as a batch may have
+  // changed any key (see pass_over()). The string holds that reason, worded for the user.
   sim::HistoryTime doubtful_from_ = sim::never_returned;
   std::string why_doubtful_from_;
 };

@@ -345,8 +345,8 @@ std::string report_html(const std::vector<ReportedRun>& runs, const ReportExtras
   if (subject_json(runs, extras).is_null()) {
     return fill_page(report_page, report_json(runs, extras));
   }
-  // Text from the judged program may itself contain "@TITLE@". So find both placeholders of the
-  // template before replacing either.
+  // The template has the placeholder "@TITLE@" twice. The title quotes the judged program, and may
+  // itself contain "@TITLE@". So find both placeholders before replacing either.
   constexpr std::string_view mark = "@TITLE@";
   std::string page = fill_page(judged_page, report_json(runs, extras));
   const std::size_t first = page.find(mark);

@@ -16,7 +16,8 @@ namespace kv::logs {
 struct ReportedRun {
   const Group* group;
   Row row;
-  std::vector<CloseUp> slow;  // the run's own slow operations, without their steps
+  /// The slowest operations of this run, each with its explanation but without its steps.
+  std::vector<CloseUp> slow;
   std::vector<CloseUp> close_ups;
   /// The messages sent around the time of a wrong answer, from read_steps_around_proof().
   std::vector<Step> around_proof{};
@@ -29,7 +30,8 @@ struct ReportSubject {
   std::string command;
   std::string title;    // the page's title, which states the judge's verdict
   std::string details;  // the lines that follow the verdict
-  /// The time that the page shows as zero. The page's data counts from the first request instead.
+  /// The time that the page displays as zero. The times in the page's JSON data count from the
+  /// first request instead, so the page must shift them.
   Micros began = 0;
 
   bool is_about(const Group& run) const;

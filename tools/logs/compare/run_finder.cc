@@ -48,7 +48,9 @@ void leave_out(const fs::path& folder, Files& files) {
 /// once for every store whose servers were running at its time.
 void add_foreign_writes(const ClientJoin::Servers& servers, RunShare& share) {
   const bool has_disks = servers.phase != 1 && servers.phase != 2;
-  // The measured clock skew is only a lower bound, so allow twice as much.
+  // The write's times come from a server's clock, but are compared with clients' times. So widen
+  // them by the difference between the clocks. The measured difference is only a lower bound, so
+  // use twice as much.
   const Micros slack = 2 * servers.clock_skew;
   for (const ForeignWriteReader::Found& found : servers.foreign_writes.found()) {
     std::set<std::uint32_t> stores;
@@ -59,7 +61,8 @@ void add_foreign_writes(const ClientJoin::Servers& servers, RunShare& share) {
       }
       ForeignWrite& write = share.written_by_others.emplace_back(found.write, life.store).first;
       write.visible_from -= slack;
-      // Without a disk, no write outlives its process.
+      // A server without a disk forgets the write when its process ends, so `done_at` is no later
+      // than that end.
       write.done_at =
           std::min(write.done_at, has_disks ? INT64_MAX - slack : life.when.end) + slack;
     }
@@ -74,7 +77,9 @@ class RunFinder {
  private:
   enum class Kind : std::uint8_t {
     run,
-    other,  // the folder becomes a run only if a client with its log elsewhere used its servers
+    // The folder becomes a run only if its servers were used by a client whose log lies in another
+    // folder.
+    other,
     aside,  // the folder never becomes a run, and no note mentions its operations
   };
   struct Folder {
@@ -311,9 +316,10 @@ void RunFinder::describe_servers(FoundRun& run, const ClientJoin::Servers& serve
   }
 }
 
-/// Whether this file's operations whose server is unknown count for the run in the file's own
-/// folder. A client's default log lies in the same folder whichever server the client used. So such
-/// a log counts only if nothing suggests that the client used other servers.
+/// Some operations in a client's log can't be matched with any server. Returns whether to assign
+/// them to the run in whose folder the log lies. A client's default log file always lies in the
+/// same folder, whichever server the client used. So for that file the result is true only if
+/// nothing suggests that the client used other servers.
 bool RunFinder::stays_in_its_folder(std::uint32_t file) const {
   const ClientJoin::File& log = join_.files()[file];
   const Folder& folder = folders_[log.folder];
@@ -336,8 +342,9 @@ void RunFinder::share_operations() {
   for (std::uint32_t file = 0; file < uses_.size(); ++file) {
     stays.push_back(stays_in_its_folder(file));
   }
-  // A run must read every file of each client that used its servers, because the run checks that no
-  // operation of the client is missing.
+  // A run checks that no sequence number of a client's operations is missing. So the run must read
+  // all log files of each client that used its servers, even files that hold only operations sent
+  // elsewhere.
   std::set<std::pair<std::uint32_t, std::uint32_t>> runs_of_clients;
   std::set<std::pair<std::uint32_t, std::uint32_t>> files_of_clients;
   for (const Operation& operation : join_.operations()) {

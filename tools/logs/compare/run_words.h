@@ -17,8 +17,9 @@ struct Advice {
 };
 
 /// Recommends a phase only for what the run has tested. The advice "must not be lost" requires that
-/// a replica crashed between a write and a successful read. "Must stay writable" requires
-/// successful writes while a replica was missing, in most outages and in all long outages.
+/// a replica crashed between a write and a successful read. The advice "must stay writable"
+/// requires that a write succeeded while a replica was missing. Writes must also have succeeded in
+/// at least half of the outages, and in every long outage.
 Advice advice_of(const Row& row);
 
 /// Whether a run of phase 1 or 2 gave a wrong answer and had its process killed. These phases have

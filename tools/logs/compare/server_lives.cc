@@ -14,8 +14,9 @@
 namespace kv::logs {
 namespace {
 
-/// Only one line's time is kept for each window of this length, to save memory. So the time of a
-/// killed process's last line is known to this precision.
+/// A killed process logs no stop, so the time of its last log line counts as its end. To save
+/// memory, only one line's time is kept for each window of this length. So that end is known only
+/// to this precision.
 constexpr Micros line_window_us = 100'000;
 
 bool is_cluster(const ServerLife& life) {
@@ -156,8 +157,9 @@ void ServerLives::add_lives(const LogWriterName& writer, Lines& lines, bool dura
   std::ranges::move(lives, std::back_inserter(lives_));
 }
 
-/// Decides which store (set of data) each server process served. When unsure, two processes get the
-/// same store: if one store were checked as two, each half would miss the other half's writes.
+/// Decides which store (set of data) each server process served. Each store is later checked for
+/// linearizability on its own. When unsure, two processes get the same store: if one store were
+/// checked as two, each check would miss the other's writes.
 void ServerLives::number_stores(bool durable) {
   for (const ServerLife& one : lives_) {
     for (const ServerLife& other : lives_) {
@@ -222,8 +224,9 @@ std::optional<std::size_t> ServerLives::predecessor_of(std::size_t life, bool du
     if (before.writer.first != later.writer.first) {
       continue;
     }
-    // A server without a disk begins a new store after an orderly stop. After a crash it continues
-    // the same store, so that the check reports the lost data.
+    // A server without a disk always restarts empty. After an orderly stop that is intended, so the
+    // restart begins a new store, which is checked separately. After a crash, the store counts as
+    // the same, so that the check reports the lost data.
     if (!durable && before.writer == later.writer) {
       return before.stopped ? std::nullopt : std::optional{i};
     }

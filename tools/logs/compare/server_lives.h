@@ -1,8 +1,8 @@
 // When the servers of one run were running, where they listened, and which store they served.
 //
-// A life is one process, from its start to its end. Logs are appended to, so one folder can have
-// many lives, and these can belong to different stores: a server of phase 1 starts empty each time,
-// and a data directory can be deleted.
+// A life is one server process, from its start to its end. A store is one set of data. Logs are
+// appended to, so one folder's logs can hold many lives. These lives can serve different stores: a
+// server of phase 1 starts empty each time, and a data directory can be deleted.
 #pragma once
 
 #include <cstdint>
@@ -84,7 +84,8 @@ class ServerLives {
   std::pair<const LogWriterName, Lines>* last_ = nullptr;
   std::size_t events_ = 0;
   std::vector<ServerLife> lives_;
-  /// Pairs of data folders that belong to different clusters.
+  /// Pairs of data folders that must belong to different clusters, because the same node number ran
+  /// in both at the same time.
   std::vector<std::pair<std::string, std::string>> rivals_;
   std::uint32_t stores_ = 0;
 };

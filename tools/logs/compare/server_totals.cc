@@ -13,7 +13,8 @@ namespace {
 /// process is taken to have ended.
 constexpr Micros totals_silence_max = 2'000'000;
 /// Writes after a process's last `totals` line are uncounted, so their cost is estimated from the
-/// counted writes. This is done for at most this many uncounted writes per counted write.
+/// counted writes. The estimate is made only if there are at most this many uncounted writes for
+/// each counted write.
 constexpr std::uint64_t extrapolation_max = 4;
 /// The uncounted writes are negligible if they make up at most one in this many writes.
 constexpr std::uint64_t negligible_one_in = 20;
@@ -81,8 +82,9 @@ Micros ServerTotals::counted_time() const {
   return total_length(united(std::move(times)));
 }
 
-/// Returns the time from a process's last `totals` line to the end of the process. A replica
-/// without peers logs no totals while it is idle, so missing totals do not show that it has ended.
+/// Returns the time from a process's last `totals` line to the end of the process. A replica with
+/// peers is taken to have ended soon after that line. A replica without peers logs no totals while
+/// it is idle, so only a logged crash or restart shows its end.
 Interval ServerTotals::uncounted_time(std::uint32_t node, std::size_t process,
                                       const std::vector<Trouble>& troubles) const {
   const std::vector<Process>& processes = nodes_.at(node).processes;

@@ -180,7 +180,8 @@ void ClusterState::on_member_change(const Step& step, Changes& out) {
 }
 
 /// Handles a new member list. Added and removed nodes are reported here only for a simulated run. A
-/// real cluster logs `member_change` when the change is complete, and is reported then.
+/// real cluster logs `member_change` when the change is complete, and on_member_change() reports
+/// the node then.
 void ClusterState::on_list(const NodeSet& before, Changes& out) {
   for (auto& [number, node] : nodes_) {
     if (before.contains(number) != is_member(number)) {
@@ -192,8 +193,9 @@ void ClusterState::on_list(const NodeSet& before, Changes& out) {
   }
 }
 
-/// Handles the beginning or end of a fault. Two changes are reported later instead: a crash when
-/// the process ends, and a role's restart when its server logs the restart.
+/// Handles the beginning or end of a fault, and appends the resulting changes to `out`. A crash is
+/// not appended here, but when the process has ended. A role's restart is not appended here either,
+/// but when its server logs the restart.
 void ClusterState::on_fault(const Step& step, bool begins, Changes& out) {
   using enum Fault::Kind;
   const Fault fault = fault_in(step.rest);
@@ -293,19 +295,21 @@ void ClusterState::on_server_step(const Step& step, Changes& out) {
     timeline_.add_restart(step.at, step.node);
     take_role(step.node, Role::follower, step.at);
     nodes_[step.node].forgot_at = step.at;
-    // Leave the time of lost memory empty for now. At its first start, an acceptor has nothing to
-    // forget. After a restart, a `remembers_nothing` line extends that time.
+    // From `forgot_at` to `forgetful_until`, a diskless acceptor had lost its state. Make that
+    // interval empty for now, because this may be the first start, with no state to lose. After a
+    // restart, the acceptor logs `remembers_nothing`, which extends the interval.
     nodes_[step.node].forgetful_until = step.at - 1;
   } else if (step.id == Event::remembers_nothing) {
     run_.is_diskless = true;
     nodes_[step.node].forgetful_until = step.at;
   } else if (step.id == Event::refused && field_of(step, "from").empty()) {
-    // The peers refused this node because of its disk. (A `refused` line with the field `from` is
-    // about a refused connection instead.)
+    // The peers refused this node, because its disk is not the one that they know for it. (A
+    // `refused` line with the field `from` is about a refused connection instead.)
     Node& node = nodes_[step.node];
     node.was_refused = !node.is_up;
-    // The logs don't say when a simulated operator has replaced a refused disk. So in a run with an
-    // operator, the disk counts as a temporary fault, and never as lost.
+    // Some simulations have an operator, which replaces refused disks. The logs don't say when the
+    // operator has done that. So in such a run, a refused disk counts as a temporary fault, and
+    // never as lost.
     if (node.is_up && is_member(step.node) && !run_.is_operated) {
       lose_disk(step.node, out);
     }
@@ -446,8 +450,9 @@ bool ClusterState::reaches_majority(std::uint32_t from, const NodeSet& voters) c
          majority(members_.now().size());
 }
 
-/// Checks whether so many disks, or memories of diskless acceptors, are lost that the cluster can
-/// never write again. Returns the kind `writes` if the cluster can recover.
+/// Checks whether the cluster can never write again, because too many nodes have lost their state.
+/// A node loses its state with its disk, and a diskless acceptor also by a restart. Returns the
+/// kind `writes` if the cluster can recover.
 Availability ClusterState::loss() const {
   const std::size_t all = members_.now().size();
   const auto count = [this](const auto& holds) {

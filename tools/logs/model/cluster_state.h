@@ -80,7 +80,8 @@ struct Change {
   NodeLinks links{};
   std::string text{};
   bool ends_by_itself = false;  // the fault ends without a command
-  /// The flag --fail made this role fail at random, and the role was not the leader.
+  /// True if the flag --fail made this role fail at random, and the failure did not end a
+  /// leadership.
   bool is_random = false;
 };
 
@@ -154,8 +155,9 @@ class ClusterState {
   struct Node {
     bool is_up = false;
     bool lacks_disk = false;  // the node has lost the disk with which it became a member
-    /// The peers refused the node's disk before the node was up. The cluster's `replica_ready` line
-    /// later says whether the disk was replaced on purpose, or lost.
+    /// Before the node was up, its peers refused it, because its disk was not the one that they
+    /// know. The cluster's `replica_ready` line later says whether the disk was replaced on
+    /// purpose, or lost.
     bool was_refused = false;
     /// The node has accepted no value yet, so a restart without a disk loses nothing.
     bool is_untouched = false;

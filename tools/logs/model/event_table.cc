@@ -93,8 +93,8 @@ EventRows events_of_all_servers() {
   return rows;
 }
 
-/// `commit` and `abort` are not of the kind `sync`: a participant does not force its record of the
-/// outcome to disk, and an abort needs no record.
+/// Returns the events of two-phase commit. A participant's `commit` and `abort` events have the
+/// kind `message`, and not `sync`, because the participant does not wait for a disk sync at either.
 EventRows events_of_two_phase_commit() {
   using enum EventKind;
   EventRows rows;

@@ -71,8 +71,9 @@ void Members::see(const Step& step) {
   }
 }
 
-/// Updates the members from a line of the cluster's log. In a simulation with an operator, some
-/// started nodes are only spares. In such a run, only the servers' lines show the first members.
+/// Updates the members from a line of the cluster's log. Some simulations have an operator that
+/// changes the members, and start spare nodes for that purpose. In such a run the number of nodes
+/// does not give the first members, so they are taken from the servers' lines.
 void Members::see_cluster(const Step& step) {
   const auto node = static_cast<std::uint32_t>(number_in(step, "on"));
   const std::string_view verb = step.id == Event::member_change ? field_of(step, "verb") : "";
@@ -91,8 +92,9 @@ void Members::see_cluster(const Step& step) {
   }
 }
 
-/// In two-phase commit, the node that proposes a member list logs the list before it is on disk. So
-/// a list counts only once a second member has logged it, unless the list has a single member.
+/// In two-phase commit, the node that proposes a member list logs the list before it is on disk,
+/// and a crash could still undo it. So a list counts only once a second member has logged it,
+/// unless the list has a single member.
 void Members::see_two_phase(const Step& step) {
   const std::uint64_t number = number_in(step, "list");
   const NodeSet nodes = nodes_in_field(field_of(step, "nodes"));
@@ -103,7 +105,8 @@ void Members::see_two_phase(const Step& step) {
 }
 
 /// Updates the members from a Paxos line. Before release 0.6.0, a `leader` line does not name the
-/// slot from which its member list applies.
+/// slot from which its member list applies. The list is then taken to apply from the first slot
+/// that is not chosen yet.
 void Members::see_paxos(const Step& step) {
   const Voters voters = voters_in(step);
   const std::uint64_t stated =

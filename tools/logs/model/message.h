@@ -58,8 +58,9 @@ enum class MessageKind : std::uint8_t {
   install_snapshot,
 };
 
-/// Why replicas exchange a message. A scene (one block of the step-by-step output) may have
-/// messages of several topics. Its title comes from the topic that is listed first here.
+/// Why replicas exchange a message. The order of the topics matters. If one block of the
+/// step-by-step output has messages of several topics, the topic that comes first in this list
+/// gives the block its title.
 enum class StepTopic : std::uint8_t {
   election,
   members,

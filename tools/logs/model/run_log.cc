@@ -59,8 +59,8 @@ std::vector<Step> RunLog::take_until(Micros until) {
   return due;
 }
 
-/// Erasing from the front moves all remaining steps. So old steps are erased only once they make up
-/// a quarter of all steps.
+/// Erasing old steps from the front of the vector is slow, because it moves all remaining steps. So
+/// old steps are erased only once they make up a quarter of all steps.
 void RunLog::forget_before(Micros at) {
   auto kept = std::ranges::lower_bound(steps_, at, {}, &Step::at);
   if (static_cast<std::size_t>(steps_.end() - kept) > steps_max) {
@@ -108,8 +108,8 @@ void RunLog::see_gap(const Step& step) {
       gaps_.push_back(gap);
     }
   } else if (step.id == Event::dropped_lines) {
-    // The line does not say when the server began to drop lines, so assume that it began at its
-    // start.
+    // The line does not say when the server began to drop log lines. So assume that lines may be
+    // missing since the server started.
     gaps_.push_back({{started_at_[step.node], step.at}, step.at, step.node});
   } else if (step.id == Event::started || step.id == Event::listening) {
     // The server has started. Phase 1 logs no `started` event, so `listening` counts too.
@@ -117,8 +117,9 @@ void RunLog::see_gap(const Step& step) {
     end_gaps({{0, step.at}, step.at, step.node});
   } else if (step.id == Event::replica_ended ||
              (step.id == Event::fault_begins && fault_in(step.rest).kind == Fault::Kind::pause)) {
-    // A dead or paused node stops skipping log lines, but can't log that it has stopped. So the
-    // open gaps in its log end here.
+    // A gap is a time in which a server leaves lines out of its log, and the server normally logs
+    // its end. A dead or paused server can't log that, but has no more lines to leave out either.
+    // So its open gaps end here.
     end_gaps({{0, INT64_MAX}, step.at, static_cast<std::uint32_t>(number_in(step, "on"))});
   }
 }

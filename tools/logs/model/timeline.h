@@ -58,8 +58,8 @@ class Timeline {
   std::vector<Trouble> dead_roles(Role role, const Interval& during = all_time) const;
 
   const std::deque<Leadership>& leaders() const { return leaders_; }
-  /// Maps a time to the member list that applies from then on. The first list holds the nodes that
-  /// founded the cluster.
+  /// Maps a time to the member list that applies from then on. The first list holds the members
+  /// with which the cluster was created.
   const std::map<Micros, NodeSet>& member_lists() const { return members_; }
   /// Returns the members at that time. Before the first list, these are the nodes 1 to `nodes`.
   NodeSet members_at(Micros at, std::uint32_t nodes) const;
