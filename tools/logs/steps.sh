@@ -22,7 +22,7 @@ flags=(--log-steps)
 [ "$phase" -ne 2 ] || flags+=(--handlers pool --threads 2)
 
 fail() {
-  echo "steps: phase $phase: $*" >&2
+  echo "steps: phase $phase: $* (the logs are in $folder)" >&2
   exit 1
 }
 

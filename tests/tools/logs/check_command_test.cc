@@ -153,7 +153,7 @@ BOOST_AUTO_TEST_CASE(an_incomplete_client_log_gets_no_verdict_and_a_one_line_rea
   const std::string end = log(10, "c event=answer op=w.1 result=ok us=9000");
   for (const auto& [text, why] :
        {std::pair{asked + end, "records long values by their length alone"},
-        std::pair{end, "no file has the request for the answer with op=w.1"},
+        std::pair{end, "an answer with op=w.1, but no file has its request"},
         std::pair{log(0, "c event=request op=w.1 verb=put key=k value=a"),
                   "no operation has an outcome"},
         std::pair{log(0, "c \x1b[01;31mevent\x1b[m=request op=w.1 verb=put key=k value=a"),

@@ -36,7 +36,7 @@ Result<> read_one(const std::string& path, logs::Group& group) {
   if (group.from_logs() > 0 && group.from_histories() > 0) {
     return Error{path +
                  ": histories and clients' logs cannot be checked together, because they have "
-                 "different clocks: name files of one kind"};
+                 "different clocks: pass only histories, or only logs"};
   }
   return {};
 }

@@ -95,7 +95,7 @@ Result<> Group::read(const std::string& path) {
       path, [this](std::string_view text) { line(text); }, tally_);
   if (tally_.overlong > overlong) {
     missed_.push_back({.why = path + " has a line that is too long: the limit is " +
-                              std::to_string(line_bytes_max >> 20) + " MiB",
+                              std::to_string(line_bytes_max >> 20) + " MiB. The line was skipped",
                        .of_a_history = file_.is_history || !file_.is_log});
   }
   if (file_.jepsen) {
@@ -150,13 +150,16 @@ void Group::end_reading() {
         hold_logged(open, op);
       });
   if (!lone_end.empty()) {
-    logged_.doubt({.why = "no file has the request for the answer with " + lone_end +
-                          ": name the earlier logs too",
-                   .hides = true});
+    logged_.doubt(
+        {.why = "a client logged an answer with " + lone_end +
+                ", but no file has its request. If the log was rotated, add its older files",
+         .hides = true});
   }
   if (const std::string run = client_log_.run_with_gap(); !run.empty()) {
-    logged_.doubt({.why = "some operations of " + run + " are in no file: name its other logs too",
-                   .hides = true});
+    logged_.doubt(
+        {.why = "some operations of " + run +
+                " are in no file. Add that client's other log files, such as rotated ones",
+         .hides = true});
   }
   // If a server logged a request but no answer, the server died, and the outcome is unknown. This
   // conclusion holds only if the servers left no lines out of their logs.
@@ -307,7 +310,8 @@ void Group::client_line(Micros at, std::string_view client, Event event, std::st
     set_back_ = client_log_.set_back();
     clients_.begin_source();
     logged_.doubt({.why = file_and_line() +
-                          ": the clock was set back, so the order of the operations is not known",
+                          ": the clock was set back, so the order of the operations is not "
+                          "known. For a verdict, repeat the run with a new log",
                    .hides = true});
   }
   switch (heard) {
@@ -317,14 +321,17 @@ void Group::client_line(Micros at, std::string_view client, Event event, std::st
     case ClientLog::Heard::not_understood:
       ++not_understood_;
       return logged_.doubt(
-          {.why = file_and_line() + (tally_.unfinished ? " is cut off before its end"
-                                                       : " lacks a field of its request or result"),
+          {.why = file_and_line() + (tally_.unfinished
+                                         ? " is cut off before its end"
+                                         : " lacks a required field, such as op, verb, key, value "
+                                           "or result. Use an unedited copy of the log"),
            .hides = !tally_.unfinished});
     case ClientLog::Heard::too_many_alone:
-      return logged_.doubt(
-          {.why = "more than " + std::to_string(ClientLog::alone_max) +
-                  " requests in the clients' logs have no answer, which is too many to check",
-           .hides = true});
+      return logged_.doubt({.why = "more than " + std::to_string(ClientLog::alone_max) +
+                                   " lines in the clients' logs are requests without an answer, or "
+                                   "answers without a request. The checker cannot hold more. Use "
+                                   "complete logs, with their lines in time order",
+                            .hides = true});
     case ClientLog::Heard::an_end:
       break;
   }
@@ -494,7 +501,8 @@ void Group::history_line(std::string_view text) {
     ++repeated_;
     if (id_.empty()) {  // without an ID, the line may be another operation that looks the same
       histories_.doubt({.why = file_.path + ": lines appear twice and have no ID, so they may be "
-                                            "copies or separate operations"});
+                                            "copies or separate operations. Remove the copies, or "
+                                            "give each operation an \"id\""});
     }
     return;
   }

@@ -213,7 +213,7 @@ std::string JudgedHistory::leave_out_doubtful() {
   const auto older = before_ == Before::unknown ? assume_values_from_before() : std::nullopt;
   if (older && why.empty()) {
     why = "\"" + *older + "\" had a value before the first operation in these files: " +
-          "name the earlier logs too, and those of all clients";
+          "add the older log files, and the logs of all other clients";
   }
   return why;
 }
@@ -274,14 +274,15 @@ Judgement JudgedHistory::judge(const sim::CheckLimits& limits) {
       doubt({.why = why_doubtful_from_});
     }
   } else if (held_.empty() && one_key_in_ > 1) {
-    judgement.why =
-        "a single key has more than " + std::to_string(held_max_) +
-        " operations, which is the most that can be checked, and no other key is left to judge";
+    judgement.why = "a single key has more than " + std::to_string(held_max_) +
+                    " operations, which is the most that can be checked, and no other key is left "
+                    "to judge. Run `quintet check` on the files, because it has no such limit";
   } else if (held_.empty()) {
     judgement.verdict = Verdict::nothing_to_judge;
   } else if (!answered || result.operations == 0) {
     judgement.why =
-        R"(no operation has an outcome: each needs an answer, or "return" and "result")";
+        R"(no operation has an outcome: a client's log needs answer lines, and a history )"
+        R"(needs the fields "return" and "result")";
   } else {
     judgement.verdict = Verdict::yes;
   }

@@ -442,7 +442,7 @@ void RunFinder::report_left_out() {
       if (std::ranges::any_of(share.files.readable, is_default_client_log)) {
         found_.notes.push_back(last_name_of(folder.path) +
                                ": no server's log is here, so its clients may have talked to any "
-                               "phase; name the servers' folder too");
+                               "phase; also pass the folder with the servers' logs");
       }
     } else if (!share.stores.empty() && std::ranges::none_of(join_.files(), is_own_history)) {
       std::ranges::transform(share.files.missed, std::back_inserter(found_.notes),
