@@ -67,7 +67,7 @@ class LinkMonitor {
     Instant probed_at = Instant::min();
     Instant passed = Instant::min();   // when the newest echoed probe was sent
     Instant overdue = Instant::min();  // messages sent before this time are overdue
-    // It takes two probes to show that an answer is overdue. The first probe's echo shows that the
+    // Two probes are needed to show an overdue answer. The first probe's echo shows that the
     // earlier messages have arrived or are lost. The peer then gets answer_timeout to answer them,
     // and a second probe follows. Its echo would arrive behind those answers, so `overdue` can then
     // advance to the first probe's send time. These fields hold when the first probe was sent, and

@@ -64,7 +64,7 @@ class ReplicaHost : public Service {
  public:
   struct Options {
     NodeId self{};  // this replica's node; required
-    /// What claim_directory() checks and records about the directory's owner.
+    /// The facts about the directory's owner that claim_directory() checks and records.
     DirectoryClaims claims;
     std::string directory;         // holds the journal and the snapshots
     std::uint64_t journal_id = 1;  // the ID for a new journal; choose it at random

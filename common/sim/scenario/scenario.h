@@ -129,7 +129,7 @@ constexpr TimedSyncs last_of(TimedSyncs) {
   return TimedSyncs::all;
 }
 
-/// What happens when a node reserves space for a file. With `space`, the file takes that space at
+/// The effect of reserving space for a file. With `space`, the file takes that space at
 /// once. `length` simulates a file system without fallocate(): the file only gets its length, and
 /// each write takes its space later.
 enum class Reserves : std::uint8_t { space, length };

@@ -38,7 +38,8 @@ class ClaimFinder {
     const Step* begin = nullptr;
     std::uint64_t index = 0;
   };
-  /// What one leader did, from the time `begin` on, to get the write's slot or log index decided.
+  /// The actions of one leader, from the time `begin` on, to get the write's slot or log index
+  /// decided.
   struct Round {
     std::uint32_t leader = 0;
     std::uint64_t index = 0;
