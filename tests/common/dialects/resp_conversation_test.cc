@@ -304,11 +304,12 @@ BOOST_AUTO_TEST_CASE(a_key_stays_in_its_page_of_a_scan_when_the_same_transaction
   for (int i = 0; i < 30; ++i) {
     set_all += " k" + std::to_string(i) + " v";
   }
-  const std::string first_page = world.talk.ask(set_all + "\nSCAN 0\n");
+  const std::string first_page = world.talk.ask(set_all + "\nSCAN 0 COUNT 10\n");
   const std::size_t cursor = first_page.find('\n', first_page.find('$')) + 1;
   const std::string next = first_page.substr(cursor, first_page.find('\r', cursor) - cursor);
   BOOST_REQUIRE(next != "0");
-  for (const std::string& scan : {std::string{"SCAN 0\n"}, "SCAN " + next + "\n"}) {
+  for (const std::string& scan :
+       {std::string{"SCAN 0 COUNT 10\n"}, "SCAN " + next + " COUNT 10\n"}) {
     const std::string page = world.talk.ask(scan);
     world.talk.ask("MULTI\n" + set_all + "\n");
     BOOST_TEST(world.talk.ask(scan + "EXEC\n").ends_with(page));

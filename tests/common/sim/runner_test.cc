@@ -221,8 +221,10 @@ BOOST_AUTO_TEST_CASE(the_summary_counts_faults_and_operations_cut_off_by_the_end
   options.scenario = folder.path / "short.scn";
   std::ofstream{options.scenario} << "load operations=400\nat 50ms crash 1\nend 1us\n";
   const Ran ran = run(Flaw::none, options);
-  BOOST_TEST(ran.said.find("or the run ended before: 1\n") != std::string::npos, ran.said);
-  BOOST_TEST(ran.said.find("or the run ended before: 400\n") != std::string::npos, ran.said);
+  BOOST_TEST(ran.said.find("or the run ended before their time: 1\n") != std::string::npos,
+             ran.said);
+  BOOST_TEST(ran.said.find("or the run ended before their time: 400\n") != std::string::npos,
+             ran.said);
 }
 
 // The runner must not report it as a failure of the protocol.

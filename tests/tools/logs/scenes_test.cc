@@ -148,7 +148,7 @@ BOOST_AUTO_TEST_CASE(a_refusal_is_shown_with_its_reason_only_if_that_was_logged)
       "phase=5 node=2 event=send msg=1 to=1 name=appended mismatch=4 term=3";
   const std::string why = "phase=5 node=2 event=append_refused term=3 for=1 previous=4 why=";
   BOOST_TEST(narrated({refusal}).ends_with(" refused\n"));
-  BOOST_TEST(times_in(narrated({why + "old_term", refusal}), "old term") == 1);
+  BOOST_TEST(times_in(narrated({why + "old_term", refusal}), "earlier term") == 1);
   BOOST_TEST(times_in(narrated({why + "mismatch", refusal}), "go back") == 1);
 }
 

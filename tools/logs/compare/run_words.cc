@@ -77,7 +77,7 @@ Advice advice_of_right_answers(const Row& row) {
                 : fmt::format("Every answer was right, and acceptors failed {}. But no whole "
                               "replica and no link failed while clients sent requests.",
                               times_text(row.acceptors_failed)),
-            "no replica and no link failed while clients sent requests"};
+            "no replica or link failed under load"};
   }
   if (is_one_process(row)) {
     return {

@@ -142,7 +142,7 @@ class Walk {
       return {.what = std::string{protocol_->queue}, .waits = asked_};
     }
     return {.what = "until the " + std::string{protocol_->leads} + ", " +
-                    node_text((*begin)->node) + ", got the request from " + node_text(asked_),
+                    node_text((*begin)->node) + ", had received it from " + node_text(asked_),
             .node = (*begin)->node,
             .waits = asked_};
   }
