@@ -54,13 +54,16 @@ struct Record {
 
   std::string findings{};  // lines about the rules of Raft that the program has broken
   std::string leaders{};   // a line that says who led in which term, if the judge can tell
-  std::string old_data{};  // sentences about a value of an earlier run, if a node has returned one
+  /// Text for the report, which says that a node has returned a value that was written in an
+  /// earlier run or test. Empty if no node has returned such a value.
+  std::string old_data{};
 
   // These fields are only for a graded test:
   std::optional<Standstill> standstill{};
   std::optional<std::string> why_not_played{};
   /// True if a node chosen by the judge became the leader after a single round of vote requests.
-  /// With pre-votes it would have needed two rounds, so the program uses none.
+  /// With pre-votes the node would have needed two rounds, so the judge infers that the program has
+  /// no pre-votes.
   bool has_chosen_leader = false;
 
   Instant instant_of(sim::HistoryTime time) const {
