@@ -125,7 +125,7 @@ Result<> choose_tests(Settings& settings) {
   if (settings.until_wrong && settings.only.empty()) {
     return Error{
         "--grade and --until-wrong don't go with each other unless --only names the tests to "
-        "repeat"};
+        "repeat: add --only NAME (--grade --list prints the names)"};
   }
   if (run.programs.nodes < judge::graded_nodes_least) {
     return Error{"--grade needs --nodes 3 or more, so that a majority can lose a node"};

@@ -235,9 +235,11 @@ void Programs::on_output(Node& node, std::string_view bytes) {
     const std::size_t end = bytes.find('\n');
     node.partial.append(bytes.substr(0, end));
     if (node.partial.size() > line_bytes_max) {
-      return fail(fmt::format("{} floods: line {} of its output has more than {} MiB: {}{}",
-                              node_name(node.id), node.lines + 1, line_bytes_max >> 20,
-                              excerpt_of(node.partial), keep_bad_line(node.partial)));
+      return fail(
+          fmt::format("{} floods: line {} of its output has more than {} MiB, which is the limit "
+                      "for one message: {}{}",
+                      node_name(node.id), node.lines + 1, line_bytes_max >> 20,
+                      excerpt_of(node.partial), keep_bad_line(node.partial)));
     }
     if (end == std::string_view::npos) {
       return;
@@ -296,7 +298,9 @@ void Programs::watch(Instant now) {
     if (!has_failed_ && node.process->state() == ReplicaProcess::State::ready &&
         node.waits_since < now - limit) {
       fail(fmt::format("{} hangs: it has {} for {} s. {}", node_name(node.id),
-                       node.is_ready ? "got messages and printed none" : "not answered init",
+                       node.is_ready
+                           ? "received messages, but written no message to standard output,"
+                           : "not answered init",
                        seconds_of(limit), output_so_far(node)));
     }
   }

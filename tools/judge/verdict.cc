@@ -64,7 +64,8 @@ std::string why_too_few(const Record& record) {
         tested.writes, tested.reads, tested.swaps, writes_least, reads_least, swaps_least);
   }
   return successes_since(record, record.calm_since.value_or(never)).reads == 0
-             ? "no read succeeded after the last fault, so writes may be lost"
+             ? "no read succeeded after the last fault, so the judge could not check whether "
+               "acknowledged writes were lost"
              : "";
 }
 

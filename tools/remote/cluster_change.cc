@@ -281,12 +281,14 @@ Result<> ChangeRun::carry_out() {
     const MemberView* const member = member_to_ask();
     Reply reply = member != nullptr
                       ? ask(*member)
-                      : Reply{.status = Status::unavailable, .why = "no other member answers"};
+                      : Reply{.status = Status::unavailable,
+                              .why = "no other member answers (`status` shows which are missing)"};
     if (reply.status == Status::ok) {
       if (await_result()) {
         return {};
       }
-      reply = {.status = Status::unknown, .why = "the replicas do not show the change yet"};
+      reply = {.status = Status::unknown,
+               .why = "the replicas do not show the change yet (check with `status`)"};
     }
     const bool is_aborted = reply.status == Status::aborted;
     aborted_attempts_ += is_aborted ? 1 : 0;
@@ -468,8 +470,9 @@ std::string ChangeRun::advice_after_timeout(const std::string& why) const {
   }
   if (change_.verb == MemberVerb::add && own_ == nullptr &&
       why.starts_with(node_text(request_.node) + wording_of<FailureReason::node_is_silent>)) {
-    return ". The node does answer ctl, so check that the members can reach " + newcomer_address_ +
-           ", and read its standard error";
+    return ". The new node answers this command, but not the cluster's members. Check that the "
+           "members' machines can reach " +
+           newcomer_address_ + ", and look for errors in the new node's log (its standard error)";
   }
   return "";
 }

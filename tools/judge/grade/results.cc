@@ -120,7 +120,8 @@ TestResult result_of(const GradedTest& test, const Record& record, const Verdict
   }
   if (record.standstill && record.standstill->stalled >= progress_within / stall_divisor) {
     return {test.name, Outcome::undecided,
-            fmt::format("there was no progress, but the machine stalled for {:.1f} s",
+            fmt::format("there was no progress, but the machine stalled for {:.1f} s, so the "
+                        "program may not be at fault. Repeat the test on a less busy machine",
                         std::chrono::duration<double>{record.standstill->stalled}.count())};
   }
   if (record.standstill) {
