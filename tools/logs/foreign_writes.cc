@@ -101,7 +101,7 @@ std::string excuse_text(const ForeignWrite& write, const std::string& key) {
       (write.verb == Verb::erase ? " may have deleted " : " may have changed ") + name;
   switch (write.source) {
     case ForeignWrite::Source::request:
-      return "a client whose operations are not among the judged ones" + deed;
+      return "a client whose operations are not in the checked files" + deed;
     case ForeignWrite::Source::dialect:
       return "a Redis or memcached client" + deed + ", and no client's log has that write";
     case ForeignWrite::Source::expiry:

@@ -239,7 +239,9 @@ BOOST_AUTO_TEST_CASE(the_line_after_a_truncated_line_is_still_read) {
                            log(3, "d event=answer op=d.1 result=ok us=900 value=a");
   const CheckReport told = check({files.add("log", put + cut + read)});
   BOOST_TEST(told.output == "linearizable: 2 operations on 1 key\n");
-  BOOST_TEST(told.error.ends_with(": line 2 begins with an earlier line that was cut off\n"),
+  BOOST_TEST(told.error.ends_with(
+                 ": line 2 holds two log lines, and the first is cut off, as when a program "
+                 "crashes and then appends to the same log. Only the second was read\n"),
              told.error);
   // A quoted value may contain a whole log line, which does not count as a second line.
   std::string line = log(4, "e event=request op=e.1 verb=delete key=k");
@@ -332,7 +334,9 @@ BOOST_AUTO_TEST_CASE(a_truncated_value_is_never_reported_as_a_violation) {
                               log(3, "r event=answer op=r.1 result=ok us=900 value=Paris"));
   const CheckReport told = check({writer, reader});
   BOOST_TEST(told.exit_code == 2);
-  BOOST_TEST(told.error == "quintet check: " + writer + ": line 1 is cut off before its end\n");
+  BOOST_TEST(told.error == "quintet check: " + writer +
+                               ": line 1 is cut off before its end: its writer crashed or is still "
+                               "writing, or the copy is incomplete\n");
   // Now cut the writer's last line, a put, after each of its bytes. The lost part may explain the
   // value that the reader found, so the verdict must never be "not linearizable".
   const std::string first = log(0, "w event=request op=w.1 verb=delete key=city");
@@ -361,8 +365,9 @@ BOOST_AUTO_TEST_CASE(a_truncated_last_line_of_a_history_is_left_out_with_a_note)
   const std::string path = files.add("cut", write_a + read_a + write_a.substr(0, 30));
   const CheckReport told = check({path});
   BOOST_TEST(told.exit_code == 0);
-  BOOST_TEST(told.error ==
-             "quintet check: " + path + ": line 3 is cut off before its end, and was left out\n");
+  BOOST_TEST(told.error == "quintet check: " + path +
+                               ": line 3 is cut off before its end, and was left out: check again "
+                               "when the file is complete\n");
   // Here no complete line writes the value that was read. The truncated line may be that write, so
   // the verdict is "cannot tell".
   BOOST_TEST(check({files.add("cut", read_a + write_a.substr(0, 30))}).exit_code == 2);

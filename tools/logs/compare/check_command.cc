@@ -58,7 +58,8 @@ std::string verdict_text(const logs::Group& group) {
                   : "these " + std::to_string(judgement.result.piece.size())) +
              ":\n" + judgement.why;
     case logs::Verdict::nothing_to_judge:
-      return "cannot tell: there are no operations\n";
+      return "cannot tell: there are no operations in the input: pass a history or a client's "
+             "log\n";
     case logs::Verdict::cannot_tell:
       break;
   }

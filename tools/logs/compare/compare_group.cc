@@ -102,7 +102,8 @@ Result<> Group::read(const std::string& path) {
     end_jepsen();
   }
   if (tally_.unfinished && file_.is_log && !file_.is_servers && !file_.has_event) {
-    logged_.doubt({.why = file_and_line() + " is cut off before its end"});
+    logged_.doubt({.why = file_and_line() + " is cut off before its end: its writer crashed or is "
+                                            "still writing, or the copy is incomplete"});
   }
   return read;
 }
@@ -196,8 +197,9 @@ std::string Group::file_and_line() const {
 void Group::line(std::string_view text) {
   file_.has_event = false;
   if (text.find('\0') != text.npos) {
-    const std::string why =
-        file_and_line() + " has zero bytes (NUL characters), as after a power cut: lines are lost";
+    const std::string why = file_and_line() +
+                            " has zero bytes (NUL characters), as after a power cut: lines are "
+                            "lost. For a complete log, repeat the run";
     // Lines lost at the very end of the file are later than all lines that were read, so they
     // cannot hide a violation among those lines.
     const bool hides = !tally_.unfinished;
@@ -223,7 +225,9 @@ void Group::line(std::string_view text) {
            .hides = true});
     }
     if (const std::size_t next = next_line_in(text); next > 0) {
-      logged_.doubt({.why = file_and_line() + " begins with an earlier line that was cut off"});
+      logged_.doubt({.why = file_and_line() +
+                            " holds two log lines, and the first is cut off, as when a program "
+                            "crashes and then appends to the same log. Only the second was read"});
       return line(text.substr(next));
     }
     return log_line(*at, text);
@@ -322,7 +326,8 @@ void Group::client_line(Micros at, std::string_view client, Event event, std::st
       ++not_understood_;
       return logged_.doubt(
           {.why = file_and_line() + (tally_.unfinished
-                                         ? " is cut off before its end"
+                                         ? " is cut off before its end: its writer crashed or is "
+                                           "still writing, or the copy is incomplete"
                                          : " lacks a required field, such as op, verb, key, value "
                                            "or result. Use an unedited copy of the log"),
            .hides = !tally_.unfinished});
@@ -362,7 +367,9 @@ void Group::check_truncated_value(const std::string& key, std::string_view field
   const bool quoted = value->starts_with('"');
   logged_.may_be_cut(key_in_store(key, store_of(text_in(fields, "op"))),
                      unquoted(quoted ? std::string{*value} + '"' : std::string{*value}),
-                     file_and_line() + " is cut off before its end");
+                     file_and_line() +
+                         " is cut off before its end: its writer crashed or is still writing, or "
+                         "the copy is incomplete");
 }
 
 void Group::hold_logged(ClientOperation& logged, std::string_view op) {
@@ -491,9 +498,9 @@ void Group::history_line(std::string_view text) {
   if (const Result<> read = read_operation(text); !read) {
     ++not_understood_;
     return histories_.doubt(
-        {.why =
-             file_and_line() + (tally_.unfinished ? " is cut off before its end, and was left out"
-                                                  : ": " + read.error().message),
+        {.why = file_and_line() + (tally_.unfinished ? " is cut off before its end, and was left "
+                                                       "out: check again when the file is complete"
+                                                     : ": " + read.error().message),
          .hides = !tally_.unfinished});
   }
   has_history_ = file_.is_history = true;

@@ -68,10 +68,14 @@ void Group::add_jepsen(sim::Operation operation, std::uint64_t line) {
       file_.jepsen->form() != sim::JepsenReader::Form::maps) {
     if (operation.verb == Verb::get) {
       histories_.may_be_cut(operation.key, operation.value,
-                            file_and_line() + " may be cut off before its end");
+                            file_and_line() +
+                                " may be cut off before its end, because no newline follows it. If "
+                                "the line is complete, add a newline");
     } else if (operation.result == Status::conflict) {  // the line's error may be cut off
       histories_.doubt(
-          {.why = file_and_line() + " may be cut off before its end", .key = operation.key});
+          {.why = file_and_line() + " may be cut off before its end, because no newline follows "
+                                    "it. If the line is complete, add a newline",
+           .key = operation.key});
     }
   }
   histories_.add(operation, line, std::to_string(operation.client));

@@ -274,7 +274,9 @@ void count_costs(const Group& group, Row& row) {
   const std::string no_costs = "no average cost of a write: ";
   const std::optional<double> writes = writes_behind_totals(group);
   if (!writes || row.is_sample) {
-    row.why_no_costs = no_costs + "the servers had writes that no log shows";
+    row.why_no_costs = no_costs +
+                       "the servers counted writes that no log shows, as happens with Redis "
+                       "clients or sampled logs";
     return;
   }
   if (counts.counts_writes_apart() && faults_outweigh(group, *writes)) {

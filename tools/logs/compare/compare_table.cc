@@ -302,7 +302,7 @@ std::string notes_text(const Row& row, Details details) {
   std::string text;
   const auto note = [&](const std::string& words) { text += paragraph(row.name + ": " + words); };
   if (row.not_understood > 0) {
-    note(fmt::format("{} lines were not understood", row.not_understood));
+    note(fmt::format("{} lines were not understood as log or history lines", row.not_understood));
   }
   std::ranges::for_each(row.notes, note);
   if (!row.is_by_hand && !row.why_no_costs.empty()) {

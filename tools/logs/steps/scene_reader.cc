@@ -454,9 +454,9 @@ Result<> read_scenes(const std::vector<std::string>& files,
     }
   });
   if (!read || bytes > finished_log_bytes_max) {
-    return read ? Error{fmt::format(
-                      "the logs have more than {} MiB: name a folder with smaller logs",
-                      finished_log_bytes_max >> 20)}
+    return read ? Error{fmt::format("the logs have more than {} MiB, the limit for showing steps: "
+                                    "name a folder with smaller logs",
+                                    finished_log_bytes_max >> 20)}
                 : read.error();
   }
   std::ranges::stable_sort(lines, {}, &TimedLine::at);

@@ -332,7 +332,7 @@ bool Causes::by_doubt(const Moment& moment, Part& part) const {
   if (part.why.empty() &&
       by_vote({moment.meanwhile, moment.at, moment.asked, true, {}, {}}, vote)) {
     part.node = vote.node;
-    part.why = ", since it waited " + vote.what;
+    part.why = ", because that earlier write waited " + vote.what;
   }
   const auto& waits = moment.meanwhile.waits;
   const auto last = std::ranges::find_if(waits, [&](const Wait* wait) {
@@ -340,7 +340,7 @@ bool Causes::by_doubt(const Moment& moment, Part& part) const {
   });
   if (part.why.empty() && last != waits.end()) {
     part.node = (*last)->last;
-    part.why = ", since it waited for the vote of " + node_text(part.node);
+    part.why = ", because that earlier write waited for the vote of " + node_text(part.node);
   }
   return true;
 }
@@ -361,7 +361,7 @@ bool Causes::by_wait(const Moment& moment, Part& part) const {
     }
     if (wait->kind == Wait::Kind::disk && wait->node == moment.asked && !moment.writes) {
       part = {.what = "for the disk of " + node_text(wait->node) +
-                      ", since an answer is sent only after earlier records are synced",
+                      ", because an answer is sent only after earlier records are synced",
               .node = wait->node};
       return true;
     }
