@@ -369,8 +369,8 @@ host::Outage outage_of(const ReplicaSetup& setup, const MemberList& members,
       present - (founding ? absent.not_calling.size() + absent.empty.size() : 0) >= needed) {
     return {};
   }
-  // Once a 2PC cluster is founded, a replica serves reads alone, as long as half of all members
-  // grant it a lease.
+  // Once a 2PC cluster is founded, a replica can answer reads from its own data, without asking the
+  // other replicas, as long as half of all members grant it a lease.
   const bool gets_lease = 2 * present >= absent.voters;
   return {.why = present < needed             ? why_too_few(setup.quorum, absent, needed)
                  : absent.not_calling.empty() ? why_founders_are_empty(setup, absent.empty)

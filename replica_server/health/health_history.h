@@ -37,10 +37,12 @@ class HealthHistory {
     bool records_wait = false;
   };
   struct Summary {
-    Instant awake_since{};                   // the start, or the end of the last pause
-    std::optional<Instant> round_trip_at{};  // the last round trip since `awake_since`
-    Duration disk_stall{};                   // how long records have waited without progress
-    std::string probe_failure{};             // why the last probe failed; empty if it succeeded
+    Instant awake_since{};  // the start, or the end of the last pause
+    /// When a probe, or a client's request (see answers_count_for), last made a round trip from
+    /// this replica to a majority and back. Empty if none has done so since `awake_since`.
+    std::optional<Instant> round_trip_at{};
+    Duration disk_stall{};        // how long records have waited without progress
+    std::string probe_failure{};  // why the last probe failed; empty if it succeeded
   };
 
   /// Records the host's counters. Call it several times within pause_least.
