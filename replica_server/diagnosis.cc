@@ -199,8 +199,9 @@ void advise_on_peers(const ReplicaSetup& setup, const PeerContacts& contacts, In
     if (!mutual && !call.refusal.empty() &&
         call.at - call.refused_since >= refusal_reported_after &&
         now - call.at < setup.silence_max) {
-      lines[node] = {subject, call.refusal,
-                     "this replica refuses a call: " + explained(call.refusal)};
+      lines[node] = {
+          subject, call.refusal,
+          "this replica refuses a connection from " + subject + ": " + explained(call.refusal)};
     } else if (!call.difference.empty() && lines.contains(node) && lines[node].kind.empty()) {
       lines[node] = {subject, call.difference, call.difference};
     }

@@ -112,7 +112,7 @@ void declare(host::Flags& flags, const ReplicaProgram& program, ReplicaFlags& ta
   });
   flags.finally([&]() -> std::string {
     return target.server.joins && !program.members_change
-               ? "--join: the members of " + program.name + " cannot change"
+               ? "--join: the members of " + program.name + " cannot change, so leave --join out"
                : "";
   });
 }

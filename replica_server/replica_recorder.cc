@@ -153,7 +153,9 @@ int replay_recording(const ReplicaProgram& program, const ReplayFlags& flags) {
   }
   std::fprintf(stderr, "%llu calls, all with the same effects%s\n",
                static_cast<unsigned long long>(outcome.calls),
-               outcome.cut_short ? "; the recording ends within a call" : "");
+               outcome.cut_short
+                   ? "; the recording ends within a call, so that last call was not compared"
+                   : "");
   return host::exit_when_printed(program.name, 0);
 }
 

@@ -127,15 +127,17 @@ class HealthJudge {
       return signs_.outage.why;
     }
     if (is_no_member()) {
-      return "this replica is no member: its disk is refused, or it was removed or is not added "
-             "yet";
+      return "this replica is no member: it is not added yet, or was removed, or the other members "
+             "refuse its --data directory. To make it a member, use `quintet ctl add`, or `quintet "
+             "ctl replace` if the node has lost its disk";
     }
     if (!signs_.why_no_space.empty()) {
       return signs_.why_no_space;
     }
     if (disk_hangs()) {
-      return fmt::format("the disk hangs: a sync has not ended for {} ms",
-                         milliseconds_in(signs_.history.disk_stall));
+      return fmt::format(
+          "the disk hangs: a sync has not ended for {} ms. Check the device that holds --data",
+          milliseconds_in(signs_.history.disk_stall));
     }
     return why_peers_cannot_write(
         setup_, signs_.members, signs_.contacts,
@@ -150,12 +152,14 @@ class HealthJudge {
     if (!signs_.serving) {
       why = setup_.quorum == Quorum::majority
                 ? "no leader is known"
-                : "a replica is not ready, or a role is down, or the replicas' data differs";
+                : "a replica is not ready, or a role is down, or the replicas' data differs: run "
+                  "`quintet ctl status` to find the replica";
     } else if (signs_.lag_entries > 0) {
       why = fmt::format("this replica is behind by {} entries", signs_.lag_entries);
     } else if (signs_.history.round_trip_at) {
-      why =
-          fmt::format("no round trip to a majority for {} ms", milliseconds_in(since_round_trip()));
+      why = fmt::format(
+          "no round trip to a majority for {} ms: check the other replicas and the network",
+          milliseconds_in(since_round_trip()));
     } else {
       why = "no round trip to a majority since this process started or resumed";
     }
@@ -167,12 +171,16 @@ class HealthJudge {
   /// these cases, because the other replicas may be no better.
   std::string why_requests_fail() const {
     if (since_round_trip() >= busy_silence_max) {
-      return fmt::format("a replica is too busy: no request has finished for {} ms",
-                         milliseconds_in(since_round_trip()));
+      return fmt::format(
+          "a replica is too busy: no request has finished for {} ms. Wait, or send fewer costly "
+          "commands",
+          milliseconds_in(since_round_trip()));
     }
     if (signs_.ailments.writes_fail) {
-      return fmt::format("writes fail while a disk is slow: a sync takes {} ms",
-                         milliseconds_in(signs_.ailments.disk_delay));
+      return fmt::format(
+          "writes fail while a disk is slow: a sync takes {} ms. The metric slow_sync_seconds "
+          "shows whose disk is slow",
+          milliseconds_in(signs_.ailments.disk_delay));
     }
     return {};
   }

@@ -16,7 +16,8 @@ namespace kv::rpc {
 namespace {
 
 constexpr const char* frames_refused =
-    "a batch of messages is damaged, or names the wrong sender or receiver";
+    "a batch of messages is damaged, or names the wrong sender or receiver: if this repeats, check "
+    "--peers, --routes and any proxy between the replicas";
 
 /// Returns the address in a canonical form, because the table compares addresses as text. Returns
 /// an empty string if `text` is not an address.
@@ -318,7 +319,9 @@ bool PeerIntake::uses_link(NodeId node) const {
 CallResult PeerIntake::on_hello(const CallContext& context, ByteView body) {
   const auto hello = wire::decode<PeerHello>(body);
   if (!hello) {
-    return refuse(Code::invalid_argument, "a hello is malformed");
+    return refuse(Code::invalid_argument,
+                  "the first message from the connecting replica (its hello) is malformed: check "
+                  "that all replicas run compatible versions");
   }
   const std::string who = "node " + std::to_string(hello->from.value);
   const bool trusted = options_.secret.empty() || context.trusted;
@@ -447,7 +450,9 @@ void PeerIntake::record_hello(const PeerHello& hello, const std::string& refusal
 void PeerIntake::on_poll(const CallContext& context, ByteView body, Dispatcher::Respond respond) {
   const auto poll = wire::decode<PeerPoll>(body);
   if (!poll) {
-    return respond(refuse(Code::invalid_argument, "a poll is malformed"));
+    return respond(refuse(Code::invalid_argument,
+                          "a replica's request for the messages that wait for it (a poll) is "
+                          "malformed: check that all replicas run compatible versions"));
   }
   const PeerTable::Connection connection = context.caller.connection;
   const char* refusal = nullptr;
@@ -498,7 +503,8 @@ void PeerIntake::on_poll(const CallContext& context, ByteView body, Dispatcher::
 CallResult PeerIntake::on_batch(const CallContext& context, ByteView body) {
   if (!options_.secret.empty() && !context.trusted) {
     return refuse(Code::unauthenticated,
-                  "the sender of a batch of messages does not know this cluster's secret");
+                  "the sender of a batch of messages does not know this cluster's secret: give all "
+                  "replicas the same --cluster-secret");
   }
   std::vector<host::PeerMessage> messages;
   if (!take_frames(body, messages)) {

@@ -442,7 +442,9 @@ void PeerLink::hear_welcome_locked(const CallResult& result) {
   }
   const auto welcome = wire::decode<PeerWelcome>(result.body);
   if (!welcome) {
-    failed_ = "the answer to the hello is malformed";
+    failed_ =
+        "the peer's answer to this replica's first message (the hello) is malformed: check that "
+        "all replicas run compatible versions";
     return;
   }
   if (const std::string why = refusal_of_versions(welcome->versions); !why.empty()) {
@@ -512,7 +514,9 @@ void PeerLink::hear_poll_answer_locked(const CallResult& result, Instant asked_a
   }
   auto answer = wire::decode<PeerPollAnswer>(result.body);
   if (!answer) {
-    failed_ = "the answer to a poll is malformed";
+    failed_ =
+        "the peer's answer to a request for waiting messages (a poll) is malformed: check that all "
+        "replicas run compatible versions";
     return;
   }
   const char* const refusal =

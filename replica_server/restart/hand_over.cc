@@ -32,7 +32,8 @@ Reply resign_within(Duration timeout, host::ReplicaHost& replica,
   std::future<Reply> answer;
   while (enough_stay()) {
     if (host::run_now() >= deadline) {
-      return {.status = Status::unknown, .why = "no voter took over in time"};
+      return {.status = Status::unknown,
+              .why = "no other voting member took over the leadership in time"};
     }
     if (!answer.valid()) {
       // The callback shares the promise, because the answer may arrive after this function has

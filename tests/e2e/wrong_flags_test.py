@@ -108,7 +108,7 @@ def test_forgotten_peers_are_told(box, replicas):
     one, _ = replicas.start_all(but=3)
     odd = replicas.start(3, peers=None)
     directory = odd.err.shows(r"a cluster of its own.* delete (\S+) and start it with their --peers")[1]
-    odd.err.shows("refuses a call: .*give all replicas the same")
+    odd.err.shows("refuses a connection from replica [0-9]+: .*give all replicas the same")
     one.err.shows("replica 3 .* refuses this one: .*give all replicas the same")
     odd.kill()
     shutil.rmtree(box / directory)

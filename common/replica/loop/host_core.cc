@@ -136,7 +136,8 @@ std::size_t HostCore::take_input(TurnInput& input) {
     stop_by_ = now_ + options_.drain_timeout;
   }
   log_dropped(driver_, input.messages_dropped,
-              "this replica is behind: its queue of messages from peers is full");
+              "this replica is behind: its queue of messages from peers is full, so new messages "
+              "are dropped. If this repeats, check this machine's processor load and disk");
   if (input.has_refused_requests) {
     // The input queue was full and has refused requests. Shorten the time for which writes may
     // wait, so that waiting writes don't fill the queue and keep reads out.

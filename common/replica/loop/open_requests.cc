@@ -189,11 +189,11 @@ void OpenRequests::finish_group(Open& group, const Reply& reply) {
       send_answer(requester.id, reply, requester.done);
     } else if (!take_reply(replies, own)) {
       replies = {};
-      send_answer(
-          requester.id,
-          {.status = Status::unknown,
-           .why = "the reply to this command could not be decoded, so its outcome is unknown"},
-          requester.done);
+      send_answer(requester.id,
+                  {.status = Status::unknown,
+                   .why = "the reply to this command could not be decoded, so its outcome is "
+                          "unknown: check whether the command took effect before you repeat it"},
+                  requester.done);
     } else if (own.status < Status::aborted) [[likely]] {
       send_answer(requester.id, own, requester.done);
     } else {

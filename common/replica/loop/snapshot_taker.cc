@@ -83,7 +83,8 @@ void SnapshotTaker::defer(Instant now) {
                                   .add("bytes", growth().disk_bytes)
                                   .add("why",
                                        "a snapshot is due, but the protocol can't begin it yet, so "
-                                       "the journal keeps growing")
+                                       "the journal keeps growing. If this lasts, look for a "
+                                       "replica or a role that is down: `quintet ctl status`")
                                   .text());
   }
 }

@@ -59,7 +59,7 @@ Result<std::unique_ptr<ReplicaHost>> ReplicaHost::start(std::unique_ptr<Replica>
                                                         Disk& disk, PeerTransport& transport,
                                                         Log& log, Options options) {
   if (!replica) {
-    return Error{"the replica is null"};
+    return Error{"the replica is null: pass a Replica to ReplicaHost::start()"};
   }
   if (Result<> valid = check_options(options); !valid) {
     return valid.error();

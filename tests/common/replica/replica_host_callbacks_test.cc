@@ -77,7 +77,7 @@ BOOST_AUTO_TEST_CASE(a_write_succeeds_when_all_timeouts_are_the_maximum_duration
 
 BOOST_AUTO_TEST_CASE(start_fails_with_a_message_that_names_the_invalid_option) {
   BOOST_TEST(!running.start(nullptr, options));
-  BOOST_TEST(running.why == "the replica is null");
+  BOOST_TEST(running.why.starts_with("the replica is null"));
   options.failures = {{.role = "all"}};
   BOOST_TEST(!start());
   BOOST_TEST(running.why.starts_with("failures: "));
