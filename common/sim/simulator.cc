@@ -134,7 +134,9 @@ void Simulator::prepare_ailments() {
     protocol_.use_default_limits();
   }
   if (const Duration read_kib = scenario_.host.read_kib; read_kib > Duration{}) {
-    // The time that turn_work_default allows a server's turn.
+    // A real server begins no more reads in a turn once they have cost turn_work_default units of
+    // work, which take about 6 ms (core/turn_budget.h). Here a KiB takes `read_kib` to read, so
+    // set the limit to the work of as many bytes as can be read in the same 6 ms.
     constexpr Duration turn = std::chrono::milliseconds{6};
     const auto bytes = static_cast<std::uint64_t>(1024 * turn / read_kib);
     protocol_.limit_turn_work(1 + bytes / commands::Budget::bytes_in_work);

@@ -15,8 +15,10 @@ struct RunnerOptions;
 struct RunSource {
   /// The traits of all runs together, for logs, scenario files and the summary.
   ProtocolTraits traits;
-  /// The features that the command line names. Features whose flags are already part of
-  /// RunnerOptions::program are left out.
+  /// The features that the user asked for on the command line. A run from a scenario file gets
+  /// exactly these. After a failure, the runner prints a command that repeats the run:
+  /// RunnerOptions::program, followed by the flags of these features. So leave out a feature whose
+  /// flag is already in `program`, or the command would have that flag twice.
   Features named{};
   /// The features that the summary counts; with --reach-all, each pair of them must occur in some
   /// run.

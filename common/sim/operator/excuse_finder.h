@@ -26,10 +26,16 @@ class ExcuseFinder {
   void see(NodeId node, const Replica* replica);
   /// A fault has emptied, damaged or rolled back the node's disk, or its machine is dead.
   void lose_disk(NodeId node, bool is_rolled_back);
-  /// Call it when the operator empties the node's directory. If a member list in use still has the
-  /// old disk ID, the disk does not count as lost. Otherwise it does: messages from the old
-  /// directory may still be in flight, and may get its disk ID added to a list through no fault of
-  /// the protocol.
+  /// Call it when the operator empties the node's directory. Decides whether the old disk counts as
+  /// lost. Lost disks can excuse a run: if a member list has too many of them, the run passes even
+  /// though the cluster does not recover.
+  ///
+  /// - If a member list in use still has the disk's ID, the disk does not count as lost. The
+  ///   cluster has reported the node as removed, so if it still needs the disk, that is a bug,
+  ///   and the run must fail.
+  /// - If no such list has the ID, the disk counts as lost. Messages that the node sent earlier may
+  ///   still arrive, and get the ID added to a list. The protocol can't know that the disk is gone
+  ///   by then, so it is not to blame.
   void give_up_disk(NodeId node);
   /// The node's directory is replaced, by a fault or by the operator.
   void replace_directory(NodeId node);

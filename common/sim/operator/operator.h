@@ -26,7 +26,8 @@ constexpr std::string_view command_of(MemberVerb verb) {
   return verb == MemberVerb::add ? "add" : verb == MemberVerb::remove ? "remove" : "transfer";
 }
 
-/// A node's state, as shown by `quintet ctl status`, by `members.list` and on its standard error.
+/// What an operator can learn about a node: from `quintet ctl status`, from `members.list`, and
+/// from the messages that the node's process writes to standard error.
 struct NodeStatus {
   enum class State : std::uint8_t {
     down,
