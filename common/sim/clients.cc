@@ -376,7 +376,10 @@ void Clients::check_answer_time(std::uint32_t number, const Client& client) {
     world_.fail("every_client_is_answered_after_the_last_fault",
                 "client " + std::to_string(number) +
                     " has had no answer in the allowed time, and still waits for its " +
-                    std::string{name_of(client.command.verb)} + " of " + client.command.key);
+                    std::string{name_of(client.command.verb)} + " of " + client.command.key +
+                    "; the limit, set by `expect answers within=`, is " +
+                    std::to_string(*within_ / std::chrono::milliseconds{1}) +
+                    " ms after the request or the end of the last fault, whichever is later");
   }
 }
 

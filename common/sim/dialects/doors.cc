@@ -211,8 +211,9 @@ void Doors::ask(Connection& connection, const std::vector<Words>& commands, Then
   const Duration limit = commands::Runner::job_time_max + 2 * timeout;
   after(static_cast<int>(commands.size()) * limit, [=, this, name = commands.back().front()] {
     if (!*has_ended) {
-      world_.fail("every_request_ends",
-                  "the command " + name + " got no answer within its time limit");
+      world_.fail("every_request_ends", "the command " + name +
+                                            " got no answer within its time limit; every command "
+                                            "must get a result or an error, even during faults");
     }
   });
 }

@@ -109,7 +109,9 @@ class LinePipelines::Client final : public sockets::LineOwner {
       home_.fail(name_ + ": " + std::string{name_of(request.verb)} + " " + request.key +
                  " was answered with revision " + std::to_string(reply.revision) +
                  ", which is too low after an earlier answer with revision " +
-                 std::to_string(before));
+                 std::to_string(before) +
+                 (writes ? "; a write must get a higher revision"
+                         : "; a read must get at least that revision"));
     }
     of_key = reply.revision;
     highest_ = std::max(highest_, reply.revision);

@@ -236,8 +236,9 @@ void Subscribers::ask(Client& client, const Words& words, std::vector<Subscribed
   const Duration limit = 2 * commands::Listener::step_time_max + 2 * Doors::timeout + 4 * step_;
   doors_.after(limit, [this, &client, asked_at = world_.now()] {
     if (!client.command.empty() && client.asked_at == asked_at) {
-      world_.fail("every_request_ends",
-                  "the command " + client.command + " got no answer within its time limit");
+      world_.fail("every_request_ends", "the command " + client.command +
+                                            " got no answer within its time limit; every command "
+                                            "must get a result or an error, even during faults");
     }
   });
 }

@@ -95,7 +95,7 @@ void Watchers::poll() {
       if (poller_.asked_in == poller_.histories) {
         world_.fail("other_keys_end_no_watch",
                     "a watch of keys that nobody writes was ended at position " + poller_.position +
-                        ": " + answer.text);
+                        ": " + answer.text + "; writes to other keys must not end a watch");
       }
       poller_.position.clear();
     }

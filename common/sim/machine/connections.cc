@@ -391,7 +391,9 @@ PeerTable::Verdict Connections::say_hello(const Process& caller, Process& callee
     world_.fail("only_a_listed_disk_moves_an_address",
                 "node " + std::to_string(callee.node.value) +
                     " changed the addresses that it dials after a hello from a non-member at " +
-                    caller.address);
+                    caller.address +
+                    "; only the first message (hello) of a member's connection may change a peer's "
+                    "address");
   }
   return verdict;
 }

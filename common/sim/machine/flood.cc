@@ -129,10 +129,12 @@ void Flood::on_answer(const Told& told) {
       is_ok && now >= overload_begins_ + (ends_ - overload_begins_) / 3 && now < ends_ ? 1 : 0;
   unknown_ += reply.status == Status::unknown ? 1 : 0;
   if (told.id == probe_) {
-    if (now - ends_ > (has_leader_ ? with_leader : without_leader).recovery_max) {
+    const Duration recovery_max = (has_leader_ ? with_leader : without_leader).recovery_max;
+    if (now - ends_ > recovery_max) {
       return fail("a_write_succeeds_soon_after_overload",
-                  fmt::format("{} ms after the overload ended, writes had not recovered yet",
-                              (now - ends_) / milliseconds{1}));
+                  fmt::format("{} ms after the overload ended, writes had not recovered yet; a "
+                              "write must succeed within {} ms",
+                              (now - ends_) / milliseconds{1}, recovery_max / milliseconds{1}));
     }
     has_recovered_ = is_ok;
     if (!is_ok) {
@@ -154,9 +156,13 @@ void Flood::judge() {
       "writes have an unknown outcome",
       served, capacity, unknown_, offered_);
   if (served < promise.capacity_kept * capacity) {
-    fail("overload_keeps_the_capacity", metrics);
+    fail("overload_keeps_the_capacity",
+         fmt::format("{}; the rate must stay at {:g} % or more of the earlier rate", metrics,
+                     100 * promise.capacity_kept));
   } else if (static_cast<double>(unknown_) > promise.unknown_max * static_cast<double>(offered_)) {
-    fail("overload_gets_certain_answers", metrics);
+    fail("overload_gets_certain_answers",
+         fmt::format("{}; at most {:g} % may have an unknown outcome", metrics,
+                     100 * promise.unknown_max));
   }
 }
 

@@ -83,7 +83,8 @@ void Node::receive(const Envelope& envelope) {
   if (envelope.flipped) {
     if (whole) {
       return world_.fail("the_frame_catches_every_flipped_bit",
-                         "a message with a flipped bit passed the check of its frame");
+                         "a message with a flipped bit passed the check of its frame; the frame's "
+                         "checksum must reject every damaged message");
     }
     ++world_.counts.flips_caught;
     return world_.trace(self_, Level::debug,
@@ -344,7 +345,8 @@ void Node::check_standing(const Send& send) {
   } else if (said && said->standing == DiskStanding::founding && disk_waited_) {
     world_.fail("a_refused_disk_founds_nothing",
                 "node " + std::to_string(self_.value) +
-                    " tries to found a cluster, although its disk was waiting to be added to one");
+                    " tries to found a cluster, although its disk was waiting to be added to one; "
+                    "a node that has waited to join a cluster must never start a new cluster");
   }
 }
 
@@ -448,9 +450,9 @@ void Node::see_effects(const Effects& effects) {
   }
   for (const Answer& answer : effects.answers) {
     if (process_->unanswered.erase(answer.request.value) == 0) {
-      world_.fail("each_request_is_answered_once", "request " +
-                                                       std::to_string(answer.request.value) +
-                                                       " got a second answer from the replica");
+      world_.fail("each_request_is_answered_once",
+                  "request " + std::to_string(answer.request.value) +
+                      " got a second answer from the replica; a request may be answered only once");
     }
   }
 }

@@ -427,7 +427,9 @@ NodeId twice_in(const std::vector<std::vector<NodeId>>& groups) {
 void Parser::check_weather(const NetworkConfig& weather) {
   for (const Share share : {weather.loss, weather.repeat, weather.flip, weather.late}) {
     if (!failed() && share > percent(100)) {
-      fail("no more than 100% of the messages can be lost, repeated, flipped or late");
+      fail(
+          "no more than 100% of the messages can be lost, repeated, flipped or late; set each of "
+          "loss, repeat, flip and late to at most 100%");
     }
   }
 }
