@@ -290,7 +290,9 @@ class ShardedStore::Locked final : public Items {
       }
     }
     const auto writes_of = [&homes](Store* store) {
-      return std::ranges::equal_range(homes, store, {}, &std::pair<Store*, std::size_t>::first);
+      const auto home_of = &std::pair<Store*, std::size_t>::first;
+      return std::span{std::ranges::lower_bound(homes, store, {}, home_of),
+                       std::ranges::upper_bound(homes, store, {}, home_of)};
     };
     const std::uint64_t before = used_bytes_of(changed);
     for (Store* store : changed) {
