@@ -67,7 +67,8 @@ std::string without_dashes(std::string_view words) {
   return text;
 }
 
-/// Returns the line about the founders in the form in which the data directory stores it.
+/// Returns the line that the data directory stores about how this replica began: it lists the
+/// cluster's first members (the founders), or says that the replica joined later.
 std::string founders_text(const host::ServerFlags& server) {
   return server.joins ? std::string{joiners_line} : founders_line(founders_of(server));
 }

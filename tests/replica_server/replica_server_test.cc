@@ -1,4 +1,5 @@
-// Complete replica servers in this process: front door, RPC, peers, journal on a real disk.
+// Tests whole replica servers in this process, with their client ports, RPC, peer links and a
+// journal on a real disk.
 #include "replica_server/replica_server.h"
 
 #include <atomic>

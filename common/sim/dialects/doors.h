@@ -82,7 +82,8 @@ class Doors {
 
   sim::World& world_;
   Random random_;
-  Duration utc_at_start_;  // after a restore, the clocks continue from the cluster's time
+  /// The UTC at the start of the run. A restored cluster continues from the time in its backup.
+  Duration utc_at_start_;
   commands::Server server_;
   ClusterClock clock_;
   std::vector<Duration> skews_;  // the error of each node's clock

@@ -52,7 +52,7 @@ class OperatedCluster final : public OperatorDriver, private Console {
     Flags flags_at_last_start = Flags::undecided;
     std::uint64_t first_seed = 0;
     std::uint64_t emptied_disk = 0;  // the disk ID of the node's directory before it was emptied
-    Instant emptied_until{};         // messages from that directory may arrive until then
+    Instant emptied_until{};         // until this time, messages with the old disk ID may arrive
     bool is_reached = false;
     bool was_refused = false;
     std::vector<std::uint32_t> deaths;  // the faults that keep the node down for good

@@ -221,7 +221,7 @@ enum class FaultKind : std::uint8_t {
   storm,      // all links get another NetworkConfig
   disk,       // the node's disk is slow, hangs or lacks space: see DiskState
   kill,       // one role of a node ends; it restarts after the fault
-  busy,       // the node's next turn lasts until the fault ends: long commands, or a hung thread
+  busy,       // the node's loop stops until the fault ends, as in a long command or a hung thread
   burst,      // many clients each ask the node for a long value, and then hang up
   damage,  // a bit of a value flips in the node's memory, and the next write depends on that value
   flood,   // clients send the node more writes than the cluster can take

@@ -157,8 +157,9 @@ bool Evictor::has_memory_for(std::uint64_t bytes) const {
 /// store has no items.
 bool Evictor::evict_some() {
   std::size_t count = 0;
-  const Work evict = [&, &place = place_](Items& items, const Basis& basis, Changes& changes) {
-    const Bytes sample = sample_keys(items, place);
+  std::uint64_t from = place_;
+  const Work evict = [&](Items& items, const Basis& basis, Changes& changes) {
+    const Bytes sample = sample_keys(items, from);
     const std::vector<ByteView> keys =
         oldest_keys(sample, ages_, 1 + items.totals().items() / evicted_share);
     changes.now_ms = basis.now_ms;
@@ -174,6 +175,7 @@ bool Evictor::evict_some() {
     count = keys.size();
   };
   check(inner_.run_alone(evict) == Alone::done);
+  place_ = from;
   evicted_ += count;
   return count > 0;
 }

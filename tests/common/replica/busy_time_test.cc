@@ -16,8 +16,9 @@ using Senders = std::vector<std::uint32_t>;
 
 constexpr Instant turn_began = Instant{} + 1h;
 
-/// Reports that a turn of the host's loop took one second, and returns the senders of the busy
-/// signals that the replica then gets.
+/// Tells `signals` that an iteration of the host's loop took one second. The host then makes up
+/// busy signals from its peers, so that the protocol does not take them for dead. Returns those
+/// peers.
 Senders signalled(LocalBusySignals& signals, std::uint64_t durable_records, bool records_wait) {
   signals.end_turn(1s);
   BOOST_TEST(signals.are_due());

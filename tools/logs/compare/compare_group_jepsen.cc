@@ -72,10 +72,10 @@ void Group::add_jepsen(sim::Operation operation, std::uint64_t line) {
                                 " may be cut off before its end, because no newline follows it. If "
                                 "the line is complete, add a newline");
     } else if (operation.result == Status::conflict) {  // the line's error may be cut off
-      histories_.doubt(
-          {.why = file_and_line() + " may be cut off before its end, because no newline follows "
-                                    "it. If the line is complete, add a newline",
-           .key = operation.key});
+      histories_.doubt({.why = file_and_line() +
+                               " may be cut off before its end, because no newline follows "
+                               "it. If the line is complete, add a newline",
+                        .key = operation.key});
     }
   }
   histories_.add(operation, line, std::to_string(operation.client));

@@ -193,9 +193,9 @@ void ClusterState::on_list(const NodeSet& before, Changes& out) {
   }
 }
 
-/// Handles the beginning or end of a fault, and appends the resulting changes to `out`. A crash is
-/// not appended here, but when the process has ended. A role's restart is not appended here either,
-/// but when its server logs the restart.
+/// Handles the beginning or end of a fault, and appends the resulting changes to `out`. Two changes
+/// are appended later: a crash when the process has ended, and a role's restart when its server
+/// logs it.
 void ClusterState::on_fault(const Step& step, bool begins, Changes& out) {
   using enum Fault::Kind;
   const Fault fault = fault_in(step.rest);

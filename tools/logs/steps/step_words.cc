@@ -30,9 +30,9 @@ struct StepWords {
 
 using Sent = MessageKind;
 
-// The words for each kind of step. A message is shown under its name from the log, unless its
-// content is the point of the step, as in "vote no" or "commit". A remark must be true for every
-// step that matches its row; details such as the slot or ballot are added from the claim.
+// Each row has the short name of a kind of step, and then a remark that explains it. A message
+// keeps its name from the log, unless its content matters more, as in "vote no" or "commit". A
+// remark must be true for every step that matches its row, so it names no slot or ballot.
 constexpr StepWords all_words[] = {
     // Phases 1 and 2.
     {0, Fact::connect, "connect", "the server accepts a TCP connection"},
