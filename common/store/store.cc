@@ -131,6 +131,13 @@ void Store::record(const Changes& changes) {
 void Store::take_changes(std::vector<ChangeBatch>& out, ChangeOrder order) {
   if (!recorder_) {
     recorder_ = std::make_shared<ChangeRecorder>(order, revision_);
+    // A snapshot may have brought turns. The host must hold back writes for those too.
+    table_.visit_while(databases, [this](ByteView key, ByteView stored) {
+      if (const KeyParts parts = parts_of(key); parts.space == KeySpace::turn) {
+        record_turn(parts.name, item_of(stored).value, ends_ms_of(stored));
+      }
+      return totals_.turns > 0;
+    });
   }
   const std::size_t batches = out.size();
   recorder_->take(out);
