@@ -566,6 +566,7 @@ BOOST_AUTO_TEST_CASE(a_store_reports_the_turns_that_it_has_got_from_a_snapshot) 
   Store source;
   source.commit(
       {.now_ms = now_ms,
+       .revision = oldest_revision + 1,
        .writes = {{turn_key("k"), stored({.value = "holder", .ends_ms = now_ms + 700})}}});
   Store copy;
   source.begin_snapshot();
