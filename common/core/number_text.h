@@ -52,17 +52,23 @@ class NumberText {
   const char* end_;
 };
 
+/// The case of append_joined() with long parts. Without the reserve(), a short last part could move
+/// all the others.
+template <std::same_as<ByteView>... Parts>
+[[gnu::noinline]] void append_long_parts(Bytes& out, Parts... parts) {
+  if (const std::size_t size = out.size() + (parts.size() + ...); size > out.capacity()) {
+    out.reserve(std::max(size, 2 * out.capacity()));
+  }
+  (out.append(parts), ...);
+}
+
 /// Appends all parts. `out` grows only once, since that costs more than copying a short answer.
 template <std::same_as<ByteView>... Parts>
-void append_joined(Bytes& out, Parts... parts) {
+[[gnu::always_inline]] inline void append_joined(Bytes& out, Parts... parts) {
   constexpr std::size_t short_bytes = 1024;
   const std::size_t bytes = (parts.size() + ...);
   if (bytes > short_bytes) {
-    if (bytes > out.capacity() - out.size()) {  // otherwise a short last part could move them all
-      out.reserve(std::max(out.size() + bytes, 2 * out.capacity()));
-    }
-    (out.append(parts), ...);
-    return;
+    return append_long_parts(out, parts...);
   }
   const std::size_t before = out.size();
   out.resize(before + bytes);

@@ -220,7 +220,11 @@ void Conversation::queue(bool is_job) {
   const bool writes = append_builtin(unread_, requests_);
   Bytes length;
   write_varint(length, requests_.size() - first);
-  requests_.replace(before, first - before, length);
+  if (length.size() == first - before) [[likely]] {
+    length.copy(requests_.data() + before, length.size());
+  } else {
+    requests_.replace(before, first - before, length);
+  }
   queued_.push_back({requests_.size() - before, writes, is_job});
   consume();
 }
