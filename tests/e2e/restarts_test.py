@@ -75,7 +75,7 @@ def test_leadership_goes_round_under_leases_and_no_caller_makes_a_replica_resign
         change(replicas.values(), TRANSFER, node)
         replicas[node].comes_to_answer(f"PUT leader {node}", "OK")
         replicas[node % 3 + 1].comes_to_answer("GET leader", f"VALUE {node}$")
-    assert b"only when it is stopped" in call(replicas[3], CHANGE, bytes([RESIGN, 3, 0]))
+    assert b"by itself when it is stopped" in call(replicas[3], CHANGE, bytes([RESIGN, 3, 0]))
 
 
 @pytest.mark.parametrize("phase", PHASES)

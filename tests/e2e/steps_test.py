@@ -271,7 +271,7 @@ def test_a_leader_that_loses_its_majority_names_the_dead_acceptors(box):
     run.ctl("kill", dead[0])
     for node in dead[1:]:
         run.ctl("kill", node, "acceptor")
-    run.terminal.shows(rf"^  {dead[0]} {dead[1]} {dead[2]} +failed +its acceptor: .*\n  \d +steps down +no majority")
+    run.terminal.shows(rf"^  {dead[0]} {dead[1]} {dead[2]} +failed +its acceptor: .*\n  \d +steps down .* a majority")
 
 
 def test_the_ping_with_which_a_client_chooses_a_server_does_not_count_as_an_operation(box):

@@ -54,8 +54,9 @@ def _headlines(report: Report) -> str:
 
     page = PAGES[1]
     peers = [version for version in report.facts.get("Versions", []) if version.startswith(("Redis", "etcd"))]
+    title = f"Quintet beside {' and '.join(peers) or 'its peer'}"
     return markdown([
-        ["Measured with default flags, unless the row names one", f"Quintet beside {' and '.join(peers) or 'its peer'}"],
+        ["Measured with default flags, unless the row names one", title],
         [f"[Pipelined requests]({page}#pipelined-requests), one core and `--threads 1`, in its own protocol",
          f"{rate('pipelined', 'ops_per_s', 'ours')} the rate of Redis, while it logs each request; "
          f"{rate('pipelined', 'ops_per_s', 'quiet')} Redis's with `--log-level warn`"],
