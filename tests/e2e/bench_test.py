@@ -183,9 +183,9 @@ def published(box, tables):
     from benchmarks import pages, report
     run = report.Report()
     run.line = lambda text: None
-    run.fact("Load average at the start", "0.25")
     for version in "Redis 8.8.0", "memcached 1.6.18", "etcd 3.4.23":
         run.fact("Versions", version)
+    run.fact("Load average at the start", "0.25")
     run.duration_s = 1200
     run.judge("writes", 4, report.at_least(5))
     for figure, system in figures_of(tables, size=5000):
