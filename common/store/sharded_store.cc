@@ -53,6 +53,28 @@ bool asks_for_totals(const Command& command) {
   return first == 1 && (last == 1 || words == 2) ? std::optional{key} : std::nullopt;
 }
 
+/// The arguments, each with its length, if the request is one of Redis's commands in database 0
+/// whose arguments are all keys, such as MGET.
+std::optional<ByteView> keys_of_all_arguments(const Request& request) {
+  ByteView rest = request.commands;
+  ByteView name;
+  const std::uint64_t words = read_varint(rest).value_or(0);
+  if (request.dialect == Dialect::memcache || request.is_multi || request.database != 0 ||
+      words < 2 || !take_string(rest, name)) {
+    return std::nullopt;
+  }
+  ByteView after = rest;
+  ByteView key;
+  for (std::uint64_t word = 1; word < words; ++word) {
+    if (!take_string(after, key) || key.empty() || key.size() > key_bytes_max || is_marked(key)) {
+      return std::nullopt;  // its stored key is another one
+    }
+  }
+  const commands::CommandInfo* const info = commands::builtin_commands().find(name);
+  const bool has_only_keys = info != nullptr && info->keys == commands::Keys::all && after.empty();
+  return has_only_keys ? std::optional{rest} : std::nullopt;
+}
+
 /// False unless the command is a program of one request.
 bool read_single_request(const Command& command, Request& request) {
   ByteView rest = first_attempt_requests(command);
@@ -173,7 +195,8 @@ class ShardedStore::Locked final : public Items {
   /// Returns the shards of the request's keys; nothing if it is about all keys, or names none. The
   /// request must live until unlock(), because find() reuses the hashes of its first keys. `words`
   /// is a buffer of the caller.
-  std::optional<ShardSet> shards_of(const Request& request, std::vector<ByteView>& words) {
+  [[gnu::flatten]] std::optional<ShardSet> shards_of(const Request& request,
+                                                     std::vector<ByteView>& words) {
     ShardSet wanted;
     bool needs_all = false;
     const auto add = [&](ByteView key) {
@@ -185,7 +208,13 @@ class ShardedStore::Locked final : public Items {
         named_.push_back(own);
       }
     };
-    commands::visit_keys(request, words, std::cref(add));
+    if (std::optional<ByteView> keys = keys_of_all_arguments(request)) {  // only saves time
+      for (ByteView key; take_string(*keys, key);) {
+        add(key);
+      }
+    } else {
+      commands::visit_keys(request, words, std::cref(add));
+    }
     return needs_all || wanted.size() == 0 ? std::nullopt : std::optional{wanted};
   }
   /// Passes each lock to the store's observer, if it has one.
@@ -488,7 +517,7 @@ std::size_t ShardedStore::try_requests_on_several_keys(ByteView requests, Bytes&
   Executor executor{locked};
   Request request;
   std::vector<ByteView> words;
-  Basis basis;  // the requests have all arrived, so one look at the clock will do
+  std::uint64_t now_ms = 0;  // the requests have all arrived, so one look at the clock will do
   std::size_t done = 0;
   for (ByteView bytes; memory_max_ == 0 && done < at_once_max && answers.size() < bytes_enough &&
                        take_string(requests, bytes) && bytes.size() < program_bytes_max &&
@@ -500,7 +529,8 @@ std::size_t ShardedStore::try_requests_on_several_keys(ByteView requests, Bytes&
     }
     locked.lock(*wanted);
     InOrder order{*this, locked.stores()};
-    basis = done == 0 ? locked.basis({}) : locked.basis_at(basis.now_ms, {});
+    const Basis basis = done == 0 ? locked.basis({}) : locked.basis_at(now_ms, {});
+    now_ms = basis.now_ms;
     if (basis.now_ms <= Stamp::time_unknown || basis.has_turns) {
       break;
     }
