@@ -20,7 +20,7 @@ namespace kv::commands_sim {
 
 class Counters {
  public:
-  /// `world` and `doors` must outlive this object. It does nothing unless the scenario has a
+  /// `world` and `doors` must outlive this object. The clients do nothing unless the scenario has a
   /// `damage` fault.
   Counters(sim::World& world, Doors& doors, const sim::Scenario& scenario);
 

@@ -238,8 +238,9 @@ void Doors::handle(const sim::Event& event) {
   finish(told.id.value, told.reply);
 }
 
-/// Returns the timestamp for a command. It is computed from the clocks of all nodes, each read with
-/// a little jitter. Sometimes the stamp has no time, as if too few nodes had reported their clocks.
+/// Returns the timestamp for a command. The stamp is computed from the clocks of all nodes, each
+/// read with a little jitter. Sometimes the stamp has no time, as if too few nodes had reported
+/// their clocks.
 Stamp Doors::stamp() {
   if (random_.chance(0.02)) {
     return {.now_ms = Stamp::time_unknown};

@@ -1,6 +1,6 @@
 // The simulated client ports of a cluster. Each node has one Door, which is the part of a server
 // that talks to Redis clients. The doors run the production code of common/dialects: a Runner for
-// each node, and a RespConversation for each client. They also supply the nodes' time of day.
+// each node, and a RespConversation for each client. The doors also supply the nodes' time of day.
 #pragma once
 
 #include <cstdint>
@@ -54,8 +54,8 @@ class Doors {
   /// Sends the commands as one pipeline, and calls `then` with their answers. A connection may have
   /// only one such call open. The run fails if the answers take longer than the manual allows.
   void ask(Connection& connection, const std::vector<Words>& commands, Then then);
-  /// Returns the Runner that executes the node's Redis commands. It is for classes that implement
-  /// their own connections, and don't use connect().
+  /// Returns the Runner that executes the node's Redis commands. Classes that implement their own
+  /// connections use this function instead of connect().
   commands::Runner& runner_of(NodeId node);
   /// Sends one command to the node's replica, as a server does for UDP and RPC clients. With
   /// sim::in_process_bit in `id_bits`, commands arrive in order and without loss, as they do from a

@@ -106,8 +106,8 @@ class LinePipelines::Client final : public sockets::LineOwner {
     Revision& of_key = revisions_[request.key];
     const Revision before = writes && orders_all_keys_ ? highest_ : of_key;
     if (reply.revision < before + (writes ? 1 : 0)) {
-      home_.fail(name_ + ": " + std::string{name_of(request.verb)} + " " + request.key +
-                 " was answered with revision " + std::to_string(reply.revision) +
+      home_.fail("client " + name_ + "'s request " + std::string{name_of(request.verb)} + " " +
+                 request.key + " was answered with revision " + std::to_string(reply.revision) +
                  ", which is too low after an earlier answer with revision " +
                  std::to_string(before) +
                  (writes ? "; a write must get a higher revision"
@@ -160,7 +160,8 @@ LinePipelines::~LinePipelines() = default;
 void LinePipelines::check_revision(const std::string& value, Revision revision) {
   if (const Revision first = revisions_.emplace(value, revision).first->second; first != revision) {
     fail("the value " + value + " was written only once, but was reported with the two revisions " +
-         std::to_string(first) + " and " + std::to_string(revision));
+         std::to_string(first) + " and " + std::to_string(revision) +
+         " (0 means that the write was refused)");
   }
 }
 

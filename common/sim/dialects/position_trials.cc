@@ -13,8 +13,8 @@ constexpr int asks_in_a_run = 8;
 constexpr int races_in_a_run = 4;
 constexpr int reads_in_a_race = 3;  // how often each node is read in one race
 /// Each run pretends that an earlier cluster existed. If that cluster was at feature level 1, it
-/// had reached this revision. No run writes enough to reach it, so old and new revisions can't be
-/// confused.
+/// had reached this revision. No run writes enough to reach this revision, so old and new revisions
+/// can't be confused.
 constexpr Revision counted_in_the_past = 1'000'000;
 
 constexpr const char* unchanged_key = "past:unchanged";
@@ -172,7 +172,10 @@ void PositionTrials::ask_after_unchanged(int asks_left) {
     const Words words{"CHANGES", unchanged_key, "AFTER", std::to_string(state.revision)};
     doors_.ask(any_of(askers_), {words}, [=, this](const std::vector<Answer>& answers) {
       if (answers.front().text.starts_with("GONE")) {
-        world_.fail("an_unchanged_key_is_never_gone", answers.front().text);
+        world_.fail(
+            "an_unchanged_key_is_never_gone",
+            "a watch from a key's current revision has missed no change, but was refused: " +
+                answers.front().text);
       }
       ask_again();
     });
@@ -217,7 +220,7 @@ void PositionTrials::read_contested(std::size_t node, int reads_left,
 }
 
 /// Checks the contested key's revision, and erases the key for the next race. If that DEL has no
-/// certain outcome, the races end, because it could take effect at any later time.
+/// certain outcome, the races end, because the DEL could take effect at any later time.
 void PositionTrials::judge_race(int races_left) {
   const auto next = [=, this](const std::vector<Answer>& answers) {
     if (answers.front().kind != '-' && races_left > 1) {

@@ -39,7 +39,7 @@ constexpr const char* seat_script =
 constexpr const char* hash_script =
     "local all = redis.call('hkeys', KEYS[1]) redis.call('hset', KEYS[1], ARGV[1], ARGV[2]) "
     "return all";
-/// Reads a list, and computes from its value the name of the list that it reads next.
+/// Reads one list, and then a second list whose name depends on the first list's value.
 constexpr const char* pointer_script =
     "local old = redis.call('get', ARGV[1]) or '' local name = 'list' .. #old % 3 "
     "local other = redis.call('get', name) "
@@ -67,7 +67,7 @@ ObjectRead list_read(const std::string& key, const Answer& value) {
 }
 
 /// Converts the member names that a read of a set returned into an ObjectRead. Each name ends with
-/// the token_of() the transaction that added it.
+/// the token (see token_of()) of the transaction that added the member.
 ObjectRead set_read(const std::string& object, const Answer& names) {
   std::string tokens;
   for (const Answer& name : names.elements) {
@@ -239,7 +239,8 @@ void RespClients::end(const Step& step, const Answer& answer) {
   } else if (answer.text.starts_with("CLUSTERDOWN") || answer.text.starts_with("TRYAGAIN")) {
     observed.result = Result::not_done;
   } else if (!answer.text.starts_with("UNKNOWN")) {
-    world_->fail("no_command_is_called_bad", observed.text + ": " + answer.text);
+    world_->fail("no_command_is_called_bad",
+                 "the valid request " + observed.text + " got an unexpected error: " + answer.text);
   }
 }
 
@@ -425,7 +426,8 @@ void RespClients::watch(Client& client) {
     };
     std::vector<Step> steps{{number, {{"MULTI"}, write, {"EXEC"}}, on_success}};
     // With a PING in it, the transaction is run by the server's connection code, not by the store.
-    // Test that path behind a script's writes in the same pipeline.
+    // To test that path after earlier writes, a script precedes the transaction in the same
+    // pipeline.
     if (random_->chance(0.5)) {
       steps[0].commands.insert(steps[0].commands.begin() + 1, Words{"PING"});
       steps.insert(steps.begin(), script_step());

@@ -94,7 +94,7 @@ void ScriptTrials::observe(const Command& command, const Reply& reply) {
     world_.fail(writes_ ? "a_writing_script_gets_its_turn" : "a_reading_script_never_loses",
                 "a script had to run again " + std::to_string(losses_) +
                     " times, because other clients' puts changed the keys that it had read; " +
-                    (writes_ ? "a script that writes must get its turn after at most " +
+                    (writes_ ? "a script that writes must succeed after at most " +
                                    std::to_string(losses_max) + " repeats"
                              : "a script that only reads must never have to run again"));
   }

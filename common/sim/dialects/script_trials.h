@@ -1,10 +1,10 @@
 // One client whose scripts compete with plain puts at all nodes. The client has its own Door (a
 // simulated client port), and counts the commands that this Door sends to the replica for each
-// script. It measures no time, so its checks hold under any fault and at any speed. The invariants
-// are:
+// script. The client measures no time, so its checks hold under any fault and at any speed. The
+// invariants are:
 //
 //   a_script_reads_its_own_replica
-//     A script needs few read barriers, however many keys it follows.
+//     A script sends only a few reads to the cluster, however many keys it reads.
 //   a_reading_script_never_loses
 //     A script that only reads never has to run again because of a write.
 //   a_writing_script_gets_its_turn
@@ -44,7 +44,8 @@ class ScriptTrials {
   // The state of the current trial:
   bool writes_ = false;
   int puts_ = 0;
-  int reads_ = 0;  // the script's reads since its last update
+  int reads_ = 0;  // how many reads the script has sent since it last tried to write
+  /// How often a put has forced the script to run again.
   int losses_ = 0;
 };
 

@@ -20,13 +20,14 @@ class Orders {
     }
   }
 
-  /// Returns the first error that a single read reveals. It also finds out which transactions with
-  /// an unknown result took effect.
+  /// Returns the first error that a single read reveals. The function also finds out which
+  /// transactions with an unknown result took effect.
   std::optional<std::string> check_reads() {
     for (std::size_t reader = 0; reader < history_.size(); ++reader) {
       for (const ObjectRead& read : history_[reader].reads) {
         if (const kv::Result<> added = add_read(read); !added) {
-          return name_of(reader) + " reads " + read.object + ", which " + added.error().message;
+          return "transaction " + name_of(reader) + " reads " + read.object + ", which " +
+                 added.error().message;
         }
       }
     }

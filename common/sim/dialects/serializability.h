@@ -1,4 +1,5 @@
-// Checks that transactions on several keys are strictly serializable, as Elle does.
+// Checks that transactions on several keys are strictly serializable, as Jepsen's checker Elle
+// does.
 //
 // Objects only grow, and each transaction adds its own number to them. So a read shows which
 // transactions came before it, and which after. A list also shows the order of its writers.

@@ -1,5 +1,5 @@
-// The history of what publishers and subscribers have seen, and its checker. The checker needs no
-// information from the servers.
+// Records the events that publishers and subscribers have seen, and checks that history. The
+// checker needs no information from the servers.
 #pragma once
 
 #include <cstddef>

@@ -250,7 +250,11 @@ void Subscribers::handle_answer(Client& client, const Answer& answer) {
   const std::string command = std::exchange(client.command, {});
   const bool subscribes = command == "SUBSCRIBE" || command == "PSUBSCRIBE";
   if (command.empty() || answer.kind == '-') {
-    return world_.fail("no_command_is_called_bad", command + ": " + answer.text);
+    return world_.fail(
+        "no_command_is_called_bad",
+        (command.empty() ? "a subscriber got an answer although it had no open command: "
+                         : "the valid command " + command + " got an unexpected error: ") +
+            answer.text);
   }
   for (Subscribed* each : std::exchange(client.concerned, {})) {
     if (subscribes) {
@@ -349,7 +353,8 @@ void Subscribers::end_publish(std::size_t number, const SubscriberHistory::Count
       answer.text.starts_with("CLUSTERDOWN") || answer.text.starts_with("TRYAGAIN");
   if (answer.kind != ':') {
     if (!message.is_refused && !answer.text.starts_with("UNKNOWN")) {
-      world_.fail("no_command_is_called_bad", "PUBLISH: " + answer.text);
+      world_.fail("no_command_is_called_bad",
+                  "a valid PUBLISH got an unexpected answer: " + answer.text);
     }
     return;
   }

@@ -1,13 +1,13 @@
-// Clients that subscribe, unsubscribe and publish at all replicas. Some stop reading for a while,
-// during long writes to other keys. A client's connection ends with its replica's process. The
-// invariants are:
+// Clients that subscribe, unsubscribe and publish at all replicas. Some subscribers stop reading
+// for a while, and meanwhile publishers write long values to keys. A client's connection ends with
+// its replica's process. The invariants are:
 //
 //   subscribers_get_their_messages
 //     See subscriber_history.h.
 //   subscribers_are_counted
 //     A subscriber count always includes the subscribers of the process that was asked. It also
 //     includes those of the other replicas, unless a recent fault may have made one unreachable.
-//     A single cut link does not, because the count can travel through a third replica.
+//     A single cut link hides no replica, because the count can travel through a third one.
 //   a_subscriber_is_closed_for_a_reason
 //     A server closes a subscriber only after a gap in its replica's history, or after the
 //     subscriber's reads have failed.

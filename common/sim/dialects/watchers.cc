@@ -162,7 +162,8 @@ void Watchers::handle_changes(Watcher& watcher, const Answer& answer) {
   } else if (answer.text.starts_with("CLUSTERDOWN")) {
     watcher.connection = nullptr;
   } else if (answer.kind == '-') {
-    world_.fail("no_command_is_called_bad", "CHANGES: " + answer.text);
+    world_.fail("no_command_is_called_bad",
+                "a valid CHANGES command got an unexpected error: " + answer.text);
   } else {
     const Position position = position_of(answer.elements.at(0).text).value_or(Position{});
     if (watcher.span == nullptr) {
@@ -205,7 +206,9 @@ std::optional<std::string> Watchers::find_broken_chain(const Span& span) const {
     }
     if (const auto before = last.find(change.key);
         before != last.end() && !can_follow(before->second, change)) {
-      return "got " + described(change) + " right after " + described(before->second);
+      return "got the change `" + described(change) + "` right after `" +
+             described(before->second) +
+             "`, so a change of that key is missing, repeated or out of order";
     }
     // A transaction appends to a list only once. So two changes of a list with the same revision
     // come from two transactions, which is an error.
@@ -219,8 +222,8 @@ std::optional<std::string> Watchers::find_broken_chain(const Span& span) const {
   return std::nullopt;
 }
 
-/// Describes a change that the span's watcher has missed, if any. A watcher must get every change
-/// between its first and last position that any watcher has seen or read.
+/// Describes a change that the span's watcher has missed, if any. If any watcher has seen or read a
+/// change between the span's first and last position, the span must contain that change.
 std::optional<std::string> Watchers::find_missed(const Span& span) const {
   const auto is_inside = [&span](const Change& change) {
     return (span.key.empty() || span.key == change.key) && change.position > span.from &&

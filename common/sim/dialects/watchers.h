@@ -1,5 +1,5 @@
-// Clients that watch the keys of resp_clients.h by CHANGES. They pause, fall behind, and move from
-// replica to replica.
+// Clients that use the command CHANGES to watch the keys that the clients of resp_clients.h write.
+// The watchers pause, fall behind, and move from replica to replica.
 //
 // The checker needs no history from the servers. A list only grows, by one token for each write, so
 // its values reveal each gap, repetition and reordering. A lock is set only while it is absent, so
@@ -7,8 +7,8 @@
 // and last changes that a watcher saw.
 //
 // One more client polls a prefix that nobody writes, always at the same replica. Writes to other
-// keys must not make that client fall behind. It may get GONE only when its replica begins a new
-// history of changes, for example after a restart.
+// keys must not make that client fall behind. The client may get GONE only when its replica begins
+// a new history of changes, for example after a restart.
 #pragma once
 
 #include <cstddef>

@@ -1,5 +1,5 @@
-// An excuse is an event so severe that a simulated cluster need not recover from it. This is the
-// complete list, and docs/operations/recovery.md has the same one.
+// An excuse is an event so severe that a simulated cluster need not recover from it. The enum below
+// lists all excuses, and docs/operations/recovery.md has the same list.
 #pragma once
 
 #include <cstdint>

@@ -41,9 +41,9 @@ void ExcuseFinder::see(NodeId node, const Replica* replica) {
   if (!seen.lists.empty() && seen.standing == DiskStanding::member) {
     look_for_removal(seen.lists.back(), lists.back());
   }
-  // In a protocol with majority quorums, keep the highest `oldest` that this node has shown. After
-  // a restart, a replica may have forgotten that a newer member list was committed, and may report
-  // an older list again.
+  // In a protocol with majority quorums, `seen.oldest` (the version of the oldest member list that
+  // the node needs) must never fall. After a restart, a replica may have forgotten that a newer
+  // member list was committed, and may report an older list again.
   seen.oldest = std::max(lists.front().version, protocol_.needs_majority() ? seen.oldest : 0);
   if (seen.standing == DiskStanding::member && lists.front().version > newest_.version) {
     newest_ = lists.front();
@@ -191,8 +191,8 @@ std::size_t ExcuseFinder::disks_needed(const DisksOfCluster& list) const {
   return protocol_.needs_majority() ? majority(list.members.size()) : 1;
 }
 
-/// Returns the state of the member's node. Returns null if that node now has another disk ID than
-/// the one in `member`.
+/// Returns the state of the member's node. Returns null if that node's disk ID now differs from the
+/// ID in `member`.
 const ExcuseFinder::Seen* ExcuseFinder::holder_of(const DiskOfMember& member) const {
   const auto seen = seen_.find(member.node);
   const bool holds = seen != seen_.end() && (member.disk == 0 || member.disk == seen->second.disk);

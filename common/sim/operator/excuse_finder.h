@@ -1,5 +1,5 @@
 // Watches a run with an operator for excuses: events after which the cluster need not recover
-// (excuse.h lists them). It sees the state of all nodes, and changes nothing.
+// (excuse.h lists them). The ExcuseFinder sees the state of all nodes, and changes nothing.
 //
 // Only a fault counts as the loss of a disk. The operator may empty a node's directory after the
 // cluster has removed that node. If the cluster then still needs the directory, that is a bug, and
@@ -24,7 +24,8 @@ class ExcuseFinder {
   /// Call it after each step of that node. `replica` must implement Members, or be null if the node
   /// is down.
   void see(NodeId node, const Replica* replica);
-  /// A fault has emptied, damaged or rolled back the node's disk, or its machine is dead.
+  /// Call it when a fault has emptied, damaged or rolled back the node's disk, or has killed the
+  /// node's machine for good.
   void lose_disk(NodeId node, bool is_rolled_back);
   /// Call it when the operator empties the node's directory. Decides whether the old disk counts as
   /// lost. Lost disks can excuse a run: if a member list has too many of them, the run passes even
@@ -37,7 +38,7 @@ class ExcuseFinder {
   ///   still arrive, and get the ID added to a list. The protocol can't know that the disk is gone
   ///   by then, so it is not to blame.
   void give_up_disk(NodeId node);
-  /// The node's directory is replaced, by a fault or by the operator.
+  /// Call it when a fault or the operator replaces the node's directory.
   void replace_directory(NodeId node);
   /// Call it when the node starts with the flags of a founder, one of the cluster's first members.
   /// `is_reached` is true if a running member knows the node's former disk ID, and will connect to

@@ -212,7 +212,7 @@ void OperatedCluster::check_done(const Change& change) {
                            (change.newest.find(changed) != nullptr) != adds;
   if (!is_shown || is_outdated) {
     world_.fail("a_change_that_is_ok_is_done",
-                std::string{command_of(change.what.verb)} + " of node " +
+                "`" + std::string{command_of(change.what.verb)} + "` of node " +
                     std::to_string(changed.value) +
                     " was answered with ok, but the member list does not show that change");
   }

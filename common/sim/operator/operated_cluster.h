@@ -16,8 +16,8 @@
 
 namespace kv::sim {
 
-/// The simulator stops losing messages for this last part of repair_time_max, so that a correct
-/// cluster can finish its repair. With both losses and small limits, a cluster can be slower than
+/// The simulator stops losing messages halfway through repair_time_max, so that a correct cluster
+/// can finish its repair. A cluster that loses messages and also has small limits can fall behind
 /// its clients, and then all requests time out.
 inline constexpr Duration lossless_repair_time = repair_time_max / 2;
 

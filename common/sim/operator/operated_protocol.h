@@ -1,4 +1,5 @@
-// A protocol whose cluster the simulated operator can run. Its replicas are kv::Members.
+// A protocol whose cluster the simulated operator can run. The protocol's replicas must implement
+// kv::Members.
 #pragma once
 
 #include <cstdint>
@@ -38,7 +39,7 @@ class OperatedProtocol : public Protocol {
   // need not recover (see excuse.h). The operator never sees their results.
 
   /// Returns the lists of voters from which this replica needs a quorum, now or later, oldest
-  /// first. The result is empty if the replica can't tell. It changes only when
+  /// first. The result is empty if the replica can't tell. The result changes only when
   /// Members::members_version() does.
   virtual std::vector<DisksOfCluster> voters_in_use(const Replica& replica) const = 0;
   /// Returns false if a single disk has all data, and its member can force the other members out.

@@ -20,9 +20,9 @@ constexpr Duration repair_command_timeout = std::chrono::seconds{2};
 /// After the last fault, the operator considers a machine dead if it is down for this long.
 constexpr Duration dead_after = std::chrono::seconds{1};
 
-/// This many low bits of a request's number say what the request is for. They are 0 for a change of
-/// the members. For a read or write that tests a member, they hold the member's number, followed by
-/// a lowest bit that is 1 for a write.
+/// This many low bits of a request's number encode the request's purpose. The bits are 0 for a
+/// change of the members. For a request that tests a member, the lowest bit is 1 for a write and 0
+/// for a read, and the other bits hold the member's number.
 constexpr unsigned purpose_bits = 8;
 
 bool has_no_process(const NodeStatus& status) {
@@ -287,7 +287,7 @@ void Operator::ask(MemberVerb verb, NodeId node) {
   for (Known& each : known_) {
     each.has_written = each.has_read = false;
   }
-  waits_for_ = std::string{command_of(verb)} + " of " + name +
+  waits_for_ = "the command `" + std::string{command_of(verb)} + "` of " + name +
                " to succeed; the last refused request got the answer: " + last_refusal_;
   open_ = Open{.number = ++commands_ << purpose_bits,
                .verb = verb,

@@ -69,7 +69,7 @@ class Operator {
 
   /// Whether the repair is over, and every member has answered a write and a read.
   bool is_done() const { return is_done_; }
-  /// Says what the operator is still waiting for.
+  /// Describes the event that the operator still awaits. A failed run's message includes this text.
   const std::string& waits_for() const { return waits_for_; }
 
  private:

@@ -15,8 +15,8 @@ namespace kv::sim {
 inline constexpr std::uint32_t operator_client = clients_max + asked_max;
 /// A node treats a stop by the operator as a fault with this number.
 inline constexpr auto stopped_by_operator = static_cast<std::uint32_t>(faults_max);
-/// The time from the last fault until every member must have answered, in addition to the time that
-/// is allowed for one answer.
+/// The operator has this much time to repair the cluster after the last fault. Every member must
+/// have answered within this time plus the time that is allowed for one answer.
 inline constexpr Duration repair_time_max = std::chrono::seconds{60};
 
 constexpr RequestId operators_request(std::uint64_t number) {
@@ -52,7 +52,7 @@ class OperatorDriver {
   /// node, even if a real connection would have closed meanwhile.
   virtual bool has_connections() const = 0;
   virtual Excuse excuse() const { return Excuse::none; }
-  /// True if answers may be wrong from now on, so that the run must end.
+  /// True if an event (see excuse.h) excuses wrong answers from now on. The run must then end.
   virtual bool is_void() const { return false; }
   /// Whether all nodes belong to one cluster, so that Protocol::check() applies.
   virtual bool has_one_cluster() const = 0;

@@ -381,8 +381,8 @@ bool RestoreDrill::bring_into(const std::vector<NodeId>& cluster) {
   return false;
 }
 
-/// Follows the replicas' error messages when no working cluster is left. In that state, they all
-/// recommend restoring the backup again, at one node or at all nodes.
+/// Follows the replicas' error messages when no working cluster is left. In that state, all
+/// messages recommend restoring the backup again, at one node or at all nodes.
 bool RestoreDrill::found_anew() {
   for (const NodeId id : all_) {
     const std::optional<MemberList> seen = status(id);

@@ -1,12 +1,12 @@
 // A simulated person who restores a lost cluster from a backup, at three in the morning.
 //
 // Some machines have lost their disks and booted empty, and others still run the old cluster. The
-// operator goes from machine to machine, and mostly makes one mistake. All replicas always have the
-// same flags: --join, and --peers with all nodes. After the last fault the operator follows the
-// advice that the replicas print. The run fails
-// - if two stores serve (store_probes.h);
+// operator goes from machine to machine, and makes one mistake in most runs. All replicas always
+// have the same flags: --join, and --peers with all nodes. After the last fault the operator
+// follows the advice that the replicas print. The run fails
+// - if two independent stores answer clients (see store_probes.h);
 // - if a restore without a mistake needs any advice;
-// - if the advice does not end with one store that serves at every node.
+// - if following the advice does not lead to one store that answers at every node.
 //
 // If a scenario follows the restore, the operator finally stops all nodes. The simulator starts
 // them again, with the drill's flags and connections.
@@ -35,8 +35,8 @@ inline constexpr const char* restores_help =
 ProtocolTraits traits_of_restores(const ProtocolTraits& usual);
 /// Returns the traits for drawing a scenario that follows the restore.
 ProtocolTraits traits_after_restore(ProtocolTraits usual);
-/// Adapts a random scenario to a RestoreDrill. It keeps only the faults that end soon and damage no
-/// disk, because the drill itself decides which disks are lost.
+/// Adapts a random scenario to a RestoreDrill. The result keeps only the faults that end soon and
+/// damage no disk, because the drill itself decides which disks are lost.
 Scenario scenario_of_restores(Scenario drawn);
 
 class RestoreDrill final : public OperatorDriver {
@@ -80,8 +80,8 @@ class RestoreDrill final : public OperatorDriver {
     std::string refusal;             // why the node's last start was refused
   };
 
-  // These functions destroy the old cluster, and then restore the backup machine by machine. They
-  // end when the operator believes that the restore is complete, even if it had a mistake.
+  // These functions destroy the old cluster, and then restore the backup machine by machine. This
+  // stage ends when the operator believes that the restore is complete, even after a mistake.
   void plan_disaster();
   void plan_restores();
   void plan_round(std::size_t machines);

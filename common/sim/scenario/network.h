@@ -1,5 +1,5 @@
-// The links between nodes and their faults: loss, repetition, delay and so reordering, flipped
-// bits, and cuts in one or both directions.
+// Simulates the links between nodes. A link can lose, repeat, delay and reorder messages, and flip
+// their bits. A link can also be cut in one or both directions.
 #pragma once
 
 #include <array>
@@ -22,10 +22,10 @@ struct Link {
   auto operator<=>(const Link&) const = default;
 };
 
-/// A message that would wait longer than this on a narrow link is dropped.
+/// A link with limited bandwidth drops a message that would wait longer than this in its queue.
 inline constexpr Duration link_queue_max = std::chrono::seconds{5};
 
-/// A narrow link delivers a message in parts of this size, as TLS does.
+/// A link with limited bandwidth delivers a message in parts of this size, as TLS does.
 inline constexpr std::size_t link_part_kib = 16;
 
 /// The network's decision about one message.

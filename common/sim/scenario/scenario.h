@@ -1,8 +1,9 @@
 // A scenario: the size of the cluster, the load, the faults with their times, and what must hold at
-// the end. Every run plays one. It is written by a person or drawn from a seed.
+// the end. Every simulated run plays one scenario. A person writes the scenario, or the simulator
+// draws it from a seed.
 //
-// A scenario consists of values only. So a failing one can be shrunk, written as text and played
-// again. tests/scenarios/README.md is normative for the text.
+// A scenario consists of values only. So a failing scenario can be shrunk, written as text and
+// played again. tests/scenarios/README.md defines the text format.
 #pragma once
 
 #include <cstdint>
@@ -96,8 +97,8 @@ struct Load {
 /// The faults that every link applies to every message. Different delays reorder the messages.
 struct NetworkConfig {
   Span delay{std::chrono::microseconds{50}, std::chrono::milliseconds{1}};
-  /// The share of the messages that are lost; for a client's request or answer, its connection
-  /// breaks.
+  /// The share of the messages that are lost. If a client's request or answer is lost, the client's
+  /// connection breaks.
   Share loss;
   Share repeat;
   Share flip;  // the share of the messages in which one bit flips
@@ -148,9 +149,9 @@ struct DiskSpec {
   /// ignored. This is then the least number of journal bytes between two snapshots.
   std::uint32_t snapshot_least = 0;
   std::uint32_t volume_bytes = 0;  // the limit for all files together; 0: unlimited
-  /// If not 0, this replaces volume_bytes. The limit is then this share of the disk size that the
-  /// manual recommends for the run's largest state and longest write so far. snapshot_least must be
-  /// set too.
+  /// If not 0, this setting replaces volume_bytes. The manual recommends a disk size for the run's
+  /// largest state and longest write so far. The limit is this share of that size. snapshot_least
+  /// must be set too.
   Share planned{};
   SpaceLimit limit = SpaceLimit::volume;
   TimedSyncs timed_syncs = TimedSyncs::records;
@@ -181,7 +182,7 @@ struct HostSpec {
   /// The most bytes that may wait to be written to the disk. At this limit, the host takes no new
   /// input.
   std::uint32_t journal_bytes = 16 * 1024 * 1024;
-  std::uint32_t turn_requests = 512;  // the most requests that one turn takes
+  std::uint32_t turn_requests = 512;  // the most requests in one turn of the loop
   std::uint32_t turn_bytes = 1024 * 1024;
   /// If the replica has not answered a request after this time, the host answers it.
   Duration timeout = std::chrono::seconds{5};
@@ -278,7 +279,7 @@ enum class Shape : std::uint8_t {
   groups,   // the groups are listed in Fault::groups
   alone,    // one node is cut off
   halves,   // a minority is cut off from a majority
-  ring,     // each node sees its two neighbours, so every node has another majority
+  ring,     // each node sees its two neighbours, so each node sees a different majority
   bridge,   // two halves, and one node that sees both
   one_way,  // the others receive what one node sends, but that node receives nothing
 };
@@ -286,8 +287,9 @@ constexpr Shape last_of(Shape) {
   return Shape::one_way;
 }
 
-/// Waits for lines of the run's log, one after another, and then for `delay`. Only lines of the
-/// level `info` or above count, because the others exist only with --log.
+/// A condition that starts or ends a fault, or starts an operation. A trigger waits for lines of
+/// the run's log, one after another, and then for `delay`. Only lines of the level `info` or above
+/// count, because the others exist only with --log.
 struct Trigger {
   /// For each line, the fields that it must have: "node=5", "event=leader".
   std::vector<std::vector<std::string>> lines;
@@ -322,7 +324,9 @@ struct Fault {
   /// For crash, cut and partition. A node that has lost a link tries to reconnect. This is the
   /// probability that its attempt is refused at once. Otherwise the attempt gets no answer.
   Share refusals{};
-  Duration command{};         // busy: how long each command of the turn takes; 0: there is only one
+  /// busy: how long each command of the stalled turn takes. With 0, one command takes the whole
+  /// time.
+  Duration command{};
   std::uint32_t reads = 600;  // burst: the number of reads
   /// disk small: the share of the volume that is left; disk crowded: the share of the free space
   /// that is taken.
@@ -386,7 +390,7 @@ struct Scenario {
   bool operator==(const Scenario&) const = default;
 };
 
-/// Whether the files of each node have a limit.
+/// Whether a volume or quota limits the total size of each node's files.
 bool has_volumes(const DiskSpec& disk);
 
 /// Whether the fault takes away a part of a node's volume or quota. Such a fault is independent of

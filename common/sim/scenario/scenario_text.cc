@@ -248,7 +248,7 @@ void Parser::parse_asked(Asked asked) {
   const auto take_text = [&](std::string_view what) {
     return is_quoted ? take_quoted(what) : std::string{take(what)};
   };
-  const std::string_view verb = take("get, put or delete");
+  const std::string_view verb = take("the operation (get, put or delete)");
   asked.key = take_text("a key");
   if (verb == name_of(Verb::put)) {
     asked.verb = Verb::put;
@@ -321,7 +321,8 @@ void Parser::parse_fault_words(Fault& fault) {
       return;
     case FaultKind::disk: {
       fault.who = take("a node");
-      const std::string_view state = take("slow, hung, full, read_only, small or crowded");
+      const std::string_view state =
+          take("the disk's fault (slow, hung, full, read_only, small or crowded)");
       if (!failed() && (!read(state, fault.state) || fault.state == DiskState::healthy)) {
         fail("a disk's fault must be slow, hung, full, read_only, small or crowded, not '" +
              std::string{state} + "'");
@@ -339,7 +340,8 @@ void Parser::parse_fault_words(Fault& fault) {
 }
 
 void Parser::parse_partition(Fault& fault) {
-  const std::string_view word = take("groups or a shape");
+  const std::string_view word =
+      take("the partition's list of groups (such as 1,2|3) or shape (such as halves)");
   if (failed()) {
     return;
   }
@@ -360,7 +362,8 @@ void Parser::parse_partition(Fault& fault) {
 }
 
 void Parser::parse_expect() {
-  const std::string word{take("linearizable, answers, same_leader or successes")};
+  const std::string word{
+      take("the word after 'expect' (linearizable, answers, same_leader or successes)")};
   if (word == "linearizable") {
     scenario_.expect.linearizable = true;
   } else if (word == "answers") {
@@ -395,8 +398,9 @@ void Parser::parse_settings(T& target) {
     SettingReader reader{name, value};
     Settings::fields(target, reader);
     if (!reader.found()) {
-      return fail("'" + std::string{name} + "' is not a setting here; the settings are: " +
-                  (reader.known().empty() ? "none" : reader.known()));
+      return fail("'" + std::string{name} + "' is not a setting here; " +
+                  (reader.known().empty() ? "this fault has no settings"
+                                          : "the settings are: " + reader.known()));
     }
     if (!reader.good()) {
       return fail("'" + std::string{value} + "' is not a valid value for " + std::string{name} +

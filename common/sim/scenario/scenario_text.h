@@ -1,4 +1,5 @@
-// Scenarios as text: one directive a line. tests/scenarios/README.md is normative.
+// Reads and writes scenarios as text, with one directive on each line. tests/scenarios/README.md
+// defines the format.
 #pragma once
 
 #include <cstdint>

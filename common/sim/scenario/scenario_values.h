@@ -139,8 +139,8 @@ inline bool read(std::string_view text, std::vector<std::vector<NodeId>>& groups
   }
 }
 
-// Each example() returns a valid value for an error message to suggest. Where possible, it is the
-// value that the person probably meant by the invalid `text`.
+// Each example() returns a valid value for an error message to suggest. Where possible, the
+// function guesses what the author of the invalid `text` meant: "5%" for "5".
 
 inline bool is_decimal(std::string_view text) {
   std::uint64_t ignored = 0;

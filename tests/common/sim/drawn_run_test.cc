@@ -39,8 +39,9 @@ std::vector<sim::DrawnRun> runs_of(const sim::DrawOptions& options) {
   return runs;
 }
 
-// No flag names a feature here. Each pair of features must occur in some run. Each feature must
-// also occur in a run that has no other feature of `all_workloads`.
+// No command-line flag selects a feature here, so each seed draws its own features. Each pair of
+// features must occur in some run. Each feature must also occur in a run that has no other feature
+// of `all_workloads`.
 BOOST_AUTO_TEST_CASE(the_seeds_cover_all_feature_pairs_and_all_single_workloads) {
   const std::vector<sim::DrawnRun> runs = runs_of(naming({}));
   sim::FeaturePairs pairs{sim::possible_features(naming({}))};

@@ -69,8 +69,8 @@ BOOST_AUTO_TEST_CASE(a_run_fails_if_the_cluster_stays_stuck_although_no_disk_was
              "every_member_answers_after_the_repair");
 }
 
-// A run whose faults are too severe for a recovery is counted as excused. It can't show that the
-// cluster makes progress, so such runs must be rare.
+// A run whose faults are too severe for a recovery is counted as excused. Such a run can't show
+// that the cluster makes progress, so such runs must be rare.
 BOOST_AUTO_TEST_CASE(coverage_allows_unrecoverable_faults_in_at_most_5_percent_of_runs) {
   sim::Coverage coverage{counted_traits};
   for (int run = 0; run < 1000; ++run) {

@@ -113,7 +113,7 @@ Ran run(Flaw flaw, sim::RunnerOptions options) {
   return {exit_code, said};
 }
 
-/// Runs seeds until one fails. Its shrunk scenario must be small, and must fail too.
+/// Runs seeds until one fails. That seed's shrunk scenario must be small, and must fail too.
 void a_flaw_is_found_and_shrunk(Flaw flaw, std::string_view invariant) {
   const Folder folder;
   sim::RunnerOptions options{.program = "flawed_sim", .seed = 1, .seeds = 50};
@@ -227,7 +227,7 @@ BOOST_AUTO_TEST_CASE(the_summary_counts_faults_and_operations_cut_off_by_the_end
              ran.said);
 }
 
-// The runner must not report it as a failure of the protocol.
+// The runner must not report an unwritable log as a failure of the protocol.
 BOOST_AUTO_TEST_CASE(an_unwritable_log_is_a_usage_error) {
   const Folder folder;
   sim::RunnerOptions options{.program = "flawed_sim", .seed = 5};

@@ -1,4 +1,5 @@
-// Every scenario file can be read, and those for one node pass with the simplest protocol.
+// Tests that every scenario file parses, and that the single-node scenarios pass with the simplest
+// protocol.
 #include <algorithm>
 #include <filesystem>
 #include <fstream>

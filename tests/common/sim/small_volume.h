@@ -1,5 +1,5 @@
-// One replica on a simulated volume. It uses host::SnapshotRule, which decides from the free space
-// when to take snapshots. All sizes are those of a real server, divided by 64.
+// One replica on a simulated volume. The replica uses host::SnapshotRule, which decides from the
+// free space when to take snapshots. All sizes are those of a real server, divided by 64.
 #pragma once
 
 #include <algorithm>

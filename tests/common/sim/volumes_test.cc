@@ -50,9 +50,10 @@ Instant time_of(std::string_view words, const std::string& text) {
   return search.found;
 }
 
-/// Counts the syncs that delay the log line with `words`, other than syncs of records. It plays the
-/// scenario twice: once only syncs of records take time, and once all syncs do. `text` must end
-/// with its `disk` line, because this function appends settings to that line.
+/// Counts the syncs that delay the log line with `words`, other than syncs of records. The function
+/// plays the scenario twice. In one run only syncs of records take time, and in the other run all
+/// syncs do. `text` must end with its `disk` line, because this function appends settings to that
+/// line.
 std::int64_t further_syncs(std::string_view words, const std::string& text) {
   const Duration later =
       time_of(words, text + " sync=100ms timed_syncs=all") - time_of(words, text + " sync=100ms");
