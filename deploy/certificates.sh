@@ -119,13 +119,13 @@ declare -A hosts_of
 for entry in "$@"; do
   [[ $entry =~ ^([A-Za-z0-9][A-Za-z0-9._-]{0,63})=([^[:space:]]+)$ ]] || fail 2 "'$entry' is not NAME=HOST[,HOST...]"
   name=${BASH_REMATCH[1]}
-  [ "$name" != ca ] || fail 2 "the name ca is the authority's"
+  [ "$name" != ca ] || fail 2 "the name ca is reserved for the certificate authority: choose another name"
   [ -z "${hosts_of[$name]-}" ] || fail 2 "the name $name is given twice"
   hosts_of[$name]=$(alternative_names "${entry#*=}")
   names+=("$name")
 done
 
-command -v openssl >/dev/null || fail 1 "it needs the program openssl"
+command -v openssl >/dev/null || fail 1 "the program openssl was not found: install it"
 mkdir -p "$dir"
 exec 9<"$dir"
 flock 9 # otherwise two first runs would make two authorities
@@ -151,7 +151,7 @@ if [ ! -e "$dir/ca.pem" ] && [ ! -e "$dir/ca.key" ]; then
   authority=$work
   made+=(ca)
 elif [ ! -r "$dir/ca.pem" ] || [ ! -r "$dir/ca.key" ]; then
-  fail 1 "it needs both $dir/ca.pem and $dir/ca.key. For a new authority, use another folder"
+  fail 1 "this script needs both $dir/ca.pem and $dir/ca.key. For a new authority, use another folder"
 fi
 for name in "${names[@]}"; do
   make_certificate "$name" "${hosts_of[$name]}"

@@ -5,9 +5,9 @@ set -euo pipefail
 # shellcheck source=deploy/settings.sh
 . "$(dirname "${BASH_SOURCE[0]}")/settings.sh"
 
-[ $# -eq 0 ] || fail "it takes no arguments"
+[ $# -eq 0 ] || fail "this script takes no arguments"
 mode=$(mode)
-[ "$mode" != process ] || fail "it needs Docker or podman: start one. On Linux, \`make demo\` needs neither"
+[ "$mode" != process ] || fail "this script needs Docker or podman: start one. On Linux, \`make demo\` needs neither"
 logs=$root/logs/container
 
 build_image quintet-demo --target build

@@ -15,7 +15,7 @@ mode() {
     process) echo process ;;
     *)
       answers "$QUINTET_MODE" ||
-        fail "QUINTET_MODE is $QUINTET_MODE, but no ${QUINTET_MODE/docker/Docker} engine answers: start one, or take process"
+        fail "QUINTET_MODE is $QUINTET_MODE, but no ${QUINTET_MODE/docker/Docker} engine answers: start one, or set QUINTET_MODE=process"
       echo "$QUINTET_MODE" ;;
   esac
 }

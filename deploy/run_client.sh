@@ -15,12 +15,12 @@ port=$2
 case $3 in
   [Tt][Cc][Pp]) program=tcp_client ;;
   [Uu][Dd][Pp]) program=udp_client ;;
-  *) fail "'$3' is no protocol: take TCP or UDP" ;;
+  *) fail "'$3' is no protocol: choose TCP or UDP" ;;
 esac
 [[ $name =~ ^[A-Za-z0-9][A-Za-z0-9_-]{0,39}$ ]] ||
-  fail "'$name' is no name: 1 to 40 of A-Z a-z 0-9 _ -, a letter or digit first"
-[[ $name != server-[0-9]* ]] || fail "'$name' is the name of a server's log: take another"
-[ "$name" != "$QUINTET_SERVER" ] || fail "'$name' is the server's name"
+  fail "'$name' is no name for a client: use 1 to 40 of the characters A-Z a-z 0-9 _ -, and begin with a letter or digit"
+[[ $name != server-[0-9]* ]] || fail "'$name' is the name of a server's log: choose another name"
+[ "$name" != "$QUINTET_SERVER" ] || fail "'$name' is the server's name: choose another name"
 
 run_process() {
   [ -x "$bin/$program" ] || fail "$program is not built: run deploy/deploy.sh first"

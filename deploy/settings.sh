@@ -28,13 +28,13 @@ fail() {
 }
 
 # check NAME PATTERN WHAT: refuses a setting with a wrong value.
-check() { [[ ${!1} =~ ^($2)$ ]] || fail "$1 is '${!1}': take $3"; }
+check() { [[ ${!1} =~ ^($2)$ ]] || fail "$1 is '${!1}', but must be $3"; }
 check QUINTET_MODE 'docker|podman|process|auto' 'docker, podman, process or auto'
 check QUINTET_LEGACY 'yes|no' 'yes or no'
 check QUINTET_PATIENCE_S '[1-9][0-9]{0,4}' 'whole seconds, such as 15'
 for name in QUINTET_TCP QUINTET_UDP; do
   check $name '0|[1-9][0-9]{0,4}' 'a port, 0 to 65535'
-  [ "${!name}" -le 65535 ] || fail "$name is '${!name}': take a port, 0 to 65535"
+  [ "${!name}" -le 65535 ] || fail "$name is '${!name}', but must be a port, 0 to 65535"
 done
 for name in QUINTET_SERVER QUINTET_NETWORK; do
   check $name '[A-Za-z0-9][A-Za-z0-9_.-]*' 'a name of A-Z a-z 0-9 _ . -'
@@ -69,7 +69,7 @@ make_folders() {
   local folder
   for folder in "$QUINTET_LOGS" "$@"; do
     { mkdir -p "$folder" && [ -w "$folder" ]; } 2>/dev/null ||
-      fail "the folder $folder cannot be written: set QUINTET_LOGS and QUINTET_STATE to others"
+      fail "the folder $folder cannot be written: set QUINTET_LOGS and QUINTET_STATE to writable folders"
   done
   return_to_owner "$root/logs"
 }

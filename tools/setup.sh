@@ -55,7 +55,7 @@ packages_of() {
       ;;
     booted) echo "systemd dbus logrotate curl" ;;  # for the system that container_test boots
     *)
-      echo "setup: '$1' is not a set: take build, test, ci, test_deep, package, gateway, bench, bench_rpc, lesson, pytest, chaos, soak, lint, fuzz, playground, playground_test, fresh, container_test or booted" >&2
+      echo "setup: '$1' is not a set of packages: choose build, test, ci, test_deep, package, gateway, bench, bench_rpc, lesson, pytest, chaos, soak, lint, fuzz, playground, playground_test, fresh, container_test or booted" >&2
       exit 2
       ;;
   esac
@@ -173,7 +173,7 @@ fi
 ! has_conda_environment || exit 0
 if ! command -v dpkg-query >/dev/null 2>&1; then
   wanted=$(for set in "$@"; do packages_of "$set"; done | tr '\n' ' ')
-  say "this is no Debian; install by hand what stands for: $wanted" >&2
+  say "this system is not based on Debian; install its equivalents of these packages by hand: $wanted" >&2
   show_the_other_way
   exit 0
 fi

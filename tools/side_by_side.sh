@@ -12,7 +12,7 @@ server=$2
 shift 2
 run=$(sed -n 's/.* event=start name=\([^ ]*\) run=\([^ ]*\) .*/\1-\2/p' "$client" | tail -n 1)
 if [ -z "$run" ]; then
-  echo "side_by_side: no run in $client" >&2
+  echo "side_by_side: $client has no event=start line: give a client log as the first argument" >&2
   exit 1
 fi
 
@@ -37,7 +37,7 @@ for number in "$@"; do
   both=$(lines "$client" 1; lines "$server" 2)
   for side in 1 2; do
     if ! echo "$both" | grep -q "^[^ ]* $side "; then
-      echo "side_by_side: one of the logs says nothing of $op" >&2
+      echo "side_by_side: one of the two logs has no line for operation $op" >&2
       exit 1
     fi
   done

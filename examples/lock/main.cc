@@ -33,7 +33,7 @@ int main(int argc, char** argv) {
   const Reply lock = node.commit(
       Transaction{}.if_absent("lock").put("lock", "me").expire_after(std::chrono::seconds{10}));
   if (lock.status != Status::ok) {
-    return fail(lock.status == Status::conflict ? "another has the lock" : lock.why);
+    return fail(lock.status == Status::conflict ? "another client holds the lock" : lock.why);
   }
   // This writes only while the lock is ours, however long this thread was paused.
   const Reply done = node.commit(

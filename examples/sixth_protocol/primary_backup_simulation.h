@@ -26,10 +26,12 @@ class PrimaryBackupProtocol final : public sim::Protocol {
     const std::size_t shared = second->log().size();
     if (shared > first->log().size() ||
         (shared > 0 && first->log()[shared - 1] != second->log()[shared - 1])) {
-      return sim::Violation{"the_backups_log_is_a_prefix_of_the_primarys", "it is not"};
+      return sim::Violation{"the_backups_log_is_a_prefix_of_the_primarys",
+                            "the backup has an entry that the primary lacks"};
     }
     if (first->backup_had() > shared) {
-      return sim::Violation{"what_the_backup_said_to_have_it_has", "it has less"};
+      return sim::Violation{"what_the_backup_said_to_have_it_has",
+                            "the backup has fewer entries than it acknowledged"};
     }
     return std::nullopt;
   }

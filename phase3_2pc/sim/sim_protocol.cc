@@ -149,7 +149,7 @@ void TwoPhaseSimulation::decided(NodeId at, const TxnId& txn, bool commit) {
     broken_ = {.invariant = "atomicity",
                .detail = "node " + std::to_string(at.value) + " decides transaction " +
                          text_of(txn) + " to " + (commit ? "commit" : "abort") +
-                         ", another decided otherwise"};
+                         ", but another node decided the opposite"};
   }
 }
 
@@ -174,7 +174,7 @@ void TwoPhaseSimulation::check_denial(const TxnId& txn) {
   if (denied_.contains(txn) && overruled_.contains(txn) && !broken_) {
     broken_ = {.invariant = "atomicity",
                .detail = "transaction " + text_of(txn) +
-                         " is committed, and its client is told that it is not done"};
+                         " is committed, but its client was told that it was not applied"};
   }
 }
 
@@ -231,7 +231,8 @@ std::optional<sim::Violation> TwoPhaseSimulation::check(std::span<const Replica*
   }
   if (waits && !operated() && !lost_.contains(stepped)) {
     return sim::Violation{.invariant = "no_disk_is_called_lost",
-                          .detail = "node " + std::to_string(stepped.value)};
+                          .detail = "node " + std::to_string(stepped.value) +
+                                    " acts as if its disk were lost, but it is not"};
   }
   if (replica == nullptr || !replica->participant_runs() || !replica->reads()) {
     return std::nullopt;
@@ -260,8 +261,8 @@ TwoPhaseSimulation::Found TwoPhaseSimulation::check_key(const TwoPhaseReplica& r
     return std::nullopt;
   }
   return sim::Violation{.invariant = invariant,
-                        .detail = "at node " + std::to_string(node.value) + " nothing holds key " +
-                                  key + ", which is not the last committed value"};
+                        .detail = "at node " + std::to_string(node.value) + ", key " + key +
+                                  " is unlocked but lacks the last committed value"};
 }
 
 TwoPhaseSimulation::Found TwoPhaseSimulation::check_restarted(const TwoPhaseReplica& replica,
@@ -322,7 +323,8 @@ TwoPhaseSimulation::Found TwoPhaseSimulation::check_ended(
       const auto* replica = static_cast<const TwoPhaseReplica*>(each);
       if (replica != nullptr && replica->participant().holds(txn)) {
         return sim::Violation{.invariant = "no_lock_outlives_its_transaction",
-                              .detail = "transaction " + text_of(txn) + " is over"};
+                              .detail = "transaction " + text_of(txn) +
+                                        " has ended, but a replica still holds its locks"};
       }
     }
   }
@@ -344,9 +346,11 @@ TwoPhaseSimulation::Found TwoPhaseSimulation::check_checksums(
       continue;
     }
     if (other->participant().state().checksum() != mine.participant().state().checksum()) {
-      return sim::Violation{.invariant = "checksums_agree",
-                            .detail = "node " + std::to_string(stepped.value) +
-                                      " and another applied as many and hold something else"};
+      return sim::Violation{
+          .invariant = "checksums_agree",
+          .detail =
+              "node " + std::to_string(stepped.value) +
+              " and another node applied equally many transactions, but their checksums differ"};
     }
   }
   return std::nullopt;

@@ -44,16 +44,17 @@ std::optional<Broken> Invariants::check_members(const PaxosReplica& replica) {
     const bool newest = configurations_.empty() || last.number >= configurations_.rbegin()->first;
     if (self.waits() && voter != nullptr && voter->incarnation == self.incarnation() && newest) {
       return Broken{"a_member_serves", "node " + std::to_string(replica.self().value) +
-                                           " does not know that it is one"};
+                                           " is a voter, but still waits to become a member"};
     }
   }
   for (const Configuration& each : replica.configurations().all()) {
     const auto [known, fresh] = configurations_.try_emplace(each.number, each);
     if (!fresh && known->second != each) {
       return Broken{"who_decides_a_slot_is_agreed",
-                    "node " + std::to_string(replica.self().value) + " has another configuration " +
-                        std::to_string(each.number) + ": " + each.text() + " from slot " +
-                        std::to_string(each.from.value)};
+                    "node " + std::to_string(replica.self().value) +
+                        " disagrees with an earlier record of configuration " +
+                        std::to_string(each.number) + ": the node has " + each.text() +
+                        " from slot " + std::to_string(each.from.value)};
     }
   }
   return std::nullopt;
@@ -78,7 +79,8 @@ std::optional<Broken> Invariants::check_acceptor(const PaxosReplica& replica) {
   const Ballot& promised = promised_[{replica.self(), replica.acceptor()->incarnation()}];
   if (replica.acceptor()->promised() < promised) {
     return Broken{"promises_are_kept", "node " + std::to_string(replica.self().value) +
-                                           " promised " + to_text(promised) + " and now knows of " +
+                                           " promised " + to_text(promised) +
+                                           ", but now remembers only the lower ballot " +
                                            to_text(replica.acceptor()->promised())};
   }
   return std::nullopt;
@@ -93,9 +95,9 @@ std::optional<Broken> Invariants::count(const Proposal& accepted, NodeId by,
     of_ballot = votes.end() - 1;
   }
   if (of_ballot->value != accepted.value) {
-    return Broken{
-        "a_ballot_proposes_one_value_per_slot",
-        "slot " + std::to_string(accepted.slot.value) + ", ballot " + to_text(accepted.ballot)};
+    return Broken{"a_ballot_proposes_one_value_per_slot",
+                  "slot " + std::to_string(accepted.slot.value) +
+                      " has two different values under ballot " + to_text(accepted.ballot)};
   }
   const std::pair acceptor{by, incarnation};
   if (std::ranges::find(of_ballot->acceptors, acceptor) == of_ballot->acceptors.end()) {
@@ -104,8 +106,9 @@ std::optional<Broken> Invariants::count(const Proposal& accepted, NodeId by,
   if (!chosen_by(accepted.slot, *of_ballot)) {
     return std::nullopt;
   }
-  return is_chosen(accepted.slot, accepted.value,
-                   "a majority accepted another one under " + to_text(accepted.ballot));
+  return is_chosen(
+      accepted.slot, accepted.value,
+      "a majority accepted a different value under ballot " + to_text(accepted.ballot));
 }
 
 /// Whether a majority of the slot's voters accepted it, as its proposer knew them.
@@ -128,9 +131,9 @@ std::optional<Broken> Invariants::is_chosen(Slot slot, const std::string& value,
                                             std::string_view how) {
   const auto [known, fresh] = chosen_.try_emplace(slot, value);
   if (!fresh && known->second != value) {
-    return Broken{
-        "at_most_one_value_is_chosen",
-        "slot " + std::to_string(slot.value) + " had a value chosen, and " + std::string{how}};
+    return Broken{"at_most_one_value_is_chosen", "slot " + std::to_string(slot.value) +
+                                                     " already had a chosen value, but " +
+                                                     std::string{how}};
   }
   return std::nullopt;
 }
@@ -144,12 +147,13 @@ std::optional<Broken> Invariants::check_learner(const PaxosReplica& replica) {
   const Slot applied = learner->applied();
   const std::string who = "node " + std::to_string(replica.self().value);
   if (learner->diverged()) {
-    return Broken{"replicas_apply_the_same_log", who + " found that its log is another"};
+    return Broken{"replicas_apply_the_same_log",
+                  who + " found that its log differs from another replica's"};
   }
   for (Slot slot = std::max(seen.applied + 1, learner->kept_from()); slot <= applied;
        slot = slot + 1) {
     const std::string value = std::to_string(hash_of(*learner->value_at(slot)));
-    if (auto broken = is_chosen(slot, value, who + " learned another one")) {
+    if (auto broken = is_chosen(slot, value, who + " learned a different value")) {
       return Broken{"learners_learn_only_what_is_chosen", broken->detail};
     }
   }
@@ -157,7 +161,8 @@ std::optional<Broken> Invariants::check_learner(const PaxosReplica& replica) {
     const auto [known, fresh] = checksums_.try_emplace(applied, learner->checksum());
     if (!fresh && known->second != learner->checksum()) {
       return Broken{"replicas_apply_the_same_log",
-                    who + " has another state after slot " + std::to_string(applied.value)};
+                    who + " and another replica have different states after slot " +
+                        std::to_string(applied.value)};
     }
   }
   seen.applied = applied;  // a restarted learner may be behind its earlier state

@@ -142,7 +142,8 @@ class PaxosSimulation final : public sim::OperatedProtocol {
     }
     if (replica.learner() != nullptr && replica.learner()->applied() < durable) {
       return sim::Violation{"what_a_voter_reported_as_applied_is_on_its_disk",
-                            "node " + std::to_string(replica.self().value)};
+                            "node " + std::to_string(replica.self().value) +
+                                " has lost slots that it reported as applied"};
     }
     return std::nullopt;
   }

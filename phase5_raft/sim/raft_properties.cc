@@ -50,7 +50,8 @@ std::optional<BrokenProperty> RaftProperties::check_election(const Raft& raft) {
   const auto [known, first] = leaders_.try_emplace(raft.term().value, raft.self());
   if (!first && known->second != raft.self()) {
     return broken("election_safety", raft,
-                  "leads, as node " + std::to_string(known->second.value) + " did");
+                  "it leads, but node " + std::to_string(known->second.value) +
+                      " was already leader in this term");
   }
   return std::nullopt;
 }
@@ -80,7 +81,9 @@ std::optional<BrokenProperty> RaftProperties::check_new_entries(const Raft& raft
         .checksum = hash_of(entry.payload, static_cast<std::uint64_t>(entry.kind))};
     const auto [known, first] = entries_.try_emplace({index.value, entry.term.value}, content);
     if (!first && known->second != content) {
-      return broken("log_matching", raft, "another entry of this term is " + at(index));
+      return broken("log_matching", raft,
+                    "two logs have entries of the same term " + at(index) +
+                        ", but their contents or the terms before them differ");
     }
   }
   return std::nullopt;
@@ -115,7 +118,9 @@ std::optional<BrokenProperty> RaftProperties::check_commit(const Raft& raft, con
     if (known.term == Term{}) {
       known = {.term = term, .known_in = raft.term()};
     } else if (known.term != term) {
-      return broken("state_machine_safety", raft, "another entry is committed " + at(index));
+      return broken(
+          "state_machine_safety", raft,
+          "it commits an entry " + at(index) + ", where a different entry is already committed");
     }
   }
   return std::nullopt;
@@ -126,7 +131,8 @@ std::optional<BrokenProperty> RaftProperties::check_state(Index applied, std::ui
   if (!first && known->second != checksum) {
     return BrokenProperty{
         .name = "state_machine_safety",
-        .detail = "two replicas that applied the same entries differ, " + at(applied)};
+        .detail =
+            "two replicas that applied the same entries have different states " + at(applied)};
   }
   return std::nullopt;
 }

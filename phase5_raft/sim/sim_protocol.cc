@@ -157,7 +157,8 @@ class RaftSimulation final : public sim::OperatedProtocol {
     silent_[stepped.value - 1] = !raft_node->identity().may_vote();
     if (const char* const rule =
             operated() ? static_cast<const RuledReplica*>(replica)->rules().broken() : nullptr) {
-      return sim::Violation{.invariant = rule, .detail = "node " + std::to_string(stepped.value)};
+      return sim::Violation{.invariant = rule,
+                            .detail = "node " + std::to_string(stepped.value) + " broke this rule"};
     }
     if (auto broken = check_disk(stepped, raft_node->identity())) {
       return broken;
@@ -212,9 +213,10 @@ class RaftSimulation final : public sim::OperatedProtocol {
     }
     const auto [known, first] = disks_.try_emplace(node.value, identity.disk());
     if (!first && known->second != identity.disk()) {
-      return sim::Violation{.invariant = "a_lost_disk_takes_no_part",
-                            .detail = "node " + std::to_string(node.value) +
-                                      " took part on a disk, and does so on another"};
+      return sim::Violation{
+          .invariant = "a_lost_disk_takes_no_part",
+          .detail = "node " + std::to_string(node.value) +
+                    " was a voter with one disk, and is now a voter with a different disk"};
     }
     return std::nullopt;
   }

@@ -371,7 +371,7 @@ def test_a_tool_drops_no_waiter_if_the_answer_to_its_join_is_lost(box, replicas)
         line.db.execute_command("CHANGES", QUEUE)
         line.db.pexpire(QUEUE, HOUR_MS)  # the history has this revision
         tool, proxy, [*others, lost] = join_beside_recipes(box, line, stack)
-        tool.err.shows("it keeps trying")
+        tool.err.shows("this client keeps trying")
         proxy.flows.set()
         becomes(lambda: line.db.exists(lost), 0)
         becomes(lambda: line.places()[:-1], others)

@@ -181,7 +181,7 @@ def test_quintet_lock_renews_and_ends_its_command_when_it_cannot(replicas, quint
 @pytest.mark.parametrize("phase", [2])
 def test_the_commands_say_which_server_is_missing_and_a_watch_ends_with_its_reader(replicas, quintet):
     locker = quintet("lock", "job", "--", "true")
-    assert f"it keeps trying: no answer from {replicas.rpc[1]}" in locker.err.take()
+    assert f"this client keeps trying: no answer from {replicas.rpc[1]}" in locker.err.take()
     assert quintet("lock", "job", "--wait", "1ms", "--", "true").wait() == 1
     assert "two dashes" in quintet("lock", "job", "true").finish(status=2).err
     serve(replicas)[0].set("any", 1)

@@ -56,7 +56,7 @@ def group_names(text: str) -> list[str]:
     names = text.split(",")
     for name in names:
         if name not in GROUPS:
-            raise argparse.ArgumentTypeError(f"'{name}' is not a group: take {', '.join(GROUPS)}")
+            raise argparse.ArgumentTypeError(f"'{name}' is not a group: choose from {', '.join(GROUPS)}")
     return names
 
 

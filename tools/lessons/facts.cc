@@ -174,7 +174,8 @@ std::vector<std::string> mismatches_of(const Lesson& lesson, const LessonRun& ru
         FactFinder{run, begin, bounds[fact.sections_above]}.answer(fact.question);
     const std::string place = fmt::format("{}:{}", lesson.path, fact.line);
     if (!words) {
-      sentences.push_back(fmt::format("{} asks `{}`, which is no question.", place, fact.question));
+      sentences.push_back(
+          fmt::format("{} asks `{}`, which is not a known question.", place, fact.question));
     } else if (const std::string found = words->empty() ? "none" : joined(*words, ", ");
                found != fact.answer) {
       sentences.push_back(fmt::format("{0} says `{1}: {2}`, but the run has `{1}: {3}`.", place,

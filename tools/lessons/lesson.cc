@@ -50,7 +50,7 @@ Result<> LessonReader::read_line(std::string_view line) {
     return read_directive(words);
   }
   if (text_ == nullptr) {
-    return Error{"only lesson, say, answer, damage and without have indented text"};
+    return Error{"only 'lesson', 'say', 'answer', 'damage' and 'without' may have indented text"};
   }
   text_->append(text_->empty() ? "" : " ").append(words);
   return {};
@@ -64,7 +64,7 @@ Result<> LessonReader::read_directive(std::string_view line) {
   } else if (word == "seed") {
     const auto seed = logs::number_of(rest);
     if (!seed) {
-      return Error{"a seed is a number"};
+      return Error{"the seed must be a whole number"};
     }
     lesson_.seed = *seed;
   } else if (word == "flags") {
@@ -90,7 +90,7 @@ Result<> LessonReader::read_directive(std::string_view line) {
 Result<> LessonReader::read_fact(std::string_view rest, std::optional<Rule> only_if) {
   const std::string_view question = without_blanks(take_item(rest, ':'));
   if (rest.empty()) {
-    return Error{"say: fact QUESTION: ANSWER"};
+    return Error{"a fact must have the form `fact QUESTION: ANSWER`"};
   }
   lesson_.facts.push_back({.line = line_number_,
                            .sections_above = lesson_.sections.size(),
@@ -105,7 +105,8 @@ Result<> LessonReader::read_sentences(std::string_view word, std::string_view re
     lesson_.number = logs::number_of(take_item(rest, ' ')).value_or(0);
     lesson_.question = rest;
     text_ = &lesson_.introduction;
-    return lesson_.number == 0 ? Error{"say: lesson NUMBER QUESTION"} : Result<>{};
+    return lesson_.number == 0 ? Error{"this line must have the form `lesson NUMBER QUESTION`"}
+                               : Result<>{};
   }
   if (word == "show") {
     for (shown_.clear(); !rest.empty();) {

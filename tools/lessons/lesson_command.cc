@@ -92,7 +92,8 @@ int lesson_command(std::initializer_list<Player> players, int argc, const char* 
             "has the lesson as the original has printed it",
             "FILE");
   flags.finally([&] {
-    return names.size() > 1 || (names.empty() && !with_rule.empty()) ? "name one lesson" : "";
+    return names.size() > 1 || (names.empty() && !with_rule.empty()) ? "name exactly one lesson"
+                                                                     : "";
   });
   if (const auto exit_code = flags.parse(argc, argv)) {
     return *exit_code;
@@ -115,7 +116,8 @@ int lesson_command(std::initializer_list<Player> players, int argc, const char* 
   }
   const auto* const player = std::ranges::find(players, lesson->phase, &Player::phase);
   if (player == players.end()) {
-    return fail("this program lacks that phase: `make lesson NAME=" + lesson->name + "`");
+    return fail("this program was built without the lesson's phase: run `make lesson NAME=" +
+                lesson->name + "`");
   }
   std::signal(SIGABRT, explain_abort);
   return with_rule.empty() ? play(*player, *lesson)

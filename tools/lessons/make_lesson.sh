@@ -18,7 +18,7 @@ list() {
 case $breaks in
   '' | 0) breaks= ;;
   1) [ -n "$name" ] || fail "say which lesson to break: make lesson NAME=figure-8 BREAK=1" ;;
-  *) fail "BREAK is 1 or 0" ;;
+  *) fail "BREAK must be 1 or 0" ;;
 esac
 if [ -z "$name" ]; then
   printf '%s\n\nThe number is the phase.\nTo play one: make lesson NAME=figure-8\n' "$(list)"
@@ -34,7 +34,7 @@ program=$build/bin/quintet_lesson$phase
 "$MAKE" --no-print-directory "$program" >&2
 [ -n "$breaks" ] || exec "$program" lesson "$name"
 
-[ "$build" = build ] || fail "BREAK=1 takes the usual MODE"
+[ "$build" = build ] || fail "BREAK=1 works only with the default build: leave MODE out"
 folder=build/lessons/$name patch=${file%.lesson}.patch copy=$program
 mkdir -p "$folder"
 "$program" lesson "$name" >"$folder/with_rule.txt" ||

@@ -63,7 +63,7 @@ Result<std::unique_ptr<Run>> Run::make(std::string_view program, std::string_vie
                                        std::uint64_t seed) {
   ShownProtocol made = make_protocol(program);
   if (made.protocol == nullptr) {
-    return Error{"there is no '" + std::string{program} + "' here"};
+    return Error{"the playground can't run '" + std::string{program} + "'"};
   }
   auto parsed = sim::parse_scenario(scenario);
   if (const auto* wrong = std::get_if<sim::ScenarioError>(&parsed)) {
@@ -71,7 +71,7 @@ Result<std::unique_ptr<Run>> Run::make(std::string_view program, std::string_vie
   }
   auto& whole = std::get<sim::Scenario>(parsed);
   if (!whole.ends) {
-    return Error{"it has no 'end', so that what comes later would change what came before"};
+    return Error{"the scenario has no 'end' line: without one, a new action would change the past"};
   }
   return std::unique_ptr<Run>{
       new Run{std::move(made.protocol), std::move(made.view), std::move(whole), seed}};
@@ -121,24 +121,24 @@ Result<> Run::act(std::string_view line) {
 
 Result<> Run::admit(const sim::Scenario& added) const {
   if (added.faults.size() + added.asked.size() != 1) {
-    return Error{"one line that begins with 'at' is wanted"};
+    return Error{"an action must be one line that begins with 'at'"};
   }
   if (sim::has_triggers(added)) {
     return Error{"only the first scenario may have 'when' and 'until'"};
   }
   const Duration at = added.faults.empty() ? added.asked.front().at : added.faults.front().at;
   if (Instant{} + at <= now_) {
-    return Error{"that time has passed"};
+    return Error{"the action's time has passed: choose a later one"};
   }
   return {};
 }
 
 Result<> Run::end_fault(std::uint32_t number, Duration at) {
   if (number >= open_.size() || !open_[number]) {
-    return Error{"no such fault lasts"};
+    return Error{"the fault does not exist, or already has an end"};
   }
   if (Instant{} + at <= now_) {
-    return Error{"that time has passed"};
+    return Error{"the action's time has passed: choose a later one"};
   }
   open_[number] = false;
   simulator_->end(number, at);

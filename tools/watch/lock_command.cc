@@ -34,10 +34,11 @@ struct Settings {
 
 std::string why_wrong(const Settings& settings) {
   if (settings.names.size() != 1 || settings.names[0].empty() || settings.command.empty()) {
-    return "it takes a name, two dashes and a command: quintet lock NAME -- COMMAND...";
+    return "give a name, two dashes and a command: quintet lock NAME -- COMMAND...";
   }
-  return settings.life < life_least || settings.life > life_max ? "--ttl: must be 300ms to 24h"
-                                                                : "";
+  return settings.life < life_least || settings.life > life_max
+             ? "--ttl must be between 300ms and 24h"
+             : "";
 }
 
 /// People can see in it who holds a lock.
@@ -74,11 +75,12 @@ int hold(const Settings& settings, StoreLock& lock, ChildCommand& child) {
     if (status && host::run_now() < lock.written_at() + settings.life) {
       const Reply released = lock.release();
       if (released.status == Status::conflict) {
-        complain(settings, "the lock was lost while the command ran", "its key has changed");
+        complain(settings, "the lock was lost while the command ran", "the lock's key has changed");
         return exit_no_lock;
       }
       if (released.status != Status::ok) {
-        complain(settings, "it stays locked until it expires", released.why);
+        complain(settings, "the release failed, so the key stays locked until it expires",
+                 released.why);
       }
       return *status;
     }
@@ -105,7 +107,9 @@ int run_locked(const Settings& settings, ChildCommand& child) {
   StoreLock lock{*store, settings.names.front(), own_name(), settings.life};
   const Reply taken = lock.take(
       settings.wait ? host::run_now() + *settings.wait : never,
-      [&settings](const std::string& why) { complain(settings, "it keeps trying", why); },
+      [&settings](const std::string& why) {
+        complain(settings, "the lock is not taken yet, and this client keeps trying", why);
+      },
       [&child] { return child.has_signal(); });
   if (child.has_signal()) {
     if (taken.status == Status::ok) {
@@ -114,7 +118,7 @@ int run_locked(const Settings& settings, ChildCommand& child) {
     return EXIT_FAILURE;
   }
   if (taken.status != Status::ok) {
-    complain(settings, "not locked", taken.why);
+    complain(settings, "the lock was not taken", taken.why);
     return taken.status == Status::conflict ? exit_no_lock : EXIT_FAILURE;
   }
   ::setenv("QUINTET_FENCING_TOKEN", std::to_string(taken.revision).c_str(), 1);

@@ -12,7 +12,8 @@ namespace {
 constexpr int release_tries = 3;
 
 Reply held_by_another() {
-  return {.status = Status::conflict, .why = "another client holds it, or is ahead in the queue"};
+  return {.status = Status::conflict,
+          .why = "another client holds the lock, or is ahead in the queue"};
 }
 
 }  // namespace
@@ -175,7 +176,8 @@ Reply StoreLock::confirm(Reply taken) {
   }
   if (taken.status == Status::ok && host::run_now() >= written_at_ + life_ * 2 / 3) {
     erase();  // others may be faster. If this fails, the lock expires
-    return {.status = Status::unavailable, .why = "a write takes over two thirds of --ttl"};
+    return {.status = Status::unavailable,
+            .why = "a write took more than two thirds of --ttl: raise --ttl"};
   }
   may_hold_ = taken.status == Status::unavailable;
   return taken;
@@ -194,7 +196,7 @@ Reply StoreLock::write(rpc::Batch batch, Duration timeout, const Interrupted& in
   if (reply.status == Status::ok) {
     written_at_ = sent;
   } else if (reply.status == Status::conflict) {
-    reply.why = "another client holds it, or it has expired";
+    reply.why = "another client holds the lock, or the lock has expired";
   }
   return reply;
 }

@@ -33,9 +33,9 @@ struct Settings {
 std::string why_wrong(const Settings& settings) {
   const bool has_key = !settings.keys.empty() && !settings.keys.front().empty();
   if (settings.keys.size() > 1 || (!has_key && !settings.is_prefix)) {
-    return "it takes one KEY";
+    return "give exactly one KEY, or --prefix alone to watch all keys";
   }
-  return settings.loads && settings.after ? "give either --load or --after" : "";
+  return settings.loads && settings.after ? "give either --load or --after, not both" : "";
 }
 
 /// So that `quintet watch … | head` ends also if the key is quiet.

@@ -47,9 +47,10 @@ BOOST_AUTO_TEST_CASE(a_mistake_in_a_file_is_named_with_its_line) {
   const std::string file = "phase5_raft/lessons/x.lesson:";
   BOOST_TEST(mistake_in("nodes 3\n\nsya event=crash\n").starts_with(file + "3: 'sya'"));
   BOOST_TEST(mistake_in("nodes 3\n  text\n").starts_with(file + "2: only"));
-  BOOST_TEST(mistake_in("lesson Why?\n").starts_with(file + "1: say"));
+  BOOST_TEST(mistake_in("lesson Why?\n").starts_with(file + "1: this line must have the form"));
   BOOST_TEST(mistake_in("lesson 1 Why?\n  So.\nat 1s crush 1\n").starts_with(file + "3: 'crush'"));
-  BOOST_TEST(mistake_in("nodes 3\nfact chosen\n").starts_with(file + "2: say"));
+  BOOST_TEST(
+      mistake_in("nodes 3\nfact chosen\n").starts_with(file + "2: a fact must have the form"));
   BOOST_TEST(mistake_in("flags --fast\n").ends_with("can't have the flags '--fast'"));
 }
 
@@ -101,7 +102,7 @@ BOOST_AUTO_TEST_CASE(a_fact_counts_only_in_its_kind_of_run_and_needs_a_known_que
   const std::string text = "fact-with-rule down: 1\nfact-without-rule chsen: none\nend 100ms\n";
   BOOST_TEST(mismatches_in(text) == "phase4/x:1 says `down: 1`, but the run has `down: none`.");
   BOOST_TEST(mismatches_in(text, Rule::removed) ==
-             "phase4/x:2 asks `chsen`, which is no question.");
+             "phase4/x:2 asks `chsen`, which is not a known question.");
 }
 
 BOOST_AUTO_TEST_CASE(a_lesson_needs_no_lucky_seed) {

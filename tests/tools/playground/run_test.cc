@@ -136,22 +136,26 @@ BOOST_AUTO_TEST_CASE(every_message_has_a_name_and_what_it_says) {
 }
 
 BOOST_AUTO_TEST_CASE(what_cannot_be_played_is_refused_with_a_reason) {
-  BOOST_TEST(refusal_of("phase6_sim", "nodes 3\nend 1s") == "there is no 'phase6_sim' here");
+  BOOST_TEST(refusal_of("phase6_sim", "nodes 3\nend 1s") ==
+             "the playground can't run 'phase6_sim'");
   BOOST_TEST(refusal_of("phase5_sim --operated", "nodes 3\nend 1s") ==
-             "there is no 'phase5_sim --operated' here");
+             "the playground can't run 'phase5_sim --operated'");
   BOOST_TEST(refusal_of("phase5_sim", "nodes 3\nat 1s explode 2\nend 1s").starts_with("line 2: "));
-  BOOST_TEST(refusal_of("phase5_sim", "nodes 3").starts_with("it has no 'end'"));
+  BOOST_TEST(refusal_of("phase5_sim", "nodes 3").starts_with("the scenario has no 'end'"));
 
   const std::unique_ptr<Run> run = run_of("phase5_sim", "nodes 3\nload operations=0\nend 9s\n");
   run->run_until(milliseconds{100});
-  BOOST_TEST(run->act("at 100ms crash 1").error().message == "that time has passed");
+  BOOST_TEST(run->act("at 100ms crash 1").error().message ==
+             "the action's time has passed: choose a later one");
   BOOST_TEST(run->act("at 1s crash 4").error().message ==
              "node 4 does not exist: the cluster has 3 nodes");
   BOOST_TEST(run->act("expect linearizable").error().message ==
-             "one line that begins with 'at' is wanted");
-  BOOST_TEST(run->end_fault(0, milliseconds{200}).error().message == "no such fault lasts");
+             "an action must be one line that begins with 'at'");
+  BOOST_TEST(run->end_fault(0, milliseconds{200}).error().message ==
+             "the fault does not exist, or already has an end");
   BOOST_TEST(run->act("at 200ms for 5ms pause 1").has_value());
-  BOOST_TEST(run->end_fault(0, milliseconds{300}).error().message == "no such fault lasts");
+  BOOST_TEST(run->end_fault(0, milliseconds{300}).error().message ==
+             "the fault does not exist, or already has an end");
 }
 
 BOOST_AUTO_TEST_CASE(a_broken_invariant_is_told_once) {

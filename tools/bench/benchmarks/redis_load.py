@@ -89,5 +89,5 @@ def info(bench: Bench, port: int, before: str) -> int:
     """The number that follows these characters in INFO."""
     found = re.search(before + r"(\d+)", ask(bench, port, "info"))
     if not found:
-        raise Failure(f"the server at port {port} does not say {before}")
+        raise Failure(f"the server at port {port} has no number after '{before}' in its INFO")
     return int(found[1])

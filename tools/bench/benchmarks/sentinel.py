@@ -91,7 +91,7 @@ class FaultyCluster:
 
     def measure(self, failure: str, role: str) -> dict[str, float]:
         """Causes the failure under load, and repairs it. Returns the longest waits in ms."""
-        self._process.wait_until(self._is_whole, "has no five healthy replicas with one leader")
+        self._process.wait_until(self._is_whole, "does not have five healthy replicas with one leader")
         node, pid = self._replicas(role)[0]
         ports = [self._resp[node], *self._resp.values()]
         for client in self._of_library.values():

@@ -129,4 +129,4 @@ def _client(member: Member, request: bytes) -> socket.socket:
 
 def _expect_answer(client: socket.socket) -> None:
     if not (answer := client.recv(4096)).startswith((b"*", b"+")):
-        raise Failure(f"a watcher was answered by {answer!r}")
+        raise Failure(f"a watcher got the unexpected answer {answer!r}")

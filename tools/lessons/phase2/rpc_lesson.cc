@@ -137,7 +137,7 @@ Result<> pass_frame(const host::Descriptor& from, const host::Descriptor& to) {
            std::cmp_equal(::recv(from.number(), &bytes.at(begin), count, MSG_WAITALL), count);
   };
   if (!receive(0, rpc::header_bytes)) {
-    return Error{"the relay has got no frame"};
+    return Error{"the relay has received no frame"};
   }
   const std::size_t payload = boost::endian::load_little_u32(
       reinterpret_cast<const unsigned char*>(bytes.data()));  // the header's first field
@@ -200,7 +200,7 @@ Result<> RpcLesson::ask_beside_holder(const std::string& request) {
   may_continue_.raise();
   works = works ? stage_.await("event=answer", calls_) : works;
   return works && !has_met_.exchange(false)
-             ? Error{"no thread has waited for the lock: is it gone, or this machine very busy?"}
+             ? Error{"no thread waited for the lock: either the lock was removed, or this machine is very busy"}
              : works;
 }
 

@@ -124,7 +124,7 @@ class Session {
   /** `what` as in a scenario: "crash 3", "ask 2 put colour blue". */
   act(what) {
     if (this.actions.length >= actionsMax) {
-      throw new Error(`a run may have ${actionsMax} actions`);
+      throw new Error(`a run may have at most ${actionsMax} actions`);
     }
     this.beginBranch(titleOf(what));
     const action = { at: this.end + 1, until: undefined, what };
