@@ -30,8 +30,8 @@ class Guests {
   virtual const RestoredState* backup() const { return nullptr; }
   /// Handles an EventKind::answer, or an EventKind::issue that the guests have scheduled.
   virtual void handle(const Event& event) = 0;
-  /// Called when the scenario's own clients are done. These additional clients must then begin no
-  /// new operations. The run continues until this function returns true.
+  /// Called when the scenario's own clients are done. The guests must then begin no new operations.
+  /// The run continues until this function returns true.
   virtual bool wind_down() { return true; }
   /// Called at the end of the run. Checks what these clients have seen, and returns the first
   /// broken invariant, if any.

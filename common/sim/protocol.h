@@ -101,12 +101,13 @@ struct ProtocolTraits {
   std::string_view context;  // the fields before node=N in each log line, such as "phase=5"
   std::vector<std::uint32_t> cluster_sizes;
   std::vector<std::string_view> roles;  // the roles that can crash alone
-  /// The cluster survives the loss of one node's disk. That node may then stay away for good.
+  /// True if the cluster survives the loss of one node's disk, even if that node never returns.
   bool survives_wiped_disk = false;
   /// If not 0, no clock runs faster or slower by more than this share, and no clock jumps.
   Share clock_off_max{};
-  /// If a request was certainly not executed, the protocol says so before its client gives up. So
-  /// some operations of the load may be sent only once, without a retry.
+  /// True if the protocol tells a client, before the client gives up, that its request was
+  /// certainly not executed. The load may then have operations that are sent only once, without a
+  /// retry.
   bool tells_the_certain = false;
   /// An operator replaces lost disks, so a run may lose several disks one after another.
   bool members_change = false;

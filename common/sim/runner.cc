@@ -90,7 +90,8 @@ class Runner {
             "cannot write the log; --log must name a writable folder with free space");
       }
       if (report.broken) {
-        // Let Ctrl-C end the shrinking at once; the failure is printed before it.
+        // Stop catching Ctrl-C, so that it ends the shrinking at once. The failure is printed
+        // before the shrinking begins.
         interrupts.reset();
         print_failure(run, seed, report);
         return exit_broken;
@@ -144,7 +145,7 @@ bool Runner::load_scenario() {
   const Bytes text{std::istreambuf_iterator<char>{file}, {}};
   if (!file.is_open() || file.bad()) {
     host::print_message(options_.scenario,
-                        folder ? "is a folder; name a scenario file in it"
+                        folder ? "is a folder, but --scenario must name a scenario file"
                                : "cannot be read; --scenario must name a readable scenario file");
     return false;
   }
@@ -167,8 +168,8 @@ bool Runner::load_scenario() {
   return true;
 }
 
-/// Returns all that a child writes to `descriptor` until it ends, or nothing if a signal comes
-/// first.
+/// Returns everything that a child process writes to `descriptor` until the child ends. Returns
+/// nothing if Ctrl-C or SIGTERM comes first.
 std::optional<std::string> read_all(int descriptor, const Interrupts* interrupts) {
   std::string text;
   char buffer[4096];
@@ -240,8 +241,8 @@ bool write_history(const std::string& folder, const std::vector<Operation>& hist
   return file.good();
 }
 
-/// A run frees and allocates long values all the time. If malloc returned that memory to the
-/// kernel, getting fresh pages would cost a fifth of the run's time.
+/// Makes malloc keep freed memory. A run frees and allocates long values all the time. If malloc
+/// returned that memory to the kernel, getting fresh pages would cost a fifth of the run's time.
 void keep_freed_memory() {
   ::mallopt(M_MMAP_THRESHOLD, 32 * 1024 * 1024);
   ::mallopt(M_TRIM_THRESHOLD, 512 * 1024 * 1024);
@@ -337,9 +338,9 @@ void Runner::shrink_and_print(const DrawnRun& run, std::uint64_t seed, const Rep
   std::ofstream file{path};
   file << format_scenario(shrunk.scenario);
   file.close();
-  print("shrunk in {} runs from {} faults and {} operations to {} and {}:\n", shrunk.runs,
-        scenario.faults.size(), scenario.load.operations, shrunk.scenario.faults.size(),
-        shrunk.scenario.load.operations);
+  print("shrunk in {} runs from {} faults and {} operations to {} faults and {} operations:\n",
+        shrunk.runs, scenario.faults.size(), scenario.load.operations,
+        shrunk.scenario.faults.size(), shrunk.scenario.load.operations);
   print_unwrapped(format_scenario(shrunk.scenario));
   if (file) {
     print_unwrapped(fmt::format("repeat: {}{} --seed {} --scenario {}\n", options_.program,

@@ -32,8 +32,8 @@ void add_machine_flags(auto& flags, RunnerOptions& options) {
       "adds slow disks, overload, bursts of costly reads, or damage to a replica's memory");
   flags.finally([&options]() -> std::string {
     if (options.ailing && !options.scenario.empty()) {
-      return "--ailing: can't be combined with --scenario, because it draws its own faults; leave "
-             "out one of the two flags";
+      return "--ailing: can't be combined with --scenario, because --ailing draws its own faults; "
+             "leave out one of the two flags";
     }
     if (options.volumes && !options.scenario.empty()) {
       return "--volumes: can't be combined with --scenario, which sets its own disks; leave out "

@@ -57,9 +57,9 @@ void check_time(Duration at, Instant now) {
                  "the time `at` must be between the run's current time and Duration::max() / 4");
 }
 
-/// Checks that the node `who` exists. `who` may also be a role, or empty. An event that waits for a
-/// trigger, or comes after the run's end, may never happen. resolve() checks its node only if it
-/// does happen.
+/// Checks that `who` names an existing node, if `who` is a node number; it may also be a role, or
+/// empty. The check is skipped for an event that may never happen, because it waits for a trigger
+/// or comes after the run's end. If such an event does happen, resolve() checks its node.
 void check_node(std::string_view who, const auto& event, const Scenario& scenario) {
   const bool will_happen = event.when.empty() && (!scenario.ends || event.at <= *scenario.ends);
   if (NodeId node; will_happen && text::read_node(who, node)) {
@@ -214,8 +214,9 @@ void Simulator::plan_ask(std::uint32_t index) {
   world_.plan(asked.at, asks, first_asked + index);
 }
 
-/// Takes the triggers that have fired, and replaces each one in the scenario with the time at which
-/// its event is due. So the run equals that of a scenario which had these times from the beginning.
+/// Schedules the events whose triggers have fired. In the scenario, each such trigger is replaced
+/// by the time at which its event is due. So the run is the same as if the scenario had contained
+/// these times from the beginning.
 void Simulator::plan_triggered() {
   for (const Event& event : triggers_.take_fired()) {
     const Duration at = event.at.time_since_epoch();
@@ -251,7 +252,8 @@ void Simulator::end(std::uint32_t fault, Duration at) {
   Fault& ending = scenario_.faults.at(fault);
   check_argument(
       !ending.lasts && ending.when.empty() && ending.until.empty() && at > ending.at,
-      "end() can only end a fault that begins before `at`, and has no `lasts`, `when` or `until`");
+      "end() can't end this fault: the fault must begin before the end time `at`, and must not "
+      "have `lasts`, `when` or `until` set");
   check_time(at, now());
   ending.lasts = at - ending.at;
   plan_end(fault);
@@ -538,8 +540,8 @@ void Simulator::judge_history() {
   }
 }
 
-/// Whether this fault is the only trouble for a while: every message arrives in time, and no other
-/// fault strikes shortly before or after it.
+/// Whether this fault happens in isolation: every message arrives in time, the hosts have their
+/// default limits, and no other fault is active shortly before or after this one.
 bool Simulator::is_undisturbed(const Fault& fault) const {
   const NetworkConfig& weather = scenario_.weather;
   const auto is_apart = [&](const Fault& other) {

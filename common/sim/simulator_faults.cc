@@ -84,7 +84,8 @@ void Simulator::begin_node_fault(std::uint32_t index, Active& active) {
   }
 }
 
-/// Returns false if the run has had a flood already, because it may have only one.
+/// Begins the fault `flood`. Returns false if the run has had a flood already, because a run may
+/// have only one.
 bool Simulator::begin_flood(const Fault& fault, NodeId first) {
   if (flood_) {
     return false;

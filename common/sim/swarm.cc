@@ -377,8 +377,9 @@ void Swarm::draw_member_faults() {
 }
 
 /// Draws how many disks are lost. The operator may shrink the cluster to `members_least` members.
-/// Usually even that cluster could survive all the drawn losses at once. More losses are rare,
-/// because after them the cluster is often not required to recover, and the run proves little.
+/// Usually the losses are so few that even that smallest cluster could survive all of them at once.
+/// More losses are rare, because after them the cluster is often not required to recover, and the
+/// run proves little.
 void Swarm::draw_losses(Random& random) {
   const std::uint32_t least = draw_habits(scenario_.nodes, seed_).members_least;
   const std::uint32_t spare = protocol_.one_disk_is_enough ? least - 1 : (least - 1) / 2;
@@ -472,9 +473,9 @@ void Swarm::draw_last_deaths(Random& random, std::uint32_t deaths) {
 }
 
 /// Crashes one node, often node 1, three times. After the second crash, the node returns on an
-/// older copy of its disk, or on an empty disk. No other fault strikes meanwhile. The reason is
-/// that the node's messages from before the loss still count until its peers notice the loss. So
-/// these messages must all have arrived before the node returns.
+/// older copy of its disk, or on an empty disk. No other fault is active meanwhile, so that all of
+/// the node's earlier messages arrive before it returns. That is necessary because its peers still
+/// trust those messages until they notice the loss.
 void Swarm::draw_quiet_loss(Random& random) {
   // Sometimes make the network reliable, so that the peers notice the loss at once. The node must
   // then do no harm, even if it restarts with the flags that once created the cluster.
@@ -496,7 +497,8 @@ void Swarm::draw_quiet_loss(Random& random) {
   }
 }
 
-/// Crashes the node's first few processes after `loss`, before any peer hears from them.
+/// `loss` is a crash that rolls a node's disk back. This function crashes that node again in its
+/// first few starts after `loss`, before any peer hears from it.
 void Swarm::draw_unheard_starts(Random& random, const Fault& loss) {
   Fault crash = loss;
   crash.damage = DiskDamage::none;

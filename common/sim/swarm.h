@@ -1,6 +1,6 @@
 // Draws a scenario from a seed (swarm testing). Each seed has its own sizes and link faults, and
-// uses only some kinds of faults. One kind of fault can prevent the states in which another bug
-// shows, so no kind occurs in every run.
+// uses only some kinds of faults. One kind of fault can keep the cluster from reaching the state in
+// which a bug shows, so no kind of fault occurs in every run.
 #pragma once
 
 #include <cstdint>

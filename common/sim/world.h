@@ -237,13 +237,13 @@ class World {
     return *notes_;
   }
 
-  /// Reports a violation. The first one ends the run, and later ones are ignored as its
-  /// consequences.
+  /// Reports a violation. The first violation ends the run. Later ones are ignored, because they
+  /// are probably its consequences.
   void fail(std::string_view invariant, std::string detail);
   const std::optional<Violation>& violation() const { return violation_; }
 
-  /// Adds to the fingerprint. Everything that happens goes into it, so two runs with the same
-  /// fingerprint are the same.
+  /// Mixes `word` into the run's fingerprint. Everything that happens in a run is mixed in, so two
+  /// runs with the same fingerprint are the same.
   void witness(std::uint64_t word) {
     fingerprint_ = (fingerprint_ ^ word) * 0x9e3779b97f4a7c15 + 1;
   }
@@ -258,11 +258,11 @@ class World {
   Marks marks;
   PeakSizes peaks;
   bool hosts_drop_messages = true;  // if false, the hosts' message queues have a server's size
-  /// Returns the timestamp that a host adds to a command. By default it has no time; the Redis
-  /// clients of common/sim/dialects supply one.
+  /// Returns the timestamp that a host adds to a command. The default function returns an empty
+  /// Stamp. The Redis clients of common/sim/dialects set a function that supplies a time.
   std::function<Stamp()> stamp = [] { return Stamp{}; };
-  /// Receives a node's changes, as HostDriver::publish() does. `is_first` is true for the first
-  /// call of each process of the node.
+  /// Receives the changes of a node's store, as HostDriver::publish() does. `is_first` is true for
+  /// the node's first call after each start.
   std::function<void(NodeId, bool is_first, std::vector<ChangeBatch>&)> publish = [](auto&&...) {};
   std::function<bool(NodeId)> is_watched = [](NodeId) { return false; };
   /// Called when a process of the node begins, with its counts of the clients that subscribe to

@@ -115,8 +115,9 @@ class DelayDraws {
     scenario_.expect.answers_within = host::hang_after + seconds{5};
   }
 
-  /// Draws a scenario that invites stale reads. While the leader is busy and cut off, the other
-  /// nodes elect a new leader and write. Then the old leader wakes up, and finds reads waiting.
+  /// Draws a scenario that provokes stale reads. While the leader is busy and cut off, the other
+  /// nodes elect a new leader and accept writes. Then the old leader resumes, and must not answer
+  /// the waiting reads from its outdated state.
   void busy_leader_is_cut_off() {
     clear(8);
     Load& load = scenario_.load;

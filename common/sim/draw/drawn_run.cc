@@ -13,7 +13,8 @@
 namespace kv::sim {
 namespace {
 
-/// A seed chooses among these features only if the command line names no feature.
+/// The features that change a run's kind of load. A seed chooses among them only if the command
+/// line names no feature.
 constexpr Features workloads{Feature::commands, Feature::operated, Feature::restores,
                              Feature::volumes, Feature::ailing};
 constexpr double workload_chance = 0.2;
@@ -76,8 +77,8 @@ ProtocolTraits traits_of_run(const DrawOptions& options, Features features) {
                                            : usual;
 }
 
-/// Makes a run cheaper: shortens long values, and limits the operations after the last fault. These
-/// two take most of a run's time, and find few bugs.
+/// Makes a run cheaper: shortens long values, and limits the number of operations after the last
+/// fault. Long values and those operations take most of a run's time, and find few bugs.
 void lighten(Scenario& scenario, Features features) {
   constexpr std::uint32_t after_max = 15;
   constexpr std::uint32_t long_value_bytes = 16 * 1024;

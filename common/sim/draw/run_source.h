@@ -20,8 +20,8 @@ struct RunSource {
   /// RunnerOptions::program, followed by the flags of these features. So leave out a feature whose
   /// flag is already in `program`, or the command would have that flag twice.
   Features named{};
-  /// The features that the summary counts; with --reach-all, each pair of them must occur in some
-  /// run.
+  /// The features whose runs the summary counts. With --reach-all, each pair of these features must
+  /// occur in some run.
   Features counted{};
   std::function<DrawnRun(std::uint64_t seed)> draw;
   std::function<std::unique_ptr<Protocol>(Features)> make;

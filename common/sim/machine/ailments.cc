@@ -38,7 +38,8 @@ class AilmentDraws {
     load.after = 5;
   }
 
-  /// The disks of all nodes, or of some, are as slow as the manual allows.
+  /// Draws a scenario in which some or all nodes have slow disks, up to the longest sync time that
+  /// the manual allows.
   Scenario slow_disks() {
     const bool are_all_slow = add_slow_disks(seconds{20});
     // A protocol without a leader gets many keys, because its writes of the same key would wait for
@@ -55,8 +56,8 @@ class AilmentDraws {
     return scenario_;
   }
 
-  /// A burst of reads swamps one node. Writes must succeed during the burst, and reads must succeed
-  /// after its deadline.
+  /// Draws a scenario in which a burst of reads swamps one node. Writes must succeed during the
+  /// burst. The clients read only after the fault has ended, and those reads must succeed too.
   Scenario burst() {
     add_burst();
     scenario_.load.gets = 0;
@@ -68,8 +69,9 @@ class AilmentDraws {
     return scenario_;
   }
 
-  /// A flood of writes meets slow disks, which limit the capacity. The Flood checks the outcomes of
-  /// its writes. The other clients only read.
+  /// Draws a scenario with more writes than the cluster can take. Slow disks keep the cluster's
+  /// capacity low. The class Flood sends these writes and checks their outcomes. The other clients
+  /// only read.
   Scenario overload() {
     constexpr Duration lasts = seconds{40};
     scenario_.nodes = std::min(scenario_.nodes, 5U);

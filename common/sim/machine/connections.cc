@@ -115,8 +115,8 @@ Connections::Machine Connections::draw_second_cluster() {
 }
 
 /// Boots strangers: machines that are not members, but dial this cluster. A simulated stranger has
-/// no replica, so it could not play its part if the cluster accepted it. Therefore it boots only
-/// once some node has a member list that excludes it.
+/// no replica, so it could not act as a member if the cluster accepted it. Therefore a stranger
+/// boots only after some node has a member list that excludes the stranger.
 void Connections::boot_strangers() {
   std::erase_if(strangers_, [this](const Machine& stranger) {
     const auto is_without_it = [&stranger](const Machine& machine) {
@@ -297,7 +297,8 @@ void Connections::dial(Process& caller, NodeId node, Dial& link) {
   link.due += is_silent ? connect_timeout : Duration{};
 }
 
-/// Exchanges hello and welcome. Fails with the reason if either side refuses.
+/// Performs the handshake: the caller sends a hello, and the callee answers with a welcome. Returns
+/// the reason as an error if either side refuses.
 Result<> Connections::shake_hands(Process& caller, Process& callee, Dial& link) {
   const auto descent_of = [](const Process& process) {
     return PeerDescent{process.node, process.descent.is_founder, process.descent.restored_from,

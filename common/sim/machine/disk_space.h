@@ -28,8 +28,8 @@ class DiskSpace {
   void see_state(std::uint64_t bytes);
 
   /// Reports how many bytes the journal has written. `awaits_snapshot` is true if a snapshot is
-  /// being written, or is due but can't begin. Once true, it counts as true until see_snapshot() is
-  /// called.
+  /// being written, or is due but can't begin. After one call with true, the node counts as waiting
+  /// for a snapshot until see_snapshot() is called.
   void see_journal(std::uint64_t written_bytes, bool awaits_snapshot);
   void see_snapshot();
   void see_dead_role() { had_dead_role_ = true; }

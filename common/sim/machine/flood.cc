@@ -30,8 +30,8 @@ struct Promise {
 };
 constexpr Promise with_leader{
     .capacity_kept = 0.8, .unknown_max = 0.01, .recovery_max = seconds{3}};
-/// The limits for two-phase commit, which has no leader. It usually recovers from an overload
-/// within 4 s. With long values, a few seeds take up to 5 s.
+/// The limits for a protocol without a leader, such as two-phase commit. Two-phase commit usually
+/// recovers from an overload within 4 s. With long values, a few seeds take up to 5 s.
 constexpr Promise without_leader{
     .capacity_kept = 0.6, .unknown_max = 0.02, .recovery_max = seconds{6}};
 

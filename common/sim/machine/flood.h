@@ -21,12 +21,15 @@ inline constexpr std::uint32_t flood_client = 0x7ffffc;
 
 class Flood {
  public:
-  /// Begins the fault, which must have an end. The writes go to `first`, and to the next nodes if
-  /// the fault names several. `world` must outlive the flood.
+  /// Starts sending the flood's writes. `fault.lasts` must be set. `nodes` is the size of the
+  /// cluster. The writes are spread evenly over `fault.nodes` consecutive nodes, beginning with
+  /// node `first`; after the cluster's last node comes node 1. `has_leader` says whether the
+  /// protocol has a leader, and so must meet stricter limits. `world` must outlive this object.
   Flood(World& world, const Fault& fault, NodeId first, std::uint32_t nodes, bool has_leader);
 
   void handle(const Event& event);
-  /// True once the flood is judged, or skipped because the cluster is too fast.
+  /// True once the flood's checks have passed or failed. Also true if the flood was abandoned
+  /// because the cluster is so fast that overloading it would take hours.
   bool is_over() const { return is_over_; }
 
  private:

@@ -1,7 +1,8 @@
 // A simulated disk behind the interface that the real journal and snapshot files use.
 //
-// The power can fail in the middle of their calls. From then on every change fails and does
-// nothing, so the code above returns an error, and the disk stays as it was at that moment.
+// The power can fail in the middle of a call to the journal or the snapshot files. From then on,
+// every change of the disk fails and has no effect. So the call returns an error, and the disk
+// stays as it was when the power failed.
 #pragma once
 
 #include <cstdint>

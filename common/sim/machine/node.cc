@@ -220,8 +220,9 @@ void Node::monitor_long_turn() {
   schedule(EventKind::busy, until(reading.next));
 }
 
-/// Runs the long turn. In a server, the thread that reads the sockets may run that turn, so nothing
-/// is read meanwhile. To simulate that case, an extra turn without input often follows.
+/// Executes the turn that begin_long_turn() has postponed. In a server, the thread that reads the
+/// sockets may run that turn, so no input arrives meanwhile. To simulate that case, an extra turn
+/// without input follows half of the time.
 void Node::end_long_turn() {
   Process& process = *process_;
   process.runs_long_turn = true;
@@ -325,8 +326,9 @@ void Node::answer(RequestId id, const Reply& reply, const Service::Done& /*done*
   world_.answer({id, reply});
 }
 
-/// Call it before sending a message or an answer that has waited for the disk. A crash that is
-/// planned for this point may strike here. Returns true if the process has died.
+/// Call this function before sending a message or an answer that has waited for the disk. A crash
+/// that is planned for CrashPoint::during_send may happen here. Returns true if the process has
+/// died.
 bool Node::dies_releasing() {
   if (is_armed(CrashPoint::during_send) && random_.chance(0.5)) {
     dies_at(CrashPoint::during_send);
@@ -350,8 +352,10 @@ void Node::check_standing(const Send& send) {
   }
 }
 
-/// Claims at random that too many replicas are missing (an outage). A real server can only suspect
-/// an outage, so its answers must be correct even if the suspicion is wrong.
+/// Reports at random that too many replicas are unreachable (an outage), even if all are up. A real
+/// server can only suspect an outage, so its answers must be correct even if the suspicion is
+/// wrong. The text of `why` reaches the simulated Redis clients, whose answers are part of the
+/// run's fingerprint. So rewording that text changes the fingerprints.
 host::Outage Node::outage() {
   if (!may_be_in_outage() || random_.below(percent(100).ppm) >= scenario_.host.outages.ppm) {
     return {};
@@ -371,9 +375,9 @@ void Node::note(Level level, std::string_view fields) {
   if (!process_->struck) {
     world_.note(self_, level, fields);
   }
-  // A replica logs `why_contradicted` if a peer contradicts its data. With a correct protocol, that
-  // happens only after too many disks were lost. Such a run would have ended before now, so the
-  // line reveals a bug.
+  // A replica logs `why_contradicted` if a peer contradicts the replica's data. With a correct
+  // protocol, that happens only after too many disks were lost. The simulator ends such a run
+  // before the contradiction, so this log line reveals a bug.
   if (level == Level::error && fields.find(why_contradicted) != std::string_view::npos) {
     world_.fail("no_replica_is_contradicted",
                 "node " + std::to_string(self_.value) +

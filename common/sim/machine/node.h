@@ -55,8 +55,9 @@ class Node final : private host::HostDriver, private storage::DiskDriver {
 
   // Faults:
   void start();
-  /// Begins the crash fault with the number `fault`. The node crashes now, or when it reaches
-  /// `point`, and stays down until lift(). Several such faults may be pending at once.
+  /// Begins the crash fault with the number `fault`. The node crashes when it reaches `point`, or
+  /// at once for CrashPoint::now. It then stays down until lift(). Several crash faults may be
+  /// pending at once.
   void arm(std::uint32_t fault, CrashPoint point, DiskDamage damage);
   /// Ends the crash fault with this number, whether it has struck or not. The node restarts if no
   /// other fault keeps it down.
@@ -80,8 +81,8 @@ class Node final : private host::HostDriver, private storage::DiskDriver {
   // ailing_key (see ailments.h), and return false if the node's store has none.
   bool begin_burst(std::uint32_t reads);
   bool damage();
-  /// Tells this node what the victim's damaged value is. A snapshot may copy that value to this
-  /// node, and is_damaged() must then recognize it.
+  /// Tells this node which value damage() has produced on the node `victim`. A snapshot may copy
+  /// that value to this node, and is_damaged() must then recognize the value.
   void expect_damage_of(const Node& victim) { damaged_value_ = victim.damaged_value_; }
   /// Sends again the write whose result depends on the value that damage() has changed. The
   /// replicas can't notice the damage until that write is executed.
@@ -91,7 +92,7 @@ class Node final : private host::HostDriver, private storage::DiskDriver {
   bool paused() const { return pauses_ > 0; }
   bool busy() const { return busy_faults_ > 0 || (up() && world_.now() < process_->reads_until); }
   bool held_down() const { return !held_down_by_.empty(); }
-  /// True if the node has reported that its disk is damaged. It then does not serve.
+  /// True if the node has refused to start because its disk is damaged.
   bool refused() const { return refused_; }
   const Replica* replica() const { return up() ? process_->replica.get() : nullptr; }
   bool plays(std::string_view role) const;
@@ -118,10 +119,11 @@ class Node final : private host::HostDriver, private storage::DiskDriver {
     CrashPoint point;
     DiskDamage damage;
   };
-  /// A job is `held` if its event has come, but the disk hangs or the process is paused.
+  /// A disk job is `held` if its next step is due but must wait: the disk hangs, the process is
+  /// paused, or a long turn is in progress.
   enum class JobState : std::uint8_t { idle, planned, held };
 
-  /// The state of one process, which a crash loses.
+  /// The state of one process. A crash loses all of this state.
   struct Process {
     explicit Process(host::InputQueue::Limits limits) : queue(limits) {}
 

@@ -102,8 +102,9 @@ bool Node::may_spread_damage() const {
 }
 
 /// True if this process's replies and changes must be kept from the Redis clients (the guests). A
-/// damaged process may give them wrong data, which their scripts would then write to the other
-/// replicas. The scenario's own clients use no revisions, so their answers must still be right.
+/// damaged process may give these clients wrong data, which their scripts would then write to the
+/// other replicas. The scenario's own clients use no revisions, so they must still get right
+/// answers.
 bool Node::hides_from_guests() const {
   return process_->was_damaged || is_damaged();
 }

@@ -69,8 +69,8 @@ void Node::watch_files() {
   }
 }
 
-/// A batch of records is written as soon as the turn has ended. The other jobs' steps come after a
-/// random time.
+/// Schedules the next step of a disk job. A batch of records is written as soon as the turn has
+/// ended. A step of any other job runs after a random delay.
 void Node::wake(DiskJob job) {
   if (job == DiskJob::records) {
     process_->records_wait = true;
@@ -142,8 +142,8 @@ DiskStep Node::run_step(DiskJob job, Step step) {
   if (scenario_.disk.timed_syncs == TimedSyncs::all) {
     owed_syncs(job) += count_syncs() - before;
   }
-  // The journal's job for records needs no extra step to wait for these syncs. It waits for them
-  // before the sync of its batch.
+  // Plan an extra step in which the job waits for these syncs. DiskJob::records needs no such step,
+  // because that job waits for them before it syncs its batch.
   if (owed_syncs(job) > 0 && job != DiskJob::records) {
     plan_step(job, Duration{1});
   }

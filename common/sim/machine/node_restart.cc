@@ -1,4 +1,5 @@
-// How a node's process starts and crashes, and what pauses, clocks and killed roles do to it.
+// Starts and crashes a node's process. Also implements pauses, clock faults and the killing of
+// roles.
 #include <algorithm>
 #include <utility>
 

@@ -18,8 +18,8 @@ namespace kv::sim {
 
 class OlderCopies {
  public:
-  /// Call it when a process of `node` begins. The previous process's knowledge is forgotten,
-  /// because it may not have reached the disk.
+  /// Call this function when a process of `node` starts. It forgets which starts the previous
+  /// process knew of, because that knowledge may not have reached the disk.
   void restart(NodeId node) {
     own_.erase(node);
     known_.erase(node);

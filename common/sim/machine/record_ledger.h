@@ -1,5 +1,5 @@
-// Remembers, outside of a node's disk, which records were appended and synced. Each recovery is
-// checked against it.
+// Remembers, outside of a node's disk, which records were appended and synced. The records that
+// each recovery finds are compared with this ledger.
 #pragma once
 
 #include <cstdint>

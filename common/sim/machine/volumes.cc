@@ -14,7 +14,7 @@ namespace {
 using std::chrono::milliseconds;
 using std::chrono::seconds;
 
-/// These runs divide all sizes of a real server by this factor.
+/// Runs that use a real server's snapshot rule divide all of the server's sizes by this factor.
 constexpr std::uint32_t volumes_scale = 64;
 
 constexpr std::uint32_t scaled(std::uint64_t bytes) {
@@ -118,9 +118,9 @@ class VolumeDraws {
     load.think = {{}, random_.between({}, is_large ? pace / 2 : 2 * pace)};
   }
 
-  /// Lets the volume begin small and grow in steps. All these faults begin at once, and the one
-  /// with the smallest size ends first. So the volume only grows, whichever faults a shrunk
-  /// scenario keeps.
+  /// Lets the volume begin small and grow in steps. Each step is a fault that limits the volume's
+  /// size. All these faults begin at once, and the one with the smallest size ends first. So the
+  /// volume only grows, even if the shrinker removes some of the faults.
   void enlarge_in_steps() {
     const bool on_all_nodes = random_.chance(0.6);
     const std::uint32_t victim = number(1, scenario_.nodes);
@@ -143,7 +143,8 @@ class VolumeDraws {
     }
   }
 
-  /// Clients write as fast as the slow disks let them, and none of their requests may fail.
+  /// Draws a scenario whose only faults are slow disks. Clients write as fast as these disks allow,
+  /// and all their requests must succeed.
   void only_slow_syncs() {
     constexpr Duration begins = seconds{4};  // by then the cluster has its leader
     scenario_ = {.title = scenario_.title,

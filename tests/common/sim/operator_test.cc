@@ -78,7 +78,7 @@ BOOST_AUTO_TEST_CASE(coverage_allows_unrecoverable_faults_in_at_most_5_percent_o
     BOOST_REQUIRE(coverage.shortfall(false).empty());
   }
   coverage.add(sim::Excuse::second_founding, 0);
-  BOOST_TEST(coverage.shortfall(false).starts_with("too few runs demand progress"));
+  BOOST_TEST(coverage.shortfall(false).starts_with("too few runs test that the cluster recovers"));
   BOOST_TEST(coverage.text().starts_with(
       "excused: 51 of 1001 runs; disks_lost=50 forced_removal=0 second_founding=1\n"));
 }
