@@ -233,7 +233,7 @@ ClientLog::Numbers* ClientLog::numbers_of(Client& client, std::string_view op) {
 }
 
 /// Detects a clock that was set back: then an operation with a higher sequence number has an
-/// earlier time. This works in whatever order the lines come.
+/// earlier time. The lines may come in any order.
 void ClientLog::check_clock(Client& client, std::string_view op, Micros at) {
   const std::size_t dot = std::min(op.rfind('.'), op.size());
   const std::string_view run = op.substr(0, dot);

@@ -38,9 +38,10 @@ void widen_to_clock_grain(sim::Operation& operation);
 /// `alone_max`. Once the buffers have grown, a line causes no allocation.
 class ClientLog {
  public:
-  /// The limit of requests and results whose matching line has not been read yet.
+  /// At most this many requests may wait for their result line, and at most this many results for
+  /// their request line.
   static constexpr std::size_t alone_max = 1'000'000;
-  static constexpr std::size_t names_max = 10'000;  // the limit of different client names
+  static constexpr std::size_t names_max = 10'000;  // the most client names that are tracked
 
   enum class Heard : std::uint8_t { nothing, an_end, not_understood, too_many_alone };
 

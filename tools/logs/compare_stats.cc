@@ -139,8 +139,9 @@ void Standstills::visit(const std::vector<Interval>& spans, const Micros& least,
 }
 
 /// Finds the standstills in `gap`, the time between two successful operations. open_ holds the
-/// times at which some request was waiting. It always contains `gap.begin`, because the operation
-/// that succeeded then had been waiting. So the search begins one step later.
+/// times at which some request was waiting. open_ always contains `gap.begin`, because the
+/// operation that succeeded at that time had been waiting. So the search begins at `gap.begin` plus
+/// open_.precision().
 template <typename Take>
 void Standstills::visit_gap(const Interval& gap, Take take) const {
   const Micros step = open_.precision();

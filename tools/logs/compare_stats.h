@@ -44,7 +44,8 @@ class Moments {
 
   Micros width_ = 1000;  // the time that one bit stands for
   std::map<std::int64_t, Chunk> chunks_;
-  /// The last interval added. The next interval often lies inside it, and then needs no work.
+  /// The last interval added, rounded outwards to the precision. The next interval often lies
+  /// inside this one, and then needs no work.
   Interval added_{1, 0};
   std::int64_t last_number_ = 0;
   Chunk* last_ = nullptr;  // a cache of the last chunk used, which the next time usually falls into
@@ -77,7 +78,8 @@ class Series {
   /// The buckets by number. The time `at` falls into the bucket with the number at / width().
   const std::map<std::int64_t, Bucket>& buckets() const { return buckets_; }
 
-  /// Returns a latency quantile of the bucket, with an error of about 12 %, or 0 without latencies.
+  /// Returns a latency quantile of the bucket, with an error of about 12 %, or 0 if the bucket has
+  /// no successful operation.
   static double quantile_us(const Bucket& bucket, double share);
 
  private:
@@ -192,8 +194,8 @@ class OperationStats {
 
   /// The longest time without a successful operation while a client waited: see Standstills.
   Micros longest_stall() const;
-  /// The total length of the standstills of writes, or reads, that lasted at least 0.25 s. The
-  /// result is empty if there were no requests of that kind.
+  /// These two methods add up the standstills that lasted at least 0.25 s: the first for writes,
+  /// and the second for reads. The result is empty if there were no requests of that kind.
   std::optional<Micros> without_writes() const;
   std::optional<Micros> without_reads() const;
   /// Returns the sorted times in which clients waited and no write (or no read) succeeded, for the

@@ -109,7 +109,7 @@ std::string excuse_text(const ForeignWrite& write, const std::string& key) {
     case ForeignWrite::Source::gap:
       break;
   }
-  return "the servers logged only a sample, and a client without a log" + deed;
+  return "the servers logged only a sample of the requests, and a client without a log" + deed;
 }
 
 void ForeignWriteReader::request(Micros at, std::uint32_t node, ForeignWrite write,

@@ -1,5 +1,6 @@
-// Foreign writes are changes of a store that the judged operations don't show: writes of other
-// clients, and expiry. An answer that such a change can explain proves nothing against the servers.
+// Foreign writes are changes of a store that are missing from the checked operations: writes of
+// other clients, and values that expire. If such a change can explain an answer, that answer does
+// not count as a violation of linearizability.
 #pragma once
 
 #include <cstdint>
@@ -21,7 +22,7 @@ inline Micros micros_of(sim::HistoryTime time) {
 
 struct ForeignWrite {
   enum class Source : std::uint8_t {
-    /// A server logged the write's request, but the client's log of that request is missing.
+    /// A server logged the write's request, but no client's file has that request.
     request,
     dialect,  // the write came from a Redis or memcached client
     expiry,

@@ -37,7 +37,8 @@ struct RunShare {
   /// The times in which all servers were stopped on purpose.
   std::vector<Interval> switched_off;
   /// `quintet cluster` logs each start and end of its servers. For servers that were started by
-  /// hand, these made-up lines say the same.
+  /// hand, this list holds equivalent lines, which ServerLives::unwatched() derives from the
+  /// servers' own logs.
   std::vector<Step> unwatched;
 };
 

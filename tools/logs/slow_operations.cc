@@ -9,7 +9,7 @@ namespace kv::logs {
 namespace {
 
 bool faster(const Notable& one, const Notable& other) {
-  return one.latency_ns > other.latency_ns;  // so that the fastest is on top of the heap
+  return one.latency_ns > other.latency_ns;  // puts the fastest operation on the heap's top
 }
 
 }  // namespace

@@ -48,7 +48,7 @@ struct Notable {
   std::uint64_t latency_ns = 0;
 };
 
-/// Keeps the slowest operations, and the first operations that failed or ended unknown.
+/// Keeps the slowest operations, and the first operations that failed or have an unknown outcome.
 class SlowOperations {
  public:
   static constexpr std::size_t slowest_max = 150;

@@ -8,13 +8,14 @@
 # The script leaves the logs in FOLDER, which must not exist, and prints their steps. QUINTET_BIN
 # names the folder of the programs.
 set -euo pipefail
-[ $# -eq 2 ] || { echo "usage: $0 PHASE FOLDER" >&2; exit 2; }
+[ $# -eq 2 ] || { echo "usage: $0 PHASE FOLDER (PHASE is 1 to 5, and FOLDER must not exist yet)" >&2; exit 2; }
 bin=${QUINTET_BIN:-build/bin}
 phase=$1
 folder=$2
 timeout_s=60
-# A scene includes replies that are up to 250 ms late (SceneReader::delay). The pause is longer, so
-# that no scene includes a part of the next action, such as the reply of a restarted replica.
+# `quintet trace --steps` prints one block, a scene, for each action. A scene includes replies
+# that are up to 250 ms late (SceneReader::delay). The pause is longer, so that no scene includes a
+# part of the next action, such as the reply of a restarted replica.
 pause_s=0.3
 catch_up_s=1
 coordinator=4       # the coordinator of the key "colour" among five replicas
@@ -47,7 +48,8 @@ ctl() {
   sleep "$pause_s"
 }
 
-# The client asks the leader or coordinator. The other replica with the highest number dies first.
+# The client asks the leader or coordinator. Of the other replicas, the script first kills the one
+# with the highest number.
 sleep "$pause_s"
 case $phase in
   1 | 2) asked=1 ;;

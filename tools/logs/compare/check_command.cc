@@ -25,7 +25,7 @@ Result<> read_one(const std::string& path, logs::Group& group) {
   if (std::filesystem::is_directory(path, unknown)) {
     return Error{
         path +
-        ": is a folder, but a file is needed: name a history or a client's log in that folder"};
+        " is a folder, but a file is needed: name a history or a client's log in that folder"};
   }
   if (Result<> read = group.read(path); !read) {
     return read;

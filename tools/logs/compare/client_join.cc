@@ -313,10 +313,10 @@ std::uint32_t ClientJoin::store_of(const Operation& logged) const {
   return store.value_or(0);
 }
 
-/// Guesses where `operation` went, which no server has logged. `neighbour` is the same client's
-/// previous or next operation, which a server has logged. Returns the neighbour's destination, if
-/// those servers were running at the time of `operation`. Both the client and a server logged the
-/// neighbour's request, which gives the offset between their clocks.
+/// Guesses the destination of an `operation` that no server has logged. `neighbour` is the same
+/// client's previous or next operation, which a server has logged. Returns the neighbour's
+/// destination, if those servers were running at the time of `operation`. Both the client and a
+/// server logged the neighbour's request, which gives the offset between their clocks.
 std::optional<ClientJoin::Destination> ClientJoin::by_neighbour(const Operation* neighbour,
                                                                 const Operation& operation) const {
   if (neighbour == nullptr) {
@@ -332,9 +332,9 @@ std::optional<ClientJoin::Destination> ClientJoin::by_neighbour(const Operation*
 }
 
 /// Whether the time `at` lies between the end of the server process `life` and that server's
-/// restart. The restart is searched among the processes from `life` up to `end`. Returns false if a
-/// client got an answer in between: this server was down, so another run's server must have used
-/// its address.
+/// restart. The function looks for the restart among the processes between `life` and `end`.
+/// Returns false if a client got an answer in between: this server was down, so another run's
+/// server must have used its address.
 bool ClientJoin::awaits_restart(Micros at, const ServerLife* life, const ServerLife* end) const {
   const ServerLife* const next =
       std::ranges::find(life + 1, end, life->writer, &ServerLife::writer);
@@ -344,8 +344,8 @@ bool ClientJoin::awaits_restart(Micros at, const ServerLife* life, const ServerL
 }
 
 /// Finds the server that listened at the client's target address. If several did, the one that
-/// started last wins. If a cluster's servers logged no addresses, any address may be theirs, so
-/// that cluster always matches.
+/// started last wins. If a cluster's servers logged no addresses, they may have listened at any
+/// address, so that cluster always matches.
 std::optional<ClientJoin::Destination> ClientJoin::by_address(const Operation& operation) const {
   std::optional<Destination> destination;
   // The rank of the best match so far: whether that server was certainly running at the time of the

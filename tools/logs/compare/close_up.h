@@ -1,4 +1,5 @@
-// Detailed views of operations: the steps of each on all nodes, and why it took so long.
+// Detailed views of operations. A close-up shows one operation's steps on all nodes, and explains
+// the operation's latency.
 #pragma once
 
 #include <cstdint>
@@ -25,8 +26,8 @@ struct CloseUp {
 };
 
 /// Finds the steps of `operations` in the logs of their run. If only an operation's ID is given,
-/// the rest is taken from the servers' logs. Times in the descriptions count from `zero`, or else
-/// from the first request. Fails if a file can't be read.
+/// its verb, key, times and result are taken from the servers' logs. Times in the descriptions
+/// count from `zero`, or else from the first request. Fails if a file can't be read.
 Result<std::vector<CloseUp>> look_closely(const Group& run, const std::vector<Notable>& operations,
                                           std::optional<Micros> zero = {});
 

@@ -160,16 +160,18 @@ Result<> write_page(const std::string& path, const std::vector<logs::Group>& gro
   std::ofstream file{path, std::ios::binary};
   file << report_html(runs, extras) << std::flush;
   if (!file) {
-    return Error{path + ": cannot be written: name a file in an existing, writable folder"};
+    return Error{path +
+                 ": the report cannot be written: name a file in an existing, writable folder"};
   }
   return {};
 }
 
 Error no_operations_in(const std::vector<std::string>& folders,
                        const std::vector<std::string>& notes) {
-  std::string message = "no operations in the logs of " + folders.front() +
-                        (folders.size() > 1 ? " and the other folders" : "") +
-                        ": run make demo first, or start make run and send requests with a client";
+  std::string message =
+      "there are no operations in the logs of " + folders.front() +
+      (folders.size() > 1 ? " and the other folders" : "") +
+      ": run `make demo` first, or start `make run` and send requests with a client";
   for (const std::string& note : notes) {
     message += "\n" + note;
   }

@@ -15,8 +15,8 @@
 namespace kv::logs {
 namespace {
 
-/// The timestamps of an operation's request and answer may be this much further apart than the
-/// duration that the client measured (the field `us`).
+/// The time between the timestamps of an operation's request and answer may exceed the client's own
+/// measurement (the field `us`) by at most this much.
 constexpr Micros clock_slack = 10'000;
 
 std::optional<Wait::Kind> wait_of(Event event) {
@@ -171,9 +171,9 @@ void Group::end_reading() {
   }
 }
 
-/// Two-phase commit: sets the end of each wait for a transaction's outcome that no log line has
-/// ended. A restarted node does not log how its earlier waits ended. So such a wait is taken to end
-/// at the node's next crash.
+/// In two-phase commit, a participant waits for each transaction's outcome. This function sets an
+/// end for each such wait whose end is not in the logs. A restarted node does not log how its
+/// earlier waits ended. So such a wait is taken to end at the node's next crash.
 void Group::end_doubts() {
   for (const auto& [name, number] : std::exchange(open_doubts_, {})) {
     KeyInDoubt& open = doubts_[number];
@@ -198,8 +198,8 @@ void Group::line(std::string_view text) {
   file_.has_event = false;
   if (text.find('\0') != text.npos) {
     const std::string why = file_and_line() +
-                            " has zero bytes (NUL characters), as after a power cut: lines are "
-                            "lost. For a complete log, repeat the run";
+                            " has zero bytes (NUL characters), as after a power cut, so some lines "
+                            "are lost. For a complete log, repeat the run";
     // Lines lost at the very end of the file are later than all lines that were read, so they
     // cannot hide a violation among those lines.
     const bool hides = !tally_.unfinished;
@@ -241,10 +241,9 @@ void Group::odd_line(std::string_view text) {
   ++not_understood_;
   const bool has_end = text.find("event=answer") != text.npos;
   if (text.find("client=") != text.npos && (has_end || text.find("event=request") != text.npos)) {
-    logged_.doubt(
-        {.why = file_and_line() +
-                " needs a time such as 2026-11-20T12:00:00.123456Z before its level (such as info)",
-         .hides = true});
+    logged_.doubt({.why = file_and_line() + " has no valid timestamp. A log line must begin with a "
+                                            "time such as 2026-11-20T12:00:00.123456Z",
+                   .hides = true});
     file_.is_log = true;
   } else if (!file_.is_log && file_.first_odd.empty()) {
     sim::Operation none;
@@ -379,10 +378,12 @@ void Group::hold_logged(ClientOperation& logged, std::string_view op) {
   }
   logged.operation.key = key_in_store(std::move(logged.operation.key), store_of(op));
   if (!logged.known) {
-    logged_.doubt({.why = file_.path + ": records long values by their length alone, so they "
-                                       "cannot be checked: judge the load's history file instead",
-                   .key = logged.operation.key,
-                   .hides = true});
+    logged_.doubt(
+        {.why = file_.path +
+                " records long values by their length alone, so these values cannot be checked. "
+                "Check a history file instead, such as one from `quintet bench --history`",
+         .key = logged.operation.key,
+         .hides = true});
   }
   logged_.add(logged.operation, logged.line, logged.client);
 }
@@ -398,8 +399,8 @@ void Group::server_line(Micros at, std::uint32_t node, Event event, std::string_
     server_answer(at, fields);
   } else if (event == Event::request && find_field(fields, "transport") &&
              find_field(fields, "verb")) {
-    // Count only the clients' operations on the store. A request line without the fields tested
-    // above is a replica's internal request, or not a store operation.
+    // Count only the clients' operations on the store. A request line without `transport` or `verb`
+    // is about a replica's internal request, or about a request that does not use the store.
     ++server_requests_;
     outcomes_.add_request(at, node, fields);
   } else if (event == Event::totals) {

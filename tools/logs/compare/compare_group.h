@@ -179,7 +179,7 @@ class Group {
   bool has_history_ = false;
   std::vector<KeyInDoubt> doubts_;
   std::vector<Wait> waits_;
-  /// The entries of doubts_ that have not ended yet: maps a node and transaction to the index.
+  /// Maps the text "NODE TRANSACTION" to an index in doubts_, for each wait that has not ended yet.
   std::map<std::string, std::size_t> open_doubts_;
   SlowOperations slow_;
   File file_;

@@ -39,10 +39,11 @@ bool Group::begins_jepsen(std::string_view text) {
 void Group::jepsen_line(std::string_view text) {
   if (const Result<> read = file_.jepsen->read(text, tally_.lines); !read) {
     ++not_understood_;
-    histories_.doubt({.why = file_and_line() +
-                             (tally_.unfinished ? " may be cut off, and was left out: " : ": ") +
-                             read.error().message,
-                      .hides = !tally_.unfinished});
+    histories_.doubt(
+        {.why = file_and_line() +
+                (tally_.unfinished ? " was left out, and may be cut off before its end: " : ": ") +
+                read.error().message,
+         .hides = !tally_.unfinished});
   }
 }
 

@@ -81,9 +81,10 @@ void Group::allow_for_foreign_writes() {
     return;
   }
   // Redis and memcached writes normally count as writes of other clients, which can explain a
-  // wrong-looking answer. That must not happen if the history's own clients used these protocols.
-  // Servers log no `request` line for such writes. So assume that case if the servers have
-  // `request` lines for fewer than half of the history's writes.
+  // wrong-looking answer. But if the history's own clients used these protocols, the writes are
+  // already in the history, and must not excuse any answer. Servers log no `request` line for Redis
+  // and memcached writes. So assume that the history's clients used these protocols if the servers
+  // have `request` lines for fewer than half of the history's writes.
   const bool history_speaks_dialect =
       gaps.empty() && 2 * servers_.writes_asked() < clients_.writes_answered();
   const Micros offset = std::max<Micros>(wall_ns_ / 1000, 0);

@@ -27,8 +27,8 @@ constexpr double writes_that_outweigh_faults = 300;
 /// In a run with few writes, the average cost of a write is still shown if at most one write in
 /// this many failed.
 constexpr std::uint64_t failed_one_in = 20;
-/// A run gets a note if more than one in this many of its servers' operations is missing from the
-/// clients' logs.
+/// A run gets a note if the clients' logs lack too many of the operations that the servers logged.
+/// The value 5 means more than one operation in five.
 constexpr std::uint64_t missing_without_note_one_in = 5;
 /// A run without a history file counts as "under load", not as "by hand", if it reaches all three
 /// of these minimums.
@@ -121,8 +121,8 @@ HopelessTimes hopeless_times_of(const Group& group) {
   return {merged(times.everywhere), transformed(times.at_node, merged)};
 }
 
-/// Whether the protocol is blameless for this outage: every write that failed or was slow had been
-/// sent to a replica that had failed or could reach no majority.
+/// Whether the failed writes of this outage say nothing about the protocol. That is true if every
+/// failed or slow write was sent to a replica that had failed or could reach no majority.
 bool is_excused(const Group& group, const Interval& outage, const HopelessTimes& hopeless) {
   bool any = false;
   for (const Outcome& write : group.outcomes().all()) {
@@ -154,8 +154,8 @@ NodeSet lost_throughout(const Interval& time, const HopelessTimes& hopeless) {
   return lost;
 }
 
-/// Returns the nodes that the cluster has shown it can write without. Each was down or cut off
-/// throughout one of these faults, and a write still succeeded during that fault.
+/// Returns the nodes that the cluster did not need for writing. Each such node was down or cut off
+/// throughout one of `faults`, and a write still succeeded during that fault.
 NodeSet dispensable_nodes(const Group& group, const std::vector<Interval>& faults,
                           const HopelessTimes& hopeless) {
   const std::vector<Interval> outages = without(faults, hopeless.everywhere);

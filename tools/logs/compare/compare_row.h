@@ -68,7 +68,8 @@ struct Row {
   std::optional<double> other_messages_per_second;  // messages that no write caused
   /// True if a user typed the requests by hand. Then the rates only show how fast the user typed.
   bool is_by_hand = false;
-  Experiment experiment{};  // what the user's operations did around a crash; only if `is_by_hand`
+  /// The outcomes of the user's operations during and after a crash. Set only if `is_by_hand`.
+  Experiment experiment{};
   /// Why the costs of a write are missing; empty if they are known, or nothing was written.
   std::string why_no_costs{};
   /// True if a majority was running and connected, but acknowledged no write during an outage that
@@ -76,8 +77,8 @@ struct Row {
   bool majority_stood_still = false;
   /// True if the replicas are not Quintet's, and their logs don't show which node leads. Such a
   /// program might keep all data on one node, and surviving the loss of another node would prove
-  /// nothing. So the two flags below are then set only if every node has been down or cut off, or
-  /// has crashed, as the flag describes.
+  /// nothing. So for such a program, `wrote_without_replica` and `read_after_crash` are set only if
+  /// their conditions held for every node.
   bool is_opaque = false;
   bool wrote_without_replica = false;  // a write succeeded while a replica was down or cut off
   bool read_after_crash = false;       // a replica crashed between a write and a successful read

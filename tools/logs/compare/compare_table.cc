@@ -269,7 +269,7 @@ std::string advice_text(const std::vector<Row>& rows, Details details) {
   return text;
 }
 
-// --- both ----------------------------------------------------------------------------------------
+// --- proofs and notes, for both kinds of runs ----------------------------------------------------
 
 /// Reformats the proof that a run is not linearizable, to fit the table's width. The proof has a
 /// line for each operation, followed by an explanation. Each operation's line ends with two blanks

@@ -22,7 +22,8 @@ struct Experiment {
 
   Cell writes;
   Cell reads;
-  /// Whether earlier writes survived a restart. Each read of such a write adds one count.
+  /// Whether earlier writes survived a restart. Each read of a key that was written before the
+  /// restart counts once.
   Cell earlier_writes;
   std::uint64_t other_failures = 0;  // operations that failed while no server was down
 

@@ -275,8 +275,8 @@ Judgement JudgedHistory::judge(const sim::CheckLimits& limits) {
     }
   } else if (held_.empty() && one_key_in_ > 1) {
     judgement.why = "a single key has more than " + std::to_string(held_max_) +
-                    " operations, which is the most that can be checked, and no other key is left "
-                    "to judge. Run `quintet check` on the files, because it has no such limit";
+                    " operations, which is the most that this command can check, so no key was "
+                    "checked. Run `quintet check` on the files: it has no such limit";
   } else if (held_.empty()) {
     judgement.verdict = Verdict::nothing_to_judge;
   } else if (!answered || result.operations == 0) {

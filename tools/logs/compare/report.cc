@@ -214,8 +214,8 @@ std::string bar_label(const sim::Operation& operation) {
 }
 
 /// Returns the chart data for a linearizability violation: the operations that prove it, and the
-/// last few faults between the first of them and the wrong answer. Returns null if the run has no
-/// violation.
+/// last few faults between the first of these operations and the wrong answer. Returns null if the
+/// run has no violation.
 json::value proof_bars_json(const ReportedRun& run) {
   const Judgement& judgement = run.row.linearizable;
   const std::vector<sim::Operation>& proof = judgement.result.piece;

@@ -12,7 +12,7 @@
 
 namespace kv::logs {
 
-/// A run with everything that the page shows.
+/// All data that the page shows about one run.
 struct ReportedRun {
   const Group* group;
   Row row;

@@ -189,9 +189,9 @@ void RunFinder::add_run(const fs::path& run, std::vector<fs::path>& earlier_runs
       {.path = run, .kind = is_replaced ? Kind::aside : Kind::run, .files = files_of(run)});
 }
 
-/// Adds the logs that clients write by default, which lie in the folders of phases 1 and 2 beside
-/// `run`. So a run such as `logs/phase5_raft` gets its clients' logs even if the user names only
-/// that folder.
+/// Adds the clients' default log files, which lie in the folders of phases 1 and 2 beside `run`. So
+/// a run gets its clients' logs even if the user names only the run's own folder, such as
+/// `logs/phase5_raft`.
 void RunFinder::add_default_logs_beside(const fs::path& run) {
   for (const std::string_view name : {phase_folders[0], phase_folders[1]}) {
     const fs::path beside = (run / ".." / name).lexically_normal();

@@ -1,5 +1,5 @@
-// Explains the numbers of a run in words: for which data the phase is suitable, and why. The text
-// appears on the first screen of the report, and below the table.
+// Explains the numbers of a run in words: which kind of data the phase is suitable for, and why.
+// The text appears on the first screen of the report, and below the table.
 #pragma once
 
 #include <string>

@@ -15,8 +15,8 @@ namespace kv::logs {
 namespace {
 
 /// A killed process logs no stop, so the time of its last log line counts as its end. To save
-/// memory, only one line's time is kept for each window of this length. So that end is known only
-/// to this precision.
+/// memory, only one line's time is kept for each window of this length. So the end of a killed
+/// process is known only to this precision.
 constexpr Micros line_window_us = 100'000;
 
 bool is_cluster(const ServerLife& life) {

@@ -1,4 +1,5 @@
-// When the servers of one run were running, where they listened, and which store they served.
+// Finds out when the servers of one run were running, where they listened, and which store they
+// served.
 //
 // A life is one server process, from its start to its end. A store is one set of data. Logs are
 // appended to, so one folder's logs can hold many lives. These lives can serve different stores: a
@@ -53,8 +54,8 @@ class ServerLives {
   std::uint32_t stores() const { return stores_; }
   /// Returns the sorted times in which all servers were stopped on purpose, or not yet started.
   std::vector<Interval> switched_off() const;
-  /// `quintet cluster` logs each start and end of its servers. For servers that ran without it,
-  /// this method makes up the same log lines.
+  /// `quintet cluster` logs each start and end of its servers. For servers that were started by
+  /// hand, this method returns equivalent log lines.
   std::vector<Step> unwatched() const;
 
  private:

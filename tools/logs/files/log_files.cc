@@ -56,8 +56,9 @@ std::optional<Name> parts_of(std::string_view name) {
     parts.stem = name.substr(0, at);
     parts.ending = ending;
     parts.rest = name.substr(at + ending.size());
+    // No letter or digit may follow the ending, so that a name such as x.logic is rejected.
     if (parts.rest.empty() || std::isalnum(static_cast<unsigned char>(parts.rest.front())) == 0) {
-      return parts;  // the condition above rejects a name such as x.logic
+      return parts;
     }
   }
   return std::nullopt;

@@ -8,7 +8,8 @@
 
 namespace kv::logs {
 
-/// The default log files of clients, below logs/. A client uses them whichever phase it talks to.
+/// The default log files of clients, below logs/. A client's default file is the same for servers
+/// of all five phases.
 inline constexpr std::array<std::string_view, 3> default_client_logs{
     "phase1_sockets/tcp_client.log", "phase1_sockets/udp_client.log", "phase2_rpc/rpc_client.log"};
 /// The name of the folder that keeps earlier runs. When a phase is run again, its previous logs are
@@ -42,8 +43,8 @@ std::vector<std::string> logs_in(const std::string& folder);
 std::vector<std::string> logs_among(std::vector<std::string> files);
 
 /// Whether this folder holds a manually started run that no client has used. The `idle_mark` file
-/// alone is not proof: it is removed a moment after the first request, and other servers can log
-/// into the folder too. So this function also searches the logs for a request.
+/// alone is not proof: the file is removed only a moment after the first request, and other servers
+/// can log into the folder too. So this function also searches the logs for a request.
 bool is_idle_run(const std::string& folder);
 
 /// Whether the path names one of `default_client_logs`, or a rotated part of one.

@@ -18,7 +18,7 @@ namespace kv::logs {
 namespace {
 
 constexpr std::size_t read_chunk_bytes = std::size_t{1024} * 1024;
-/// The longest prefix before a timestamp, such as a path from grep.
+/// The most bytes that may come before a line's timestamp, such as the file name that grep adds.
 constexpr std::size_t prefix_bytes_max = 256;
 constexpr std::size_t timestamp_bytes = 27;  // 2026-11-20T12:00:00.123456Z
 
@@ -135,7 +135,7 @@ Result<> read_lines(const std::string& path, const std::function<void(std::strin
                                  static_cast<std::size_t>(std::max<ssize_t>(got, 0))};
     if (got < 0 || (first && is_compressed(chunk))) {
       return Error{path + ": " +
-                   (got < 0 ? std::strerror(errno) : "is compressed: unpack it first")};
+                   (got < 0 ? std::strerror(errno) : "the file is compressed: unpack it first")};
     }
     if (got == 0) {
       break;
@@ -293,7 +293,9 @@ std::uint64_t number_in(std::string_view fields, std::string_view name) {
   return number_of(find_field(fields, name).value_or("")).value_or(0);
 }
 
-/// A quote inside a JSON string is escaped, so a plain search never mistakes a value for the name.
+/// Finds the field by a text search for `name`, such as `"id"`, without parsing the JSON. `name`
+/// includes its double quotes, and JSON writes a quote inside a string as \". So the search skips a
+/// value that merely mentions the name. It does stop at an earlier value that equals the name.
 std::string_view json_behind(std::string_view line, std::string_view name) {
   line.remove_prefix(std::min(line.find(name), line.size()));
   return line.substr(std::min(line.find_first_not_of(" :", name.size()), line.size()));

@@ -36,8 +36,8 @@ Result<> read_lines(const std::string& path, const std::function<void(std::strin
 /// Tries to read the first bytes of the file, and fails if it is unreadable or compressed. The
 /// error message begins with the path.
 Result<> probe_file(const std::string& path);
-/// Like probe_file(), but returns the error message, or an empty string on success. It remains for
-/// programs that were written against release 0.2.0.
+/// Like probe_file(), but returns the error message, or an empty string on success. This function
+/// is kept for programs that were written against release 0.2.0.
 inline std::string why_unreadable(const std::string& path) {
   const Result<> probed = probe_file(path);
   return probed ? "" : probed.error().message;
@@ -56,8 +56,9 @@ Result<> read_timed_lines(const std::vector<std::string>& files,
 /// Returns `line` from its timestamp on, or the whole line if no timestamp is near its beginning.
 std::string_view from_time(std::string_view line);
 
-/// A crash can truncate a line, so that the next line continues it. Returns the offset at which
-/// such a second line begins, or 0 if there is none. A log line inside a quoted value is ignored.
+/// A crash can truncate a line, and the restarted program then appends its first line without a
+/// line end in between. Returns the offset in `line` at which that second log line begins, or 0 if
+/// there is none. A log line inside a quoted value is ignored.
 std::size_t next_line_in(std::string_view line);
 
 /// Converts the timestamp in the first 27 bytes of a line to microseconds since 1970. The reader

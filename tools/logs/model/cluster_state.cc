@@ -193,9 +193,9 @@ void ClusterState::on_list(const NodeSet& before, Changes& out) {
   }
 }
 
-/// Handles the beginning or end of a fault, and appends the resulting changes to `out`. Two changes
-/// are appended later: a crash when the process has ended, and a role's restart when its server
-/// logs it.
+/// Handles the beginning or end of a fault, and appends the resulting changes to `out`. Two kinds
+/// of changes are left to other methods: on_process_end() reports a crash once the process has
+/// ended, and on_role() reports a role's restart once the server has logged it.
 void ClusterState::on_fault(const Step& step, bool begins, Changes& out) {
   using enum Fault::Kind;
   const Fault fault = fault_in(step.rest);
@@ -303,8 +303,9 @@ void ClusterState::on_server_step(const Step& step, Changes& out) {
     run_.is_diskless = true;
     nodes_[step.node].forgetful_until = step.at;
   } else if (step.id == Event::refused && field_of(step, "from").empty()) {
-    // The peers refused this node, because its disk is not the one that they know for it. (A
-    // `refused` line with the field `from` is about a refused connection instead.)
+    // The peers refused this node, because its disk differs from the disk that the peers have
+    // recorded for the node. (A `refused` line with the field `from` is about a refused connection
+    // instead.)
     Node& node = nodes_[step.node];
     node.was_refused = !node.is_up;
     // Some simulations have an operator, which replaces refused disks. The logs don't say when the
@@ -424,7 +425,7 @@ NodeSet ClusterState::leaders() const {
   return leaders;
 }
 
-// --- what follows from the faults ----------------------------------------------------------------
+// --- whether writes are possible -----------------------------------------------------------------
 
 bool ClusterState::is_voter(std::uint32_t node) const {
   const auto known = nodes_.find(node);
@@ -465,8 +466,8 @@ Availability ClusterState::loss() const {
       all - lost < needed) {
     return {.kind = Availability::Kind::disks_lost, .count = lost, .members = all};
   }
-  // A diskless acceptor recovers its state only from a majority of acceptors that still have
-  // theirs.
+  // A diskless acceptor recovers its state only from a majority of acceptors that have kept their
+  // own state.
   for (const auto& [number, one] : nodes_) {
     if (!run_.is_diskless || !one.forgot_at) {
       continue;

@@ -21,7 +21,8 @@ namespace kv::logs {
 struct RunFacts {
   std::uint32_t phase = 0;  // 0: no line has named the phase
   std::uint32_t nodes = 0;  // the highest node number
-  /// The replicas are another program than Quintet, so they log no syncs or elections.
+  /// True if the replicas run a program other than Quintet. Such replicas log no syncs or
+  /// elections.
   bool is_foreign = false;
   bool is_simulated = false;
   bool is_operated = false;    // a simulated operator changes members and disks
@@ -105,8 +106,8 @@ struct Availability {
   };
   Kind kind = Kind::writes;
   Role role = Role::replica;  // the role that is missing
-  /// For a missing role, how many nodes still run that role. For a loss, how many disks, or
-  /// memories of diskless acceptors, are lost.
+  /// If a role is missing, this is the number of nodes that still run the role. For `disks_lost`
+  /// and `memories_lost`, it is the number of nodes that have lost their state.
   std::size_t count = 0;
   std::size_t members = 0;
   NodeSet nodes{};
@@ -143,8 +144,8 @@ class ClusterState {
   /// nothing if no line shows the node's role at that time.
   std::optional<Role> role_at(std::uint32_t node, Micros at) const;
   bool is_voter(std::uint32_t node) const;
-  /// Returns the members that are neither down nor paused, have their disk, and whose `role` is
-  /// alive.
+  /// Returns the members on which `role` is alive. Members that are down, are paused, or have lost
+  /// their disk are left out.
   NodeSet running_with(Role role) const;
   bool has_faulty_links() const { return !cuts_.empty() || slow_faults_ > 0; }
   bool is_stopping() const { return is_stopping_; }
@@ -155,9 +156,9 @@ class ClusterState {
   struct Node {
     bool is_up = false;
     bool lacks_disk = false;  // the node has lost the disk with which it became a member
-    /// Before the node was up, its peers refused it, because its disk was not the one that they
-    /// know. The cluster's `replica_ready` line later says whether the disk was replaced on
-    /// purpose, or lost.
+    /// True if the peers refused the node before it was up, because its disk differed from the disk
+    /// that they had recorded. The cluster's `replica_ready` line later says whether the disk was
+    /// replaced on purpose, or lost.
     bool was_refused = false;
     /// The node has accepted no value yet, so a restart without a disk loses nothing.
     bool is_untouched = false;

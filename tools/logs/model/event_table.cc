@@ -94,7 +94,8 @@ EventRows events_of_all_servers() {
 }
 
 /// Returns the events of two-phase commit. A participant's `commit` and `abort` events have the
-/// kind `message`, and not `sync`, because the participant does not wait for a disk sync at either.
+/// kind `message`, and not `sync`, because the participant handles both events without waiting for
+/// a disk sync.
 EventRows events_of_two_phase_commit() {
   using enum EventKind;
   EventRows rows;

@@ -29,7 +29,7 @@ enum class Duty : std::uint8_t {
   request,   // a client requests the operation
   answer,    // the operation is answered
   begins,    // the coordinator or leader sends the operation to the other replicas
-  names,     // the line is no step: it only says which slot and ballot hold the operation
+  names,     // the line only says which slot and ballot hold the operation
   stores,    // a replica stores the operation
   agrees,    // the coordinator or leader learns that a replica has stored the operation
   decides,   // enough replicas have agreed, or the coordinator aborts
@@ -61,12 +61,12 @@ struct EventType {
   std::string_view only_with;  // the row applies only to lines with this field: "decision=abort"
   EventKind kind = EventKind::local;
   Duty duty = Duty::none;
-  /// For an event at which a message arrives: how to find the sender, and the events (separated by
-  /// blanks) at which the sender may have sent it.
+  /// For an event at which a message arrives: `sender` says how to find the sending node. `sent_at`
+  /// lists the events, separated by blanks, at which that node may have sent the message.
   OtherEnd sender = OtherEnd::none;
   std::string_view sent_at;
-  /// For an event at which a message leaves: how to find the receiver, and the events with which
-  /// the receiver may log the arrival.
+  /// For an event at which a message leaves: `receiver` says how to find the receiving node.
+  /// `arrives_as` lists the events with which that node may log the arrival.
   OtherEnd receiver = OtherEnd::none;
   std::string_view arrives_as;
   std::string_view place;  // the name of the field that holds the slot or log index

@@ -71,9 +71,9 @@ void Members::see(const Step& step) {
   }
 }
 
-/// Updates the members from a line of the cluster's log. Some simulations have an operator that
-/// changes the members, and start spare nodes for that purpose. In such a run the number of nodes
-/// does not give the first members, so they are taken from the servers' lines.
+/// Updates the members from a line of the cluster's log. In some simulations an operator changes
+/// the members, and the simulator starts spare nodes for that purpose. In such a run not every node
+/// is a member at the start, so the first members are taken from the servers' lines.
 void Members::see_cluster(const Step& step) {
   const auto node = static_cast<std::uint32_t>(number_in(step, "on"));
   const std::string_view verb = step.id == Event::member_change ? field_of(step, "verb") : "";
@@ -132,8 +132,8 @@ void Members::see_raft(const Step& step) {
   keep_latest(of_leader_[step.node]);
 }
 
-/// Makes `nodes` the current member list, unless `version` is older than the current version. That
-/// happens because a replica that lags behind logs old lists.
+/// Makes `nodes` the current member list, unless `version` is older than the current version. A
+/// replica that lags behind can log such an old list.
 void Members::renew(std::uint64_t version, const NodeSet& nodes) {
   if (version >= version_) {
     version_ = version;

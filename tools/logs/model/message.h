@@ -98,7 +98,8 @@ Reason reason_named(std::string_view value);
 struct Places {
   std::uint64_t first = 0;
   std::uint64_t last = 0;  // 0: the line names no slot or index
-  /// Set only if some numbers from `first` to `last` are missing: "1-3,5-5".
+  /// If some numbers from `first` to `last` are missing, this lists the ranges that are present,
+  /// such as "1-3,5-5". Otherwise it is empty.
   std::string_view ranges{};
 
   bool has(std::uint64_t index) const;

@@ -118,8 +118,8 @@ void RunLog::see_gap(const Step& step) {
   } else if (step.id == Event::replica_ended ||
              (step.id == Event::fault_begins && fault_in(step.rest).kind == Fault::Kind::pause)) {
     // A gap is a time in which a server leaves lines out of its log, and the server normally logs
-    // its end. A dead or paused server can't log that, but has no more lines to leave out either.
-    // So its open gaps end here.
+    // the end of the gap. A dead or paused server can't log that end. But such a server produces no
+    // lines that could be missing, so its open gaps end here.
     end_gaps({{0, INT64_MAX}, step.at, static_cast<std::uint32_t>(number_in(step, "on"))});
   }
 }
@@ -158,8 +158,8 @@ std::vector<Interval> RunLog::gaps(Level level) const {
 
 // --- refusals ------------------------------------------------------------------------------------
 
-/// Remembers why a Raft replica refused a request, so that the reason can be attached to its reply.
-/// The reply is logged later, after a disk sync.
+/// Remembers why a Raft replica refused a request, so that the reason can be attached to the
+/// replica's reply. The reply is logged later, after a disk sync.
 void RunLog::see_refusal(const Step& step, MessageKind kind) {
   if (refusals_.size() >= refusals_max) {
     refusals_.clear();

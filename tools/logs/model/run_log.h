@@ -1,5 +1,5 @@
-// The model of a run that all log tools share: its steps in time order, and what they show about
-// the run, its nodes, and the gaps in its logs.
+// The model of a run that all log tools share: the run's steps (parsed log lines) in time order,
+// its settings, the state of its nodes, and the gaps in its logs.
 //
 // `quintet run` keeps the latest steps while the logs grow. The comparison reads finished logs of
 // any size, and keeps only the steps that change the model.

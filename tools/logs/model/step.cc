@@ -52,7 +52,8 @@ bool is_campaign(Event event, std::string_view fields) {
   return event == Event::candidate || (event == Event::prepare && find_field(fields, "ballot"));
 }
 
-/// A client marks such a PING with "-ping." in the operation ID (see Failover::failure_of_ping()).
+/// A client marks a PING that probes a server address with "-ping." in the operation ID (see
+/// Failover::failure_of_ping()).
 bool is_address_probe(std::string_view op, std::string_view fields) {
   return op.find("-ping.") != std::string_view::npos && find_field(fields, "verb") == "ping";
 }

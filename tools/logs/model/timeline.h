@@ -24,8 +24,8 @@ struct Trouble {
   /// True if this Trouble comes from a server's line that says that one of its roles died. The
   /// command that killed the role is recorded as a separate Trouble, with this flag false.
   bool is_dead_role = false;
-  /// For a crash: when the next process started. That process already serves requests a moment
-  /// before `when` ends.
+  /// For a crash, this is the time at which the node's new process started. The new process already
+  /// serves requests a moment before `when.end`.
   Micros restarts_at = INT64_MAX;
 };
 
