@@ -162,7 +162,7 @@ BOOST_FIXTURE_TEST_CASE(a_late_hand_over_does_not_end_the_lease_of_a_later_ballo
 BOOST_FIXTURE_TEST_CASE(a_transfer_is_refused_as_in_raft, LeasedGroup) {
   BOOST_TEST(outcome(ask(first, MemberVerb::transfer, first)) == "ok ");
   BOOST_TEST(outcome(ask(first, MemberVerb::transfer, {7})) ==
-             "bad_request node 7 has no vote, so it cannot lead");
+             "bad_request node 7 has no vote, so it cannot lead: choose a voting member");
   BOOST_TEST(outcome(ask(second, MemberVerb::transfer, third)) ==
              "unavailable " + why_not_leading(first));
   cut(second);

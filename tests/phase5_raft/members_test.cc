@@ -176,9 +176,11 @@ BOOST_AUTO_TEST_CASE(leadership_goes_to_whom_it_is_transferred) {
   BOOST_TEST(group.raft(3).leads());
   BOOST_TEST(op.outcome(transfer) == "ok ");
   BOOST_TEST(op.change(3, MemberVerb::transfer, 7) ==
-             "bad_request node 7 has no vote, so it cannot lead");
+             "bad_request node 7 has no vote, so it cannot lead: choose a voting member");
   group.cut(2);
-  BOOST_TEST(op.change(3, MemberVerb::transfer, 2) == "aborted node 2 did not take over in time");
+  BOOST_TEST(op.change(3, MemberVerb::transfer, 2) ==
+             "aborted node 2 did not take over the leadership in time: check that it is running, "
+             "and try again");
   BOOST_TEST(op.change(3, MemberVerb::transfer, 2) ==
              "aborted node 2: it has not answered lately, so it can't take over");
   BOOST_TEST(group.raft(3).leads());
@@ -248,7 +250,8 @@ BOOST_AUTO_TEST_CASE(a_leader_that_cannot_be_removed_says_so_before_it_hands_ove
   const std::uint32_t leader = group.elect();
   BOOST_REQUIRE(leader != 0U);
   BOOST_TEST(op.change(leader, MemberVerb::remove, leader) ==
-             "unavailable no majority of the future members answers");
+             "unavailable no majority of the future members answers, so the cluster could not work "
+             "after this change: start the missing members");
   BOOST_TEST(group.raft(leader).leads());
 }
 
@@ -343,11 +346,13 @@ BOOST_AUTO_TEST_CASE(nobody_is_removed_whom_the_rest_cannot_do_without) {
   group.cut(3);
   group.run(seconds{1});
   BOOST_TEST(op.change(1, MemberVerb::remove, 2) ==
-             "unavailable no majority of the future members answers");
+             "unavailable no majority of the future members answers, so the cluster could not work "
+             "after this change: start the missing members");
   BOOST_TEST(op.change(1, MemberVerb::remove, 3) == "ok ");
   BOOST_TEST(op.change(1, MemberVerb::remove, 2).starts_with("ok"));
-  BOOST_TEST(op.change(1, MemberVerb::remove, 1) ==
-             "bad_request the last member with a vote can't leave");
+  BOOST_TEST(
+      op.change(1, MemberVerb::remove, 1) ==
+      "bad_request the last member with a vote can't leave the cluster: add another member first");
 }
 
 BOOST_AUTO_TEST_CASE(a_member_that_died_just_before_the_request_is_not_counted_on) {
@@ -357,7 +362,8 @@ BOOST_AUTO_TEST_CASE(a_member_that_died_just_before_the_request_is_not_counted_o
   BOOST_REQUIRE(op.change(1, MemberVerb::add, 3) == "ok ");
   group.crash(3);
   BOOST_TEST(op.change(1, MemberVerb::remove, 2) ==
-             "unavailable no majority of the future members answers");
+             "unavailable no majority of the future members answers, so the cluster could not work "
+             "after this change: start the missing members");
 }
 
 BOOST_AUTO_TEST_CASE(who_was_added_or_removed_is_known_after_snapshots_and_restarts) {

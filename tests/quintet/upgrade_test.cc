@@ -291,7 +291,9 @@ BOOST_AUTO_TEST_CASE(old_and_new_programs_work_together_until_all_can_raise) {
     cluster.install({2, 3}, 2);
     BOOST_TEST(cluster.raise(2) == "ok ");
     BOOST_TEST(cluster.raise(2) == "ok ");
-    BOOST_TEST(cluster.raise(1) == "bad_request the feature level is 2, and it never falls");
+    BOOST_TEST(cluster.raise(1) ==
+               "bad_request the feature level is 2, and it never falls: a cluster can't return to "
+               "level 1");
     cluster.install({1, 2, 3}, 2);
     BOOST_TEST(cluster.levels() == "222");
     BOOST_TEST(cluster.all_take_writes());
@@ -399,7 +401,8 @@ BOOST_AUTO_TEST_CASE(the_same_request_gets_the_same_answer_in_every_phase) {
     cluster.pass(seconds{3});
     cluster.crash(4, 1, seconds{60});
     cluster.pass(milliseconds{1});
-    BOOST_TEST(ask(MemberVerb::add, 0) == "bad_request nodes are numbered from 1");
+    BOOST_TEST(ask(MemberVerb::add, 0) ==
+               "bad_request there is no node 0: nodes are numbered from 1");
     BOOST_TEST(ask(MemberVerb::add, 4, std::string(300, 'a')) ==
                "bad_request the address is too long: it may have at most 256 bytes");
     BOOST_TEST(ask(MemberVerb::add, 4) ==

@@ -1,15 +1,17 @@
-// Distinguishes a busy replica from a dead one. A *turn* is one iteration of the host's loop, and a
-// replica answers no message during a turn. All protocols use the same two rules:
+// Keeps a busy replica from being mistaken for a dead one, and from mistaking its peers for dead.
 //
-//  - During a long turn, another thread sends wire::LinkSignal::busy() to the peers. That thread
-//    reads a WorkMeter to detect the long turn. The signals stop when one command has run for
-//    hang_after.
-//  - After a long turn, the replica itself receives that signal on behalf of each peer, because
-//    their messages may still be unread. It also receives one on behalf of its own disk.
-//    LocalBusySignals makes these signals.
+// A *turn* is one iteration of the host's loop. During a turn, the replica reads and answers no
+// messages, so a long turn could make timeouts expire. All protocols prevent that in two ways:
 //
-// A signal only delays timeouts. It has no term, ballot or round, so it confirms no read and renews
-// no lease. The replica's clock keeps running during the turn.
+//  - During a long turn, a monitoring thread sends a *busy signal* (wire::LinkSignal::busy()) to
+//    the peers, which then wait longer. That thread reads a WorkMeter to detect the long turn. The
+//    signals stop when one command has run for hang_after.
+//  - After a long turn, the host gives its own replica a busy signal in the name of each peer,
+//    because the peers' messages may still be unread. One more signal makes the replica wait longer
+//    for its own disk. LocalBusySignals makes these signals.
+//
+// A busy signal only delays timeouts. It has no term, ballot or round, so it confirms no read and
+// renews no lease. The replica's clock keeps running during the turn.
 #pragma once
 
 #include <atomic>
@@ -48,7 +50,8 @@ class WorkMeter {
     WorkMeter& meter_;
   };
 
-  /// The simulator calls these instead of using a Turn, because its turns take virtual time.
+  /// The simulator calls the next three functions instead of using a Turn, because simulated turns
+  /// take virtual time.
   void begin(Instant now) { began_.store(now, std::memory_order_relaxed); }
   void begin_command() { commands_.fetch_add(1, std::memory_order_relaxed); }
   void end() { began_.store(never, std::memory_order_relaxed); }

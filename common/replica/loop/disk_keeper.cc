@@ -121,8 +121,8 @@ bool DiskKeeper::admit(Instant now, ByteView message) {
     return true;
   }
   // Accept the write if the size of the stored but unapplied entries has not grown. A new leader
-  // sends entries again that this replica already holds, and such entries don't make the next
-  // snapshot larger.
+  // resends entries that this replica already holds, and such entries don't make the next snapshot
+  // larger.
   const bool begins = drop_interval_ == Duration{};
   const bool has_journal_space = !exceeds_quota_ && deferred_write_bytes_ == 0;
   if (!begins && has_journal_space && bytes <= bytes_at_last_pass_) {
@@ -204,10 +204,11 @@ void DiskKeeper::end_task() {
 }
 
 /// While the SnapshotTaker works, the journal may write only `paced_bytes`. This function spreads
-/// those bytes evenly over the task, so that writes slow down but never stop. If the journal uses
-/// up those bytes at half of the even pace or faster, the snapshot is written at full speed, so
-/// that it ends in time. If the journal gets ahead of the even pace by a quarter of `paced_bytes`,
-/// the journal pauses.
+/// those bytes evenly over the task, so that writes slow down but never stop. The *even pace* is
+/// the rate at which the journal would use up those bytes exactly when the task ends. If the
+/// journal writes at half that rate or faster, the snapshot is written at full speed, so that it
+/// ends in time. If the journal gets ahead of the even pace by a quarter of `paced_bytes`, the
+/// journal pauses.
 void DiskKeeper::pace_journal() {
   const std::optional<std::uint64_t> done = taker_.writer().bytes_done();
   if (!done) {

@@ -18,8 +18,8 @@ namespace kv::host {
 
 class DiskKeeper {
  public:
-  /// The host's state: `ready` allows a snapshot to begin, and the other values say why none may
-  /// begin.
+  /// The host's state. A snapshot may begin only in the state `ready`. The other values name the
+  /// obstacle.
   enum class Host : std::uint8_t {
     ready,
     /// The host is stopping or restarting a role, so all records must become durable first.

@@ -90,7 +90,7 @@ class HostCore {
     /// The size of an incomplete last write that a crash left; it was never acknowledged.
     std::uint64_t torn_bytes = 0;
   };
-  /// Says whether a turn may take long. Only a turn with `any` may restart a role, because a
+  /// Says whether a turn may take long. Only a turn with Pace::any may restart a role, because a
   /// restart reads from the disk and waits for the journal's thread.
   enum class Pace : bool { quick, any };
 
@@ -148,8 +148,8 @@ class HostCore {
   std::size_t requests_open() const { return open_.size(); }
   std::size_t requests_waiting() const { return waiting_.size(); }
   std::uint64_t writes_overloaded() const { return open_.writes_overloaded(); }
-  /// True while a snapshot is being written or is overdue, or while none can begin. No part of the
-  /// journal is freed meanwhile.
+  /// True while a snapshot is being written or is overdue, or while no snapshot can begin. The
+  /// journal frees no space meanwhile.
   bool awaits_snapshot() const {
     return !snapshots_.idle() || snapshots_.owes_snapshot() || !may_begin_snapshot() ||
            auditor_.distrusts_data();

@@ -57,8 +57,8 @@ enum class SnapshotEvent : std::uint8_t {
   damaged,  // a recovery skipped a damaged snapshot
 };
 
-/// HostCore calls the driver only while one of HostCore's own functions runs. The driver must not
-/// call HostCore from there.
+/// HostCore calls the driver only from inside HostCore's own functions. During such a call, the
+/// driver must not call back into HostCore.
 class HostDriver {
  public:
   HostDriver() = default;

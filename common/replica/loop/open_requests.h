@@ -76,9 +76,9 @@ class OpenRequests {
   /// Answers a request. Later answers to the same request are ignored.
   void answer(RequestId id, const Reply& reply);
 
-  /// If an operator's request that this leader resign is still open, answers it with `unknown`.
-  /// Call it when the host stops, because the host can then no longer wait to see whether a new
-  /// leader takes over.
+  /// If a request for this leader to resign is still open, answers that request with `unknown`.
+  /// Call this function when the host stops, because the host can then no longer wait to see
+  /// whether a new leader takes over.
   void abandon_resignation();
 
   /// During an outage, fails the open requests at once. The protocol would keep them for seconds,

@@ -29,7 +29,7 @@ struct SnapshotRule {
   /// A snapshot is also due when a replay of the journal would take this many units of
   /// Footprint::work. The default takes about 2 s to replay. A larger state raises this threshold.
   std::uint64_t work_least = 600'000'000;
-  /// After this time without a record, the replica gives back the space that it does not need.
+  /// If the replica writes no record for this long, it frees the disk space that it does not need.
   Duration idle_after = std::chrono::seconds{10};
 
   bool is_valid() const {

@@ -39,7 +39,8 @@ class SnapshotTaker {
   SnapshotTaker(Replica& replica, storage::Journal& journal, storage::SnapshotWriter& writer,
                 HostDriver& driver, Options options);
 
-  /// Call these for each record that is recovered or appended, and each chunk that is restored.
+  /// Call count_record() for each record that is recovered or appended. Call count_chunk() for each
+  /// snapshot chunk that is restored.
   void count_record(ByteView record) { record_bytes_ += record.size(); }
   void count_chunk(ByteView chunk) { snapshot_bytes_ += chunk.size(); }
 
@@ -133,7 +134,8 @@ class SnapshotTaker {
   Duration drop_pause_{};
   Instant drops_from_{};
   Instant not_before_{};
-  /// Since when the Replica has postponed a snapshot, or the time of the last warning about that.
+  /// Set while the Replica postpones a snapshot: the time of the first postponement, or of the last
+  /// warning about the delay.
   std::optional<Instant> deferred_since_;
 };
 

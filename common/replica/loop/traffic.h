@@ -30,8 +30,9 @@ std::string receive_line(const Replica* replica, std::uint64_t msg, NodeId from,
 /// Sees all messages of one replica in order, and decides which are *idle*: routine messages, such
 /// as heartbeats, that serve no client and are normally not logged.
 ///
-/// A leader confirms a read by a round of heartbeats, and health probes are reads too. So such
-/// messages are idle, unless a client's read waits for them. Use it from one thread at a time.
+/// A leader confirms a read with a round of heartbeats. Health probes are reads too, but serve no
+/// client. So the messages that confirm a read count as idle, unless a client's read waits for
+/// them. Use the class from one thread at a time.
 class Traffic {
  public:
   /// A follower asks the leader before it answers a client's read. If the leader has not replied

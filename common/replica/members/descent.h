@@ -1,9 +1,9 @@
 // Keeps the replicas of a restored cluster apart from those that began with other data.
 //
 // The founders (first members) of a restored cluster never compare their stores: each founder
-// assumes that its first snapshot is the common beginning of the log. So they compare the line that
-// names their backup instead, and the disk IDs that they have seen. Servers and the simulator use
-// the same rules, and give the same advice.
+// assumes that its first snapshot is the common beginning of the log. Instead, the founders compare
+// the text that identifies their backup, and the disk IDs that they have seen. Servers and the
+// simulator use the same rules, and give the same advice.
 #pragma once
 
 #include <string>

@@ -369,9 +369,9 @@ bool DiskIdentity::may_vouch() const {
 }
 
 /// Called when this founder has started late, and another founder accepts it. Records the disk IDs
-/// of the founders that are already members, because members no longer ask for that themselves.
-/// With these IDs, this founder can recognize a later cluster that is restored with the same nodes,
-/// and does not carry its old promises into that cluster.
+/// of the founders that are already members, because members no longer ask to have their IDs
+/// recorded. With these IDs, this founder can recognize a later cluster that is restored with the
+/// same nodes, and does not carry its old promises into that cluster.
 void DiskIdentity::note_members(NodeId from, const Introduction& accepted, IdentityOutput& output) {
   const auto note = [&](NodeId node, std::uint64_t disk) {
     if (disk != 0 && is_founder(node) && disks_.try_emplace(node, disk).second) {

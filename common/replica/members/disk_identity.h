@@ -156,8 +156,10 @@ struct DiskNote {
   DiskStart start;         // the node's latest start as a member
   // The remaining fields are set only in the note about this replica's own disk.
   bool speaks = false;  // true if the disk belongs to a member, and so may vote
-  /// True if the disk has ever had to wait for a member list. The node may have had an earlier
-  /// disk, so this disk can no longer confirm other founders' disk IDs.
+  /// True if this disk has ever had the standing `waiting`: it was started to join a cluster, or
+  /// was refused or removed. Its node may then have had an earlier disk, whose records of the
+  /// founders' disk IDs are lost. So this replica must not confirm to another founder that the
+  /// founder still runs on its first disk.
   bool waited = false;
   /// The version of the member list that accepted or removed the disk; 0 for a founder's disk.
   std::uint64_t since = 0;

@@ -48,7 +48,9 @@ Ruling rule_on_add(const MemberChange& change, const ChangeFacts& facts) {
   const DiskOfMember* const member = facts.list.find(change.node);
   const std::optional<Announcement>& applicant = facts.replies.applicant;
   if (member == nullptr && facts.list.members.size() >= facts.members_max) {
-    return refuse_change("a cluster has at most " + std::to_string(facts.members_max) + " members");
+    return refuse_change(node_text(change.node) +
+                         " can't be added, because a cluster may have at most " +
+                         std::to_string(facts.members_max) + " members: remove a member first");
   }
   if (applicant && (member == nullptr || member->disk != applicant->disk ||
                     (!facts.has_log && !facts.answers))) {
@@ -80,7 +82,8 @@ Ruling rule_on_remove(NodeId node, const ChangeFacts& facts) {
   }
   if (std::ranges::all_of(next.members,
                           [&](const auto& each) { return is_learner(facts, each.node); })) {
-    return refuse_change("the last member with a vote can't leave");
+    return refuse_change(
+        "the last member with a vote can't leave the cluster: add another member first");
   }
   return {.step = ChangeStep::remove, .why = {}, .next = std::move(next)};
 }
@@ -92,7 +95,8 @@ Ruling rule_on_raise(FeatureLevel level, const ChangeFacts& facts) {
     return level == facts.list.feature_level
                ? Ruling{}
                : refuse_change("the feature level is " + std::to_string(facts.list.feature_level) +
-                               ", and it never falls");
+                               ", and it never falls: a cluster can't return to level " +
+                               std::to_string(level));
   }
   NodeId silent;
   for (const DiskOfMember& member : facts.list.members) {
@@ -126,10 +130,12 @@ std::optional<Status> Ruling::status() const {
 const char* refusal_of_form(const MemberChange& change) {
   static_assert(member_address_bytes_max == 256);  // the message below names the limit
   if (change.verb == MemberVerb::raise) {
-    return change.feature_level == 0 ? "feature levels are numbered from 1" : nullptr;
+    return change.feature_level == 0
+               ? "there is no feature level 0: feature levels are numbered from 1"
+               : nullptr;
   }
   if (change.node.value == 0 && change.verb != MemberVerb::resign) {
-    return "nodes are numbered from 1";
+    return "there is no node 0: nodes are numbered from 1";
   }
   return change.address.size() > member_address_bytes_max
              ? "the address is too long: it may have at most 256 bytes"
@@ -160,7 +166,7 @@ std::string why_not_caught_up(NodeId node) {
 }
 
 std::string why_no_successor(NodeId node) {
-  return node_text(node) + " has no vote, so it cannot lead";
+  return node_text(node) + " has no vote, so it cannot lead: choose a voting member";
 }
 
 std::string why_transfer_waits(NodeId node) {
@@ -168,7 +174,8 @@ std::string why_transfer_waits(NodeId node) {
 }
 
 std::string why_transfer_failed(NodeId node) {
-  return node_text(node) + " did not take over in time";
+  return node_text(node) +
+         " did not take over the leadership in time: check that it is running, and try again";
 }
 
 std::string why_not_leading(NodeId leader) {

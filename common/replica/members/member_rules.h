@@ -1,8 +1,9 @@
 // The rules for adding and removing a member and for raising the feature level, with their
 // messages. Phases 3, 4 and 5 share these rules.
 //
-// The rules say what the next member list is, or why there is none. Each protocol commits that list
-// with its own algorithm, and asks again until the ruling is `done`.
+// The rules return the next member list, or the reason why the change waits or is refused. Each
+// protocol commits that list with its own algorithm, and calls rule_on() again until the result is
+// `done`.
 #pragma once
 
 #include <cstddef>
@@ -82,7 +83,9 @@ Ruling rule_on(const MemberChange& change, const ChangeFacts& facts);
 
 inline constexpr const char* another_change_runs = wording_of<FailureReason::another_change_runs>;
 inline constexpr const char* change_not_committed = "the change is not committed yet";
-inline constexpr const char* no_future_majority = "no majority of the future members answers";
+inline constexpr const char* no_future_majority =
+    "no majority of the future members answers, so the cluster could not work after this change: "
+    "start the missing members";
 /// Returns a text such as "node 3".
 std::string node_text(NodeId node);
 std::string why_not_caught_up(NodeId node);

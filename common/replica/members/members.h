@@ -73,7 +73,7 @@ struct MemberList {
   /// The cluster's feature level, as Members::feature_level() returns it.
   FeatureLevel feature_level = first_feature_level;
 
-  /// True if this replica's program is too old for the cluster. Then it serves nobody.
+  /// True if this replica's program is too old for the cluster. The replica then serves no clients.
   bool is_too_old() const { return feature_level > introduction.feature_level_max; }
 
   bool operator==(const MemberList&) const = default;

@@ -11,7 +11,8 @@ namespace {
 
 constexpr const char* joins_another_cluster = "another cluster has begun to add the new replica";
 constexpr const char* of_another_founding = "they belong to different clusters";
-constexpr const char* of_another_restore = "they are of different restores";
+constexpr const char* of_another_restore =
+    "the two replicas are of different restores: one founder was restored twice";
 constexpr const char* no_peer = wording_of<FailureReason::no_peer>;
 constexpr const char* not_the_listed_disk = "the member list has a different disk ID for that node";
 constexpr const char* not_the_invited_disk =

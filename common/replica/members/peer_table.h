@@ -75,7 +75,8 @@ class PeerTable {
 
   // Connections that other processes opened. The table forgets a connection that it refuses.
 
-  /// `address` is where the caller says that it can be dialled; it may be empty.
+  /// Handles the first message on a connection. `address` is the address at which the caller says
+  /// that it listens, and may be empty.
   Verdict on_hello(Instant now, Connection connection, NodeId node,
                    const Introduction& introduction, const std::string& address);
   /// Handles a poll, in which the caller repeats its introduction and offers its connection as a
@@ -137,8 +138,7 @@ class PeerTable {
   struct Caller {
     Process process;
     Instant heard;
-    /// True if, at the caller's last poll, this replica needed the caller's connection to send to
-    /// it.
+    /// True if this connection was needed as a return path when the caller last polled.
     bool returns = false;
   };
   struct LostLink {

@@ -22,8 +22,8 @@ struct DiskStart {
   std::uint64_t disk = 0;
   std::uint64_t number = 0;
   std::uint64_t id = 0;
-  /// A counter that rises as the replica applies writes after this start. So a disk copy that was
-  /// taken before those writes has a lower mark.
+  /// A counter that rises as the replica applies writes after this start. A disk copy that was
+  /// taken before those writes has a lower value, which reveals the copy.
   std::uint64_t mark = 0;
 
   bool operator==(const DiskStart&) const = default;
@@ -61,9 +61,11 @@ class StartHistory {
     return is_long;
   }
 
-  /// True if the disk that now runs as `current` still has everything that it had at `known`. The
-  /// history may have been trimmed, or may be full. If it does not cover `known`, only the start
-  /// numbers are compared.
+  /// Checks that the disk is not an older copy. `current` is the disk's current start, and `known`
+  /// is the start that another replica remembers. Returns true if the disk has gone through
+  /// `known`: one of its starts has the same number and ID, and a mark that is at least as high.
+  /// The history may have dropped that start, because it was trimmed or full. The result is then
+  /// true if `known` has a lower number than `current`.
   bool includes(const DiskStart& known, const DiskStart& current) const {
     const auto covers = [&known](const DiskStart& start) {
       return start.number == known.number && start.id == known.id && start.mark >= known.mark;

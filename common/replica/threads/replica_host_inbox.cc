@@ -80,9 +80,9 @@ bool ReplicaInbox::stopping() const {
   return queue_.stopping();
 }
 
-/// Wakes the host's own thread, unless there is a worker, which checks for input in end_work()
-/// anyway. The lock is released first, because a thread that wakes on this core runs at once and
-/// would only block on the lock.
+/// Wakes the host's own thread, unless another thread is running a turn: that thread checks for
+/// input in end_work() anyway. The lock is released first. Otherwise the woken thread could run at
+/// once on the same processor core, only to block on the lock.
 void ReplicaInbox::wake_host_thread(MutexLock& lock) QUINTET_LOCKS_UNCHECKED {
   if (asleep_ && !working_) {
     asleep_ = false;  // the next caller need not wake it again

@@ -39,10 +39,17 @@ Result<> RoleControl::plan_failures(const Replica& replica) {
       wanted.push_back(failure.role);
     }
   }
+  const auto is_missing = [roles](const std::string& role) {
+    return roles == nullptr || !roles->has_role(role);
+  };
   for (const std::string& role : wanted) {
-    if (roles == nullptr || !roles->has_role(role)) {
+    if (is_missing(role)) {
+      std::vector<std::string> allowed = options_.roles;
+      std::erase_if(allowed, is_missing);
+      const std::string advice = allowed.empty() ? std::string{"Run it without injected failures"}
+                                                 : "Choose one of: " + joined(allowed, ", ");
       return Error{"cannot inject failures into the role " + role +
-                   ": this replica has no such role"};
+                   ": this replica has no such role. " + advice};
     }
   }
   failures_.emplace(options_.failures, options_.failure_seed, run_now());

@@ -102,8 +102,8 @@ BOOST_AUTO_TEST_CASE(even_reads_are_refused_once_the_reserved_disk_space_is_used
   BOOST_TEST(reply.why == "the disk is full");
   disk.set_space(UINT64_MAX);
   for (auto& each : taken) {
-    // On a busy machine, a refusal can take over 5 ms. Such a read was taken for accepted above, so
-    // allow a refusal here too.
+    // On a busy machine, a refusal can take over 5 ms. The loop above has then counted the read as
+    // accepted, so allow a refusal here too.
     const Reply late = each.get();
     BOOST_TEST((late.status == Status::ok || late.why == "the disk is full"), late.why);
   }

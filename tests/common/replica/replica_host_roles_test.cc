@@ -93,11 +93,13 @@ BOOST_AUTO_TEST_CASE(the_host_refuses_to_inject_failures_into_a_role_that_does_n
   BOOST_TEST(!running.start(std::make_unique<OneRole>(),
                             failing(running, "acceptor", milliseconds{1}, milliseconds{1})));
   BOOST_TEST(running.why ==
-             "cannot inject failures into the role acceptor: this replica has no such role");
+             "cannot inject failures into the role acceptor: this replica has no such role. "
+             "Choose one of: keeper");
   BOOST_TEST(!running.start(std::make_unique<sim::JournalingReplica>(),
                             failing(running, "all", milliseconds{1}, milliseconds{1})));
   BOOST_TEST(running.why ==
-             "cannot inject failures into the role keeper: this replica has no such role");
+             "cannot inject failures into the role keeper: this replica has no such role. "
+             "Run it without injected failures");
 }
 
 BOOST_AUTO_TEST_SUITE_END()

@@ -30,7 +30,8 @@ struct WatchedSyncs {
 
 // The delay of a slow disk extends the timeouts. A hung disk reports a delay of 0, so that the
 // timeouts expire.
-BOOST_FIXTURE_TEST_CASE(a_running_sync_counts_as_slow_until_it_counts_as_hung, WatchedSyncs) {
+BOOST_FIXTURE_TEST_CASE(a_long_sync_extends_the_timeouts_until_the_disk_counts_as_hung,
+                        WatchedSyncs) {
   pass(100ms, true);
   BOOST_TEST(!disks.take_news_for_replica());
   pass(900ms, true);

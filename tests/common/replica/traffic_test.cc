@@ -39,9 +39,12 @@ BOOST_AUTO_TEST_CASE(a_reply_gets_the_purpose_of_the_message_that_it_answers) {
   BOOST_TEST((purpose_of_answer(traffic, 2) == MessagePurpose::idle));
 }
 
-// A follower asks the leader for permission (a grant) to answer two reads: number 7 is a health
-// probe, and number 8 is a client's. Heartbeats are logged (are not idle) until 8 is granted.
-BOOST_AUTO_TEST_CASE(granting_a_health_probe_does_not_end_the_logging_for_a_client_read) {
+// A follower asks the leader for permission (a grant) to answer two reads. Read 7 is a health
+// probe, and read 8 comes from a client. The leader logs its heartbeats while a client's read
+// waits, so the logging must continue after the grant for read 7, and end with the grant for read
+// 8.
+BOOST_AUTO_TEST_CASE(
+    a_leader_logs_heartbeats_until_it_confirms_the_client_read_and_not_just_an_earlier_probe) {
   const auto numbered = [](MessageLabel label, std::uint64_t read) {
     label.confirms = read;
     return label;

@@ -67,7 +67,8 @@ BOOST_AUTO_TEST_CASE(the_limit_on_writes_in_flight_grows_on_success_and_shrinks_
   BOOST_TEST(world.fill() == 10U);
 }
 
-BOOST_AUTO_TEST_CASE(slow_writes_raise_the_in_flight_limit_only_if_the_disks_are_slow) {
+BOOST_AUTO_TEST_CASE(
+    writes_that_take_over_a_second_raise_the_in_flight_limit_only_if_the_disks_are_slow) {
   BOOST_TEST(World{}.fill_after_rounds(milliseconds{1200}) == 10U);
   World slow;
   slow.slow_write = milliseconds{1200};

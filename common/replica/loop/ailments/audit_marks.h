@@ -1,5 +1,5 @@
-// Stores on the disk what the comparison of replicas' data (DataAudit) has found, so that the
-// findings survive a restart. A stored finding is called a *mark*.
+// Stores the findings of the DataAudit, which compares the replicas' data, on the disk, so that
+// they survive a restart. A stored finding is called a *mark*.
 //
 // Each mark is an empty file in the data directory: `damaged`, or `disputed-NODE-DISK-INDEX` with
 // decimal numbers. The name holds all the information, so a crash can't leave half a mark, and a

@@ -36,9 +36,9 @@ class SlowDisks {
   /// Returns the time at which look() must next be called.
   Instant due() const;
 
-  // Call these after look(). The first returns the local disk's delay, for the peers. The second
-  // returns the longest delay of all disks, for the Replica. Both return nothing unless the value
-  // has changed or is due to be repeated.
+  // Call the next two functions after look(). take_news_for_peers() returns the local disk's delay.
+  // take_news_for_replica() returns the longest delay of all disks. Each returns a value only if
+  // the delay has changed, or must be announced again.
   std::optional<Duration> take_news_for_peers() { return peers_.take(looked_at_, own_delay()); }
   std::optional<Duration> take_news_for_replica() { return replica_.take(looked_at_, delay()); }
 

@@ -47,9 +47,9 @@ Reason reason_to_wait(const RequestFacts& request, const HostFacts& host) {
   if (needs_disk(request) && (host.space == Space::wait || is_held)) {
     return Reason::disk_is_behind;
   }
-  // This check must come before the two below (a full WriteWindow, reserved keys), to keep writes
-  // in order. Those two stop only some writes, and move them to lists that the RequestQueue serves
-  // first. Such a write would overtake an earlier write that merely waits for the next turn.
+  // This check must come before the next two (a full WriteWindow, reserved keys), to keep writes in
+  // order. Those checks stop only some writes, and move them to lanes that the RequestQueue serves
+  // first. A moved write would overtake an earlier write that only waits for the next turn.
   if (host.turn_is_full) {
     return Reason::turn_is_full;
   }

@@ -14,7 +14,8 @@ struct RequestFacts {
     read,
     write,
     member_change,
-    /// A request that the leader step down; unlike other changes, it writes nothing to the disk.
+    /// Asks the leader to step down. Unlike other changes of members, this request writes nothing
+    /// to the disk.
     resignation,
   };
 

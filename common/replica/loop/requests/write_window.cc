@@ -31,8 +31,8 @@ void WriteWindow::advance(Instant now, Duration slow_write) {
   }
 }
 
-/// Short writes may exceed the window by `bytes_least_`. So many pipelines of short writes can
-/// share one sync, and a single short write need not wait until a long write ends.
+/// Short writes may exceed the window by `bytes_least_`. This allowance lets many pipelines of
+/// short writes share one sync, and a single short write need not wait until a long write ends.
 bool WriteWindow::is_full_for(const WaitingRequest& write) const {
   const std::size_t bytes_max = std::max(bytes_least_, succeeded_bytes_);
   return in_flight_bytes_ >= bytes_max + (is_short(write) ? bytes_least_ : 0);

@@ -78,7 +78,10 @@ BOOST_AUTO_TEST_CASE(the_next_step_of_adding_a_node_depends_on_the_state_of_that
       {add(2), {}, "wait: node 2 does not answer: start it on an empty disk, with --join"},
       {add(2, "b"), {.applicant = 20}, "admit 1=10a 2=20b 3=30c level 2"},
       {add(2), {.applicant = 20}, "admit 1=10a 2=20own 3=30c level 2"},
-      {add(2), {.members_max = 2}, "refuse: a cluster has at most 2 members"},
+      {add(2),
+       {.members_max = 2},
+       "refuse: node 2 can't be added, because a cluster may have at most 2 members: remove a "
+       "member first"},
       {add(2),
        {.applicant = 20, .applicant_level = 1},
        "refuse: node 2 supports only feature level 1, not 2: upgrade it first"},
@@ -109,7 +112,9 @@ BOOST_AUTO_TEST_CASE(a_removal_is_refused_only_if_it_would_leave_no_voter) {
       {remove(2), {}, "done"},
       {remove(1), {}, "remove 3=30c level 2"},
       {remove(3), {.learners = {{3}}}, "remove 1=10a level 2"},
-      {remove(1), {.learners = {{3}}}, "refuse: the last member with a vote can't leave"},
+      {remove(1),
+       {.learners = {{3}}},
+       "refuse: the last member with a vote can't leave the cluster: add another member first"},
   });
 }
 
@@ -118,7 +123,9 @@ BOOST_AUTO_TEST_CASE(raising_the_feature_level_needs_the_support_of_every_member
       "wait: node 3 has not said that it supports feature level 3: start it, or remove it";
   check_cases({
       {raise(2), {}, "done"},
-      {raise(1), {}, "refuse: the feature level is 2, and it never falls"},
+      {raise(1),
+       {},
+       "refuse: the feature level is 2, and it never falls: a cluster can't return to level 1"},
       {raise(3), {.members = {{{1}, 10, 3}, {{3}, 30, 4}}}, "raise 1=10a 3=30c level 3"},
       {raise(3), {.members = {{{1}, 10, 3}}}, unheard},
       {raise(3), {.members = {{{1}, 10, 3}, {{3}, 33, 3}}}, unheard},

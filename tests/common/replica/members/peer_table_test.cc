@@ -134,7 +134,7 @@ BOOST_FIXTURE_TEST_CASE(
 
 // Node 1 has missed that node 3 was replaced, and is still connected to the old process. Then the
 // new process calls, and brings the newer member list.
-BOOST_AUTO_TEST_CASE(messages_go_to_the_replacement_of_a_node_as_soon_as_it_calls) {
+BOOST_AUTO_TEST_CASE(messages_go_to_the_replacement_of_a_node_as_soon_as_the_replacement_connects) {
   TableOfNode one{{1}, member_on(10, old_list())};
   BOOST_TEST(one.dial({3}, member_on(30, old_list()), "old"));
   BOOST_TEST(one.table.uses_only_links());
@@ -143,9 +143,12 @@ BOOST_AUTO_TEST_CASE(messages_go_to_the_replacement_of_a_node_as_soon_as_it_call
   BOOST_TEST(!one.table.uses_link({3}));
 }
 
-// Node 4 belongs to the cluster, but node 1's member list lacks it. So node 1 can't dial it, and
-// sends over the connection that node 4 opened.
-BOOST_FIXTURE_TEST_CASE(an_unknown_member_gets_messages_as_long_as_it_polls, TableOfNode) {
+// Node 4 belongs to the cluster, but node 1's member list lacks it. So node 1 can't dial node 4,
+// and sends over the connection that node 4 opened. Node 1 stops using that connection when node 4
+// has been silent for return_path_timeout.
+BOOST_FIXTURE_TEST_CASE(
+    a_member_missing_from_the_local_list_is_reached_over_its_own_connection_until_it_goes_silent,
+    TableOfNode) {
   const auto four = call({4}, member_on(40, old_list()), "four");
   BOOST_TEST((table.return_path({4}) == four));
   BOOST_TEST(!table.hears(four, {2}));
@@ -217,7 +220,7 @@ BOOST_AUTO_TEST_CASE(a_new_node_stays_with_the_first_cluster_that_adds_it) {
 
 // A cluster that has no ID yet begins to add node 3. Then a process of another cluster connects.
 // Node 3 waits until the first cluster invites it again, now with an ID.
-BOOST_AUTO_TEST_CASE(a_new_node_exchanges_no_data_while_its_cluster_is_ambiguous) {
+BOOST_AUTO_TEST_CASE(a_new_node_exchanges_no_data_while_it_cannot_tell_which_cluster_is_adding_it) {
   for (const bool dials : {false, true}) {
     TableOfNode three{{3}, waiting_on(33)};
     three.call({1}, member_on(10, {}), "one", true);
