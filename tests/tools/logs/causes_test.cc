@@ -254,7 +254,7 @@ BOOST_AUTO_TEST_CASE(a_refused_first_try_explains_the_pause_before_the_retry) {
 
 BOOST_AUTO_TEST_CASE(an_operation_with_an_unknown_outcome_is_described_without_a_duration) {
   const std::string text = causes(3, {}).explain(operation("put k", 5, 5, Status::unknown), {});
-  BOOST_TEST(has(text, "unknown: it may have been executed or not"), text);
+  BOOST_TEST(has(text, "unknown: it may or may not have been executed"), text);
   BOOST_TEST(!has(text, "took"), text);
 }
 

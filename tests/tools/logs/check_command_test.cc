@@ -84,8 +84,8 @@ BOOST_AUTO_TEST_CASE(line_numbers_in_a_violation_report_start_at_1_in_each_file)
   BOOST_TEST(output.find("(" + writer + ":2)") != std::string::npos, output);
 }
 
-// In the reader's log, the answer stands before its request. The report must still cite the
-// answer's line.
+// In the reader's log, the answer's line comes before the request's line. The report must still
+// cite the answer's line.
 BOOST_AUTO_TEST_CASE(a_violation_report_cites_the_line_of_the_answer) {
   const Files files;
   const std::string writer =

@@ -66,7 +66,7 @@ std::string anchored(std::string line) {
 }
 
 void is_exactly(double value, double wanted) {
-  BOOST_TEST(std::abs(value - wanted) < 1e-9, value << " is not " << wanted);
+  BOOST_TEST(std::abs(value - wanted) < 1e-9, "expected " << wanted << ", but got " << value);
 }
 
 }  // namespace

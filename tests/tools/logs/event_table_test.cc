@@ -240,7 +240,8 @@ BOOST_AUTO_TEST_CASE(simulated_runs_log_only_declared_events) {
   for (const std::uint32_t phase : {3U, 4U, 5U}) {
     const LoggedRun run{phase};
     for (const std::string& event : run.undeclared) {
-      BOOST_ERROR("phase " << phase << " logs " << event << ", which is not declared");
+      BOOST_ERROR("phase " << phase << " logs " << event
+                           << ": declare it in tools/logs/model/event_table.cc");
     }
     const auto traces = run.traces();
     std::size_t forwarded = 0;

@@ -67,7 +67,7 @@ BOOST_AUTO_TEST_CASE(a_set_of_cut_links_is_summarized_by_groups_of_nodes_instead
   BOOST_TEST(cut("x,>,1>") == "some links are cut");
 }
 
-BOOST_AUTO_TEST_CASE(any_fault_is_reported_to_stop_two_phase_commit_until_it_ends) {
+BOOST_AUTO_TEST_CASE(a_crash_a_dead_participant_or_a_partition_is_reported_to_stop_2pc_writes) {
   ToldCluster told{3, 3};
   const std::string stop = "writes stop: two-phase commit needs all 3 ";
   BOOST_TEST(told.kill(2) == "node 2 is down; " + stop + "replicas, and has 2; ");
@@ -150,7 +150,7 @@ BOOST_AUTO_TEST_CASE(losing_most_acceptors_is_reported_as_permanent_only_if_they
   durable.server(1, "role_died role=acceptor");
   BOOST_TEST(durable.server(2, "role_died role=acceptor") ==
              "node 2: its acceptor failed; writes stop: no majority, with 1 of 3 acceptors; ");
-  BOOST_TEST(durable.postscript == ": it lacks the acceptors of nodes 1 and 2");
+  BOOST_TEST(durable.postscript == ": the cluster lacks the acceptors of nodes 1 and 2");
 
   ToldCluster diskless{4, 3, "acceptor diskless"};
   diskless.server(1, "role_died role=acceptor");

@@ -40,7 +40,7 @@ std::unique_ptr<sim::Protocol> protocol_of(std::uint32_t phase) {
                     : raft::make_simulated_raft(Level::debug, false);
 }
 
-/// Writes the log as a real cluster does, and collects what clients saw.
+/// Writes the log as a real cluster does, and collects the operations that the fault delayed.
 class RunWriter final : public sim::NoteSink {
  public:
   RunWriter(const std::string& folder, std::uint32_t phase, std::string fault)
@@ -200,9 +200,11 @@ BOOST_AUTO_TEST_CASE(injected_delays_are_blamed_on_the_faulty_node) {
     }
     BOOST_TEST(all.slow >= 5 * seeds);
     BOOST_TEST(100 * all.named >= 95 * all.slow,
-               "phase " << phase << ": " << all.named << " of " << all.slow);
-    BOOST_TEST(all.wrong.empty(), all.wrong.size() << " are wrong, first "
-                                                   << (all.wrong.empty() ? "" : all.wrong.front()));
+               "phase " << phase << ": only " << all.named << " of " << all.slow
+                        << " delayed operations blame the faulty node, but 95 % must");
+    BOOST_TEST(all.wrong.empty(), all.wrong.size()
+                                      << " explanations blame a healthy node; the first is: "
+                                      << (all.wrong.empty() ? "" : all.wrong.front()));
   }
   std::filesystem::remove_all(folder);
 }

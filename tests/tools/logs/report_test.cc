@@ -1,4 +1,4 @@
-// Tests that the report holds the rows' contents, whatever text the logs contain.
+// Tests that the report contains the data of its rows, and that text from the logs can't break it.
 #include "tools/logs/compare/report.h"
 
 #include <boost/test/unit_test.hpp>

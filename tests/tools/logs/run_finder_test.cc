@@ -283,8 +283,8 @@ BOOST_AUTO_TEST_CASE(a_value_written_by_a_client_without_a_log_is_not_reported_a
   BOOST_TEST(table() == "phase5_raft 2 ?; ");
 }
 
-// A replica is killed, and the client then tries more and more. The advice about which data to
-// trust the cluster with may grow only with what the client has tried.
+// A replica is killed. The client then reads, has a write refused, and finally writes with success.
+// At each point, the advice may recommend the cluster only for uses that the client has tested.
 BOOST_AUTO_TEST_CASE(the_advice_claims_only_what_was_tested_during_a_fault) {
   const auto trust = [this] { return table().empty() ? "" : advice_of(row()).trust; };
   for (const int records : {0, 9}) {

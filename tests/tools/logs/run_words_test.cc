@@ -50,7 +50,8 @@ BOOST_AUTO_TEST_CASE(a_run_without_faults_or_without_a_verdict_gets_no_recommend
 
 // After a wrong answer, a crashed single server is still recommended for caches. A cluster with
 // replicas is recommended for nothing.
-BOOST_AUTO_TEST_CASE(only_a_single_server_may_lose_data_in_a_crash) {
+BOOST_AUTO_TEST_CASE(
+    after_a_crash_loses_data_only_a_single_server_is_still_recommended_for_caches) {
   Row one = replicated(1.5);
   one.elections.reset();
   BOOST_TEST(says(advice_of(one), "one process", "no copy"));

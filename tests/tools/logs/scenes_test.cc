@@ -129,7 +129,7 @@ BOOST_AUTO_TEST_CASE(a_late_line_with_an_old_member_list_changes_no_paxos_voters
 
 // Before release 0.6.0, a `leader` line has no member list. The voters are then taken from the
 // `raft_start` line.
-BOOST_AUTO_TEST_CASE(a_leader_that_logs_no_members_gets_the_list_from_its_start) {
+BOOST_AUTO_TEST_CASE(the_voters_come_from_the_raft_start_line_if_the_leader_line_names_no_members) {
   Members members;
   members.see(step_of(1, R"(phase=5 node=1 event=raft_start members="1,2,3 learners 4")"));
   members.see(step_of(2, "phase=5 node=1 event=leader term=3 votes=2 of=3"));

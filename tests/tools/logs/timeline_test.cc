@@ -11,7 +11,8 @@ BOOST_AUTO_TEST_SUITE(tools_timeline)
 namespace {
 
 /// Builds a RunLog from pairs of a time and a log line's text, which begins with the event's name.
-/// A line with the field `on` is taken to come from the cluster's log, and others from a server's.
+/// A line with the field `on` is taken to come from the cluster's log, and any other line from a
+/// server's log.
 RunLog finished(const std::vector<std::pair<Micros, std::string>>& lines) {
   RunLog run;
   for (const auto& [at, event] : lines) {
@@ -58,7 +59,8 @@ BOOST_AUTO_TEST_CASE(each_fault_lasts_until_the_log_line_that_ends_it) {
 
 // The fault begins as "pause leader", and its end is logged as "pause 3". The two lines are matched
 // by their node.
-BOOST_AUTO_TEST_CASE(a_pause_may_end_under_another_name) {
+BOOST_AUTO_TEST_CASE(
+    the_end_of_a_pause_is_matched_to_its_start_by_node_even_if_their_names_differ) {
   const RunLog run = finished({{10, R"(fault_begins on=3 what="pause leader")"},
                                {20, R"(fault_ends on=3 what="pause 3")"},
                                {30, R"(fault_begins on=3 what="pause 3")"},
@@ -104,7 +106,7 @@ BOOST_AUTO_TEST_CASE(faults_of_a_removed_node_are_ignored) {
 
 // A server skips log lines from time 10, and reports the end of that gap at time 30. `quiet_us=10`
 // says that it skipped no line in the last 10 us. So lines can be missing only until time 20.
-BOOST_AUTO_TEST_CASE(no_lines_are_missing_in_the_quiet_end_of_a_log_gap) {
+BOOST_AUTO_TEST_CASE(lines_count_as_missing_only_until_the_last_line_that_the_server_skipped) {
   const RunLog run = finished({{5, "started"},
                                {10, "skips_lines of=info"},
                                {30, "skipped_lines of=info quiet_us=10"},

@@ -9,7 +9,7 @@
  */
 function byId(id, type) {
   const element = document.getElementById(id);
-  if (!(element instanceof type)) throw new Error(`the page has no ${type.name} "${id}"`);
+  if (!(element instanceof type)) throw new Error(`the page has no ${type.name} with ID "${id}"`);
   return element;
 }
 

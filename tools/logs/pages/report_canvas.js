@@ -8,8 +8,9 @@
  */
 
 /**
- * The bar that is drawn while a run serves both reads and writes, only one kind, or none. The bars
- * also differ in height and position, for colour-blind readers.
+ * The look of the bar for each state of a run: serving both reads and writes, only one kind, or
+ * none. The bars differ not only in colour but also in height and position, for colour-blind
+ * readers.
  * @type {Record<string, [color: string, top: number, height: number]>}
  */
 const shades = { both: ["#1a7f4b", 0, 22], reads: ["#e8b021", 0, 9], writes: ["#56b4e9", 13, 9],

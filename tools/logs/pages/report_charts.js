@@ -10,7 +10,10 @@
  */
 function barState(run, buckets, i) {
   const begin = buckets[i][0], end = buckets[i + 1]?.[0] ?? begin + run.width_ms;
-  /** @type {(times: Interval[], extraMs: number) => number} how much of the bucket they cover */
+  /**
+   * Returns how many milliseconds of the bucket the intervals cover.
+   * @type {(times: Interval[], extraMs: number) => number}
+   */
   const covered = (times, extraMs) => {
     let first = 0, sum = 0;
     for (let behind = times.length; first < behind;) {
@@ -36,8 +39,8 @@ function barState(run, buckets, i) {
 }
 
 /**
- * Divides the run into intervals, exact to the millisecond, in each of which the cluster served the
- * same kinds of operations: "both", "reads", "writes" or "none".
+ * Divides the run into intervals, exact to the millisecond. Each interval has one state, which says
+ * what the cluster served: "both", "reads", "writes" or "none".
  * @param {Timeline} run
  * @returns {[beginMs: number, endMs: number, state: string][]}
  */

@@ -82,7 +82,7 @@ const columns = {
  * @typedef {object} Subject
  * @property {number} run the index of the program's run
  * @property {string} command
- * @property {string} details what the terminal says after the verdict
+ * @property {string} details the text that the terminal shows after the verdict
  * @property {number} began_us the start of the run, on the clock of the diagram's steps
  * @property {number} load_began_ms the time from the start of the run to its first request
  */
@@ -113,7 +113,7 @@ function withNodeNames(text, nodes = /\bnode (\d)\b/g) {
 const longestRunMs = Math.max(1, ...runs.map(run => run.length_ms));
 
 /**
- * Returns all buckets from the load's begin to its end, including the empty ones.
+ * Returns all buckets from the start of the load to its end, including the empty ones.
  * @param {Run} run
  */
 function bucketsOf(run) {

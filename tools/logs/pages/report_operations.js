@@ -45,7 +45,7 @@ function untilAnswered(data) {
   return { ...data, steps: data.steps.filter(step => step.at <= end) };
 }
 
-/** Draws one write of each phase side by side: a typical or the slowest, as the reader chose. */
+/** Draws one write of each phase, side by side. The reader chooses typical or slowest writes. */
 function drawWrites() {
   const usual = byId("way", HTMLSelectElement).value === "usual";
   byId("ways", HTMLElement).replaceChildren(...runs.flatMap(run => {

@@ -1,5 +1,5 @@
-// Shows why a run is not linearizable. It draws the proof, a few operations whose answers no order
-// explains, as bars over time.
+// Shows why a run is not linearizable. The proof is a few operations whose answers no order can
+// explain. This script draws those operations as bars over time.
 
 /**
  * One bar of the proof's picture: an operation or a fault.
@@ -17,7 +17,7 @@ function spanTimeText({ begin, end }) {
 
 /**
  * Draws the proof's bars. An operation takes microseconds and a crash takes seconds, so the axis is
- * not to scale: all begins and ends are evenly spaced.
+ * not to scale: the start and end times are evenly spaced.
  * @param {ProofBars} proof
  */
 function proofTimeline({ operations, faults }) {

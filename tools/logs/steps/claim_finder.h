@@ -38,8 +38,8 @@ class ClaimFinder {
     const Step* begin = nullptr;
     std::uint64_t index = 0;
   };
-  /// The actions of one leader, from the time `begin` on, to get the write's slot or log index
-  /// decided.
+  /// One leader's effort to get the write's slot or log index decided. The round starts at the time
+  /// `begin`.
   struct Round {
     std::uint32_t leader = 0;
     std::uint64_t index = 0;

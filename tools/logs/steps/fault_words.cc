@@ -221,9 +221,9 @@ std::vector<Scene> FaultWords::sum_up(Micros at) {
   return {std::move(scene)};
 }
 
-/// Adds a sentence if it has changed whether the cluster can write. `is_silent` means that the
-/// cause got no sentence of its own; then only an improvement is reported, or that the cluster
-/// cannot recover.
+/// Adds a sentence if the cluster's ability to write has changed. `is_silent` means that the cause
+/// of the change got no sentence of its own. In that case, a sentence is added only if that ability
+/// has improved, or if the cluster cannot recover.
 void FaultWords::tell_consequences(const RunLog& log, bool is_silent, std::vector<Scene>& out) {
   const std::optional<Availability> now = log.cluster().availability();
   if (!now || *now == told_ || told_.is_final() ||
@@ -240,7 +240,7 @@ void FaultWords::tell_consequences(const RunLog& log, bool is_silent, std::vecto
       const NodeSet running = log.cluster().running_with(Role::acceptor);
       NodeSet dead = log.cluster().members().now();
       std::erase_if(dead, [&running](std::uint32_t node) { return running.contains(node); });
-      out.back().postscript = ": it lacks the acceptors of " + nodes_text(dead);
+      out.back().postscript = ": the cluster lacks the acceptors of " + nodes_text(dead);
     }
   }
 }
@@ -255,9 +255,9 @@ std::string FaultWords::warning_of(const Step& advice, const RunLog& log) const 
   const bool is_over = !field_of(advice, "over").empty();
   const NodeSet missing = nodes_in_field(text_in(advice.rest, "missing"));
   const NodeSet running = cluster.running_with(Role::replica);
-  // In two-phase commit, all replicas log the same advice about missing peers. Drop it if an
-  // earlier sentence has said that writes stop, and show its end only for the first running
-  // replica.
+  // In two-phase commit, all replicas log the same advice about missing peers. Drop that advice if
+  // an earlier sentence has said that writes stop. Show the line that withdraws the advice only for
+  // the first running replica.
   const bool is_echo = advice.phase == 3 && about == "quorum" &&
                        (is_over ? !running.empty() && advice.node != *running.begin()
                                 : !missing.empty() && told_.kind != Availability::Kind::writes &&

@@ -18,8 +18,8 @@
 namespace kv::logs {
 
 /// Makes one sentence for each event. A sentence names nodes only as "node 2" or "nodes 1, 2 and
-/// 3", and has no times, ports, paths or process IDs. Its postscript may give advice, such as ":
-/// `quintet ctl restart 2` starts it".
+/// 3", and has no times, ports, paths or process IDs. The scene's postscript may give advice, such
+/// as the command that restarts a node.
 class FaultWords {
  public:
   /// The first `random_failures_max` random failures of roles each get a sentence. Later failures

@@ -14,7 +14,7 @@ struct LoggedOperation {
   std::string id;
   Interval when;  // from the first request to the operation's end, at a server or at its client
   RunFacts run{};
-  std::uint32_t target = 0;  // the node that its client asks; 0: not known
+  std::uint32_t target = 0;  // the node to which the client sends the request; 0: not known
   /// Log lines up to this time can belong to the operation. The time is after the operation's end,
   /// so that late answers are included.
   Micros lines_until = 0;

@@ -77,7 +77,7 @@ const Message* ClaimFinder::add_arrivals(Event event, MessageKind kind) {
     if (latest != nullptr && step->at <= steps_.at_server.end) {
       Claim claim = claim_of(*latest);
       claim.shown_at = step->at;
-      // If several messages arrived, this one's index may belong to another read, so omit it.
+      // If several messages arrived, the latest may answer another read, so omit its log index.
       claim.last = count == 1 ? claim.last : 0;
       add_once(std::move(claim));
       last = latest;
@@ -125,10 +125,12 @@ void ClaimFinder::add_write() {
 
 // --- reads ---------------------------------------------------------------------------------------
 
-/// Before a leader allows a read, it confirms by a round of heartbeats that it still leads. This
-/// adds the first such round during `when`; a reply to a later round confirms it too. `is_granted`
-/// says whether the leader allowed the read. Returns true if it did and the logs show why: by that
-/// round, by a Paxos lease, or because the leader is the only voter.
+/// Adds the round of heartbeats by which a leader confirms that it still leads, before it allows a
+/// read. The first round during `when` is used, and replies to later rounds count too. `is_granted`
+/// says whether the leader allowed the read.
+///
+/// Returns true if the leader allowed the read and the logs show why: the round confirmed the
+/// leader, the leader had a Paxos lease, or the leader is the only voter.
 bool ClaimFinder::add_confirmation(const Interval& when, bool is_granted) {
   // Use only heartbeats whose sending is logged. A heartbeat that only its receiver has logged was
   // sent before the read arrived, and can't confirm the read.
@@ -144,7 +146,7 @@ bool ClaimFinder::add_confirmation(const Interval& when, bool is_granted) {
   NodeSet asked{scene_.lead};
   NodeSet answered = asked;
   NodeSet in_time = asked;
-  // If the logs don't name the members, the nodes that were asked stand in for them.
+  // If the logs don't name the members, count the leader and the asked nodes as the members.
   const auto is_confirmed = [&] {
     return (voters.lists.empty() ? Voters{{asked}} : voters).is_majority(in_time);
   };
@@ -219,7 +221,7 @@ void ClaimFinder::add_read() {
 
 // --- catching up, ballots and failures during an operation ---------------------------------------
 
-/// Whether that node has a request of the operation, and has not answered it yet.
+/// Whether `node` has received a request of the operation by `at`, and has not answered it yet.
 bool ClaimFinder::is_waiting(std::uint32_t node, Micros at) const {
   return at <= steps_.at_server.end &&
          std::ranges::any_of(steps_.requests, [&](const Step* request) {

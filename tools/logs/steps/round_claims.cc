@@ -1,5 +1,5 @@
-// Finds the claims (statements that the logs prove) about a write in Paxos or Raft: what each
-// leader did with the write's slot or entry.
+// Finds the claims (statements that the logs prove) about a write in Paxos or Raft: how each
+// leader handled the write's slot or entry.
 #include <map>
 
 #include "tools/logs/steps/claim_finder.h"
@@ -28,7 +28,7 @@ void count_in(Claim& claim, const NodeSet& agreed, const Voters& voters) {
 
 }  // namespace
 
-/// Returns the voters at time `at`. The log's member list is up to date only until the operation's
+/// Returns the voters at time `at`. The RunLog's member list is current only until the operation's
 /// end, but the decision can come later. So the later steps up to `at` are applied to a copy of
 /// that list.
 Voters ClaimFinder::voters_of(const Round& round, Micros at) const {
@@ -197,8 +197,8 @@ void ClaimFinder::add_replies(Round& round) {
 }
 
 /// Adds the claims of a ballot or term in which the leader logged no decision. In Paxos the value
-/// may be chosen nevertheless: it is enough that a majority has accepted it, even if no node learns
-/// that.
+/// may still be chosen, because a value is chosen as soon as a majority has accepted it, even if no
+/// node knows of that majority.
 void ClaimFinder::add_failed_round(const Round& round) {
   NodeSet answered = round.answered;
   NodeSet refusers;
@@ -250,9 +250,9 @@ bool ClaimFinder::is_applied(const Step& step, const std::vector<Attempt>& attem
          field_of(step, "key") == field_of(*attempts.front().begin, "key");
 }
 
-/// Adds the steps by which the other replicas learn the decision. The leader at once informs the
-/// replica whose client waits; in Raft it uses `forward_reply` for that. The remaining replicas
-/// learn the decision from a later message that the leader would send anyway.
+/// Adds the steps by which the other replicas learn the decision. The leader immediately informs
+/// the replica whose client is waiting; a Raft leader does so with `forward_reply`. The remaining
+/// replicas learn the decision from a later message that the leader would send anyway.
 void ClaimFinder::add_learners(const std::vector<Attempt>& attempts) {
   round_.clear();
   std::set<std::uint64_t> repeated;

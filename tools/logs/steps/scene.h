@@ -40,7 +40,7 @@ enum class Fact : std::uint8_t {
   // Steps of all replication protocols:
   shares,    // `count` commands share one slot or log index
   own_copy,  // the leader has stored its own copy of the entry
-  silent,    // the node was asked, and has not answered
+  silent,    // the node was sent a request, and has not answered
   failed,    // the role that `sender` names is dead at the node
   decision,  // the write is chosen or committed, after `nodes` have agreed
   news,      // the node's message tells `to` that the slot is chosen
@@ -59,7 +59,7 @@ enum class Fact : std::uint8_t {
   steps_down,
   split_vote,  // `nodes` are candidates of one term, and none has won it so far
   adopts,      // the node adopts the value that was accepted in the ballot `text`
-  unnoticed,   // `nodes` have accepted the value, and their proposer has not learned that
+  unnoticed,   // `nodes` have accepted the value, but the proposer does not know that
   truncates,
 };
 
@@ -136,10 +136,10 @@ struct Scene {
   std::uint32_t phase = 0;
   bool is_leaderless = false;  // Paxos with --leader none
   std::string title;           // "PUT colour blue", or the whole sentence if the scene has no rows
-  std::string postscript{};    // is appended to the title, in the terminal only: ", in term 2"
+  std::string postscript{};    // follows the title, in the terminal only: ", in term 2"
   std::vector<Claim> claims{};
   std::uint64_t left_out = 0;  // how many further messages are not shown
-  bool catches_up = false;     // the scene shows only how replicas fetch what they have missed
+  bool catches_up = false;     // the scene shows only how replicas fetch missed log entries
 
   // The next fields are for a scene about a fault: what has changed, and whether writes are still
   // possible.
@@ -171,8 +171,8 @@ Claim claim_of(Fact fact, const Step& step, Role role);
 Claim claim_of_election(const Step& step);
 
 /// Appends the row, or merges it into an earlier row that has the same words and the same sender or
-/// receiver. A merge moves the step up, so it is not done if a row in between may have caused the
-/// step. A mere resend of a message is always merged.
+/// receiver. A merge moves the step up, so rows are not merged if a row between them may have
+/// caused the step. A resend of a message is merged even then.
 void add_row(std::vector<SceneRow>& rows, SceneRow row);
 
 }  // namespace kv::logs

@@ -14,8 +14,8 @@
 namespace kv::logs {
 namespace {
 
-/// After a server's answer, the reader waits this long for the client's line about it. That line
-/// may never come, for example if the client now logs to another file.
+/// After a server's answer, the reader waits this long for the client to log that answer. The
+/// client's line may never come, for example if the client now logs to another file.
 constexpr Micros client_answer_timeout = 1'000'000;
 /// An operation is not shown if a node's log has a gap this soon after it, because the gap may hide
 /// late answers to the operation.

@@ -125,8 +125,8 @@ class SceneReader {
   Micros operations_ran_until_ = 0;
   bool is_under_load_ = false;
 
-  /// The state of the rate limit. Each shown operation advances this time by `operation_interval`,
-  /// and an operation is hidden if that would move it past the operation's own time.
+  /// The state of the rate limit. Each shown operation advances this time by `operation_interval`.
+  /// An operation is hidden if the advanced time would be later than the operation's end.
   Micros shown_until_ = 0;
   Micros dropped_until_ = 0;  // like `shown_until_`, but for malformed packets
   std::uint64_t hidden_ = 0;  // operations not shown since the last notice

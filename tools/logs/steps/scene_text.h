@@ -25,8 +25,8 @@ std::string rows_text(const std::vector<SceneRow>& rows, std::uint32_t phase, st
 std::string cost_text(const Scene& scene);
 
 /// Formats the scenes of one run so that another run of the same operations gives the same text.
-/// The text has no times or IDs, names nodes by their roles, and joins replies in one row in
-/// whichever order they came. Resent messages are left out, also from the cost.
+/// The text has no times or IDs, names nodes by their roles, and joins replies in one row,
+/// regardless of their order. Resent messages are neither shown nor counted in the cost.
 ///
 /// The first leader or coordinator is A. The other nodes are B, C … in the order of their numbers.
 class StepsText {
@@ -39,7 +39,7 @@ class StepsText {
   std::string of(const Scene& scene);
 
   struct Line {
-    std::string nodes;  // who acts, and for whom: "leader → followers B C"
+    std::string nodes;  // the sender and the receivers: "leader → followers B C"
     std::string name;
     std::string remark;
   };

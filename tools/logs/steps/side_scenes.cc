@@ -80,9 +80,9 @@ void SideScenes::add(const Message& message, bool operation_runs) {
   const bool decides = message.kind == MessageKind::commit || message.kind == MessageKind::abort;
   const bool unblocks = decides && blocked_.contains({message.to, std::string{message.round}});
   const bool is_in_operation = message.topic == StepTopic::operation && operation_runs && !unblocks;
-  // Two kinds of messages would only distract, and are left out: those by which a Paxos candidate
-  // catches up during an election, and Raft's `appended` while no scene is open, which only answers
-  // a heartbeat.
+  // Two kinds of messages would only distract, and are left out. The first kind lets a Paxos
+  // candidate catch up during an election. The second is Raft's `appended` while no scene is open,
+  // because that message then only answers a heartbeat.
   const bool is_aside = open_
                             ? message.topic == StepTopic::catch_up && topic_ == StepTopic::election
                             : message.kind == MessageKind::appended;

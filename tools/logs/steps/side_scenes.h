@@ -19,7 +19,7 @@ namespace kv::logs {
 /// Collects messages and steps into side scenes. The caller must add them in time order.
 class SideScenes {
  public:
-  /// A scene ends when nothing was added to it for `silence_least`, or when it has lasted
+  /// A scene ends after `silence_least` without a new message or step, and at the latest after
   /// `length_max`.
   static constexpr Micros silence_least = 100'000;
   static constexpr Micros length_max = 500'000;

@@ -10,8 +10,8 @@ bool is_vote(const Message& item) {
 
 }  // namespace
 
-/// Whether the reply's sender had its record on disk before it replied. That is so if it logged a
-/// sync between its step of the kind `recorded_by` and the reply.
+/// Whether the reply's sender had its record on disk before it replied. The sender must have logged
+/// a sync between the step that wrote the record (its duty is `recorded_by`) and the reply.
 bool ClaimFinder::is_on_disk(const Message& reply, Duty recorded_by) {
   const Step* const record = first_of(steps_.window, [&](const Step& step) {
     return step.node == reply.from && step.round == round_ && step.duty == recorded_by;
@@ -132,7 +132,8 @@ void ClaimFinder::add_outcome(const Step& decision, const std::vector<Message>& 
       count_sync(item.from, {decision.at, item.sent_at()});
     }
   }
-  // Count each participant's sync of the decision. With --presumed commit, no ack would reveal it.
+  // Count each participant's sync of the decision. Search the steps instead of the acks, because
+  // with --presumed commit the participants don't acknowledge a commit.
   for (const Step& step : steps_.window) {
     if (step.duty == Duty::applies && step.round == round_ && step.node != decision.node) {
       count_sync(step.node, {step.at, INT64_MAX});

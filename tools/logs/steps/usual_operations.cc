@@ -19,8 +19,9 @@
 namespace kv::logs {
 namespace {
 
-// How long before an operation its connection may be logged, and how long after it late answers may
-// be logged. Phases 1 and 2 have no replicas, and use the shorter `usual_trail_least`.
+// An operation's connection may be logged up to `usual_lead` before the operation. Late answers may
+// be logged up to `usual_trail` after it. Phases 1 and 2 have no replicas, and use the shorter
+// `usual_trail_least`.
 constexpr Micros usual_lead = 100'000;
 constexpr Micros usual_trail = 1'000'000;
 constexpr Micros usual_trail_least = 50'000;
@@ -86,7 +87,7 @@ struct Candidate {
 
 /// Adds the first answered writes and reads in a server's log.
 Result<> add_candidates(const std::string& file, const RunLog& run, std::vector<Candidate>& found) {
-  RunFacts facts;  // what the lines so far say about the run
+  RunFacts facts;  // the facts about the run from the lines read so far
   // How many candidates were found so far, as counts[is_calm][writes].
   std::array<std::array<std::size_t, 2>, 2> counts{};
   return read_timed_lines({file}, [&](Micros at, std::string_view line) {

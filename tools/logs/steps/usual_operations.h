@@ -16,11 +16,11 @@ namespace kv::logs {
 /// The maximum line width of `quintet compare`.
 inline constexpr std::size_t comparison_columns = 80;
 
-/// The typical write and read of a run. `write` is empty if the logs show the steps of no write,
-/// and the same holds for `read`.
+/// The typical write and read of a run. `write` or `read` is empty if the logs don't show the
+/// steps of any such operation.
 struct UsualOperations {
-  /// The search considers the first this many writes, and as many reads, in each server's log.
-  /// Operations that ran during a fault have a separate limit of the same size.
+  /// The search considers only this many writes and this many reads from the start of each
+  /// server's log. Operations that ran during a fault have a separate limit of the same size.
   static constexpr std::size_t candidates_max = 16;
   /// At most this many log lines from the times of the considered operations are kept.
   static constexpr std::size_t lines_max = 100'000;

@@ -16,8 +16,8 @@ namespace kv::logs {
 inline constexpr std::size_t terminal_columns_least = 60;
 inline constexpr std::size_t terminal_columns_max = 100;
 
-/// Returns the width of the terminal at standard output, clamped to those limits. Returns 0 if
-/// standard output is not a terminal.
+/// Returns the width of the terminal at standard output, clamped to the two limits above. Returns 0
+/// if standard output is not a terminal.
 inline std::size_t terminal_columns() {
   const std::size_t columns = host::window_columns(STDOUT_FILENO);
   return columns == 0 ? 0 : std::clamp(columns, terminal_columns_least, terminal_columns_max);

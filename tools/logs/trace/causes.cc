@@ -58,7 +58,7 @@ std::string end_text(const Notable& operation) {
     case Status::unknown:
       break;
   }
-  return "unknown: it may have been executed or not";
+  return "unknown: it may or may not have been executed";
 }
 
 /// Returns the key from the operation's description, which has the form "put KEY".
@@ -412,9 +412,10 @@ bool Causes::by_leader(const Moment& moment, Part& part) const {
   return true;
 }
 
-/// Sets `part.why` to the reason why one node waited for another: a fault of the awaited node or of
-/// the link, or slow disks. If the part is a wait for votes (it has a `rule`), only the awaited
-/// node and the link can be the reason.
+/// Sets `part.why` to the reason why the node `part.waits` waited. The first choice is a fault or
+/// slow disk of the awaited node, or a fault of the link to that node. A wait for votes (a part
+/// with a `rule`) can have no other reason. Any other wait can also be blamed on the waiting node's
+/// own disk, or on the slow disks that the protocol needs.
 void Causes::add_reason(const Moment& moment, Part& part) const {
   part.why = reason(moment, part.waits, part.node);
   Part disks;
@@ -426,7 +427,7 @@ void Causes::add_reason(const Moment& moment, Part& part) const {
     part.node = part.waits;
   } else if (part.node == 0 && by_disks(moment, disks)) {
     part.node = disks.node;
-    part.why = ", which in turn waited " + disks.what;
+    part.why = ", because the cluster was waiting " + disks.what;
   } else {
     part.node = 0;
   }

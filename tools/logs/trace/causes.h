@@ -58,7 +58,7 @@ class Causes {
   struct Stall {  // a time in which all nodes stalled
     Interval when;
   };
-  struct Meanwhile {  // the events that overlap an operation
+  struct Meanwhile {  // the events that overlap an operation in time
     std::vector<const Trouble*> troubles;
     std::vector<const Election*> elections;
     std::vector<const KeyInDoubt*> doubts;

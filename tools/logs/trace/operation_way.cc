@@ -158,7 +158,7 @@ class Walk {
             .waits = asked_};
   }
 
-  /// Describes the wait for votes. The vote that came last before the decision counts as its cause.
+  /// Describes the wait for votes. The wait is blamed on the last vote before the decision.
   Part votes_from(std::size_t next) const {
     Part part{.what = "for the " + std::string{protocol_->votes} + "s of the others",
               .rule = protocol_->rule,

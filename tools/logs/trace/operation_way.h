@@ -13,7 +13,7 @@ namespace kv::logs {
 
 struct Part {
   Micros length = 0;
-  std::string what;         // what was awaited: "for node 4's vote, the last one needed"
+  std::string what;         // the wait, in words: "for node 4's vote, the last one needed"
   std::string why;          // the reason, if known: ": the disk of node 4 was slow"
   Micros why_length = 0;    // how much of `length` is explained by `why`
   std::string_view rule;    // the protocol's rule behind the wait, with its paper; may be empty
@@ -35,7 +35,7 @@ struct Stretch {
   std::uint32_t asked = 0;  // the node that has the request, or gets it next; 0: not known
   /// The outcome is already decided, so faults of other nodes no longer delay the operation.
   bool decided = false;
-  Part usual;
+  Part usual;  // the normal wait at this point, used if no fault or logged wait explains the time
 };
 
 /// Returns stretches that together cover `whole`. Steps outside `whole` are ignored.

@@ -34,7 +34,8 @@ void sort_steps(std::vector<Step>& steps) {
   });
 }
 
-/// Keeps only each node's first apply of an entry, because a restarted replica may apply it again.
+/// Keeps only the first step in which each node applies an entry, because a restarted replica may
+/// apply the entry again.
 void drop_replays(std::vector<Step>& steps) {
   std::set<std::pair<std::uint32_t, std::uint64_t>> applied;
   std::erase_if(steps, [&applied](const Step& step) {
@@ -140,8 +141,8 @@ void Traces::find_ties(Way& way) {
   }
 }
 
-/// Handles the lines without an ID, in the second pass. A line with an ID concerns only that
-/// operation, so it is skipped here.
+/// Handles the lines without an operation ID, in the second pass over the files. The first pass has
+/// already handled the lines with an ID.
 void Traces::other_line(Micros at, std::string_view text) {
   const std::string_view fields = fields_of(text);
   const LineHead head = head_of(fields);
@@ -258,8 +259,7 @@ std::string wrong_clock(const std::vector<Step>& steps) {
   const auto request = std::ranges::find_if(steps, of_client(Duty::request));
   const auto answer = std::ranges::find_if(steps, of_client(Duty::answer));
   return request != steps.end() && answer < request
-             ? "the answer comes before its request: a clock was set back, and the order is not "
-               "certain\n"
+             ? "the answer precedes its request: a clock was set back, so the order may be wrong\n"
              : "";
 }
 

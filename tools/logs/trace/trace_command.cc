@@ -98,8 +98,8 @@ Result<> look_in(logs::Group& run, const std::string& op, std::vector<Found>& al
   return {};
 }
 
-/// Searches all logs for an operation that belongs to no run: its client reached no server, or that
-/// server's log is missing.
+/// Searches all logs for an operation that belongs to no run. That happens if the client reached no
+/// server, or if the server's log is missing.
 Result<Found> look_everywhere(const std::vector<std::string>& folders, const std::string& op) {
   std::vector<std::string> files;
   for (const std::string& folder : folders) {
@@ -120,10 +120,10 @@ Result<Found> look_everywhere(const std::vector<std::string>& folders, const std
                   [](const logs::Step& step) { return step.author != logs::Author::client; });
   }
   if (found.close_up.steps.empty()) {
-    return Error{files.empty()
-                     ? "no logs in " + folders.front() + ": name a folder with *.log files"
-                     : "no log line has the operation ID " + escaped(op) +
-                           ": --slowest 10 lists some IDs"};
+    return Error{files.empty() ? "there are no logs in " + folders.front() +
+                                     ": name a folder with *.log files"
+                               : "no log line has the operation ID " + escaped(op) +
+                                     ": use --slowest 10 instead of --op to list some IDs"};
   }
   return found;
 }
@@ -255,7 +255,10 @@ int list_slowest(const std::vector<std::string>& folders, const Search& search) 
     }
   }
   return any ? 0
-             : fail_trace("no client's log or history in these folders has a matching operation");
+             : fail_trace(
+                   "no client's log or history in these folders has a matching operation: name the "
+                   "log folder of a run that clients used" +
+                   std::string{search.within ? ", or widen --between" : ""});
 }
 
 // --- all of a run --------------------------------------------------------------------------------
@@ -316,7 +319,9 @@ int trace_command(int argc, const char* const* argv) {
   flags.finally([&] {
     const bool lists = search.slowest > 0 || search.within.has_value();
     if (steps && (lists || !op.empty() || !html.empty())) {
-      return std::string{"--steps prints the whole run: leave the other flags out"};
+      return std::string{
+          "--steps prints the whole run, so it cannot be combined with --op, --slowest, --between "
+          "or --html"};
     }
     return std::string{
         op.empty() && !lists && !steps ? "name an operation with --op ID, or use --slowest 10"

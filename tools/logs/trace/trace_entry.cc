@@ -94,7 +94,8 @@ class EntryLines {
       return &step == decision_;
     }
     if (type.duty == Duty::stores && type.covers) {
-      // A replica that never applies a decided entry may have got a snapshot instead.
+      // A replica that never applies a decided entry may have received a snapshot instead of that
+      // entry. So its appends long after the decision don't count as storing the entry.
       const bool skipped_it = decision_ != nullptr && step.at > decision_->at + catch_up_least &&
                               !applied_.contains(step.node);
       return !holders_.contains(step.node) && !skipped_it;
