@@ -90,7 +90,7 @@ std::optional<Duration> ClockWatch::latest_utc(Instant now) const {
 
 /// The process may be paused between two clock readings, which must not look like skew. So the
 /// monotonic clock is read both before and after the time of day, and each comparison uses the
-/// safer reading.
+/// reading that gives the smaller skew.
 Duration ClockWatch::skew() {
   const MutexLock lock{mutex_};
   const Instant before = host::run_now();

@@ -98,8 +98,8 @@ std::string why_peers_do_not_call(const ReplicaSetup& setup,
   const std::string what = replicas_do_not(not_calling, "reach this one");
   if (!setup.address.empty()) {
     return fmt::format(
-        "{}: its entry in --peers is {}, but it has --rpc {}. Start it with --rpc {}", what,
-        setup.address, setup.listens, setup.address);
+        "{}: this replica's entry in --peers is {}, but it has --rpc {}. Start it with --rpc {}",
+        what, setup.address, setup.listens, setup.address);
   }
   return fmt::format("{}: their --peers and --routes must lead to {} for node {}", what,
                      setup.listens, setup.self.value);
@@ -108,10 +108,9 @@ std::string why_peers_do_not_call(const ReplicaSetup& setup,
 std::string why_founders_are_empty(const ReplicaSetup& setup, const std::vector<NodeId>& empty) {
   const std::string remedy =
       setup.restored_from.empty()
-          ? "If this cluster is new: at each such replica, stop it, move its directory away, and "
-            "use --found. If the cluster had data, restore a backup instead"
-          : "At each such replica, stop it, move its directory away, and restore the same file "
-            "there";
+          ? "If this cluster is new, stop each such replica, move its data directory away, and run "
+            "it once with --found. If the cluster had data, restore a backup instead"
+          : "Stop each such replica, move its data directory away, and restore the same file there";
   return fmt::format("the cluster can't begin: {} began on an empty directory with --join. {}",
                      replicas_text(empty), remedy);
 }
@@ -128,7 +127,8 @@ std::size_t replicas_needed(Quorum quorum, std::size_t voters, bool founding) {
 
 std::string why_too_few(Quorum quorum, const Absences& absent, std::size_t needed) {
   const std::string remedy = absent.flags_suspected
-                                 ? ". One of them refuses this replica: its standard error says why"
+                                 ? ". A missing replica refuses this replica's connections: this "
+                                   "replica's standard error says why"
                              : absent.network_suspected ? ", unless the network is cut or slow"
                                                         : "";
   if (quorum == Quorum::all) {
@@ -147,7 +147,9 @@ std::string why_too_few(Quorum quorum, const Absences& absent, std::size_t neede
 std::string explained(const std::string& refusal) {
   return reason_in(refusal) != FailureReason::no_peer
              ? refusal
-             : refusal + ". That is normal before an `add`, and after a `remove`";
+             : refusal +
+                   ". That is normal before `quintet ctl add` has added a node, and after `quintet "
+                   "ctl remove` has removed it";
 }
 
 Advice advice_for_missing(const PeerContact& link, const std::string& subject) {
@@ -218,19 +220,22 @@ Advice advice_for_joiner(const ReplicaSetup& setup, const PeerContacts& contacts
     if (!call.awaits_restore_of.empty() &&
         now - std::max(call.at, call.trouble_at) < setup.silence_max) {
       return {"disk", call.awaits_restore_of,
-              fmt::format("replica {} was restored from {}, and this replica is one of its "
-                          "founders: stop it, move {} away, and restore the same file here",
+              fmt::format("replica {} was restored from {}, and this replica is a founder (first "
+                          "member) of that restored cluster: stop this replica, move {} away, and "
+                          "restore the same file here",
                           node.value, call.awaits_restore_of, setup.data)};
     }
   }
   return {
       "disk", "waits",
-      fmt::format("this replica has --join, and serves nobody until it is added: `quintet "
-                  "ctl --servers ... add {0} HOST:PORT`, or `replace {0}` if it is a member that "
-                  "has lost its disk. If it was removed, stop it. If the cluster has lost too "
-                  "many disks, use `quintet restore` at every founder. Only for a new cluster "
-                  "without any data, delete {1} and start it without --join, or after --found",
-                  setup.self.value, setup.data)};
+      fmt::format(
+          "this replica was started with --join, and serves nobody until it is added: `quintet ctl "
+          "--servers ... add {0} HOST:PORT` adds it. If node {0} is a member that has lost its "
+          "disk, use `replace {0}` instead. If node {0} was removed, stop this replica. If the "
+          "cluster has lost too many disks, run `quintet restore` at every founder (first member). "
+          "Only for a new cluster without any data: stop this replica, delete {1} and start it "
+          "without --join, or run it once with --found before you start it with --join",
+          setup.self.value, setup.data)};
 }
 
 Advice advice_for_disk(const ReplicaSetup& setup, const MemberList& members,
@@ -246,14 +251,15 @@ Advice advice_for_disk(const ReplicaSetup& setup, const MemberList& members,
   }
   const std::string without_cluster =
       setup.restored_from.empty()
-          ? "If the cluster has lost too many disks, use `quintet restore` at every founder. If it "
-            "is new and has never served, stop all founders, move their directories away, and use "
-            "--found at each"
-          : fmt::format("If the restored cluster has not begun, {}", restore_all_again);
+          ? "If the cluster has lost too many disks, run `quintet restore` at every founder (first "
+            "member). If the cluster is new and has never served, stop all founders, move their "
+            "data directories away, and run each once with --found"
+          : fmt::format("If the restored cluster has never served, {}", restore_all_again);
   return {"disk", "refused",
-          fmt::format("the cluster refuses {1} as the disk of node {0}, so this replica serves "
-                      "nobody. Check --node and --data. If the node lost its disk: `quintet ctl "
-                      "replace {0}`. If it was removed, stop it. {2}",
+          fmt::format("the cluster refuses {1} as the disk of node {0}, because its member list "
+                      "does not have this data directory for that node. So this replica serves no "
+                      "clients. Check --node and --data. If node {0} has lost its disk, run "
+                      "`quintet ctl replace {0}`. If node {0} was removed, stop this replica. {2}",
                       setup.self.value, setup.data, without_cluster)};
 }
 

@@ -33,7 +33,7 @@ bool leads_to(const host::Endpoint& called, const host::Endpoint& listens) {
           (names_wildcard(listens) && names_loopback(called)));
 }
 
-/// Whether a call to `called` misses `listens`, unless a proxy forwards it.
+/// Whether a connection to `called` can reach `listens` only through a proxy.
 bool leads_past(const host::Endpoint& called, const host::Endpoint& listens) {
   return called.port != listens.port || (called.host != listens.host && is_numeric(called) &&
                                          !names_wildcard(called) && !names_wildcard(listens));
@@ -49,8 +49,8 @@ std::string doubt_about_rpc(const host::ServerFlags& flags, const host::Endpoint
   const std::string called = host::to_text(entry);
   if (leads_to(entry, flags.tcp)) {
     return fmt::format(
-        "--peers has {}={}, which is this replica's --tcp port. Give all replicas --peers with the "
-        "--rpc addresses, here {}={}",
+        "--peers has {}={}, which is this replica's --tcp port. In the --peers of every replica, "
+        "list the --rpc addresses, here {}={}",
         flags.node.value, called, flags.node.value, host::to_text(listens));
   }
   if (leads_past(entry, listens)) {
@@ -136,7 +136,7 @@ std::string advice_for_ports(const host::ServerFlags& flags,
     }
     others += " " + flag + " " + (flag == "--rpc" && !entry.empty() ? entry : "0");
   }
-  return "Each server on a machine needs its own ports (0 takes a free one): add" + others;
+  return "Each server on a machine needs its own ports (port 0 picks a free port): add" + others;
 }
 
 }  // namespace kv::rpc

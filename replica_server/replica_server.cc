@@ -344,8 +344,8 @@ Result<> ReplicaServer::Parts::find_founders() {
   }
   if (!server.joins && founders != founders_of(server)) {
     return Error{
-        fmt::format("{} was founded with --peers of {}, but --peers now has {}: start it with the "
-                    "same nodes, or with --join",
+        fmt::format("{} was founded with --peers of {}, but --peers now has {}: start this replica "
+                    "with the original nodes in --peers, or with --join",
                     server.data, founders_line(founders), founders_text(server))};
   }
   return {};

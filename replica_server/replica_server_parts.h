@@ -94,8 +94,8 @@ struct ReplicaServer::Parts final : ReplicaServer {
   std::vector<NodeId> founders;  // for a replica that joins: the nodes to contact
   bool founded_by_step = false;
   bool founded_by_flags = false;
-  /// Describes the first start on this directory, if its --peers or --join differed from today's
-  /// flags.
+  /// Describes the first start on this directory, if its --peers or --join differed from the
+  /// current flags.
   std::optional<FirstStart> other_first_start;
   std::string doubt_about_peers;
   bool may_lead = false;  // the server has started, and its protocol has a leader

@@ -6,9 +6,9 @@
 // shows the founder its mistake, and the founder stops serving. The exception is a cluster that was
 // founded on purpose, with --found (founding.h).
 //
-// A member's address is the one at which its listed disk last answered. Until the disk has
-// answered, it is the address in the member list. Addresses from flags don't count, because a
-// typing error must not stop another cluster.
+// For this check, a member's address is the address at which the member last answered with the disk
+// ID from the member list. Until the member has answered, the address in the member list counts.
+// Addresses from flags don't count, because a typing error must not stop another cluster.
 #pragma once
 
 #include <atomic>

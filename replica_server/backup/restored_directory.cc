@@ -43,11 +43,11 @@ Result<> check_restored_for(host::Disk& disk, const std::string& directory,
       line == owner) {
     return {};
   }
-  return Error{fmt::format(
-      "{} belongs to {}, and this is {}: give this replica its own directory with --data, or "
-      "correct --node and --cluster. If `quintet restore` had the wrong flags, move the directory "
-      "away and restore again",
-      directory, line, owner)};
+  return Error{
+      fmt::format("{} belongs to {}, but this replica is {}: give this replica its own directory "
+                  "with --data, or correct --node and --cluster. If `quintet restore` had the "
+                  "wrong flags, move the directory away and restore again",
+                  directory, line, owner)};
 }
 
 }  // namespace kv::rpc

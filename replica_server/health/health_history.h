@@ -22,7 +22,8 @@ class HealthHistory {
   /// A gap this long between two calls of look() means that the process was paused. All earlier
   /// observations are then discarded.
   static constexpr Duration pause_least = std::chrono::milliseconds{600};
-  /// The pause between two probes while they succeed. Otherwise a probe is sent after each look().
+  /// The pause between two probes while they succeed. While probes fail, a probe is sent after each
+  /// look().
   static constexpr Duration probe_interval = std::chrono::milliseconds{180};
   static constexpr std::size_t probes_open_max = 64;
   /// Under load, a probe may wait in a queue or find the queue full, although the replica works. So

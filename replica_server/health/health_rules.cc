@@ -78,8 +78,8 @@ class HealthJudge {
     return !setup_.probes || (signs_.history.round_trip_at && silence() < recent_max(setup_));
   }
 
-  /// A follower that reaches only its leader sees no majority, but can still serve. That is not an
-  /// outage.
+  /// A follower that reaches only its leader sees no majority, but can still serve. So this
+  /// function does not count that case as an outage.
   bool is_in_outage() const {
     const bool serves_anyway = setup_.quorum == Quorum::majority && setup_.probes &&
                                signs_.serving && silence() < setup_.silence_max;
@@ -151,7 +151,8 @@ class HealthJudge {
     std::string why;
     if (!signs_.serving) {
       why = setup_.quorum == Quorum::majority
-                ? "no leader is known"
+                ? "no leader is known to this replica: wait for the election. If no leader is "
+                  "elected, check the network and the logs of the replicas"
                 : "a replica is not ready, or a role is down, or the replicas' data differs: run "
                   "`quintet ctl status` to find the replica";
     } else if (signs_.lag_entries > 0) {
@@ -161,7 +162,9 @@ class HealthJudge {
           "no round trip to a majority for {} ms: check the other replicas and the network",
           milliseconds_in(since_round_trip()));
     } else {
-      why = "no round trip to a majority since this process started or resumed";
+      why =
+          "no round trip to a majority of the replicas has succeeded since this process started or "
+          "resumed";
     }
     const std::string& failure = signs_.history.probe_failure;
     return failure.empty() ? why : why + "; a read failed: " + failure;

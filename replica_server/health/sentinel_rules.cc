@@ -60,9 +60,9 @@ RespAddress resp_address_of(const PeerResp& peer, const PeerContact& link,
 
 /// Returns the ID of the cluster whose replicas this replica may name to clients. A replica with an
 /// empty disk has no cluster ID yet, and an address in its --peers may belong to another cluster by
-/// now. Such a replica uses the cluster ID of the peers whose member list names it. If there are
-/// none, it uses the cluster ID of all peers. In both cases the peers must agree. Returns 0 if they
-/// disagree, or if the cluster has no ID yet.
+/// now. Such a replica uses the cluster ID of the peers whose member list names it. If no peer's
+/// list names it, the replica uses the cluster ID of all peers. In both cases the peers must agree.
+/// Returns 0 if they disagree, or if the cluster has no ID yet.
 std::uint64_t cluster_to_name(const HealthSigns& signs) {
   if (const std::uint64_t own = signs.members.introduction.list.cluster; own != 0) {
     return own;
@@ -154,8 +154,8 @@ std::map<NodeId, OtherReplica> other_replicas(const ReplicaSetup& setup, const H
 }
 
 /// Returns the replicas that have an address and accept writes, sorted by node. If `answer` is
-/// true, these are the ones that answer. Otherwise they are the silent ones that are guessed to
-/// accept writes. An empty element stands for `self`.
+/// true, the result has the replicas that answer. Otherwise the result has the silent replicas that
+/// are guessed to accept writes. An empty element stands for `self`.
 std::vector<std::optional<RespAddress>> successors_among(
     const std::map<NodeId, OtherReplica>& others, std::optional<NodeId> self, bool answer) {
   std::map<NodeId, std::optional<RespAddress>> by_node;

@@ -4,7 +4,7 @@
 // A client may use any replica as its master, and may listen for switches at any other replica. So
 // every replica publishes a switch for each replica that stops accepting writes. All replicas name
 // the same successor: the lowest node that accepts writes. A replica that hears from no such node
-// guesses from the last reports.
+// guesses the successor from its peers' last reports.
 #pragma once
 
 #include <map>

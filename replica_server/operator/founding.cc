@@ -56,8 +56,8 @@ Result<> found_directory(host::Disk& disk, const std::string& directory,
   }
   if (std::ranges::any_of(names, is_of_a_replica)) {
     return Error{directory +
-                 " has a replica's data: a cluster is founded only once. Start the replica without "
-                 "--found, or give a new cluster another --data"};
+                 " already has a replica's data: a cluster is founded only once. Start the replica "
+                 "without --found, or give a new cluster another --data"};
   }
   if (!error) {
     error = host::write_line(disk, directory, founded_file, founders_line(founders));
@@ -81,8 +81,9 @@ Result<std::vector<NodeId>> founders_by_step(host::Disk& disk, const std::string
   std::vector<NodeId> nodes = founders_in(line);
   if (nodes.empty()) {
     return Error{path +
-                 " is damaged: it must name the founders, such as `nodes 1,2,3`. Write that line "
-                 "with the nodes that --peers had at --found"};
+                 " is damaged: the file must have one line that lists the cluster's first members, "
+                 "such as `nodes 1,2,3`. Rewrite the file with the node numbers that were in "
+                 "--peers when you ran --found"};
   }
   return nodes;
 }

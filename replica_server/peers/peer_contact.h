@@ -1,5 +1,5 @@
-// The transport's knowledge of the other replicas: which ones answer, which ones call this replica,
-// and why the others don't.
+// The transport's knowledge of the other replicas: which replicas answer, which replicas connect to
+// this replica, and why a replica does not answer.
 #pragma once
 
 #include <chrono>
@@ -69,7 +69,8 @@ struct PeerContact {
   Instant connected_since = never;  // `never` while the peer is not connected
   LinkFault fault = LinkFault::unreachable;
   std::string why;  // the last failure; may be empty
-  /// When the peer last polled, if this replica sends to it over the peer's own connection.
+  /// The time of the peer's last poll. The time is set only if this replica sends its messages over
+  /// the connection that the peer opened.
   Instant polled{};
   /// The peer's last sign of life on this connection; `heard` also counts the peer's own
   /// connection. An answer on this connection proves that both directions work.

@@ -178,9 +178,10 @@ void PeerIntake::add_to(PeerCounts& counts) const {
 }
 
 /// Adds the callers' signs of life to `contacts`. There are three kinds. A hello shows that a peer
-/// is back, a moment before the link to it connects. A peer's messages count only while that link
-/// is up, because otherwise the peer can't be answered. And while this replica's loop is busy,
-/// connected peers count as alive, because their messages may be waiting unread.
+/// is back, a moment before this replica's own link to that peer connects. A peer's messages count
+/// only while that link is up, because otherwise the peer can't be answered. And while this
+/// replica's loop is busy, connected peers count as alive, because their messages may be waiting
+/// unread.
 void PeerIntake::add_to(PeerContacts& contacts) const {
   const ReadLock lock{table_mutex_};
   contacts.any_stall_at = contacts.own_stall_at = own_stall_at_;
@@ -376,9 +377,10 @@ Result<> PeerIntake::check_hello(const PeerHello& hello) const {
     return Error{" runs " + versions};
   }
   if (hello.phase != 0 && options_.phase != 0 && hello.phase != options_.phase) {
-    return Error{fmt::format(
-        " is a phase{}_server, node {} a phase{}_server: start the same program for all --peers",
-        hello.phase, self, options_.phase)};
+    return Error{
+        fmt::format(" is a phase{}_server, but node {} is a phase{}_server: start the same program "
+                    "at every address in --peers",
+                    hello.phase, self, options_.phase)};
   }
   if (hello.cluster != options_.cluster) {
     return Error{

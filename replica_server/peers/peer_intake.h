@@ -58,7 +58,7 @@ class PeerIntake {
   void add_to(PeerCounts& counts) const;
   void add_to(PeerContacts& contacts) const;
 
-  // Links call these, and may hold their own lock.
+  // A PeerLink calls the following methods, and may hold its own lock meanwhile.
 
   Introduction own() const;
   PeerPoll poll_for(NodeId node, const host::Endpoint& place) const;
@@ -71,7 +71,8 @@ class PeerIntake {
   /// unanswered, because the same thread may run the loop and read the connections.
   bool is_stalled(Instant now, NodeId node) const;
 
-  // Links call these without their lock, because the replica may answer at once.
+  // A PeerLink calls the following methods without its lock, because the replica may answer at once
+  // through that link.
 
   /// Passes the introduction to the replica as a message.
   void hear(NodeId from, const Introduction& introduction);

@@ -40,7 +40,8 @@ constexpr const char* why_peer_closed = "the peer closed the connection";
 std::string refusal_in(const CallResult& result) {
   switch (result.code) {
     case Code::unimplemented:
-      return "it is not a replica of phases 3 to 5: start the same program for all --peers";
+      return "the server at that address is not a replica of phases 3 to 5: start the same program "
+             "at every address in --peers";
     case Code::failed_precondition:  // only old versions refuse this way, not in a welcome
       return "it runs " + refusal_of_versions({});
     default:
@@ -190,8 +191,9 @@ void PeerLink::record_failure_locked(const std::string& why) {
     // A server closes the connection without an answer when the proof of the secret is wrong.
     contact_.fault = LinkFault::refused;
     contact_.why =
-        "it does not accept this secret: give all replicas the same --cluster-secret, or without "
-        "one the same --password-file";
+        "the peer does not accept this replica's secret: give all replicas the same "
+        "--cluster-secret. If the cluster runs without --cluster-secret, give all replicas the "
+        "same --password-file";
   } else {
     contact_.fault = LinkFault::foreign;
   }
@@ -205,8 +207,8 @@ void PeerLink::close() {
   fail("closing");
 }
 
-/// Closes the connection of this generation if it has failed. Returns true if the connection is
-/// still open.
+/// Closes the connection if it has failed. `generation` identifies the connection (see
+/// generation_). Returns true if the connection is still open.
 bool PeerLink::end_if_failed(std::uint64_t generation) {
   if (generation != generation_) {
     return false;
@@ -382,8 +384,8 @@ std::optional<wire::LinkEvent> PeerLink::transfer_locked() {
 
 void PeerLink::hear_locked(ByteView arrived) {
   const ByteView plain = stream_->decode(arrived);
-  // Process the plaintext before a TLS failure, because it may say why the peer ends the
-  // connection.
+  // Process the decrypted bytes before handling a TLS failure, because those bytes may say why the
+  // peer ends the connection.
   if (!core_->feed(host::run_now(), plain)) {
     failed_ = core_->why();
   } else if (core_->server_is_leaving()) {

@@ -1,9 +1,9 @@
 // Carries messages between replicas over RPC: one connection to each peer, and one one-way call for
-// all messages that leave for it together.
+// each batch of messages to that peer.
 //
 // The sending thread writes to the sockets directly, so sending wakes no other thread. The
-// transport's own thread connects, says hello, pings, and writes what a full socket did not accept.
-// The RPC server's threads receive messages from peers, a batch at a time.
+// transport's own thread connects, says hello, pings, and writes the bytes that a full socket did
+// not accept. The RPC server's threads receive messages from peers, a batch at a time.
 //
 // The transport dials an unreachable peer again and again, with pauses below retry_max. Meanwhile
 // messages for that peer go back over the peer's own connection, or are dropped.

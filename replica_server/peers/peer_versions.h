@@ -1,5 +1,5 @@
-// The versions of the messages between replicas. Each side of a connection names the range that it
-// speaks, and both use the newest version in both ranges.
+// The versions of the messages between replicas. Each side of a connection names the range of
+// versions that it supports. The two sides use the newest version that both support.
 #pragma once
 
 #include <algorithm>

@@ -45,7 +45,7 @@ void PeerWatch::look(const host::ReplicaHost& host) {
   if (const std::string why = host.ailments().why_distrusted; !why.empty()) {
     return tell_if_new({"data", why, why});
   }
-  tell_if_new({"data", "", "the dispute about this replica's data has ended"});
+  tell_if_new({"data", "", "this replica's data is no longer disputed by the other replicas"});
   const Instant now = host::run_now();
   if (now - looked_at_.load() >= pause_least) {
     judges_from_ = std::max(judges_from_.load(), now + resume_grace);

@@ -49,8 +49,8 @@ class PeerWatch {
   /// Implements ReplicaHost::Options::outage, and any thread may call it. While the watch is not
   /// running, only the SecondClusterGuard can cause an outage.
   host::Outage outage(const MemberList& members) const;
-  /// Peers get some time to answer after the replica's start, and outage() can't report them as
-  /// missing before that. Returns that time, with a margin.
+  /// Returns the time after the replica's start from which outage() can report missing peers, plus
+  /// a margin. Until then, the peers have time to answer.
   Duration judges_after() const { return setup_.silence_max + pause_least; }
   const ReplicaSetup& setup() const { return setup_; }
 

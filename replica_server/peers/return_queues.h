@@ -1,8 +1,8 @@
 // Holds the messages that go back over connections which peers opened
 // (common/replica/members/peer_table.h).
 //
-// An RPC server can only answer. So the peer keeps a `peer.poll` call open, and its answer carries
-// the messages. Any thread may call every method.
+// An RPC server can send data only as the answer to a call. So the peer keeps a `peer.poll` call
+// open, and the answer to that call carries the messages. Any thread may call every method.
 #pragma once
 
 #include <deque>

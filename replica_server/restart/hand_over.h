@@ -12,9 +12,9 @@
 namespace kv::rpc {
 
 /// Asks the replica to resign (MemberVerb::resign), and waits at most `timeout` for its answer. The
-/// replica serves meanwhile. The wait ends early unless the other connected voters form a majority,
-/// because fewer could not continue anyway. Fails if the replica leads and no other voter takes
-/// over.
+/// replica serves meanwhile. The wait ends early if the other connected voters are fewer than a
+/// majority, because they could not elect a leader anyway. Fails if the replica leads and no other
+/// voter takes over.
 Result<> hand_over(host::ReplicaHost& replica, NodeId self,
                    const std::function<bool(NodeId)>& is_connected, Duration timeout);
 

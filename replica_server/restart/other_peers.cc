@@ -27,11 +27,12 @@ Result<std::string> judge_other_peers(const host::ServerFlags& flags, const Firs
   const std::vector<NodeId> named = founders_of(flags);
   const Introduction& own = members.introduction;
   if (own.standing != DiskStanding::member && own.list.cluster == 0) {
-    return Error{fmt::format(
-        "{} was first started with --peers of {}, but --peers now has {}: start it with the same "
-        "nodes as the first time, and with --join if it had that, until it is a member. If the "
-        "first start was a mistake, delete the directory with all its data",
-        flags.data, first.line, founders_line(named))};
+    return Error{
+        fmt::format("{} was first started with --peers of {}, but --peers now has {}: start it "
+                    "with the same nodes in --peers as the first time, until this replica is a "
+                    "member. Also give --join if the first start had --join. If the first start "
+                    "was a mistake, delete the directory with all its data",
+                    flags.data, first.line, founders_line(named))};
   }
   const bool is_alone = std::ranges::all_of(
       members.members, [&flags](const Member& member) { return member.node == flags.node; });
@@ -60,9 +61,9 @@ std::string doubt_about_strangers(const host::ServerFlags& flags,
     return {};
   }
   return fmt::format(
-      "--peers has {}, which the member list in {} lacks. That is right if the members changed "
-      "while this replica was down. But --peers adds no member: `quintet ctl add` does. If these "
-      "nodes are running, they may belong to another cluster with other data",
+      "--peers has {}, which the member list in {} lacks. That is expected if the members changed "
+      "while this replica was down. Otherwise use `quintet ctl add`, because --peers adds no "
+      "member. If these nodes are running, they may belong to another cluster with other data",
       founders_line(strangers), flags.data);
 }
 

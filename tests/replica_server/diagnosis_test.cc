@@ -68,7 +68,7 @@ BOOST_FIXTURE_TEST_CASE(the_advice_suspects_the_network_for_a_silent_peer_but_no
   BOOST_TEST(outage().why.ends_with("1 of them, unless the network is cut or slow"));
 }
 
-BOOST_FIXTURE_TEST_CASE(a_learner_counts_neither_for_nor_against_a_majority, FirstOfFive) {
+BOOST_FIXTURE_TEST_CASE(learners_are_ignored_when_the_majority_is_counted, FirstOfFive) {
   members.members[3].standing = members.members[4].standing = MemberStanding::learner;
   silence({3, 4, 5}, setup.silence_max);
   BOOST_TEST(outage().why.empty());

@@ -191,7 +191,7 @@ BOOST_AUTO_TEST_CASE(a_replica_of_version_0_1_0_is_refused_before_it_sends_a_mes
   BOOST_TEST(answer.why.starts_with("node 1 runs an older version"), answer.why);
 }
 
-BOOST_AUTO_TEST_CASE(a_replica_of_version_0_1_0_gets_no_message) {
+BOOST_AUTO_TEST_CASE(the_transport_sends_no_messages_to_a_replica_of_version_0_1_0) {
   std::atomic<int> messages{0};
   Dispatcher its_methods{[] { return host::run_now(); }, [](auto) { return false; }};
   its_methods.add(8, "peer.hello", Safety::idempotent, {.comes_first = true},

@@ -115,7 +115,7 @@ BOOST_AUTO_TEST_CASE(a_replica_with_fixed_members_refuses_to_restart_with_other_
 
 // Node 2 starts with another --presumed than node 1, and is refused. Then node 1 tries to restart
 // with the new value, and fails.
-BOOST_AUTO_TEST_CASE(a_different_value_of_a_cluster_wide_flag_is_refused) {
+BOOST_AUTO_TEST_CASE(a_replica_is_refused_if_its_value_of_a_cluster_wide_flag_differs) {
   ReplicaWorld world{2, primary_backup};
   world.program.choices = [] { return "--presumed abort"; };
   world.start(1);

@@ -38,7 +38,7 @@ std::optional<Objection> objection_to_servers(const ClusterView& view) {
     if (other.status && other.status->standing == DiskStanding::member &&
         view.is_foreign(*other.status)) {
       return permanent_objection(other.address +
-                                 " belongs to another cluster than the other addresses: give "
+                                 " belongs to another cluster, unlike the other addresses: give "
                                  "--servers only the addresses of one cluster");
     }
   }
@@ -61,8 +61,9 @@ std::optional<Objection> objection_of_two_phase(const ChangeRequest& request,
   for (const MemberView& member : view.members) {
     if ((admits || removes_living) && member.is_member && member.node != request.node &&
         !member.is_alive()) {
-      return temporary_objection(member.why_missing() +
-                                 ". Phase 3 needs all other members: start it, or remove it first");
+      return temporary_objection(
+          member.why_missing() +
+          ". Phase 3 needs all other members for this change: start that node, or remove it first");
     }
   }
   return std::nullopt;

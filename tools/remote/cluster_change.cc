@@ -186,7 +186,7 @@ std::optional<Objection> ChangeRun::check_cluster() {
   std::optional<Objection> objection = objection_of_cluster(request_, view_);
   if (!objection && own_ == nullptr && request_.verb == ChangeVerb::transfer &&
       view_.has_leaders() && !view_.find(request_.node)->is_alive()) {
-    // Writes would wait until the leader gives up.
+    // A transfer to a silent node would block writes until the leader gives up the transfer.
     const MemberView& successor = *view_.find(request_.node);
     return until_it_answers(successor.probe, successor.why_missing());
   }
@@ -399,8 +399,9 @@ bool ChangeRun::await_result() {
   return await_view([this] { return shows_result(change_, view_); });
 }
 
-/// Waits until the new member is healthy. It votes before it has applied all the data that it has
-/// received, and an operator may stop the next node as soon as this command prints ok.
+/// Waits until the new member is healthy. The wait is needed because the member votes before it has
+/// applied all the data that it has received, and an operator may stop the next node as soon as
+/// this command prints ok.
 Result<> ChangeRun::await_newcomer() {
   const Instant began = client_.now();
   deadline_ = std::max(deadline_, began + request_.timeout.value_or(change_timeout_default));
@@ -431,8 +432,9 @@ bool ChangeRun::await_view(const std::function<bool()>& holds) {
   return holds();
 }
 
-/// Extends the deadline and prints the progress if the new member has caught up further. It checks
-/// the received bytes too, because the applied entries stand still while a snapshot arrives.
+/// Extends the deadline and prints the progress if the new member has caught up further. The
+/// function checks the received bytes too, because the applied entries stand still while a snapshot
+/// arrives.
 void ChangeRun::watch_newcomer() {
   const Probe probe = newcomer_address_.empty() ? Probe{} : client_.probe(newcomer_address_);
   if (!probe.status) {

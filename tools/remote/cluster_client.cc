@@ -19,8 +19,8 @@ using rpc::Executed;
 using rpc::RpcClient;
 
 constexpr Duration stop_check_interval = std::chrono::milliseconds{50};
-/// A call's timeout is longer than the timeout for connecting by this margin. So a failed
-/// connection ends first, and its more exact reason is reported.
+/// A call's timeout is the timeout for connecting plus this margin. So an attempt to connect times
+/// out before the call does, and the user sees the more exact reason.
 constexpr Duration after_connect_timeout = std::chrono::milliseconds{200};
 /// A status whose wall-clock time is above this limit is rejected: the replica's clock is surely
 /// wrong, and sums of such times could overflow.
@@ -176,7 +176,8 @@ Probe RpcClusterClient::probe_from(const SingleCall& call, const CallResult& res
   if (status.phase == 0 || status.node.value == 0 || status.wall_ms > wall_ms_max ||
       std::max(status.members.members.size(), status.peers.size()) > addresses_max) {
     probe.why_silent =
-        "its answer is not a valid status of a replica: check that this is a replica's RPC address";
+        "the server's answer is not a valid status of a replica: check that this is a replica's "
+        "RPC address";
     return probe;
   }
   probe.clock_ahead_ms =

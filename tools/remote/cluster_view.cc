@@ -237,7 +237,7 @@ Result<> ClusterView::check_known() const {
   const std::vector<std::string> reasons = transformed(
       others, [](const Probe& probe) { return probe.address + ": " + probe.why_silent; });
   return Error{others.empty()
-                   ? "no replica runs: start or resume a replica first"
+                   ? "no replica is running: start or resume a replica first"
                    : fmt::format("no replica gives its status. {}", joined(reasons, "; "))};
 }
 

@@ -27,8 +27,8 @@ void add_remote_flags(host::Flags& flags, RemoteFlags& target);
 /// Fails if a server is on another machine, and there is neither TLS nor --insecure.
 Result<rpc::RpcClient::Options> client_options(const RemoteFlags& remote);
 
-/// `why` says why a connection without TLS has failed before the server's hello. If the server has
-/// closed the connection, this function appends the usual causes.
+/// Returns `why`, and appends the usual causes if the server has closed the connection. `why` is
+/// the error of a connection without TLS that failed before the server's hello.
 std::string with_hint_at_tls(const std::string& why);
 
 }  // namespace kv::remote

@@ -46,7 +46,8 @@ std::string problem_of(const MemberView& member) {
 
 /// Returns how many entries the member is behind. A replica that is cut off does not know that, so
 /// its applied entries are compared with those of the other members. But these numbers are up to a
-/// second old, which under load would look like lag. So a healthy voter's own figure is used.
+/// second old, which under load would look like lag. So for a healthy voter, the function returns
+/// the voter's own metric `lag_entries`.
 std::optional<std::int64_t> lag_of(const MemberView& member, const ClusterView& view) {
   std::optional<std::int64_t> lag = count_at(member, "lag_entries");
   const auto applied = count_at(member, "applied_entries");

@@ -208,7 +208,8 @@ BOOST_AUTO_TEST_CASE(
   BOOST_TEST(cluster.asked_at.size() == 1);
 }
 
-// A full store is the exception, because the store is then full on all members.
+// The add still succeeds if the only problem is a full store, because the store is then full on all
+// members.
 BOOST_AUTO_TEST_CASE(an_add_fails_if_the_new_member_stays_unhealthy) {
   FakeCluster cluster{5, 3};
   cluster.start_empty(4);

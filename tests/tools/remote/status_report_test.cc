@@ -54,7 +54,7 @@ BOOST_AUTO_TEST_CASE(a_table_that_is_too_wide_is_split_into_several_tables) {
   }
 }
 
-BOOST_AUTO_TEST_CASE(a_member_counts_as_alive_if_only_its_peers_reach_it) {
+BOOST_AUTO_TEST_CASE(a_member_that_ctl_cannot_reach_counts_as_alive_if_its_peers_reach_it) {
   FakeCluster cluster{5, 3};
   cluster.kill(2);
   cluster.kill(3);
@@ -65,7 +65,8 @@ BOOST_AUTO_TEST_CASE(a_member_counts_as_alive_if_only_its_peers_reach_it) {
 }
 
 // The followers still call themselves healthy, because they have not timed out yet.
-BOOST_AUTO_TEST_CASE(status_reports_no_writes_between_the_death_of_a_leader_and_the_next_election) {
+BOOST_AUTO_TEST_CASE(
+    status_reports_a_cluster_as_not_writable_from_its_leaders_death_to_the_next_election) {
   FakeCluster cluster{4, 3};
   cluster.at(2).members.leader = cluster.at(3).members.leader = NodeId{1};
   cluster.kill(1);
@@ -157,7 +158,7 @@ BOOST_AUTO_TEST_CASE(ctl_learns_a_missing_address_from_the_peers_of_another_memb
   BOOST_TEST(report_has(status_text(view_of(probes)), "has no address for this node"));
 }
 
-// That replica runs at the address which the member list has for node 2.
+// The replica of the other cluster runs at the address which the member list has for node 2.
 BOOST_AUTO_TEST_CASE(status_fails_if_a_replica_of_another_cluster_answers) {
   FakeCluster cluster{5, 3};
   cluster.at(2).committed = {.cluster = 8, .version = 99};
