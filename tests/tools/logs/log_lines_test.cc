@@ -95,6 +95,12 @@ BOOST_AUTO_TEST_CASE(parsing_malformed_log_fields_never_loops_forever) {
   }
 }
 
+BOOST_AUTO_TEST_CASE(a_json_value_that_equals_the_name_of_a_field_does_not_hide_that_field) {
+  BOOST_TEST(json_text_in(R"({"key":"id","value":"id" , "id" : "c1.2"})", R"("id")") == "c1.2");
+  BOOST_TEST(json_behind(R"({"key":"wall_ns","wall_ns":7})", R"("wall_ns")") == "7}");
+  BOOST_TEST(json_behind(R"({"key":"node"})", R"("node")").empty());
+}
+
 BOOST_AUTO_TEST_SUITE_END()
 
 }  // namespace kv::logs

@@ -295,10 +295,21 @@ std::uint64_t number_in(std::string_view fields, std::string_view name) {
 
 /// Finds the field by a text search for `name`, such as `"id"`, without parsing the JSON. `name`
 /// includes its double quotes, and JSON writes a quote inside a string as \". So the search skips a
-/// value that merely mentions the name. It does stop at an earlier value that equals the name.
+/// value that merely mentions the name. A value that equals the name is followed by no colon.
 std::string_view json_behind(std::string_view line, std::string_view name) {
-  line.remove_prefix(std::min(line.find(name), line.size()));
-  return line.substr(std::min(line.find_first_not_of(" :", name.size()), line.size()));
+  const auto skip_spaces = [&line] {
+    line.remove_prefix(std::min(line.find_first_not_of(' '), line.size()));
+  };
+  for (std::size_t at = line.find(name); at != std::string_view::npos; at = line.find(name)) {
+    line.remove_prefix(at + name.size());
+    skip_spaces();
+    if (line.starts_with(':')) {
+      line.remove_prefix(1);
+      skip_spaces();
+      return line;
+    }
+  }
+  return {};
 }
 
 std::string_view json_text_in(std::string_view line, std::string_view name) {
