@@ -43,17 +43,18 @@ void Simulator::expose_damage() {
 }
 
 void Simulator::check_damage(const Node& stepped) {
-  const auto fail = [&](const char* invariant) {
-    world_.fail(invariant, "node " + std::to_string(stepped.id().value));
+  const auto fail = [&](const char* invariant, const char* fault) {
+    world_.fail(invariant, "node " + std::to_string(stepped.id().value) + " " + fault);
   };
   if (may_be_damaged_.empty() && stepped.verdict() >= DataVerdict::questioned) {
-    fail("sound_replicas_raise_no_alarm");
+    fail("sound_replicas_raise_no_alarm", "suspects damage, although no node's data is damaged");
   }
   if (!stepped.is_damaged()) {
     return;
   }
   if (!may_be_damaged_.contains(stepped.id())) {
-    fail("a_suspect_replica_gives_no_snapshot");
+    fail("a_suspect_replica_gives_no_snapshot",
+         "has damaged data, which it must have got from a replica whose data was in doubt");
   }
   for (const auto& peer : nodes_) {
     if (stepped.may_spread_damage() && peer->up() &&
@@ -92,10 +93,18 @@ void Simulator::judge_damage() {
     if (!runs(each)) {
       continue;
     }
-    if (is_tie != (each->verdict() == DataVerdict::disputed)) {
-      world_.fail(is_tie ? "in_a_tie_nobody_serves" : "a_majority_ends_a_dispute", name);
+    const bool is_disputed = each->verdict() == DataVerdict::disputed;
+    if (is_tie && !is_disputed) {
+      world_.fail("in_a_tie_nobody_serves", name +
+                                                " does not treat its data as disputed, although no "
+                                                "majority of the nodes has undamaged data");
+    } else if (!is_tie && is_disputed) {
+      world_.fail("a_majority_ends_a_dispute", name +
+                                                   " still treats its data as disputed, although "
+                                                   "the nodes can tell whose data is right");
     } else if (!is_tie && each->is_damaged() && each->verdict() != DataVerdict::damaged) {
-      world_.fail("the_majority_stops_a_damaged_replica", name);
+      world_.fail("the_majority_stops_a_damaged_replica",
+                  name + " has damaged data, but the majority has not marked it as damaged");
     }
   }
 }

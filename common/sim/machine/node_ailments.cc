@@ -122,14 +122,17 @@ void Node::check_verdict() {
     was_damaged_ = process_->was_damaged = true;
   }
   const bool is_marked = verdict() == DataVerdict::damaged;
-  const char* const broken = is_marked && !was_damaged_     ? "no_sound_replica_is_marked"
-                             : is_marked && plays("leader") ? "a_damaged_replica_does_not_lead"
-                             : was_marked_ && !is_marked    ? "a_mark_survives_a_restart"
-                                                            : nullptr;
-  was_marked_ = is_marked;
-  if (broken != nullptr) {
-    world_.fail(broken, "node " + std::to_string(self_.value));
+  const auto fail = [this](const char* invariant, const char* fault) {
+    world_.fail(invariant, "node " + std::to_string(self_.value) + " " + fault);
+  };
+  if (is_marked && !was_damaged_) {
+    fail("no_sound_replica_is_marked", "is marked as damaged, although its data was never damaged");
+  } else if (is_marked && plays("leader")) {
+    fail("a_damaged_replica_does_not_lead", "leads the cluster, although it is marked as damaged");
+  } else if (was_marked_ && !is_marked) {
+    fail("a_mark_survives_a_restart", "was marked as damaged, but has lost that mark");
   }
+  was_marked_ = is_marked;
 }
 
 }  // namespace kv::sim

@@ -287,8 +287,8 @@ void Operator::ask(MemberVerb verb, NodeId node) {
   for (Known& each : known_) {
     each.has_written = each.has_read = false;
   }
-  waits_for_ = "the command `" + std::string{command_of(verb)} + "` of " + name +
-               " to succeed; the last refused request got the answer: " + last_refusal_;
+  waits_for_ = "the command `" + std::string{command_of(verb)} + "` of " + name + " to succeed" +
+               last_refusal_;
   open_ = Open{.number = ++commands_ << purpose_bits,
                .verb = verb,
                .node = node,
@@ -321,8 +321,7 @@ void Operator::try_members() {
     is_done_ = false;
     const bool writes = !seen.has_written;
     waits_for_ = std::string{writes ? "a write" : "a read"} + " at node " +
-                 std::to_string(node.value) +
-                 " to succeed; the last refused request got the answer: " + last_refusal_;
+                 std::to_string(node.value) + " to succeed" + last_refusal_;
     if (now_ < seen.try_ends) {
       // Wait for the open request, because further writes of the key would only queue behind it.
       continue;
@@ -349,7 +348,11 @@ void Operator::find_blamed_node(const std::string& why) {
 
 void Operator::on_answer(std::uint64_t number, const Reply& reply) {
   const bool is_ok = reply.status == Status::ok;
-  last_refusal_ = is_ok ? last_refusal_ : std::string{name_of(reply.status)} + " " + reply.why;
+  if (!is_ok) {
+    last_refusal_ =
+        "; the last refused request got the answer: " + std::string{name_of(reply.status)} + " " +
+        reply.why;
+  }
   if (const auto purpose = static_cast<std::uint32_t>(number % (1U << purpose_bits));
       purpose != 0) {
     Known& tried = known({purpose >> 1});

@@ -133,7 +133,7 @@ class Operator {
   bool repairs_ = false;
   bool is_done_ = false;
   std::string waits_for_;
-  std::string last_refusal_;
+  std::string last_refusal_;  // the end of `waits_for_`; empty until a request is refused
 };
 
 }  // namespace kv::sim
