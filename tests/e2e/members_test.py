@@ -75,7 +75,7 @@ def lose_a_disk_and_come_back_as_a_new_member(cluster, node):
     cluster.ctl("kill", node)
     if cluster.phase == 5:
         refusal = cluster.ctl("transfer", node, status=1).err
-        assert re.match(f"quintet ctl: node {node}(: it has not been heard| did not take over)", refusal)
+        assert re.match(f"quintet ctl: node {node}(: it has not answered lately| did not take over)", refusal)
     shutil.rmtree(cluster.dir / f"data/node{node}")
     (cluster.dir / f"data/node{node}").mkdir()
     cluster.ctl("restart", node)

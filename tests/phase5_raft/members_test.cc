@@ -179,7 +179,7 @@ BOOST_AUTO_TEST_CASE(leadership_goes_to_whom_it_is_transferred) {
              "bad_request node 7 has no vote, so it cannot lead: choose a voting member");
   group.cut(2);
   BOOST_TEST(op.change(3, MemberVerb::transfer, 2) ==
-             "aborted node 2 did not take over the leadership in time: check that it is running, "
+             "aborted node 2 did not take over in time: check that it is running, "
              "and try again");
   BOOST_TEST(op.change(3, MemberVerb::transfer, 2) ==
              "aborted node 2: it has not answered lately, so it can't take over");

@@ -82,9 +82,7 @@ BOOST_AUTO_TEST_CASE(a_replica_without_the_cluster_secret_receives_no_messages) 
   knows.answer_patience = std::chrono::milliseconds{200};
   BOOST_REQUIRE(world.start(1, knows));
   world.start(2);
-  BOOST_TEST(
-      world.ask(1, "PUT k v") ==
-      "UNKNOWN no answer in time from the cluster, so the outcome of this request is unknown");
+  BOOST_TEST(world.ask(1, "PUT k v") == "UNKNOWN no answer in time");
   world.servers[1].reset();
   knows = world.flags(2);
   knows.secret_file = world.file("secret");

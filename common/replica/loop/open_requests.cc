@@ -10,10 +10,6 @@
 namespace kv::host {
 namespace {
 
-/// The reason for a request that timed out after the Replica had received it.
-constexpr const char* why_unanswered =
-    "no answer in time from the cluster, so the outcome of this request is unknown";
-
 bool needs_time(const Reply& reply) {
   return reply.status == Status::aborted && reason_in(reply.why) == FailureReason::time_is_needed;
 }
@@ -279,7 +275,7 @@ void OpenRequests::expire(Instant now) {
     }
     const bool delivered = found->second.delivered;
     answer(id, {.status = delivered ? Status::unknown : Status::unavailable,
-                .why = delivered ? why_unanswered : why_too_busy});
+                .why = delivered ? "no answer in time" : why_too_busy});
   }
 }
 

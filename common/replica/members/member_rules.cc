@@ -49,7 +49,7 @@ Ruling rule_on_add(const MemberChange& change, const ChangeFacts& facts) {
   const std::optional<Announcement>& applicant = facts.replies.applicant;
   if (member == nullptr && facts.list.members.size() >= facts.members_max) {
     return refuse_change(node_text(change.node) +
-                         " can't be added, because a cluster may have at most " +
+                         " can't be added, because a cluster has at most " +
                          std::to_string(facts.members_max) + " members: remove a member first");
   }
   if (applicant && (member == nullptr || member->disk != applicant->disk ||
@@ -174,8 +174,7 @@ std::string why_transfer_waits(NodeId node) {
 }
 
 std::string why_transfer_failed(NodeId node) {
-  return node_text(node) +
-         " did not take over the leadership in time: check that it is running, and try again";
+  return node_text(node) + " did not take over in time: check that it is running, and try again";
 }
 
 std::string why_not_leading(NodeId leader) {

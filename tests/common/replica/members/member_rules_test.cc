@@ -80,7 +80,7 @@ BOOST_AUTO_TEST_CASE(the_next_step_of_adding_a_node_depends_on_the_state_of_that
       {add(2), {.applicant = 20}, "admit 1=10a 2=20own 3=30c level 2"},
       {add(2),
        {.members_max = 2},
-       "refuse: node 2 can't be added, because a cluster may have at most 2 members: remove a "
+       "refuse: node 2 can't be added, because a cluster has at most 2 members: remove a "
        "member first"},
       {add(2),
        {.applicant = 20, .applicant_level = 1},
