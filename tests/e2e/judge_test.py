@@ -41,7 +41,7 @@ RUDE = {
     'print("debug: hello")': r"line 2 of n1's output is no JSON object \(logs belong on .*: debug: hello",
     "print({'src': name})": "line 2 of n1's output is no JSON object .JSON has double quotes.: {'src'",
     'print("{}")': 'line 2 of n1\'s output needs "src" and "dest"',
-    'send("n9", {})': 'line 2 of n1\'s output has a "dest" that is no node',
+    'send("n9", {})': 'line 2 of n1\'s output has a "dest" that is not a node',
     'send("c1", {"type": "read_ok"})': 'line 2 of n1\'s output .* "in_reply_to"',
     'answer(next(requests), type="done")': r"line 2 of n1's output should be \w+_ok or an error",
     'raise KeyError("term")': "n1 has crashed with exit status 1. Its output ends with line 1: .*KeyError: 'term'",

@@ -16,7 +16,7 @@ constexpr std::int64_t requests_per_election = 90;
 constexpr std::int64_t adapted_rate_least = 25;
 constexpr std::string_view swapped_key = "99999";
 /// A value that a node returns is cut to this length. The clients write only shorter values, so the
-/// rest would prove nothing more.
+/// shortened value still proves that the answer is wrong.
 constexpr std::size_t value_bytes_kept = 100;
 /// Each run writes values from its own block of numbers, so a value from another block shows that a
 /// node has kept data of an earlier run. Only this many values at the start of each block count as
@@ -26,7 +26,7 @@ constexpr std::uint64_t keys_written_at_once = 2;
 /// A key gets only a few writes, so that later writes don't hide a lost write. Each write adds a
 /// weight to a counter. When the counter exceeds this limit, the clients move on to the next key.
 constexpr std::uint64_t weight_of_a_key = 24;
-constexpr std::uint64_t weight_of_a_success = 3;  // added to the 1 that each attempted write weighs
+constexpr std::uint64_t weight_of_a_success = 3;  // an attempt weighs 1, and a success adds this
 constexpr std::uint64_t puts_per_zero = 40;
 constexpr Duration pause_after_refusal_max = std::chrono::milliseconds{200};
 
@@ -52,7 +52,7 @@ Result<> take_result(const maelstrom::Message& answer, sim::Operation& operation
   }
   const std::optional<std::string> value = answer.datum("value");
   if (!value) {
-    return Error{R"(needs a "value")"};
+    return Error{R"(needs a "value", because it is a read_ok)"};
   }
   operation.result = *value == "null" ? Status::not_found : Status::ok;
   operation.value = *value == "null" ? "" : excerpt_of(*value, value_bytes_kept);

@@ -9,7 +9,7 @@
 //   was lost.
 // - A slow program gets a slow load, because many programs repair a log by only one entry in each
 //   round trip.
-// - An answer counts however late it comes. After the timeout, its client continues under a new
+// - An answer counts even if it comes late. After a timeout, the client continues under a new
 //   name.
 #pragma once
 
@@ -159,7 +159,7 @@ class Clients {
   std::map<std::pair<std::uint64_t, std::int64_t>, Request*> open_;
   std::uint64_t next_value_;
   std::uint64_t first_key_ = 0;  // the lowest of the keys that are being written
-  /// The writes since first_key_ changed; successful writes count more.
+  /// A weighted count of the writes since first_key_ changed. A successful write weighs more.
   std::uint64_t writes_weight_ = 0;
   std::vector<std::uint64_t> written_;  // the key of each acknowledged write
   std::set<std::uint64_t> used_keys_;   // the keys of all attempted writes

@@ -112,7 +112,7 @@ Result<> choose_tests(Settings& settings) {
   if (!settings.grades) {
     const bool needs_grade = settings.lists || !settings.only.empty() || settings.progress_within;
     if (needs_grade) {
-      return Error{"--only, --list and --progress-within are for a grade: add --grade"};
+      return Error{"--only, --list and --progress-within work only when grading: add --grade"};
     }
     return {};
   }
@@ -144,8 +144,8 @@ Result<> complete_settings(Settings& settings) {
   judge::RunOptions& run = settings.run;
   if ((settings.command.empty() && !settings.lists) || !settings.before_dashes.empty()) {
     return Error{
-        std::string{"the program must stand after `--`, as in quintet judge -- python3 mine.py"} +
-        (settings.only.empty() ? "" : "; put commas between the names of --only")};
+        std::string{"the program must come after `--`, as in quintet judge -- python3 mine.py"} +
+        (settings.only.empty() ? "" : "; separate the test names of --only with commas")};
   }
   if (settings.lists) {
     return {};
@@ -243,8 +243,8 @@ int list_tests(const Settings& settings) {
 }
 
 int run_grade(const Settings& settings, std::span<const char* const> arguments) {
-  // While this object exists, a signal such as Ctrl-C is remembered even between two runs. It then
-  // ends the next run.
+  // While this object exists, a signal such as Ctrl-C is remembered even between two runs. The
+  // remembered signal then ends the next run.
   const sim::Interrupts interrupts;
   judge::Grader grader{settings.run, settings.tests, arguments};
   if (settings.missing_program) {

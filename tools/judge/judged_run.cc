@@ -350,7 +350,7 @@ Result<> JudgedRun::route(NodeId from, const maelstrom::Message& message, std::s
   }
   const bool is_answer = number_after('c', message.dest).has_value();
   if (!is_answer && !Services::has(message.dest)) {
-    return Error{R"(has a "dest" that is no node, client or service: )"
+    return Error{R"(has a "dest" that is not a node, client or service: )"
                  "use a name from node_ids, or the src of a request"};
   }
   if (!is_answer && test_) {
@@ -365,8 +365,8 @@ Result<> JudgedRun::route(NodeId from, const maelstrom::Message& message, std::s
   }
   const maelstrom::Message answer =
       maelstrom::reply_to(message, message.dest, services_.answer(from, message));
-  // A service answers the request's `src`. If that is a client, the node has forwarded the client's
-  // request, and the service's answer counts as the node's answer to that client.
+  // A service answers the request's `src`. If `src` is a client, the node has forwarded the
+  // client's request, and the service's answer counts as the node's answer to that client.
   if (number_after('c', answer.dest)) {
     return route(from, answer, maelstrom::format_message(answer));
   }

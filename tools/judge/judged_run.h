@@ -29,8 +29,8 @@ struct RunOptions {
   std::uint64_t seed = 1;
   /// Receives a line for the user when the faults change. It may be empty.
   std::function<void(const std::string&)> tell;
-  /// The run of a graded test, or null. Its steps replace the warm-up, the rounds and the last
-  /// reads, and the nodes may not use Maelstrom's services.
+  /// The run of a graded test, or null. The test's steps replace the warm-up, the rounds and the
+  /// last reads, and the nodes may not use Maelstrom's services.
   const TestRun* test = nullptr;
   Duration progress_within = std::chrono::seconds{15};
   /// Selects the range of numbers that the clients write; see Clients::value_blocks.

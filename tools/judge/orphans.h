@@ -18,8 +18,8 @@ class Orphans {
   ~Orphans();
 
  private:
-  /// The children that this process had before, for example from a shell that called exec(). They
-  /// are not killed.
+  /// The children that this process had before the constructor ran, for example from a shell that
+  /// called exec(). The destructor does not kill these children.
   const std::vector<pid_t> inherited_;
 };
 

@@ -130,7 +130,7 @@ Result<> Programs::launch(Node& node) {
   }
   int ends[2];
   if (::pipe2(ends, O_CLOEXEC) != 0) {
-    return Error{std::string{"cannot make a pipe: "} + std::strerror(errno)};
+    return Error{std::string{"cannot make a pipe for its standard input: "} + std::strerror(errno)};
   }
   const host::Descriptor its_end{ends[0]};
   evutil_make_socket_nonblocking(ends[1]);
@@ -346,7 +346,7 @@ std::string Programs::output_so_far(const Node& node) const {
   if (node.lines > 0) {
     return fmt::format("Its output ends with line {}: {}", node.lines, node.last_line);
   }
-  return node.process->is_ending() ? "It ended before line 1 of its output."
+  return node.process->is_ending() ? "It ended before it printed anything to standard output."
                                    : "Line 1 of its output is missing: either the program starts "
                                      "too slowly, or it does not flush after each line.";
 }

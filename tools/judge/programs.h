@@ -1,6 +1,6 @@
-// Runs the nodes of a judged program as processes. Programs initializes them, writes to their
-// input, and reads their messages. It notices when a node crashes, hangs, floods its output, or
-// prints a line that is not a message.
+// Runs the nodes of a judged program as processes. The class Programs initializes the nodes, writes
+// to their input, and reads their messages. It notices when a node crashes, hangs, floods its
+// output, or prints a line that is not a message.
 #pragma once
 
 #include <event2/bufferevent.h>
@@ -30,7 +30,7 @@ class Programs final : public cluster::FaultTarget {
   /// A running node counts as hung if it gets messages, but prints no line for this time.
   static constexpr Duration silence_max = std::chrono::seconds{12};
   static constexpr std::size_t line_bytes_max = std::size_t{16} * 1024 * 1024;
-  // The limits of one node's output. More counts as a flood, and ends the run.
+  // The limits of one node's output. A node that exceeds either limit ends the run.
   static constexpr std::uint64_t lines_a_second_max = 20'000;
   static constexpr std::uint64_t bytes_a_second_max = std::uint64_t{128} * 1024 * 1024;
   /// The limit of the input that a node has not read yet. Further messages to that node are lost.
@@ -83,8 +83,8 @@ class Programs final : public cluster::FaultTarget {
   bool has_failed_to_launch() const { return has_failed_to_launch_; }
   /// Whether all running nodes have answered `init`.
   bool are_ready() const;
-  /// Returns lines for the end of the run. They describe the stack traces that the failure's text
-  /// has not shown, and the messages that Maelstrom would reject.
+  /// Returns lines for the end of the run. The lines describe the stack traces that no error
+  /// message has shown yet, and the messages that Maelstrom would reject.
   std::string remarks();
 
   Result<> kill(NodeId node) override;

@@ -47,13 +47,13 @@ struct Record {
   std::optional<Error> failure;     // why the run ended early
   std::vector<TriedRound> tried{};  // the rounds of faults that were played; empty with --scenario
   std::size_t rounds_stalled = 0;   // how many rounds ended early for lack of progress
-  /// No write succeeded even without faults, so no further round was played.
+  /// True if writes stopped succeeding even without faults, so no further round was played.
   bool has_stood_still = false;
   std::set<std::string> stalled_rounds{};  // the names of the rounds without progress
   bool is_aborted = false;  // a signal or the machine has caused the failure, not the program
 
   std::string findings{};  // lines about the rules of Raft that the program has broken
-  std::string leaders{};   // a line that says who led in which term, if the judge can tell
+  std::string leaders{};   // a line that names each term's leader, if the judge can tell
   /// Text for the report, which says that a node has returned a value that was written in an
   /// earlier run or test. Empty if no node has returned such a value.
   std::string old_data{};

@@ -24,15 +24,15 @@ constexpr Pace paces[] = {{std::chrono::milliseconds{1200}, seconds{40}, seconds
 
 constexpr Duration review_least = seconds{1};
 constexpr Duration leaderless_pause_max = seconds{1};
-/// is_leaderless() ignores a link if the busiest link carries more than this many times as many
-/// messages. Followers may send to each other too, but far less often than their leader sends to
-/// them.
+/// is_leaderless() ignores a link if the link's message count, multiplied by this ratio, is below
+/// the count of the busiest link. Followers may send to each other too, but far less often than
+/// their leader sends to them.
 constexpr std::size_t busy_link_ratio_max = 6;
 constexpr Duration probe_pause_least = std::chrono::milliseconds{60};
 constexpr int trickles_per_election = 3;
 constexpr std::uint32_t reads_at_broadcasts_max = 12;
-/// A stage waits for writes for stall_least, or for elections_per_stall elections if that is
-/// longer.
+/// A stage counts as stalled if its writes take longer than stall_least, and also longer than
+/// elections_per_stall elections.
 constexpr Duration stall_least = seconds{3};
 constexpr int elections_per_stall = 6;
 /// After this many stalled rounds without any election, the program probably has a fixed leader.
@@ -69,9 +69,9 @@ void RoundPlayer::time_first_election(Duration time) {
   clients_.adapt_to(recovery_);
 }
 
-/// Returns the median of the measured election times. Of two times it takes the longer. The first
-/// time is measured at the program's start, and is too short if the program begins with a fixed
-/// leader.
+/// Returns the median of the measured election times. If there are two middle values, it returns
+/// the longer one. The first measurement is taken at the program's start, and is too short if the
+/// program begins with a fixed leader.
 Duration RoundPlayer::election() const {
   return elections_.empty() ? Duration{} : elections_[elections_.size() / 2];
 }

@@ -26,7 +26,7 @@ class RoundPlayer {
 
   struct Actions {
     /// Ends the earlier faults unless the stage keeps them, begins the stage's faults, and prints
-    /// its words.
+    /// the stage's description.
     std::function<void(const Stage&)> strike;
     std::function<void(const std::vector<Request*>&)> send;
   };
@@ -59,8 +59,8 @@ class RoundPlayer {
   bool stands_still(Instant now) const;
   /// Whether the stage has waited for its writes for longer than its own limit, or than `limit`.
   bool waits_in_vain(Instant now, Duration limit) const;
-  /// Returns the nodes from which the latest stage expects no writes. They are a minority if the
-  /// stage waits for writes.
+  /// Returns the nodes from which the latest stage expects no writes. If the stage waits for
+  /// writes, these nodes are a minority.
   const std::vector<NodeId>& apart() const { return apart_; }
   /// Whether the latest round has created the situation that it tests: the right nodes have
   /// campaigned, become leader and sent their entries.
@@ -112,7 +112,8 @@ class RoundPlayer {
   Instant next_trickle_{};
   Instant burst_began_{};
   NodeId burst_node_;
-  /// burst_node_ has acknowledged a write of its latest burst of writes, or a later write.
+  /// True once burst_node_ has acknowledged a write of its latest burst of writes, or a later
+  /// write.
   bool burst_has_succeeded_ = false;
   std::map<NodeId, std::string> burst_values_;  // the first value of each node's latest burst
   /// Counts each link's messages between the first acknowledged write and the first round.

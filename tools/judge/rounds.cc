@@ -33,7 +33,7 @@ Rounds::Rounds(std::uint32_t nodes, bool kills, Random random)
       {Kind::late_acknowledgements, Kind::succession, Kind::rivals, Kind::late_rival},
       {Kind::kill_leader},
       // A program with the bug of the Raft paper's figure 8 applies entries that are later
-      // replaced. But the node that leads after the first round figure_8 never applied them, so its
+      // replaced. But the node that leads after the first figure_8 round never applied them, so its
       // answers are right. The next round therefore deposes that leader, so that reads reach a node
       // with a wrong store.
       {Kind::figure_8, Kind::late_appends, Kind::late_votes, Kind::reinstate, Kind::late_forwards},

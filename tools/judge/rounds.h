@@ -1,8 +1,8 @@
 // The plan of the faults that the judge plays by default. Each round aims at known mistakes.
 //
-// A stage does not last for a fixed time, but until the program has done what the stage waits for.
-// So a program that elects in 4 s gets the same rounds as one that needs 0.2 s; its run only takes
-// longer.
+// A stage does not last for a fixed time, but until an event such as a successful write. So a
+// program that elects a leader in 4 s gets the same rounds as one that needs 0.2 s. The slower
+// program's run only takes longer.
 #pragma once
 
 #include <cstdint>
@@ -62,7 +62,7 @@ class Rounds {
   /// Call this when a stage with `tests_choice` has timed out: the judge could not choose the
   /// leader.
   void note_failed_choice();
-  /// Returns the name of the latest round, as the table in docs/JUDGE.md has it.
+  /// Returns the name of the latest round. The table in docs/JUDGE.md uses the same names.
   std::string_view name() const;
 
  private:

@@ -39,7 +39,7 @@ class Router final : public cluster::FaultyLinks {
   void note_served(NodeId node);
   /// Guesses the leader from the latest messages among `nodes`, and sorts it to the front. The
   /// leader is the node that exchanges messages with several others, in either direction. In a tie,
-  /// it is the node that has answered the most clients.
+  /// the leader is the node that has served the most client requests recently.
   std::vector<NodeId> leader_first(std::vector<NodeId> nodes) const;
   /// Returns the node that is most likely the leader, among the nodes that are not in `apart`.
   NodeId busiest(const std::vector<NodeId>& apart = {}) const;

@@ -27,8 +27,7 @@ constexpr std::size_t witnesses_shown_max = 8;
 
 /// The messages that the report's diagram will show. It maps each message's number to its label.
 using Chosen = std::map<std::uint64_t, std::string>;
-/// Messages are of one sort if they have the same sender, receiver and type, and all arrived or
-/// were all lost.
+/// A message's sort consists of its sender, its receiver, its type, and whether it has arrived.
 using MessageSort = std::tuple<NodeId, NodeId, std::string, bool>;
 
 MessageSort sort_of(const LoggedMessage& message) {
@@ -50,8 +49,8 @@ std::string question_of(const sim::Operation& operation) {
 }
 
 /// Chooses the first message of each sort that carries the request, and the next message in the
-/// opposite direction. After the client's answer, it chooses only messages that take a write to a
-/// node which lacks it.
+/// opposite direction. After the client's answer, it chooses only messages that carry the write to
+/// a node which has not received the write yet.
 void choose_carriers(const Record& record, const Request& request, Instant end, Chosen& chosen) {
   const sim::Operation& operation = request.operation;
   const std::optional<std::size_t> index =

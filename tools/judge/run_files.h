@@ -25,8 +25,8 @@ std::string doubt_line(const Verdict& verdict);
 logs::ReportSubject subject_of(const Record& record, const Verdict& verdict,
                                const Programs::Options& programs);
 
-/// The diagram shows at most this many messages besides those of the operations that prove the
-/// wrong answer.
+/// The report's diagram shows the messages of the operations that prove a wrong answer, and at most
+/// this many other messages.
 inline constexpr std::size_t context_messages_max = 30;
 
 /// Returns the steps of the report's diagram (logs::proof_steps_file): the requests and answers of

@@ -7,8 +7,8 @@
 namespace kv::judge {
 namespace {
 
-/// The bytes that count against Services::bytes_max for each key, without its values, and for each
-/// client of seq-kv.
+/// The fixed overhead of each key, and of each client of seq-kv. Both count against
+/// Services::bytes_max, in addition to the bytes of the names and values.
 constexpr std::size_t bytes_of_a_key = 1024;
 constexpr std::size_t bytes_of_a_session = 128;
 
@@ -18,8 +18,8 @@ Reply services_are_full() {
                  std::to_string(Services::bytes_max >> 20) + " MiB"};
 }
 
-/// Returns the reply to a command whose key has the value `found`, or is absent if that is null.
-/// Nothing is written.
+/// Returns the reply to a command, without writing anything. `found` is the value of the command's
+/// key, or null if the key is absent.
 Reply reply_on_finding(const std::string* found, const Command& command, bool creates) {
   const bool compares = command.verb == Verb::compare_and_set;
   if (found == nullptr && (command.verb == Verb::get || (compares && !creates))) {

@@ -1,4 +1,4 @@
-// Maelstrom's services, which a node can ask like a client: lin-kv, seq-kv, lww-kv and lin-tso.
+// Maelstrom's services, to which a node can send requests: lin-kv, seq-kv, lww-kv and lin-tso.
 //
 // seq-kv and lww-kv give as few guarantees as Maelstrom's own versions, so that a program which
 // relies on them fails:

@@ -1,4 +1,5 @@
-// One step of a round of faults: what happens when it begins, and what it waits for.
+// A stage is one step of a round of faults. It lists the faults and requests with which the step
+// begins, and the conditions that end the step.
 #pragma once
 
 #include <cstdint>
@@ -43,7 +44,7 @@ struct Stage {
   /// its first entry commits.
   bool reads_at_broadcasts = false;
 
-  // The stage waits for all of the following conditions, and then lasts for `linger` more.
+  // The stage waits for all of the following conditions, and then for the time `linger`.
   /// Wait until `writes` new writes have succeeded. Writes that a node of `apart` has received or
   /// answered don't count.
   bool waits = true;
@@ -51,8 +52,8 @@ struct Stage {
   std::vector<NodeId> apart{};
   bool reviews = false;  // wait until the latest `keys` keys have been read
   std::uint64_t keys = reviewed_keys;
-  /// Wait until `broadcasts` of these nodes have sent to several others. A node that hears nothing
-  /// and gets no requests does that when it campaigns.
+  /// Wait until `broadcasts` of these nodes have sent to several others. If a node receives no
+  /// messages and no requests, such a broadcast means that it campaigns.
   std::vector<NodeId> broadcasters{};
   std::uint32_t broadcasts = 0;
   /// Wait until this node, which has received the latest burst of writes, acknowledges one of those
@@ -66,20 +67,21 @@ struct Stage {
   bool stops_replicator = false;
   Duration linger = std::chrono::milliseconds{250};
 
-  /// The timeout of the conditions above. After it, a stage with `waits` ends its round. After any
-  /// other stage, the round continues, but leaves out the next `skips` stages.
+  /// The timeout of the conditions above. If a stage with `waits` times out, its round ends. If any
+  /// other stage times out, the round continues, but leaves out the next `skips` stages.
   Duration wait_max = std::chrono::seconds{13};
   std::uint32_t skips = 0;
   /// The stage waits until the nodes in `broadcasters` campaign, because the round wants to get
   /// them elected.
   bool awaits_campaign = false;
   bool tests_choice = false;  // a timeout means that the judge could not choose the leader
-  /// The time until the first successful write is recorded as the duration of an election.
+  /// If true, the time until the stage's first successful write is recorded as the duration of an
+  /// election.
   bool times_election = false;
 
   /// Returns a stage that ends all faults, and waits for writes.
   static Stage calm() { return {.words = "heal everything, and go on", .writes = 3, .linger = {}}; }
-  /// Returns a stage that reads the latest keys, which shows what the current leader has in its
+  /// Returns a stage that reads the latest keys, and so shows the contents of the current leader's
   /// store.
   static Stage review() {
     return {.keeps_faults = true,

@@ -42,7 +42,7 @@ std::string failures_text(const Record& record) {
   const auto& messages = record.messages.all();
   const auto found = std::ranges::find(messages, last_error, &LoggedMessage::number);
   return fmt::format(
-      "Of {} requests, {} got no answer and {} an error.{}\n"
+      "Of {} requests, {} got no answer and {} got an error.{}\n"
       "--grade shows where the program stops making progress.{}\n",
       record.requests.size(), silent, errors,
       found == messages.end() ? "" : " The last error: " + excerpt_of(found->text, 300),

@@ -37,7 +37,7 @@ struct Verdict {
   std::string sentence;
   std::string proof{};                      // the lines that follow the sentence
   std::vector<const Request*> witnesses{};  // the operations that together prove a wrong answer
-  const Request* wrong = nullptr;           // the one among them whose answer is wrong
+  const Request* wrong = nullptr;           // the witness whose answer is wrong
 };
 
 /// Judges a run. The verdict points into `record`. Its proof cites `history_file`, which has a line
@@ -46,8 +46,8 @@ Verdict verdict_of(const Record& record, const std::string& history_file);
 /// Like verdict_of(), but demands no minimum number of successes.
 Verdict verdict_of_answers(const Record& record, const std::string& history_file);
 
-/// Returns the lines that follow the verdict's sentence: the proof, and the record's hints at the
-/// cause.
+/// Returns the lines that follow the verdict's sentence: the proof, and hints at the cause, such as
+/// broken rules of Raft and stack traces.
 std::string details_text(const Record& record, const Verdict& verdict);
 
 /// Searches briefly for a wrong answer, while the run continues. The search may miss one.

@@ -60,7 +60,8 @@ void expect_trace(const std::string& trace, bool ends_a_thread, int line,
   };
   BOOST_TEST(report_on_errors(trace) == expected(line));
   BOOST_TEST(report_on_errors(log_lines(5000) + trace + log_lines(5000)) ==
-             expected(5000 + line) + "\nIts last words in FILE: Received: a heartbeat");
+             expected(5000 + line) +
+                 "\nIts standard error, FILE, ends with: Received: a heartbeat");
 }
 
 }  // namespace
@@ -127,12 +128,12 @@ BOOST_AUTO_TEST_CASE(the_trace_of_a_dead_thread_is_not_hidden_by_other_traces) {
   BOOST_TEST(report.find("CError") != std::string::npos, report);
 }
 
-// Control characters in that line are escaped.
+// Also checks that control characters in the last line are escaped.
 BOOST_AUTO_TEST_CASE(the_last_line_of_stderr_is_shown_if_there_is_no_stack_trace) {
   BOOST_TEST(report_on_errors("Error: no leader yet\nbye \x1b[2J") ==
-             "\nIts last words in FILE: bye \\x1b[2J");
+             "\nIts standard error, FILE, ends with: bye \\x1b[2J");
   BOOST_TEST(report_on_errors("started\n  no such term\n \n") ==
-             "\nIts last words in FILE: no such term");
+             "\nIts standard error, FILE, ends with: no such term");
   BOOST_TEST(report_on_errors("") == "\nIts standard error, FILE, shows no reason.");
 }
 
@@ -171,7 +172,7 @@ BOOST_AUTO_TEST_CASE(a_trace_after_a_flood_of_output_is_reported_with_its_correc
              "\nn0 has printed an error. The trace is in line 200001 of FILE: panic: the end");
 }
 
-// The judged program itself truncates the file, as it does when it opens /dev/stderr for writing.
+// The judged program itself truncates the file, for example by opening /dev/stderr for writing.
 BOOST_AUTO_TEST_CASE(a_truncated_error_file_is_read_again_from_its_beginning) {
   for (const std::size_t lines_after : {0U, 20U}) {
     const tools::HistoryFiles files;

@@ -14,7 +14,8 @@ namespace {
 
 using namespace std::chrono_literals;
 
-/// Nodes 3 to 5 of five must make progress within 15 s.
+/// Runs a ProgressCheck on a cluster of five nodes. The check demands that nodes 3, 4 and 5 make
+/// progress within 15 s.
 struct ProgressFixture {
   /// Runs the check to its end. Only the requests for which `is_served` is true get an answer.
   bool is_met_if_served(const std::function<bool(const Request&)>& is_served) {
@@ -51,8 +52,8 @@ struct GradeFixture {
   explicit GradeFixture(std::string_view name)
       : run(std::ranges::find(tests, name, &GradedTest::name)->runs.front()) {}
 
-  /// Plays the test. When the stage begins whose words start with `fault`, all nodes stop answering
-  /// for `outage`.
+  /// Plays the test. All nodes stop answering for the time `outage`, beginning with the first stage
+  /// whose description starts with the text `fault`.
   void play(std::string_view fault, Duration outage) {
     Instant works_from{3s};
     for (; player.tick(now, {}); now += 20ms) {
@@ -111,8 +112,8 @@ BOOST_AUTO_TEST_CASE(a_majority_must_make_progress_after_a_round_of_faults_times
   BOOST_TEST((fixture.record.standstill.value().group == Nodes{{2}, {3}, {4}, {5}}));
 }
 
-// In these tests, only a few nodes have a log that can win an election. So a correct program may
-// need many elections. Other tests keep the usual limit of 15 s.
+// In the three graded tests of the loop, only a few nodes have a log that can win an election. So a
+// correct program may need many elections. Other tests keep the usual limit of 15 s.
 BOOST_AUTO_TEST_CASE(a_slow_program_gets_time_for_20_elections_in_tests_with_few_electable_nodes) {
   for (const auto& [name, fault] : {std::pair{"paused-leader", "pause the leader"},
                                     {"healed", "cut off n1, n2"},
@@ -129,7 +130,8 @@ BOOST_AUTO_TEST_CASE(a_slow_program_gets_time_for_20_elections_in_tests_with_few
   BOOST_TEST((ordinary.record.standstill.value().limit == 15s));
 }
 
-// Such a value shows that the nodes have kept old data. Arbitrary numbers must not count as such.
+// A value from another run shows that the nodes have kept old data. The judge must not mistake an
+// arbitrary number for old data.
 BOOST_AUTO_TEST_CASE(the_judge_recognizes_a_value_that_it_wrote_in_another_run) {
   const std::uint32_t last = Clients::value_blocks - 1;
   Clients clients{5, 200, Random{1}, last};

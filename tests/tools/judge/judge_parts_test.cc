@@ -130,7 +130,7 @@ BOOST_AUTO_TEST_CASE(a_program_with_slow_elections_gets_fewer_requests) {
   BOOST_TEST(requests_in_10_s(milliseconds{200}, false) < 100U);
 }
 
-BOOST_AUTO_TEST_CASE(only_the_definite_error_codes_of_maelstrom_count_as_not_executed) {
+BOOST_AUTO_TEST_CASE(a_request_counts_as_not_executed_only_after_a_definite_error_code) {
   for (const std::int64_t code : {1, 10, 11, 12, 14, 20, 21, 22, 30}) {
     const Status status = maelstrom::status_of_error(Verb::put, code);
     BOOST_TEST((status >= Status::bad_request && status < Status::unknown), code);

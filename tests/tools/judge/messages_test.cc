@@ -58,7 +58,7 @@ void expect_part(const std::string& text, const std::string& part) {
 }  // namespace
 
 // A read may see any of the last 32 states, but no state older than one that its client has seen.
-BOOST_AUTO_TEST_CASE(the_service_seq_kv_returns_stale_values_but_never_goes_back_for_a_client) {
+BOOST_AUTO_TEST_CASE(seq_kv_returns_stale_values_but_none_older_than_the_client_has_seen) {
   Services services = after_writes("seq-kv", 100);
   std::set<std::int64_t> values;
   for (int client = 1; client <= 1000; ++client) {
@@ -121,9 +121,9 @@ BOOST_AUTO_TEST_CASE(a_line_that_maelstrom_rejects_is_reported_with_its_number_a
       answer(R"("type":"write_ok","in_reply_to":1,"value":3,"term":1)"),
       R"(Maelstrom would reject line 5 of n0's output: write_ok must not have a field "value".)");
   expect_part(answer(R"("type":"cas_ok","in_reply_to":3)"), "c1 has sent no such");
-  expect_part(answer(R"("type":"cas_ok","in_reply_to":1.0)"), R"("in_reply_to" is no plain)");
-  expect_part(answer(R"("type":"cas_ok","in_reply_to":1,"msg_id":null)"), R"("msg_id" is no)");
-  expect_part(answer(R"("type":"read_ok","in_reply_to":1,"value":3.0)"), R"("value" is no)");
+  expect_part(answer(R"("type":"cas_ok","in_reply_to":1.0)"), R"("in_reply_to" is not a plain)");
+  expect_part(answer(R"("type":"cas_ok","in_reply_to":1,"msg_id":null)"), R"("msg_id" is not)");
+  expect_part(answer(R"("type":"read_ok","in_reply_to":1,"value":3.0)"), R"("value" is not)");
   expect_part(report_on(line_of("n0", "c0", R"({"type":"init_ok","in_reply_to":0})")), "c0 has");
   expect_part(report_on(line_of("n2", "n1", "{}")), R"(src "n2" does not exist)");
   expect_part(report_on(line_of("\\u001b", "n1", "{}")), R"(src "\x1b" does not exist)");

@@ -13,7 +13,9 @@ BOOST_AUTO_TEST_SUITE(tools_judge_raft_rules)
 
 namespace {
 
-/// Five nodes, n0 to n4. A message's number is its msg_id, and its time in milliseconds.
+/// Builds a RaftTrace from scripted messages between five nodes, n0 to n4. The script numbers the
+/// messages from 1. Message number N is printed N milliseconds after the start of the run. If ask()
+/// or append() has built that message, its msg_id is N too.
 struct RaftScript {
   RaftScript() {
     for (std::uint32_t node = 1; node <= 5; ++node) {
@@ -172,7 +174,8 @@ BOOST_AUTO_TEST_CASE(a_reply_is_recognized_by_a_type_that_ends_in_res_ok_reply_o
   }
 }
 
-// The ID of a reply is its field in_reply_to. A request is open until it has been answered.
+// These replies have no in_reply_to, so the judge must infer which request each of them answers. A
+// request is open from its delivery until its answer.
 BOOST_FIXTURE_TEST_CASE(a_reply_without_an_id_is_matched_only_if_a_single_request_is_open,
                         RaftScript) {
   const std::string granted = R"("type":"request_vote_res","vote_granted":true)";
@@ -198,7 +201,7 @@ BOOST_FIXTURE_TEST_CASE(a_reply_is_not_matched_if_two_open_requests_share_its_id
 }
 
 // Without a restart, a thread may just have printed an old message late.
-BOOST_FIXTURE_TEST_CASE(a_falling_term_is_reported_only_across_a_restart, RaftScript) {
+BOOST_FIXTURE_TEST_CASE(a_decrease_of_the_term_is_reported_only_after_a_restart, RaftScript) {
   print(2, 0, ask(5));
   print(2, 0, ask(4));
   BOOST_TEST(found() == "");
@@ -335,7 +338,8 @@ BOOST_FIXTURE_TEST_CASE(the_judge_infers_the_end_of_a_log_only_from_a_fully_acce
   BOOST_TEST(found() == "");
 }
 
-// The old vote request arrives again, and by now the voter's log is longer than the log it names.
+// The old vote request arrives again, and by now the voter's log is longer than the candidate's log
+// in that request.
 BOOST_FIXTURE_TEST_CASE(a_voter_may_repeat_its_vote_after_the_candidate_has_won, RaftScript) {
   vote(2, 0, 1);
   give_n2_a_log();
@@ -447,8 +451,8 @@ BOOST_FIXTURE_TEST_CASE(a_new_leader_may_announce_a_commit_of_an_earlier_leader,
   BOOST_TEST(found() == "");
 }
 
-// In such a program, leader_commit may be the last committed index, or the number of committed
-// entries.
+// If a program's log begins at index 0, leader_commit may be the last committed index, or the
+// number of committed entries.
 BOOST_AUTO_TEST_CASE(the_commit_rule_is_checked_correctly_for_logs_that_begin_at_index_0) {
   for (const int first_commit : {-1, 0}) {
     RaftScript script;
@@ -466,7 +470,8 @@ BOOST_AUTO_TEST_CASE(the_commit_rule_is_checked_correctly_for_logs_that_begin_at
 
 // --- other programs ------------------------------------------------------------------------------
 
-// n2 passes on an append of the leader n1. It must not be mistaken for a leader without votes.
+// n2 passes on an append of the leader n1. The judge must not mistake n2 for a leader that has no
+// votes.
 BOOST_FIXTURE_TEST_CASE(a_relayed_request_ends_the_checking_of_the_raft_rules, RaftScript) {
   give_n2_a_log();
   elect(1, 2, {1, 2});

@@ -21,8 +21,8 @@ namespace {
 constexpr Duration slow_program = std::chrono::seconds{3};
 constexpr Duration time_step = std::chrono::milliseconds{10};
 
-/// Five nodes that do only what a test tells them. Node 1 looks like the leader. The event loop
-/// never runs.
+/// Plays rounds of faults on five imaginary nodes, whose messages and answers come from the test.
+/// Node 1 looks like the leader. The event loop never runs.
 struct RoundFixture {
   RoundFixture() { player.time_first_election(slow_program); }
 
@@ -162,8 +162,8 @@ BOOST_FIXTURE_TEST_CASE(the_partition_heals_early_if_the_minority_acknowledges_n
   BOOST_TEST(player.stands_still(now));
 }
 
-// That acknowledgement is a bug. To prove it, the judge keeps the partition, waits for a write of
-// the majority, and then reads the keys back.
+// A minority that acknowledges a write has a bug. To prove the bug, the judge keeps the partition,
+// waits for a write of the majority, and then reads the keys back.
 BOOST_FIXTURE_TEST_CASE(a_minority_that_acknowledges_a_write_stays_cut_off, RoundFixture) {
   player.begin_round(now);
   acknowledge(*sent.at(0));

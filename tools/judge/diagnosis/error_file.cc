@@ -142,7 +142,8 @@ std::string ErrorFile::location_text(const StackTrace& trace) const {
     return fmt::format("in line {} of {}", trace.line - lines_emptied_, path_);
   }
   std::ofstream file{path_, std::ios::app};
-  file << "\nquintet judge: from before this file was emptied:\n" << trace.text << std::flush;
+  file << "\nquintet judge: this trace is from before this file was emptied:\n"
+       << trace.text << std::flush;
   return (file ? "near the end of " : "in the emptied part of ") + path_;
 }
 
@@ -163,7 +164,7 @@ std::string ErrorFile::traces_text(std::string_view node, std::set<std::string>&
 
 std::string ErrorFile::last_words_text() const {
   const std::string words = traces_.last_words();
-  return !words.empty() ? fmt::format("\nIts last words in {}: {}", path_, words)
+  return !words.empty() ? fmt::format("\nIts standard error, {}, ends with: {}", path_, words)
          : traces_.last() == nullptr
              ? fmt::format("\nIts standard error, {}, shows no reason.", path_)
              : "";

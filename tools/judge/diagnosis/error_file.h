@@ -21,12 +21,12 @@ class ErrorFile {
   // the search.
   static constexpr std::size_t piece_bytes_max = std::size_t{64} * 1024;
   static constexpr std::uint64_t piece_lines_max = 1000;
-  /// If the program writes faster than watch() searches, the search skips ahead. Only this many
-  /// bytes at the end are then searched before the file is emptied, and before a restart.
+  /// If the program writes faster than watch() searches, the search skips ahead. Before the file is
+  /// emptied or the node restarts, ErrorFile then searches only this many bytes at the file's end.
   static constexpr std::size_t tail_bytes_max = 2 * piece_bytes_max;
 
   ErrorFile() = default;
-  /// The node appends to `path`. Above `bytes_max`, the file is emptied.
+  /// The node appends to `path`. The file is emptied when it grows beyond `bytes_max`.
   ErrorFile(std::string path, std::uint64_t bytes_max)
       : path_(std::move(path)), bytes_max_(bytes_max) {}
 

@@ -25,7 +25,7 @@ std::string cause_of_break(const boost::system::error_code& failure, std::string
                                  : "more text follows the message";
   }
   if (rest.empty()) {
-    return "the line ends too early. A message must stand on one line";
+    return "the line ends too early. A message must be on a single line";
   }
   if (failure == error::too_deep) {
     return fmt::format("objects and arrays are nested more than {} levels deep",

@@ -37,8 +37,8 @@ void MaelstromRules::check_line(const Line& line, const maelstrom::Message* mess
   }
   if (!message->odd_field.empty()) {
     count(line, {Rule::envelope, "it has " + excerpt_of(message->odd_field, 60) +
-                                     R"( beside "body", where only "src", "dest" and a whole )"
-                                     R"(number as "id" may stand)"});
+                                     R"( beside "body", where only "src", "dest" and an integer )"
+                                     R"("id" are allowed)"});
   }
   if (!exists(message->src)) {
     count(line, {Rule::source, "its src " + quoted_name(message->src) + " does not exist"});
@@ -78,10 +78,11 @@ void MaelstromRules::check_answer(const Line& line, const maelstrom::Message& an
     const bool is_id = name == "in_reply_to" || (has_schema && name == "msg_id");
     // Maelstrom's checker treats 3.0 and 3 as different values.
     if (is_id ? !is_json_integer(field.value()) : is_value && field.value().is_double()) {
-      count(line,
-            {Rule::whole_number,
-             "its " + quoted_name(name) +
-                 " is no plain integer: write it without quotes, a decimal point or an exponent"});
+      count(
+          line,
+          {Rule::whole_number,
+           "its " + quoted_name(name) +
+               " is not a plain integer: write it without quotes, a decimal point or an exponent"});
     } else if (has_schema && !is_value && !is_id && name != "type") {
       count(line, {Rule::extra_field,
                    fmt::format("{} must not have a field {}", type, quoted_name(name))});

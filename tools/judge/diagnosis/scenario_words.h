@@ -7,7 +7,7 @@
 namespace kv::judge {
 
 /// "500ms cut leader 2 (node 1)" becomes "cut leader n1 (n0)". The time is dropped, because a
-/// scenario counts from the first fault, and the judge from the start of the run.
+/// scenario counts time from the first fault, but the judge counts it from the start of the run.
 std::string scenario_words(std::string_view words);
 
 }  // namespace kv::judge

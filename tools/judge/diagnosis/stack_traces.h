@@ -1,5 +1,5 @@
-// Finds panics and uncaught exceptions in a program's standard error, between its other lines. It
-// knows the forms of Python, Go, Rust, Java, Node, Ruby, C and C++.
+// Finds panics and uncaught exceptions in a program's standard error, among the program's log
+// lines. The parser knows the trace formats of Python, Go, Rust, Java, Node, Ruby, C and C++.
 #pragma once
 
 #include <cstddef>
@@ -14,7 +14,7 @@ struct StackTrace {
   std::uint64_t line = 0;      // the number of the trace's first line
   bool ends_a_thread = false;  // the trace ends a thread other than the main thread
   std::string reason{};        // the error message, without control characters
-  std::string place{};         // the innermost frame of the program, if the reason does not name it
+  std::string place{};         // the program's innermost frame, unless `reason` names it
   std::string text{};          // the whole trace, as the program printed it
 };
 

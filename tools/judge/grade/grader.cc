@@ -17,9 +17,9 @@ namespace {
 
 constexpr int test_repetitions_max = 2;
 /// Each run writes values from its own block of numbers, so that data left from an earlier run is
-/// recognized. Two invocations of --grade must use different blocks too. So the first block comes
-/// from the wall clock, and rises by one in each such period. A run takes longer than a period, so
-/// the next invocation begins beyond the blocks that this one has used.
+/// recognized. Two invocations of --grade must use different blocks too. So the number of the first
+/// block comes from the wall clock, and rises by one every value_block_period. A run takes longer
+/// than that period, so the next invocation begins beyond the blocks that this one has used.
 constexpr Duration value_block_period = std::chrono::milliseconds{100};
 constexpr std::string_view repetition_folder = "repeat";
 

@@ -23,14 +23,14 @@ class ProgressCheck {
   /// Advances the check, and returns a request to send, or null. Call it often.
   Request* tick(Duration now);
   void on_answer(Duration now, const Request& request);
-  /// Records that the machine has not run the judge for `time`.
+  /// Records a stall: the operating system has not scheduled the judge for the duration `time`.
   void note_stall(Duration time) { stalled_ += time; }
 
   /// While this is true, the ordinary clients must begin no requests.
   bool is_quiet(Duration now) const;
   bool is_met() const { return needed_ == Verb::get && !clients_.is_reviewing(); }
   /// Has a value once the check has failed: the single client has tried each node without success,
-  /// and at least one node after the time limit.
+  /// and has sent at least one of those requests after the time limit.
   const std::optional<Standstill>& standstill() const { return standstill_; }
 
  private:

@@ -41,7 +41,7 @@ std::string unserved_text(const Record& record, const Standstill& standstill) {
                        refused == 0 ? "timed out" : "got an error");
   }
   return fmt::format("{}. Of {} requests, {} timed out and {} got an error.",
-                     standstill.needed == Verb::get   ? "could write, but not read every key"
+                     standstill.needed == Verb::get   ? "could write, but could not read every key"
                      : standstill.needed == Verb::put ? "no write succeeded"
                                                       : "no cas succeeded",
                      silent + refused + served, silent, refused);

@@ -13,7 +13,7 @@ struct TestResult {
   std::string_view name;
   Outcome outcome = Outcome::undecided;
   /// The first line is the reason, and further lines have details.
-  std::string reason = "the grade ended before this test did";
+  std::string reason = "the grade ended before this test had a result";
   bool rules_out_pre_votes = false;
   /// The text about broken rules of Raft, from the test's latest run that broke any. `reason`
   /// contains this text too.

@@ -9,8 +9,8 @@ namespace {
 /// this time has passed since the first round began.
 constexpr Duration passes_begin_within = std::chrono::seconds{3};
 constexpr Duration slow_election = std::chrono::milliseconds{600};
-/// If only one node has a log that can win an election, a correct Raft without pre-votes may need
-/// this many elections.
+/// If only one node has a log that is complete enough to win an election, a correct Raft without
+/// pre-votes may need this many elections.
 constexpr int elections_allowed = 20;
 
 }  // namespace
@@ -125,8 +125,8 @@ bool TestPlayer::play_rounds(Instant now) {
 }
 
 /// Ends a round that has waited for writes without success. That is no failure yet, because a
-/// correct program may stall while the judge drops or holds its messages. So this inserts a step
-/// that keeps only the partition, and demands progress of the majority.
+/// correct program may stall while the judge drops or holds its messages. So this function inserts
+/// a step that keeps only the partition, and demands progress of the majority.
 bool TestPlayer::end_stalled_round() {
   note_played_round();
   const Nodes apart = rounds_.apart();

@@ -9,8 +9,8 @@ namespace {
 using namespace std::chrono_literals;
 using Goal = TestStep::Goal;
 
-/// Returns the largest possible minority of the nodes. It begins at `index` of `order`, and wraps
-/// around at the end.
+/// Returns the largest possible minority of the nodes. The minority begins with `order[index]`, and
+/// wraps around at the end of `order`.
 Nodes minority_at(const Nodes& order, std::size_t index) {
   Nodes nodes;
   while (nodes.size() < order.size() - majority(order.size())) {
@@ -153,9 +153,9 @@ std::vector<GradedTest> round_tests(std::uint32_t nodes) {
       round_test("stale-candidate", "a vote for a shorter log, or an election without a majority",
                  timed, {Kind::laggards}),
       round_test("shifting-majority",
-                 "a new leader that does not repair logs, or adopt accepted values", timed,
+                 "a new leader that does not repair logs, or ignores accepted values", timed,
                  std::vector(4, Kind::shift)),
-      round_test("late-acks", "an acknowledgement that counts for later entries", {},
+      round_test("late-acks", "an old acknowledgement that is counted for later entries", {},
                  {Kind::late_acknowledgements}),
       round_test("old-and-new-leader", "a follower that obeys an old leader", chosen,
                  {Kind::succession}, Needs::leader),
@@ -164,7 +164,7 @@ std::vector<GradedTest> round_tests(std::uint32_t nodes) {
       round_test("late-campaign", "a vote that is forgotten within its term", chosen,
                  {Kind::late_rival}, Needs::leader),
       // A program with the bug of the Raft paper's figure 8 applies entries that are later
-      // replaced. But the node that leads after the first round figure_8 never applied them, so its
+      // replaced. But the node that leads after the first figure_8 round never applied them, so its
       // answers are right. The next round therefore deposes that leader, so that reads reach a node
       // with a wrong store.
       round_test("figure-8", "an entry of an earlier term that is committed by counting replicas",

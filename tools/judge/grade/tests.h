@@ -16,7 +16,8 @@ struct Demand {
   bool is_alone = false;            // only a single client sends requests, from the start
   bool swaps = false;               // a cas follows the write
   std::uint64_t keys = UINT64_MAX;  // how many of the latest written keys must be read at the end
-  /// Few nodes have a log that can win an election, so a slow program gets more time.
+  /// True if only a few nodes have a log that is complete enough to win an election. A slow program
+  /// then gets more time.
   bool few_can_win = false;
 };
 
@@ -25,8 +26,8 @@ struct TestStep {
     /// The test fails unless the nodes outside `stage.apart` make the progress that `demand`
     /// describes.
     progress,
-    /// Sends load to the nodes outside `stage.apart`. The step lasts at least for `stage.linger`,
-    /// and until `stage.writes` writes have succeeded, but at most for `stage.wait_max`.
+    /// Sends load to the nodes outside `stage.apart`. The step ends when `stage.linger` has passed
+    /// and `stage.writes` writes have succeeded, or at the latest after `stage.wait_max`.
     load,
     /// Like `load`, but also sends load to the nodes in `stage.apart`, which are cut off. Each of
     /// those nodes first gets a read and a write.
@@ -49,7 +50,7 @@ struct TestRun {
   std::function<TestSteps(const Nodes& order)> steps{};
 
   // These fields are only for a step with Goal::rounds, which plays rounds of faults:
-  std::vector<Rounds::Kind> preparation{};  // these rounds show the judge how the program elects
+  std::vector<Rounds::Kind> preparation{};  // these rounds measure the program's elections
   /// The rounds of the test itself; a fast program gets them up to `passes_max` times.
   std::vector<Rounds::Kind> rounds{};
   Needs needs = Needs::nothing;

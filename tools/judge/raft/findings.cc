@@ -12,7 +12,7 @@ constexpr std::string_view raft_rules[] = {
     "a node leads a term only after a majority's votes for that term have reached it",
     "a node does not vote for a candidate whose log is less up to date than its own",
     "a node does not accept entries from a term that it has already left",
-    "a leader commits only what a majority has acknowledged, and only by an entry of its own term"};
+    "a leader commits an entry only after a majority acknowledges it and a current-term entry"};
 
 }  // namespace
 

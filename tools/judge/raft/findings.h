@@ -17,8 +17,8 @@ namespace kv::judge {
 class Findings {
  public:
   /// Adds a finding that cites `messages` as proof. `sentence` is a format string for `parts`.
-  /// Among the parts, a node is printed as its name, and a message as its time. Null pointers among
-  /// `messages` are skipped.
+  /// A node in `parts` is printed as its name, and a message in `parts` as the time at which it was
+  /// sent. Null pointers among `messages` are skipped.
   template <class... Parts>
   void add(int rule, std::string_view section, const std::vector<const RaftMessage*>& messages,
            std::string_view sentence, const Parts&... parts) {
@@ -43,8 +43,8 @@ void check_leaders(const RaftTrace& trace, Findings& findings);    // checks rul
 /// Checks all rules, and returns the findings as complete lines, or an empty string if there are
 /// none.
 std::string findings_text(const RaftTrace& trace);
-/// Returns a line that says which node led in which term. It is empty if the program's messages
-/// don't use the paper's names.
+/// Returns a line that says which node led in which term. The line is empty if the program's
+/// messages don't use the Raft paper's names for types and fields.
 std::string leaders_text(const RaftTrace& trace);
 
 }  // namespace kv::judge

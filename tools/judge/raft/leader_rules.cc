@@ -1,6 +1,6 @@
 // Checks rule 2 (no leader without a majority's votes) and rule 5 (no commit without a majority's
 // acknowledgements). When in doubt, the checks favour the program. Any message from a node to the
-// leader counts as agreement, unless it is a clear refusal. It then counts for all campaigns and
+// leader counts as agreement, unless it is a clear refusal. That agreement covers all campaigns and
 // entries that the node had received from that leader.
 #include <algorithm>
 
@@ -72,7 +72,8 @@ class LeaderRules {
   }
 
  private:
-  /// The latest campaign and the furthest entries that a peer has received from a node.
+  /// The latest vote request and the highest log entry that one node has received from another
+  /// node.
   struct Offer {
     RaftNumber campaign;  // the campaign's term
     // The tuple holds how often the sender had been started, its term, and the index of the last
@@ -113,8 +114,8 @@ class LeaderRules {
       committed_ = std::max(committed_, append.position->index);
     }
     // Only a commit index above all earlier commit indexes is checked. A lower index is no new
-    // commit: a leader may tell a lagging follower only as much of the commit index as that
-    // follower has entries.
+    // commit: a leader may send a lagging follower a commit index that is capped at that follower's
+    // last entry.
     const std::int64_t index = append.leader_commit.value_or(committed_) - commit_offset_;
     if (index > committed_ && leadership.latest_append != nullptr &&
         leadership.latest_append->leader_commit) {

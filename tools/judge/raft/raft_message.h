@@ -30,7 +30,8 @@ struct RaftMessage {
   /// A message counts as a request only if it has a term. A message of the kind `other` may still
   /// be a part of the protocol.
   enum Kind : std::uint8_t { request_vote, append_entries, reply, other };
-  /// A vote request is `maybe` a pre-vote if it has a field that the paper does not define.
+  /// Whether a vote request is a pre-vote. The value is `maybe` if the request has a field that the
+  /// paper does not define.
   enum class PreVote : std::uint8_t { no, maybe, yes };
 
   NodeId from{};
@@ -48,8 +49,8 @@ struct RaftMessage {
   bool is_relayed = false;  // the message's leader_id differs from its `src`
   /// In a vote request, the candidate's last entry. In an append, the entry before `entries`.
   std::optional<LogPosition> position{};
-  /// In an append, the position of the last entry. If the entries don't name their terms, its real
-  /// term may be higher.
+  /// In an append, the position of the last entry. If the entries don't name their terms, the last
+  /// entry's real term may be higher than `end->term`.
   std::optional<LogPosition> end{};
   /// The highest index whose entry is known to be of an earlier term than the request.
   RaftNumber older_until{};

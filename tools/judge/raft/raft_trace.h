@@ -36,8 +36,8 @@ class RaftTrace {
   /// Returns the request that `reply` answers. Returns null if several requests could be meant, or
   /// if the request may be a pre-vote.
   const RaftMessage* request_of(const RaftMessage& reply) const;
-  /// Whether a message that is not a known request may be a part of the protocol under an unknown
-  /// name.
+  /// Whether `message` may be a Raft message whose type the judge does not know. Call this only for
+  /// a message that is not a recognized request.
   bool may_be_raft(const RaftMessage& message) const;
 
   /// Calls on_printed() and on_delivered() of `rule` with each message, in their order.

@@ -9,7 +9,7 @@ namespace {
 
 /// In late_rival(), the lagging voters must not campaign while the judge waits for the candidates.
 /// So the leader's messages for this many writes are held, and then delivered slowly like
-/// heartbeats. They last a little longer than the longest election timeout.
+/// heartbeats. Delivering them all takes a little longer than the longest election timeout.
 constexpr std::size_t trickled_writes = 9;
 
 }  // namespace
@@ -75,9 +75,10 @@ Stages Schedules::write_to_rivals(Stage before) const {
           Stage::review()};
 }
 
-/// Two nodes campaign in one term. The first candidate reaches just enough voters for a majority
-/// before the second does. So the second candidate also wins if one of those voters votes twice, or
-/// if the first candidate votes for it too. Both candidates get their votes at the same moment.
+/// Two nodes campaign in one term. The first candidate's vote requests reach a bare majority before
+/// the second candidate's requests do. So the second candidate also wins if one of those voters
+/// votes twice, or if the first candidate votes for it too. Both candidates get their votes at the
+/// same moment.
 Stages Schedules::rivals() const {
   const NodeId one = order_[1];
   const NodeId other = order_[2];
@@ -98,9 +99,9 @@ Stages Schedules::rivals() const {
 
 /// Tests that a voter does not forget its vote when it hears from the winner. Two nodes campaign in
 /// one term. The voters get the winner's first message as leader, and then the loser's campaign.
-/// Beforehand the voters are made to miss writes, so that they refuse the winner's entries.
-/// Otherwise they would refuse the loser just for its shorter log. While they lag, held messages of
-/// the previous leader keep them from campaigning.
+/// The judge first makes the voters miss writes, so that they refuse the winner's entries. With
+/// those entries, the voters would refuse the loser just for its shorter log. While the voters lag,
+/// held messages of the previous leader keep them from campaigning.
 Stages Schedules::late_rival() const {
   const NodeId winner = order_[1];
   const NodeId loser = order_[2];
@@ -247,7 +248,8 @@ Stages Schedules::reinstate() const {
                 joined({alone}, check_minority(late)));
 }
 
-/// Two nodes that don't hear each other wake up with expired timers, and campaign in one term.
+/// Two paused nodes resume after their election timers have expired, and campaign in the same term.
+/// The link between them is cut.
 Stages Schedules::race() const {
   const Nodes rivals{order_[1], order_[2]};
   Stage alone = worded("cut off the leader " + node_name(leader_), cut_off({leader_}));

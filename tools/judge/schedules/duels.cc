@@ -19,8 +19,8 @@ class Duels {
         quorum_(order.begin(), order.begin() + static_cast<std::ptrdiff_t>(majority(order.size()))),
         rest_(without(all_, quorum_)) {}
 
-  /// Two proposers both prepare, and then both ask for acceptance. If they begin at once, their
-  /// ballots may be equal.
+  /// Two proposers both prepare, and then both ask for acceptance. If they begin at the same time,
+  /// their ballots may be equal.
   Stages crossed_ballots(bool at_once) const {
     const Stage prepare = phase(one_, all_);
     const Stage second = swap_at(other_);
@@ -30,8 +30,8 @@ class Duels {
   }
 
   /// One node, the witness, accepts a ballot whose first phase it has missed. Then an older ballot
-  /// reaches it, which it must refuse. A read follows, in whose majority only the witness has the
-  /// chosen value.
+  /// reaches the witness, which must refuse that ballot. Finally a read goes to a majority in which
+  /// only the witness has the chosen value.
   Stages late_accept() const {
     const NodeId witness = rest_.front();
     const NodeId reader = quorum_.back();
@@ -45,8 +45,8 @@ class Duels {
                  read_at(reader, without(all_, knowing))});
   }
 
-  /// A node finishes a ballot with a bare majority, while the other nodes' answers are held. It
-  /// receives those old promises during its next ballot, and must not count them.
+  /// A node finishes a ballot with a bare majority, while the other nodes' answers are held. The
+  /// node receives those old promises during its next ballot, and must not count them.
   Stages late_promises() const {
     const Links late = spare_answers();
     Stage accept = phase(other_, without(all_, {one_}));

@@ -2,7 +2,8 @@
 //
 // In such a program, each request begins a ballot of its own. The judge holds all messages, gives
 // requests for one key to two nodes, and lets each phase of a ballot reach only chosen nodes. The
-// comments use Paxos's words, but the stages only count round trips.
+// comments use the terms of Paxos, but the judge does not parse the messages: it treats each round
+// trip as one phase.
 #pragma once
 
 #include "tools/judge/schedules/stage_parts.h"

@@ -17,9 +17,9 @@ using std::chrono::milliseconds;
 /// A program that recovers from a fault faster than this is assumed to have no leader. It gets only
 /// short bursts of writes, because many writes to one key may livelock it.
 constexpr Duration election_least = milliseconds{100};
-/// The number of keys that are read back after the leader has been deposed. The old leader has got
-/// many uncommitted writes, and a later round tests that they are replaced although its log is the
-/// longest. Reads may add entries to the majority's log, so only a few keys are read.
+/// The number of keys that are read back after the leader has been deposed. The old leader has many
+/// uncommitted entries. A later round tests that those entries are replaced, although the old
+/// leader's log is the longest. Reads may lengthen the majority's log, so only a few keys are read.
 constexpr std::uint64_t keys_of_two_shifts = 14;
 constexpr int shuffle_stages = 6;
 
@@ -115,8 +115,8 @@ Stages Schedules::depose(Stage before, Stage after, std::uint32_t writes) const 
           with_burst(leader_, writes, std::move(after)), review};
 }
 
-/// Old messages reach the node after later writes of the same keys. They arrive while the node
-/// waits for its peers' answers to a read.
+/// Old messages reach the node after later writes of the same keys. The old messages arrive while
+/// the node waits for its peers' answers to a read.
 Stages Schedules::overtake(NodeId node, Duration time) const {
   const Links links = links_of(order_, {node});
   return {{.words = "hold the messages to " + node_name(node),
@@ -189,7 +189,8 @@ Stages Schedules::shift(const Nodes& apart) const {
 // --- late messages -------------------------------------------------------------------------------
 
 /// A paused leader resumes while it is cut off. Its input holds a read that began after another
-/// leader's writes. Then it receives the answers to its last messages from before the pause.
+/// leader's writes. Then the old leader receives the answers to its last messages from before the
+/// pause.
 Stages Schedules::pause_leader() const {
   const std::string leader = node_name(leader_);
   const Links answers = links_of(order_, {leader_});
@@ -320,7 +321,8 @@ Stages Schedules::shuffle(Random& random) const {
   return joined(stages, overtake(order_.back(), milliseconds{800}));
 }
 
-/// Messages of the old leader, and answers to it, arrive long after the election.
+/// Loses, delays and reorders messages, and then also cuts off the leader. So some messages from
+/// and to the old leader arrive long after the next election.
 Stages Schedules::storm() const {
   const sim::NetworkConfig weather{.delay = {milliseconds{1}, milliseconds{30}},
                                    .loss = sim::percent(15),
