@@ -6,6 +6,7 @@
 
 #include "common/checker/linearizability.h"
 #include "common/checker/proof.h"
+#include "common/core/result.h"
 #include "common/core/transformed.h"
 #include "tools/judge/excerpt.h"
 #include "tools/judge/names.h"
@@ -50,23 +51,26 @@ std::string failures_text(const Record& record) {
                             : " If it only recovers slowly, try a lower --rate, or --seconds 300.");
 }
 
-/// Returns why the run has too few successes for a pass, or an empty string if it has enough.
-std::string why_too_few(const Record& record) {
+/// Fails if too few operations of the run succeeded for a pass.
+Result<> check_successes(const Record& record) {
   if (record.faults.empty()) {
     const Successes all = successes_since(record, record.began);
-    return fmt::format("even without faults, only {} writes succeeded", all.writes + all.swaps);
+    return Error{
+        fmt::format("even without faults, only {} writes succeeded", all.writes + all.swaps)};
   }
   const Successes tested = successes_since(record, record.faults.front().at);
   if (!tested.are_enough()) {
-    return fmt::format(
+    return Error{fmt::format(
         "after the first fault only {} writes, {} reads of a value and {} cas succeeded, and a "
         "pass needs {}, {} and {}",
-        tested.writes, tested.reads, tested.swaps, writes_least, reads_least, swaps_least);
+        tested.writes, tested.reads, tested.swaps, writes_least, reads_least, swaps_least)};
   }
-  return successes_since(record, record.calm_since.value_or(never)).reads == 0
-             ? "no read succeeded after the last fault, so the judge could not check whether "
-               "acknowledged writes were lost"
-             : "";
+  if (successes_since(record, record.calm_since.value_or(never)).reads == 0) {
+    return Error{
+        "no read succeeded after the last fault, so the judge could not check whether "
+        "acknowledged writes were lost"};
+  }
+  return {};
 }
 
 std::string tried_text(const Record& record) {
@@ -173,8 +177,9 @@ Verdict verdict_of(const Record& record, const std::string& history_file) {
   if (verdict.kind != sim::Verdict::linearizable) {
     return verdict;
   }
-  if (const std::string why = why_too_few(record); !why.empty()) {
-    return {.sentence = cannot_tell_words + why + ".", .proof = failures_text(record)};
+  if (const Result<> enough = check_successes(record); !enough) {
+    return {.sentence = cannot_tell_words + enough.error().message + ".",
+            .proof = failures_text(record)};
   }
   verdict.proof = tried_text(record);
   return verdict;
