@@ -40,7 +40,8 @@ std::string problem_of(const MemberView& member) {
   if (!member.probe.status) {
     return member.probe.why_silent;
   }
-  return member.is_refused() ? "its disk is not in the member list"
+  return member.is_refused() ? "its disk is not in the member list, so the cluster refuses this "
+                               "replica until it is added"
                              : member.probe.status->why_unhealthy;
 }
 

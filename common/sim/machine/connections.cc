@@ -289,7 +289,8 @@ void Connections::dial(Process& caller, NodeId node, Dial& link) {
                       .add("at", link.address())
                       .text());
     }
-    // Poll before any message is sent, because the poll may carry an invitation.
+    // The caller may be adding this node to the cluster. The poll tells the node so, and the node
+    // must know that before the caller's first message arrives.
     return poll(caller, node, link);
   }
   drop_link(caller, node, link, connected.error().message);

@@ -354,13 +354,13 @@ void Node::check_standing(const Send& send) {
 
 /// Reports at random that too many replicas are unreachable (an outage), even if all are up. A real
 /// server can only suspect an outage, so its answers must be correct even if the suspicion is
-/// wrong. The text of `why` reaches the simulated Redis clients, whose answers are part of the
-/// run's fingerprint. So rewording that text changes the fingerprints.
+/// wrong.
 host::Outage Node::outage() {
   if (!may_be_in_outage() || random_.below(percent(100).ppm) >= scenario_.host.outages.ppm) {
     return {};
   }
-  return {.why = "replicas seem to be missing", .refuses = random_.chance(0.5)};
+  return {.why = "too few replicas seem to be reachable to serve the request",
+          .refuses = random_.chance(0.5)};
 }
 
 /// Called on a fatal error of the journal or the snapshot files. Such an error fails the run,

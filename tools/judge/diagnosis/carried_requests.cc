@@ -115,7 +115,9 @@ void CarriedRequests::find_small_in(const boost::json::object& object, Indexes& 
   }
 }
 
-/// Also finds writes of small values in arrays such as ["write", 7, 0] and ["cas", 7, 100001, 0].
+/// Searches any JSON value for writes of small values, which could also be terms or indexes. In an
+/// array, a small value counts if it follows its key: ["write", 7, 0] and ["cas", 7, 100001, 0]
+/// both write the small value 0 to the key 7.
 void CarriedRequests::find_small_in(const boost::json::value& value, Indexes& found) const {
   if (const boost::json::object* const object = value.if_object()) {
     find_small_in(*object, found);

@@ -33,8 +33,9 @@ class LeaderRules {
         commit_least = std::min(commit_least, *message.leader_commit);
       }
     }
-    // If indexes begin at 0, leader_commit may be the number of committed entries instead of an
-    // index. Its lowest value is then above the lowest prev_log_index.
+    // Some programs number their entries from 0, but send the count of committed entries as
+    // leader_commit. With an empty log, they send prev_log_index -1 and leader_commit 0. In all
+    // other programs, the lowest values of both fields are equal.
     commit_offset_ = commit_least > previous_least ? 1 : 0;
   }
 

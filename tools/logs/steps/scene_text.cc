@@ -288,8 +288,10 @@ std::string StepsText::text_of_rows(const Scene& scene) const {
   text += left_out_line(scene);
   Scene without_copies{.title = {}, .syncs = scene.syncs};
   for (const SceneRow& row : rows_of(scene)) {
+    // A row without a receiver holds the messages with which blocked participants of 2PC ask each
+    // other for the decision. Their number differs from run to run, so the cost is left out.
     if (row.to.empty() && row.messages > 0) {
-      return text;  // omit the cost: the number of inquiries differs from run to run
+      return text;
     }
     without_copies.messages += row.messages - row.resent;
   }

@@ -34,7 +34,7 @@ using Sent = MessageKind;
 // keeps its name from the log, unless its content matters more, as in "vote no" or "commit". A
 // remark must be true for every step that matches its row, so it names no slot or ballot.
 constexpr StepWords all_words[] = {
-    // Phases 1 and 2.
+    // The steps of a single server, as in phase1_sockets and phase2_rpc.
     {0, Fact::connect, "connect", "the server accepts a TCP connection"},
     {0, Fact::stub, "stub", "a function call becomes a message"},
     {0, Fact::request, "request", "the event loop reads a line from the socket", "", "tcp"},
