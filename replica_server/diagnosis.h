@@ -63,7 +63,7 @@ struct OwnState {
 std::string why_peers_cannot_write(const ReplicaSetup& setup, const MemberList& members,
                                    const PeerContacts& contacts, const OwnState& own);
 
-/// Whether another voter has reported for `silence_max` that it is healthy.
+/// Whether another voter has reported good health without a break for at least `silence_max`.
 bool has_healthy_peer(const ReplicaSetup& setup, const MemberList& members,
                       const PeerContacts& contacts, Instant now);
 

@@ -106,7 +106,8 @@ bool SecondClusterGuard::on_listed(const Introduction& own, const DisksOfCluster
 std::string SecondClusterGuard::why() const {
   return fmt::format(
       "this replica founded a second cluster, and serves nobody: another cluster has node {0} at "
-      "its address. Move {1} away, start this replica with --join, and run `quintet ctl replace "
+      "this replica's address. Move {1} away, start this replica with --join, and run `quintet ctl "
+      "replace "
       "{0}` in the other cluster. If the other cluster is obsolete, stop it, delete {1}/{2} and "
       "restart this replica",
       self_.value, directory_, second_cluster_file);

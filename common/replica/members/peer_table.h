@@ -124,8 +124,8 @@ class PeerTable {
   /// Returns when a poll or other bytes last arrived on the return path of `node`. Returns
   /// Instant{} if the node has no return path.
   Instant polled_at(NodeId node) const;
-  /// True if every message may pass, and goes over its link whenever that is up. The sender then
-  /// need not query the table for each message.
+  /// True in the usual case: no invitation is awaited, no peer needs a return path, and every link
+  /// may be used. The sender then need not query the table for each message.
   bool uses_only_links() const;
 
  private:

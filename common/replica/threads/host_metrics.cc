@@ -166,7 +166,8 @@ void HostMetrics::on_effects(const Effects& effects) {
   if (effects.records.empty() || !std::exchange(write_awaits_records_, false)) {
     return;
   }
-  // If all earlier writes are durable, the syncs since then served no write and must not count.
+  // Once the previous write was durable, further syncs served no write. Skip those syncs, so that
+  // `write_syncs` does not count them for this write.
   if (durable_seen_ >= write_records_end_) {
     count_syncs();
     durable_seen_ = journal_->durable_records();

@@ -112,7 +112,7 @@ BOOST_AUTO_TEST_CASE(a_majority_must_make_progress_after_a_round_of_faults_times
   BOOST_TEST((fixture.record.standstill.value().group == Nodes{{2}, {3}, {4}, {5}}));
 }
 
-// In the three graded tests of the loop, only a few nodes have a log that can win an election. So a
+// In the three graded tests named below, only a few nodes have a log that can win an election. So a
 // correct program may need many elections. Other tests keep the usual limit of 15 s.
 BOOST_AUTO_TEST_CASE(a_slow_program_gets_time_for_20_elections_in_tests_with_few_electable_nodes) {
   for (const auto& [name, fault] : {std::pair{"paused-leader", "pause the leader"},

@@ -207,9 +207,10 @@ BOOST_FIXTURE_TEST_CASE(a_decrease_of_the_term_is_reported_only_after_a_restart,
   BOOST_TEST(found() == "");
   trace.on_started({3});
   print(2, 0, ask(1));
-  BOOST_TEST(found() ==
-             "Broken rule 1: n2 was in term 5 at 0.001 s, and in term 1 at 0.003 s, after its "
-             "restart (Raft 5.1).");
+  BOOST_TEST(
+      found() ==
+      "Broken rule 1: n2 was in term 5 at 0.001 s, but fell back to term 1 at 0.003 s, after its "
+      "restart (Raft 5.1).");
 }
 
 // A node may repeat a campaign after a restart, as long as it has not led that term.

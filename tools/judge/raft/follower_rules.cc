@@ -78,8 +78,8 @@ struct TermRules {
     }
     if (term < highest) {
       findings.add(1, "5.1", {shown, &message},
-                   "{} was in term {} at {}, and in term {} at {}, after its restart", message.from,
-                   highest, *shown, term, message);
+                   "{} was in term {} at {}, but fell back to term {} at {}, after its restart",
+                   message.from, highest, *shown, term, message);
     } else if (shown->kind == RaftMessage::append_entries &&
                message.kind == RaftMessage::request_vote) {
       findings.add(1, "5.1", {shown, &message},
