@@ -199,9 +199,11 @@ Result<> RpcLesson::ask_beside_holder(const std::string& request) {
   works = works ? stage_.await("event=answer", calls_ - 1) : works;
   may_continue_.raise();
   works = works ? stage_.await("event=answer", calls_) : works;
-  return works && !has_met_.exchange(false)
-             ? Error{"no thread waited for the lock: either the lock was removed, or this machine is very busy"}
-             : works;
+  if (works && !has_met_.exchange(false)) {
+    return Error{
+        "no thread has waited for the lock: the lock was removed, or this machine is very busy"};
+  }
+  return works;
 }
 
 /// It runs under the lock. A thread that has waited logs after the holder's answer, which the
