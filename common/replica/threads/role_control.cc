@@ -42,15 +42,13 @@ Result<> RoleControl::plan_failures(const Replica& replica) {
   const auto is_missing = [roles](const std::string& role) {
     return roles == nullptr || !roles->has_role(role);
   };
-  for (const std::string& role : wanted) {
-    if (is_missing(role)) {
-      std::vector<std::string> allowed = options_.roles;
-      std::erase_if(allowed, is_missing);
-      const std::string advice = allowed.empty() ? std::string{"Run it without injected failures"}
-                                                 : "Choose one of: " + joined(allowed, ", ");
-      return Error{"cannot inject failures into the role " + role +
-                   ": this replica has no such role. " + advice};
-    }
+  if (const auto missing = std::ranges::find_if(wanted, is_missing); missing != wanted.end()) {
+    std::vector<std::string> allowed = options_.roles;
+    std::erase_if(allowed, is_missing);
+    return Error{"cannot inject failures into the role " + *missing +
+                 ": this replica has no such role. " +
+                 (allowed.empty() ? "Run it without injected failures"
+                                  : "Choose one of: " + joined(allowed, ", "))};
   }
   failures_.emplace(options_.failures, options_.failure_seed, run_now());
   next_failure_ = failures_->next();
