@@ -33,6 +33,7 @@ def test_client_log_has_the_lines_of_this_run_with_its_phase_and_each_counts_onc
     for transport in "tcp", "udp":
         client(box, run, f"PUT {transport} 1", "--name", "ann", transport=transport)
         client(box, other, "PUT stranger 1", "--name", "ann", transport=transport)
+    run.block("PUT udp 1")  # a kill loses the server's log lines of the last 20 ms
     run.ctl("kill", 1)
     client(box, run, "GET unsent")
     log = Log(run.folder / "client.log")
