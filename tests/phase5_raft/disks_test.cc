@@ -1,6 +1,7 @@
 // Raft thesis, 3.8: a server that lost its persistent state must not return under its old identity.
 #include <boost/test/unit_test.hpp>
 
+#include "common/core/check.h"
 #include "tests/phase5_raft/raft_group.h"
 
 namespace kv::raft {
@@ -290,7 +291,7 @@ void lose_a_write_of_node_2(RaftGroup& group) {
 void expect_halt_of_node_2(RaftGroup& group) {
   BOOST_TEST(noted(group, 2, "event=contradicted") == 1);
   const Reply* const reply = group.answer(group.get(2, "k"));
-  BOOST_REQUIRE(reply != nullptr);
+  check(reply != nullptr);
   BOOST_TEST((reply->status == Status::unavailable));
   BOOST_TEST(reply->why.find("Keep this replica's directory") != std::string::npos);
   BOOST_TEST(group.replica(2).has_halted());
