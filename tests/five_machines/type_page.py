@@ -2,6 +2,7 @@
 
 Arguments: the phase, `namespaces` or `loopback`, the root of the package, and an empty folder.
 """
+import contextlib
 import os
 import re
 import shutil
@@ -108,7 +109,8 @@ class Rehearsal:
     def survive(self, block):
         self.spread_clients()
         for command in commands_in(block.lines):
-            with self.machines.restarts_held():
+            # Only a kill holds the restart back, because a later command may wait for that restart.
+            with self.machines.restarts_held() if "systemctl kill" in command else contextlib.nullcontext():
                 self.type_command(command)
                 self.require("then every client writes again", self.load.all_write_again())
 
