@@ -262,7 +262,9 @@ void PeerLink::check_live_connection(Instant now) {
   {
     const MutexLock lock{mutex_};
     if (progress_.gets_on() || is_stalled) {
-      core_->alive(now);  // a ping or its answer would be delayed by the data or a busy loop
+      // The peer counts as alive without a ping. A ping would wait behind the data in flight, or
+      // for the replica whose event loop is in one long iteration.
+      core_->alive(now);
       contact_.heard = now;
     }
     if (now >= poll_at_) {

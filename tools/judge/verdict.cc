@@ -10,6 +10,7 @@
 #include "common/core/transformed.h"
 #include "tools/judge/excerpt.h"
 #include "tools/judge/names.h"
+#include "tools/judge/stage.h"
 
 namespace kv::judge {
 namespace {
@@ -55,8 +56,9 @@ std::string failures_text(const Record& record) {
 Result<> check_successes(const Record& record) {
   if (record.faults.empty()) {
     const Successes all = successes_since(record, record.began);
-    return Error{
-        fmt::format("even without faults, only {} writes succeeded", all.writes + all.swaps)};
+    return Error{fmt::format(
+        "even without faults, only {} writes succeeded, and the judge needs {} to begin its faults",
+        all.writes + all.swaps, Stage::writes_enough)};
   }
   const Successes tested = successes_since(record, record.faults.front().at);
   if (!tested.are_enough()) {

@@ -51,8 +51,9 @@ class DiskDecider {
     return quota_.refuses || free < 2 * (next_ + least_);
   }
 
-  /// True if a snapshot of this size fits on the disk now. After the disk has refused space, the
-  /// freed segments must be removed first, and the journal must get its spare segment.
+  /// True if a snapshot of this size fits on the disk now. Once the disk has refused space, the
+  /// journal's spare files must also be small. If the journal itself is being refused space, the
+  /// snapshot fits only when those files are gone.
   bool fits(std::uint64_t snapshot_bytes) const {
     const std::uint64_t spares_max = journal_.is_refused_space ? 0 : sure_rest_ / 2;
     return free_ >= snapshot_bytes + journal_.spare_bytes &&

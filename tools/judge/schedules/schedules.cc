@@ -17,10 +17,10 @@ using std::chrono::milliseconds;
 /// A program that recovers from a fault faster than this is assumed to have no leader. It gets only
 /// short bursts of writes, because many writes to one key may livelock it.
 constexpr Duration election_least = milliseconds{100};
-/// The number of keys that are read back after the leader has been deposed. The old leader has many
-/// uncommitted entries. A later round tests that those entries are replaced, although the old
-/// leader's log is the longest. Reads may lengthen the majority's log, so only a few keys are read.
-constexpr std::uint64_t keys_of_two_shifts = 14;
+/// The number of keys that are read back after the leader has been deposed. It is small, because a
+/// program may append each read to its log. The deposed leader's log must stay the longest: a later
+/// round tests that its uncommitted entries are replaced all the same.
+constexpr std::uint64_t keys_read_after_deposing = 14;
 constexpr int shuffle_stages = 6;
 
 }  // namespace
@@ -109,7 +109,7 @@ Stages Schedules::depose(Stage before, Stage after, std::uint32_t writes) const 
   after.reads_at_broadcasts = true;
   after.recalled = leader_;
   Stage review = Stage::review();
-  review.keys = keys_of_two_shifts;
+  review.keys = keys_read_after_deposing;
   review.apart = after.apart;
   return {await_acknowledgement(with_burst(leader_, 1, std::move(before))),
           with_burst(leader_, writes, std::move(after)), review};
