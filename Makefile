@@ -145,7 +145,7 @@ chaos: $(BUILD)/build.ninja ## real processes killed, paused, parted, their powe
 	@QUINTET_BIN=$(BUILD)/bin QUINTET_CHAOS_SECONDS=$(or $(SECONDS),60) QUINTET_CHAOS_SEED=$(or $(SEED),1) \
 	  tests/pytest -v tests/e2e/chaos_test.py tests/e2e/network_chaos.py
 
-UPGRADED_RELEASES := 49409c47 f6b28493 7f02fc03 1b9f239f
+UPGRADED_RELEASES := 49409c47 f6b28493 7f02fc03 1b9f239f 78ce72a3
 upgrade: $(BUILD)/build.ninja ## each release since 0.3.0, built from git, is upgraded under load; OLD_BIN=FOLDER has one's servers ready
 	@tools/setup.sh pytest
 	@for commit in $(if $(OLD_BIN),,$(UPGRADED_RELEASES)); do \

@@ -75,6 +75,14 @@ def large_script(age):
     yield "EVAL", LARGE_SCRIPT, 0, age, YEAR_2100_MS
 
 
+def edits_of_a_long_string(age):
+    """From feature level 4 on, the script's commit holds its command, and a digest covers only the changed bytes."""
+    yield "SET", f"{age}:edited", "." * 20_000
+    yield "APPEND", f"{age}:edited", "end"
+    yield "EVAL", "return redis.call('setrange', KEYS[1], 0, 'start')", 1, f"{age}:edited"
+    yield "PEXPIREAT", f"{age}:edited", YEAR_2100_MS
+
+
 def other_databases(age):
     yield "SELECT", 2
     yield "SADD", f"{age}:flushed", *range(BATCH)
@@ -95,7 +103,8 @@ def call(client, *request):
 def write_items(box, node, age):
     """The last write is {age}:last."""
     client = box.keep(node.resp())
-    for kind in strings, small_collections, paged_collections, scripts, large_script, other_databases:
+    for kind in (strings, small_collections, paged_collections, scripts, large_script, edits_of_a_long_string,
+                 other_databases):
         for request in kind(age):
             call(client, *request)
     together = [f"PUT {age}:together{number} 1" for number in range(20)]  # from feature level 2 on, they share entries

@@ -113,6 +113,12 @@ def reads_of_0_5_0(age):
     yield ("PEXPIRETIME", f"{age}:long1"), YEAR_2100_MS
 
 
+def reads_of_0_7_0(age):
+    yield from reads_of_0_5_0(age)
+    yield ("GET", f"{age}:edited"), "start" + "." * 19_995 + "end"
+    yield ("PEXPIRETIME", f"{age}:edited"), YEAR_2100_MS
+
+
 def reads_of_revisions(revisions):
     for database, keys in revisions.items():
         yield ("SELECT", database), "OK"
@@ -173,7 +179,8 @@ def test_a_cluster_with_changed_members_opens_the_data_of_0_2_0(box, phase):
     pytest.param("0.3.0", 1, reads_of_0_3_0, marks=pytest.mark.ci),
     pytest.param("0.4.0", 2, reads_of_0_3_0, marks=pytest.mark.ci),
     pytest.param("0.5.0", 3, reads_of_0_5_0, marks=pytest.mark.ci),
-    ("0.6.0", 3, reads_of_0_5_0)])
+    pytest.param("0.6.0", 3, reads_of_0_5_0, marks=pytest.mark.ci),
+    ("0.7.0", 4, reads_of_0_7_0)])
 def test_a_cluster_with_changed_members_opens_data_of_format_3(box, release, level, reads, phase):
     def check_all(node):
         check_items(node, reads)

@@ -23,7 +23,8 @@ from harness.server import start_server
 from harness.waiting import eventually
 
 OLD_BIN = os.environ["QUINTET_OLD_BIN"]
-LEVELS = {"0.3.0": 1, "0.4.0": 2, "0.5.0": 3, "0.6.0": 3, "0.7.0": 4}  # the highest feature level of each version
+# The highest feature level of each version.
+LEVELS = {"0.3.0": 1, "0.4.0": 2, "0.5.0": 3, "0.6.0": 3, "0.7.0": 4, "0.8.0": 4}
 OLD, NEW = (LEVELS[re.search(r"\d+\.\d+\.\d+", run(program("phase5_server", folder), "--version").out)[0]]
             for folder in (OLD_BIN, BIN))
 NODES = (1, 2, 3)

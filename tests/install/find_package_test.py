@@ -9,7 +9,7 @@ from releases import (BUILD_TIMEOUT_S, PROJECT, RELEASES, build, build_released_
 
 pytestmark = [pytest.mark.ci, pytest.mark.busy, pytest.mark.timeout(BUILD_TIMEOUT_S)]
 
-VERSIONS = ["0.1", "0.2", "0.3", "0.4", "0.5", "0.6", "0.7"]
+VERSIONS = ["0.1", "0.2", "0.3", "0.4", "0.5", "0.6", "0.7", "0.8"]
 EXAMPLES = examples_in(ROOT / "examples")
 
 
