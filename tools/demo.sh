@@ -94,7 +94,7 @@ run_client() {
   printf '%s\n' "PUT demo:$program hello, world" "GET demo:$program" PING EXIT |
     timeout "$timeout_s" "$bin/$program" "$@" --name "$program" --log "$folder/$program.log" \
       >"$scratch/$program.out" 2>&1 ||
-    { cat "$scratch/$program.out"; fail "$program did not get all its answers"; }
+    { cat "$scratch/$program.out"; fail "$program could not execute all its operations"; }
   sed -i -E "s/ phase=[0-9]+ / phase=$phase /" "$folder/$program.log" # clients don't know the phase
   printf '%-11s %s\n' "$program" "$(tail -n 1 "$scratch/$program.out")"
 }
@@ -210,6 +210,7 @@ run_failing_acceptors() {
 run_steps() {
   local script=$logs/close_up/${names[$1]}_steps
   rm -rf "$script"
+  install -m 600 /dev/null "$logs/${names[$1]}/steps.txt" # it quotes a client's log
   QUINTET_BIN=$bin tools/logs/steps.sh "$1" "$script" >"$logs/${names[$1]}/steps.txt" &
   children+=("$!")
   wait "$!" || fail "the script for steps.txt failed"

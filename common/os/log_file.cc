@@ -47,9 +47,9 @@ void end_last_line(const std::string& path, int log, off_t size) {
   }
 }
 
-/// The file may be older than the server's password, or logrotate may have made it.
-void hide_from_others(const std::string& path, int log, mode_t mode) {
-  if ((mode & S_IRWXO) != 0 && ::fchmod(log, mode & (S_IRWXU | S_IRWXG)) != 0) {
+/// The file may be older than the server's password, or logrotate or a script may have made it.
+void hide_from_others(const std::string& path, int log, mode_t mode, mode_t forbidden) {
+  if ((mode & forbidden) != 0 && ::fchmod(log, mode & ACCESSPERMS & ~forbidden) != 0) {
     print_warning({"log: cannot hide ", path, " from other users: ", std::strerror(errno)});
   }
 }
@@ -105,8 +105,8 @@ Result<> LogFile::open(const std::string& path, bool for_owner_alone, bool hidde
   on_disk_ = ::fstat(number, &status) == 0 && S_ISREG(status.st_mode);
   has_reader_ = S_ISFIFO(status.st_mode) || S_ISSOCK(status.st_mode) || ::isatty(number) == 1;
   if (on_disk_ && opened_.open()) {
-    if (hidden_from_others) {
-      hide_from_others(path, number, status.st_mode);
+    if (for_owner_alone || hidden_from_others) {
+      hide_from_others(path, number, status.st_mode, for_owner_alone ? S_IRWXG | S_IRWXO : S_IRWXO);
     }
     end_last_line(path, number, status.st_size);
     torn_ = false;

@@ -1,4 +1,5 @@
 """Other users can't read the log of a server that has a password or TLS, at any time of the log's life.
+They can't read a client's log either, or a page that quotes it.
 
 security_table_test.py has the mode at the start, for each server and each setting.
 """
@@ -9,8 +10,10 @@ import subprocess
 import pytest
 
 from harness.cluster import Cluster
+from harness.logs import Log
 from harness.needs import needs
 from harness.server import start_server
+from harness.terminal import client_words
 from harness.waiting import eventually
 
 
@@ -100,3 +103,37 @@ def test_the_level_warn_keeps_keys_and_values_out_of_the_log(box, phase):
     server.memcache("set cookie 0 0 8", "treasure", "cookie treasure")
     assert server.stop() == 0
     assert "cookie" not in server.log.text and "treasure" not in server.log.text
+
+
+def log_a_value(box):
+    """Returns the ID of the operation, which is in logs/."""
+    server = start_server(box, 1, log="logs/server-1.log")
+    box.run(*client_words(box, "tcp", server.addresses["tcp"], log="logs/client.log"), input="PUT card 4711\n")
+    assert server.stop() == 0
+    return Log(box / "logs/client.log").events("request")[0]["op"]
+
+
+def test_a_client_hides_a_log_that_exists_already(box):
+    log = box.write("logs/client.log", "", mode=0o664)
+    log_a_value(box)
+    assert mode_of(log) == 0o600
+
+
+@pytest.mark.parametrize("exists", [False, True])
+@pytest.mark.parametrize("tool", ["compare", "trace"])
+def test_only_its_owner_can_read_a_page_that_quotes_logs(box, tool, exists):
+    op = log_a_value(box)
+    if exists:
+        box.write("page.html", "an older and longer page\n" * 100_000, mode=0o666)
+    box.quintet(tool, "logs", *["--op", op] * (tool == "trace"), "--html", "page.html", umask=0o022)
+    assert mode_of(box / "page.html") == 0o600
+    assert "older and longer" not in (box / "page.html").read_text()
+
+
+def test_a_page_can_go_into_a_pipe_which_keeps_its_mode(box):
+    op = log_a_value(box)
+    os.mkfifo(box / "pipe")
+    (box / "pipe").chmod(0o666)
+    reader = box.start("cat", "pipe")
+    box.quintet("trace", "logs", "--op", op, "--html", "pipe")
+    assert op in reader.finish().out and mode_of(box / "pipe") == 0o666

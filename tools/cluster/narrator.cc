@@ -15,6 +15,7 @@
 #include "tools/cluster/by_hand.h"
 #include "tools/cluster/run_advice.h"
 #include "tools/logs/files/log_files.h"
+#include "tools/logs/files/private_file.h"
 #include "tools/logs/steps/wrapping.h"
 
 namespace kv::cluster {
@@ -208,12 +209,11 @@ void Narrator::warn(std::string sentence) {
   tell({.kind = logs::Scene::Kind::warning, .at = wall_micros(), .title = std::move(sentence)});
 }
 
-/// As for the clients' logs: the file has values, so only its owner may read it.
 void Narrator::open(Output& output) {
-  output.file = host::Descriptor{
-      ::open(output.path.c_str(), O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, S_IRUSR | S_IWUSR)};
-  if (!output.file.open()) {
-    warn(output.path + " cannot be written");
+  if (Result<host::Descriptor> file = logs::open_private_file(output.path)) {
+    output.file = std::move(*file);
+  } else {
+    warn(file.error().message);
   }
 }
 

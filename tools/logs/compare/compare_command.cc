@@ -4,7 +4,6 @@
 #include <atomic>
 #include <cstdio>
 #include <filesystem>
-#include <fstream>
 #include <iterator>
 #include <memory>
 #include <thread>
@@ -16,6 +15,7 @@
 #include "tools/logs/compare/report.h"
 #include "tools/logs/compare/run_finder.h"
 #include "tools/logs/files/log_files.h"
+#include "tools/logs/files/private_file.h"
 #include "tools/logs/steps/usual_operations.h"
 #include "tools/logs/steps/wrapping.h"
 
@@ -157,13 +157,7 @@ Result<> write_page(const std::string& path, const std::vector<logs::Group>& gro
       extras.lessons.push_back({.group = &groups[i], .row = rows[i], .slow = {}, .close_ups = {}});
     }
   }
-  std::ofstream file{path, std::ios::binary};
-  file << report_html(runs, extras) << std::flush;
-  if (!file) {
-    return Error{path +
-                 ": the report cannot be written: name a file in an existing, writable folder"};
-  }
-  return {};
+  return logs::write_private_file(path, report_html(runs, extras));
 }
 
 Error no_operations_in(const std::vector<std::string>& folders,

@@ -7,7 +7,6 @@
 #include <cstdio>
 #include <ctime>
 #include <filesystem>
-#include <fstream>
 #include <iterator>
 #include <optional>
 #include <string>
@@ -22,6 +21,7 @@
 #include "tools/logs/compare/compare_command.h"
 #include "tools/logs/compare/run_finder.h"
 #include "tools/logs/files/log_files.h"
+#include "tools/logs/files/private_file.h"
 #include "tools/logs/slow_operations.h"
 #include "tools/logs/steps/scene_reader.h"
 #include "tools/logs/steps/scene_text.h"
@@ -154,11 +154,10 @@ int trace_one(const std::vector<std::string>& folders, const std::string& op,
   }
   if (!html.empty()) {
     const Found& first = all.front();
-    std::ofstream file{html, std::ios::binary};
-    file << logs::trace_html(op, first.close_up.words + " " + first.zero, first.close_up.steps, 1)
-         << std::flush;
-    if (!file) {
-      return fail_trace(html + ": cannot be written: name a file in an existing, writable folder");
+    const std::string page =
+        logs::trace_html(op, first.close_up.words + " " + first.zero, first.close_up.steps, 1);
+    if (const Result<> written = logs::write_private_file(html, page); !written) {
+      return fail_trace(written.error().message);
     }
     std::printf("the diagram: %s\n", html.c_str());
   }
