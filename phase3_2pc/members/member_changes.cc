@@ -192,19 +192,20 @@ std::string MemberChanges::refusal_to_force(Instant now, const DisksOfCluster& n
     return static_cast<std::size_t>(answering) < majority(list.members.size());
   };
   const auto is_short = [&](const Promised& each) { return lacks_majority(each.to.next.now); };
-  if (!what.dead || !(lacks_majority(this->now()) || std::ranges::any_of(promises_, is_short))) {
+  if (!lacks_majority(this->now()) && std::ranges::none_of(promises_, is_short)) {
     return {};
   }
   for (const DiskOfMember& member : this->now().members) {
     const DiskOfMember* const stays = next.find(member.node);
     const bool leaves = stays == nullptr || stays->disk != disk_of(member);
     // The empty disk of an `add` proves nothing: it may be another machine's.
-    const bool is_dead = std::ranges::find(*what.dead, member.node) != what.dead->end() ||
+    const bool is_dead = (what.dead && std::ranges::count(*what.dead, member.node) > 0) ||
                          (stays == nullptr && has_lost_disk(now, member.node));
     if (leaves && is_silent(member.node) && !is_dead) {
       return node_text(member.node) +
              " does not answer, and the others are no majority. If it still runs, it can serve old "
-             "values for ever. Stop it first, or use --force if it is dead";
+             "values for ever. Stop it first, or use --force if it is dead (a program names it in "
+             "the field `dead` of members.change)";
     }
   }
   return {};

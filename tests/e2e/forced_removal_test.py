@@ -3,6 +3,7 @@ import shutil
 
 import pytest
 
+from harness.members import REMOVE, change
 from harness.waiting import eventually
 
 pytestmark = pytest.mark.ci
@@ -38,3 +39,11 @@ def test_only_a_minority_needs_force_to_remove_a_replica_that_may_still_run(clus
     removes(cluster, 2)
     assert "can't leave" in cluster.ctl("remove", 1, status=1).err, "the last member stays"
     cluster.ctl("status", "--force", status=2)  # other verbs refuse it
+
+
+@pytest.mark.parametrize("size", [2])
+def test_a_request_that_names_no_dead_node_is_not_forced(cluster):
+    cluster[1].comes_to_answer("PUT k 1", "OK$")
+    cluster.pause(2)
+    cluster[1].comes_to_answer("PUT other 1", ".*does not answer")
+    change([cluster[1]], REMOVE, 2, refusal="the field `dead`")

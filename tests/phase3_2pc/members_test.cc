@@ -13,12 +13,14 @@ namespace {
 using std::chrono::milliseconds;
 using std::chrono::seconds;
 
-/// Sends a request to node `at`, and repeats it while the node says that it can be repeated.
+/// Sends a request to node `at`, and repeats it while the node says that it can be repeated. Like
+/// `ctl --force`, the request calls every node dead that may be silent.
 Reply change(Cluster& cluster, std::uint32_t at, MemberVerb verb, std::uint32_t node) {
   Reply reply{.status = Status::unavailable, .value = {}, .why = "not asked"};
   for (int i = 0;
        i < 10 && (reply.status == Status::unavailable || reply.status == Status::unknown); ++i) {
-    const RequestId id = cluster.change(at, {.verb = verb, .node = {node}, .address = {}});
+    const RequestId id = cluster.change(
+        at, {.verb = verb, .node = {node}, .dead = std::vector<NodeId>{{1}, {2}, {3}, {4}}});
     for (int wait = 0; wait < 50 && !cluster.answers.contains(id); ++wait) {
       cluster.pass(milliseconds{100});
     }
@@ -190,7 +192,7 @@ BOOST_AUTO_TEST_CASE(who_was_dead_when_its_removal_was_asked_for_may_have_come_b
   cluster.crash({3});
   cluster.pass(seconds{2});
   const RequestId gone =
-      cluster.change(1, {.verb = MemberVerb::remove, .node = {2}, .address = {}});
+      cluster.change(1, {.verb = MemberVerb::remove, .node = {2}, .dead = std::vector{NodeId{2}}});
   cluster.start({2});
   cluster.pass(milliseconds{500});
   cluster.cut = {{{2}, {1}}, {{1}, {2}}};  // 2 is up and serves reads

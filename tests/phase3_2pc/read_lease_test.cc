@@ -181,14 +181,25 @@ BOOST_AUTO_TEST_CASE(a_member_is_replaced_only_when_silent_and_its_old_disk_gets
 }
 
 BOOST_AUTO_TEST_CASE(a_minority_removes_only_members_that_the_caller_calls_dead) {
-  for (const bool names_it : {true, false}) {
-    Cluster cluster{2};
-    cluster.crash({2});
-    cluster.pass(past_every_lease);
-    BOOST_TEST((removal_of(cluster, 2, std::vector<NodeId>{}) == Status::bad_request));
-    const auto dead = names_it ? std::optional{std::vector{NodeId{2}}} : std::nullopt;
-    BOOST_TEST((removal_of(cluster, 2, dead) == Status::ok));
-  }
+  Cluster cluster{2};
+  cluster.crash({2});
+  cluster.pass(past_every_lease);
+  BOOST_TEST((removal_of(cluster, 2, std::nullopt) == Status::bad_request));
+  BOOST_TEST((removal_of(cluster, 2, std::vector<NodeId>{}) == Status::bad_request));
+  BOOST_TEST((removal_of(cluster, 2, std::vector{NodeId{3}}) == Status::bad_request));
+  BOOST_TEST((removal_of(cluster, 2, std::vector{NodeId{2}}) == Status::ok));
+}
+
+BOOST_AUTO_TEST_CASE(a_minority_replaces_only_a_member_that_the_caller_calls_dead) {
+  Cluster cluster{2};
+  cluster.pass(past_every_lease);
+  cluster.wipe({2});
+  cluster.start({2});
+  cluster.pass(past_every_lease);
+  MemberChange add{.verb = MemberVerb::add, .node = {2}};
+  BOOST_TEST((await_answer(cluster, cluster.change(1, add)).status == Status::bad_request));
+  add.dead = std::vector{NodeId{2}};
+  BOOST_TEST((await_answer(cluster, cluster.change(1, add)).status == Status::ok));
 }
 
 BOOST_AUTO_TEST_CASE(a_removed_coordinator_that_joins_again_does_not_deny_what_the_others_commit) {

@@ -111,7 +111,7 @@ struct MemberChange {
   std::string address;  // for `add`: the node's RPC address as HOST:PORT, as the members reach it
   /// The nodes that the caller knows to be dead. Only phase 3 (two-phase commit) uses this field.
   /// There a minority can remove silent members by force, and it removes only the nodes named here.
-  /// If the field is not set, all silent members count as dead.
+  /// A field that is not set names no node.
   std::optional<std::vector<NodeId>> dead;
   FeatureLevel feature_level = 0;  // for `raise`: the new level
 

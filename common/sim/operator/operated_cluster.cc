@@ -324,10 +324,14 @@ void OperatedCluster::start_empty(NodeId id) {
 
 void OperatedCluster::change(NodeId at, std::uint64_t number, const MemberChange& change) {
   log_command(command_of(change.verb), change.node, at);
-  if (!change.dead) {
-    finder_.void_leases();
-  }
   MemberChange typed = change;
+  if (!change.dead) {  // --force, for which `quintet ctl` names every member
+    finder_.void_leases();
+    typed.dead.emplace();
+    for (std::uint32_t each = 1; each <= nodes_.size(); ++each) {
+      typed.dead->push_back({each});
+    }
+  }
   if (connections_ && change.verb == MemberVerb::add) {
     const bool errs = repair_until_ == never && random_.chance(0.1);
     typed.address =
