@@ -7,6 +7,7 @@ from harness.certificates import make_certificate
 from harness.members import Ctl
 from harness.needs import needs
 from harness.programs import flag_words
+from harness.replicas import Replicas
 from harness.stalls import undisturbed
 
 pytestmark = pytest.mark.deep
@@ -101,6 +102,40 @@ def test_removing_the_dead_member_of_two_needs_force_because_ctl_has_not_seen_it
     ctl.does("remove", 2, "--force")
     ctl.all_healthy(1)
     ctl.refuses("can't leave", "remove", 1)
+
+
+@pytest.mark.parametrize("phase, join", [(3, False), (4, False), (5, False), (5, True)])
+def test_a_replica_whose_peers_lead_to_another_cluster_is_no_way_to_change_it(box, phase, replicas, ctl, join):
+    stray = Replicas(box, phase)
+    stray.rpc.update({2: replicas.rpc[2], 3: replicas.rpc[3]})
+    stray.start(1, data="stray", log="stray.log", join=join)
+    astray = Ctl(stray.rpc[1])
+    for words in ["remove", 3], ["replace", 1, stray.rpc[1]], ["add", 4, stray.rpc[1]], ["transfer", 2], ["upgrade"]:
+        astray.refuses("the address of a member", *words, "--timeout", "500ms")
+    ctl.all_healthy(1, 2, 3)
+    stray[1].kill()
+    Ctl(f"{stray.rpc[1]},{replicas.rpc[2].replace('127.0.0.1', 'localhost')}").does("remove", 3)
+
+
+def test_ctl_checks_the_name_at_a_typed_address_but_not_at_one_from_the_member_list(box, replicas):
+    certificate = make_certificate(box, names="DNS:one.invalid")
+    named = make_certificate(box, "named", signed_by=certificate)
+    replicas.start(1, **named.flags)
+    replicas.start_all(but=1, **certificate.flags)
+    tls = flag_words(**named.flags)
+    ctl = Ctl(replicas.rpc[1], *tls)
+    ctl.all_healthy(1, 2, 3)
+    ctl.does("transfer", 2)
+    ctl.does("transfer", 3, "--tls-key", "/dev/stdin", input=named.key.read_bytes())
+    ctl.refuses("mismatch", "add", 2, replicas.rpc[2], "--timeout", "500ms")
+    Ctl(replicas.rpc[2], *tls).refuses("mismatch", "status")
+    assert "mismatch" in box.quintet("backup", "--servers", replicas.rpc[2], *tls, "--timeout", "1s", "file",
+                                     status=1).err
+    for typed, silent in (Ctl(f"{replicas.rpc[1]},{replicas.rpc[2]}", *tls), {2}), \
+                         (Ctl(replicas.rpc[1], *tls, "--tls-name", "127.0.0.1"), {2, 3}):
+        members = typed.status()["members"]
+        assert {node for node in members if not members[node]["answers"]} == silent
+        assert "mismatch" in members[2]["why"]
 
 
 def test_ctl_connects_with_tls_and_the_secret_and_names_the_one_that_is_missing(box, replicas):

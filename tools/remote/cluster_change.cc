@@ -78,7 +78,9 @@ class ChangeRun {
   void await_silence();
 
   Result<> carry_out();
+  bool shows_another_cluster() const;
   const MemberView* member_to_ask();
+  std::vector<NodeId> dead_nodes() const;
   Reply ask(const MemberView& member);
   bool is_final(const Reply& reply) const;
   bool await_result();
@@ -96,6 +98,7 @@ class ChangeRun {
   const OwnProcesses* const own_;
   Instant deadline_;
   ClusterView view_;
+  std::uint64_t cluster_id_ = 0;  // of the cluster that has passed the checks
   MemberChange change_;
   std::string newcomer_address_;  // the address at which this process reaches the new replica
   CatchUp catch_up_;
@@ -123,6 +126,7 @@ Result<> ChangeRun::prepare() {
   if (Result<> possible = await([this] { return check_cluster(); }); !possible) {
     return possible;
   }
+  cluster_id_ = view_.id;
   change_.node = request_.node;
   switch (request_.verb) {
     case ChangeVerb::add:
@@ -278,7 +282,12 @@ void ChangeRun::await_silence() {
 
 Result<> ChangeRun::carry_out() {
   while (true) {
-    const MemberView* const member = member_to_ask();
+    if (shows_another_cluster()) {
+      return Error{
+          "another cluster answers now at the given addresses, and got no request" +
+          std::string{is_in_doubt_ ? ". The change may still take effect in the first one" : ""}};
+    }
+    const MemberView* const member = view_.is_given ? member_to_ask() : nullptr;
     Reply reply = member != nullptr
                       ? ask(*member)
                       : Reply{.status = Status::unavailable,
@@ -317,6 +326,11 @@ Result<> ChangeRun::carry_out() {
   }
 }
 
+/// A replica can be restarted with other data or other --peers while the change runs.
+bool ChangeRun::shows_another_cluster() const {
+  return view_.id != 0 && cluster_id_ != 0 && view_.id != cluster_id_;
+}
+
 /// Returns the member that gets the next request: the leader if it answers, and otherwise each
 /// member in turn. In phase 3 any member can make a change. In the other phases, a member that does
 /// not lead answers with the reason.
@@ -348,16 +362,32 @@ const MemberView* ChangeRun::member_to_ask() {
   return members.empty() ? nullptr : members.front();
 }
 
+/// Returns the nodes that phase 3 may force out if they are silent. --force confirms that for every
+/// member, because only the asked replica knows which members are silent.
+std::vector<NodeId> ChangeRun::dead_nodes() const {
+  std::vector<NodeId> dead;
+  if (request_.force) {
+    for (const MemberView& member : view_.members) {
+      if (member.is_member) {
+        dead.push_back(member.node);
+      }
+    }
+  } else if (own_ != nullptr) {
+    dead = own_->ended();
+    if (request_.verb == ChangeVerb::replace) {
+      dead.push_back(request_.node);  // start_node() has ended its old process
+    }
+  }
+  return dead;
+}
+
 Reply ChangeRun::ask(const MemberView& member) {
   if (member.node != std::exchange(asked_, member.node)) {
     print_progress("asking " + node_text(member.node) +
                    (member.node == view_.leader ? ", the leader" : ""));
   }
-  if (!view_.has_leaders() && !request_.force) {
-    change_.dead = own_ != nullptr ? own_->ended() : std::vector<NodeId>{};
-    if (own_ != nullptr && request_.verb == ChangeVerb::replace) {
-      change_.dead->push_back(request_.node);  // start_node() has ended its old process
-    }
+  if (!view_.has_leaders()) {
+    change_.dead = dead_nodes();
   }
   may_have_begun_ = true;
   asked_address_ = member.probe.address;
@@ -396,7 +426,7 @@ bool ChangeRun::has_own_process_ended() const {
 }
 
 bool ChangeRun::await_result() {
-  return await_view([this] { return shows_result(change_, view_); });
+  return await_view([this] { return !shows_another_cluster() && shows_result(change_, view_); });
 }
 
 /// Waits until the new member is healthy. The wait is needed because the member votes before it has

@@ -65,6 +65,7 @@ class RpcClusterClient final : public ClusterClient {
 
  private:
   std::vector<std::string> given_addresses() const;
+  bool is_typed(const host::Endpoint& server) const;
   std::vector<Probe> ask_all(const std::vector<std::string>& given, bool follows_lists);
   Result<std::unique_ptr<RpcClient>> client_for(const std::string& address) const;
   void start(SingleCall& call, rpc::Request request, Duration timeout) const;
@@ -76,8 +77,8 @@ class RpcClusterClient final : public ClusterClient {
 
   const Options options_;
   RpcClient::Options rpc_options_;
-  // The addresses of the members that answered the latest survey(). A survey without any answer
-  // leaves this list unchanged.
+  // The addresses of the members that answered the latest survey(). A survey without any answer,
+  // or of a cluster that was not given, leaves this list unchanged.
   std::vector<std::string> answered_;
 };
 
@@ -92,6 +93,15 @@ bool RpcClusterClient::pause(Duration duration) {
   while (now() < until && run_once(until - now())) {
   }
   return !options_.must_stop();
+}
+
+/// Whether the user has typed this address.
+bool RpcClusterClient::is_typed(const host::Endpoint& server) const {
+  const std::string address = host::to_text(server);
+  return address == options_.newcomer_address ||
+         std::ranges::any_of(options_.access.servers, [&address](const host::Endpoint& typed) {
+           return host::to_text(typed) == address;
+         });
 }
 
 Result<std::unique_ptr<RpcClient>> RpcClusterClient::client_for(const std::string& address) const {
@@ -110,6 +120,7 @@ Result<std::unique_ptr<RpcClient>> RpcClusterClient::client_for(const std::strin
   }
   RpcClient::Options options = rpc_options_;
   options.servers = {server};
+  options.tls.checks_dialed_name = is_typed(server);
   auto client = std::make_unique<RpcClient>(options, [](Level, std::string_view) {});
   if (!client->why_unusable().empty()) {
     return Error{client->why_unusable()};
@@ -255,6 +266,9 @@ ClusterView RpcClusterClient::survey() {
     }
   }
   ClusterView view = view_of(probes);
+  if (!view.is_given) {
+    return view;
+  }
   if (std::ranges::any_of(view.members, &MemberView::answers)) {
     answered_.clear();
   }

@@ -30,6 +30,9 @@ class ClusterClient {
 
   struct Options {
     RemoteFlags access;
+    /// The address that the user has typed for a new member, if any. With TLS, a certificate must
+    /// name the dialed host here and at `access.servers`, but not at an address from a member list.
+    std::string newcomer_address;
     /// The timeout of a call of server.status, including the time to connect.
     Duration answer_timeout = answer_timeout_default;
     /// A caller that runs the replicas itself returns their current addresses here. A survey then
@@ -44,8 +47,9 @@ class ClusterClient {
   virtual ~ClusterClient() = default;
 
   /// Asks all given addresses for their status in parallel, and each further member as soon as an
-  /// answer names it. The members that answered the last survey count as given too, so surveys
-  /// still work after the replicas at the given addresses have left the cluster.
+  /// answer names it. Once ClusterView::is_given holds, the members that answered the last survey
+  /// count as given too. So surveys still work after the replicas at the given addresses have left
+  /// the cluster.
   virtual ClusterView survey() = 0;
   /// Asks one address for its status.
   virtual Probe probe(const std::string& address) = 0;

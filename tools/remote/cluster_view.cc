@@ -50,7 +50,9 @@ const ServerStatus* best_answer(const std::vector<Probe>& probes, const auto& co
 /// from a member list may belong to another cluster by now.
 void identify_cluster(const std::vector<Probe>& probes, ClusterView& view) {
   const auto is_given = [](const Probe& probe) { return probe.is_given; };
-  const ServerStatus* const first = best_answer(probes, is_given, runs_on_member_disk);
+  const ServerStatus* const first = best_answer(probes, is_given, [](const ServerStatus& status) {
+    return std::pair{runs_on_member_disk(status), status.committed.cluster != 0};
+  });
   if (first == nullptr) {
     return;
   }
@@ -63,6 +65,11 @@ void identify_cluster(const std::vector<Probe>& probes, ClusterView& view) {
       view.id = probe.status->committed.cluster;
     }
   }
+  view.is_given = std::ranges::any_of(probes, [&view](const Probe& probe) {
+    return probe.is_given && probe.status && !view.is_foreign(*probe.status) &&
+           (view.id != 0 ? probe.status->committed.cluster == view.id
+                         : runs_on_member_disk(*probe.status));
+  });
 }
 
 /// Returns the status with the newest member list. Replicas that run on a member's data directory

@@ -64,6 +64,9 @@ struct ClusterView {
   std::uint32_t phase = 0;  // 0: no replica has answered
   std::string name;
   std::uint64_t id = 0;  // 0: the cluster has no ID yet
+  /// A replica at a given address belongs to this cluster: it has the cluster's ID, or it votes in
+  /// a cluster that has no ID yet. Otherwise a wrong --peers may have led to this cluster.
+  bool is_given = false;
   FeatureLevel feature_level = 0;
   NodeId leader;  // 0 if there is no leader
   /// A leader that is missing, although the other members still follow it. 0 if there is none.

@@ -43,6 +43,18 @@ BOOST_AUTO_TEST_CASE(a_change_is_sent_to_the_new_leader_if_the_old_one_dies) {
   BOOST_TEST(cluster.asked_at == (std::vector<std::string>{"n1:1", "n4:1"}));
 }
 
+BOOST_AUTO_TEST_CASE(a_change_is_not_repeated_at_another_cluster_that_takes_over_the_addresses) {
+  FakeCluster cluster{5, 3};
+  cluster.answer = [&cluster] {
+    for (auto& [address, status] : cluster.running) {
+      status.committed.cluster = 8;
+    }
+    return Reply{.status = Status::unknown, .why = "the connection was lost"};
+  };
+  BOOST_TEST(output_has(output_of(cluster, remove_third), "another cluster answers now"));
+  BOOST_TEST(cluster.asked_at.size() == 1U);
+}
+
 // The leader answers ok, but the replicas' status does not change.
 BOOST_AUTO_TEST_CASE(a_change_fails_if_the_replicas_never_show_its_result) {
   for (const ChangeRequest& request :
@@ -229,8 +241,8 @@ BOOST_AUTO_TEST_CASE(a_local_cluster_starts_no_new_process_for_a_replace_that_is
                         "Phase 3 needs all other members"));
 }
 
-// In phase 3, a request for a change lists the nodes that are known to be dead. With --force the
-// list is left out, which declares all silent nodes dead.
+// In phase 3, a request for a change lists the nodes that are known to be dead. With --force it
+// lists all members, so the replica may force out each one that is silent.
 BOOST_AUTO_TEST_CASE(ctl_declares_a_node_dead_only_if_it_saw_the_process_end) {
   FakeCluster cluster{3, 3};
   cluster.kill(3);
@@ -239,7 +251,7 @@ BOOST_AUTO_TEST_CASE(ctl_declares_a_node_dead_only_if_it_saw_the_process_end) {
   BOOST_TEST_REQUIRE(cluster.asked_for.size() == 1);
   BOOST_TEST((cluster.asked_for.back().dead == std::vector<NodeId>{}));
   output_of(cluster, {.verb = ChangeVerb::remove, .node = {3}, .force = true});
-  BOOST_TEST(!cluster.asked_for.back().dead.has_value());
+  BOOST_TEST((cluster.asked_for.back().dead == std::vector<NodeId>{{1}, {2}, {3}}));
   const OwnProcesses own{.ended = [] { return std::vector<NodeId>{{3}}; }};
   BOOST_TEST(output_has(output_of(cluster, remove_third, &own), "not done in time"));
   BOOST_TEST((cluster.asked_for.back().dead == std::vector<NodeId>{{3}}));
