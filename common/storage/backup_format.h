@@ -30,6 +30,7 @@ struct BackupHead {
   FeatureLevel feature_level = first_feature_level;
   bool of_stopped_replica = false;
   BackupMoment moment;
+  bool was_outvoted = false;  // a majority of the replicas had other data than this one
 
   bool operator==(const BackupHead&) const = default;
   static void fields(auto& self, auto& visit) {
@@ -39,6 +40,7 @@ struct BackupHead {
     visit("feature_level", self.feature_level);
     visit("of_stopped_replica", self.of_stopped_replica);
     visit("moment", self.moment);
+    visit("was_outvoted", self.was_outvoted);
   }
 };
 

@@ -180,7 +180,10 @@ def test_the_majority_stops_a_damaged_replica_until_it_is_replaced(box, replicas
     assert replicas[odd].ask("GET n").startswith("UNAVAILABLE this replica is damaged")
     assert f"node {odd} is unhealthy: this replica is damaged" in Ctl(replicas.servers).run("status").out
     assert replicas[odd].stop() == 0
-    assert "marked as damaged" in box.quintet("backup", "--data", f"data{odd}", "file", status=1).err
+    assert "was outvoted" in box.quintet("backup", "--data", f"data{odd}", "file").out
+    assert "was outvoted" in box.quintet("restore", "--check", "file").out
+    assert "was outvoted" in box.quintet("restore", "file", "--data", "restored", "--phase", phase).out
+    assert not (box / "restored/damaged").exists()
 
     (box / f"data{odd}").rename(box / "damaged_data")
     replicas.start(odd, http=0, join=True)

@@ -100,14 +100,18 @@ std::string name_of(const wire::BackupSummary& backup) {
 
 std::string description_of(const std::string& path, const wire::BackupSummary& backup) {
   const wire::BackupHead& head = backup.head;
+  constexpr const char* outvoted_warning =
+      "Warning: this replica was outvoted, and is marked as damaged: its data differed from the "
+      "majority's. Restore this backup only if you know that the majority was wrong, or is lost.\n";
   const bool tells_age = head.of_stopped_replica && backup.last_write_ms != 0;
   return fmt::format(
       "{}: {}, {} keys, {} bytes, revision {}, taken at {} from {}node {} of cluster {} "
-      "(phase {}){}\n",
+      "(phase {}){}\n{}",
       path, name_of(backup), head.moment.items, backup.bytes, head.moment.revision,
       utc_text(head.moment.time_ms), head.of_stopped_replica ? "the directory of " : "", head.node,
       remote::printable(head.cluster), head.phase,
-      tells_age ? ", last write at " + utc_text(backup.last_write_ms) : "");
+      tells_age ? ", last write at " + utc_text(backup.last_write_ms) : "",
+      head.was_outvoted ? outvoted_warning : "");
 }
 
 }  // namespace kv::backup

@@ -31,7 +31,7 @@ Result<wire::BackupSummary> read_backup_file(const std::string& path, const OnPi
 std::string utc_text(std::uint64_t time_ms);
 /// `backup` and the file's checksum.
 std::string name_of(const wire::BackupSummary& backup);
-/// One line about a whole file.
+/// One line about a whole file, and a warning if its replica was outvoted.
 std::string description_of(const std::string& path, const wire::BackupSummary& backup);
 
 }  // namespace kv::backup

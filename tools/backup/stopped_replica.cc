@@ -253,11 +253,6 @@ Result<FrozenStore> freeze_stopped(const std::string& directory) {
   if (!marks) {
     return marks.error();
   }
-  if (marks->is_damaged) {
-    return Error{directory +
-                 " is marked as damaged, because its data differed from the majority's: take the "
-                 "backup from another replica"};
-  }
   std::vector<std::string> remarks;
   if (!marks->disputes.empty()) {
     remarks.emplace_back("This replica's data was disputed when it stopped, so it may be damaged");
@@ -273,6 +268,7 @@ Result<FrozenStore> freeze_stopped(const std::string& directory) {
   }
   Result<FrozenStore> store = freeze_recovered(directory, *owner, *replica);
   if (store) {
+    store->head.was_outvoted = marks->is_damaged;
     store->remarks.insert(store->remarks.end(), remarks.begin(), remarks.end());
   }
   return store;
