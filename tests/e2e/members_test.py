@@ -126,3 +126,16 @@ def test_members_change_beside_dead_nodes_and_nodes_that_only_the_replicas_know(
     assert 7 not in again
     again.ctl("remove", 7)
     assert again.ctl("remove", 7, status=1).text.startswith("quintet ctl: node 7 is no member")
+
+
+def test_each_replacement_keeps_the_old_folder(cluster):
+    cluster[1].comes_to_answer("PUT k 1", "OK$")
+    for name in "first", "second", "third":
+        cluster.ctl("kill", 3)
+        (cluster.dir / "data/node3" / name).touch()
+        cluster.ctl("replace", 3)
+    (cluster.dir / "data/node4").mkdir()
+    (cluster.dir / "data/node4/stray").touch()
+    cluster.ctl("add", 4)
+    for kept in "node3.left/first", "node3.left.2/second", "node3.left.3/third", "node4.left/stray":
+        assert (cluster.dir / "data" / kept).exists()

@@ -8,7 +8,7 @@
 #include "common/core/check.h"
 #include "common/core/joined.h"
 #include "common/core/transformed.h"
-#include "common/os/disk/directory_owner.h"
+#include "common/os/disk/disk.h"
 #include "common/os/sockets/address.h"
 #include "common/wire/logfmt.h"
 #include "replica_server/operator/founding.h"
@@ -37,6 +37,27 @@ Result<> make_folder(const std::string& path) {
   return result_for(path, failure);
 }
 
+/// Renames a data folder, because it may hold the only right copy of the data.
+Result<> set_aside(const std::string& folder) {
+  std::error_code failure;
+  if (!fs::exists(folder, failure)) {  // as after the loss of a disk
+    return result_for(folder, failure);
+  }
+  std::string kept = folder + ".left";
+  for (int number = 2; fs::exists(fs::symlink_status(kept, failure)); ++number) {
+    kept = folder + ".left." + std::to_string(number);
+  }
+  fs::rename(folder, kept, failure);
+  return result_for(folder, failure);
+}
+
+/// True if no replica has used the node's folder. If the folder is unreadable, the replica says so.
+bool lacks_data(const Plan& plan, NodeId node) {
+  host::SystemDisk disk;
+  const Result<bool> has_data = rpc::has_replica_data(disk, data_folder(plan, node));
+  return has_data && !*has_data;
+}
+
 /// The step of --found. Folders with data stay as they are: an earlier run ended while it started.
 Result<> found_empty_folders(const Plan& plan) {
   host::SystemDisk disk;
@@ -52,7 +73,7 @@ Result<> found_empty_folders(const Plan& plan) {
 
 }  // namespace
 
-Result<std::unique_ptr<Cluster>> Cluster::open(sockets::EventLoop& loop, ProcessGuard& guard,
+Result<std::unique_ptr<Cluster>> Cluster::open(sockets::EventLoop& loop, host::ProcessGuard& guard,
                                                host::Log& log, ClusterOptions options,
                                                Events events) {
   std::unique_ptr<Cluster> cluster{
@@ -63,7 +84,7 @@ Result<std::unique_ptr<Cluster>> Cluster::open(sockets::EventLoop& loop, Process
   return cluster;
 }
 
-Cluster::Cluster(sockets::EventLoop& loop, ProcessGuard& guard, host::Log& log,
+Cluster::Cluster(sockets::EventLoop& loop, host::ProcessGuard& guard, host::Log& log,
                  ClusterOptions options, Events events)
     : loop_(loop),
       guard_(guard),
@@ -145,8 +166,8 @@ Result<> Cluster::launch(NodeId node) {
   if (plan().is_etcd) {
     return seat_of(node).process->start(etcd_launch_of(plan(), node));
   }
-  seat_of(node).has_lost_disk = founded_ && has_peers(plan().phase) && !seat_of(node).is_new &&
-                                !host::holds_data(data_folder(plan(), node));
+  seat_of(node).has_lost_disk =
+      founded_ && has_peers(plan().phase) && !seat_of(node).is_new && lacks_data(plan(), node);
   const ReplicaProcess::Launch launch{
       .program = plan().program,
       .arguments = arguments_of(plan(), node, company_of(node),
@@ -159,8 +180,8 @@ Result<> Cluster::launch(NodeId node) {
 /// empty disk can be a founder only once. Later it can only join.
 Company Cluster::company_of(NodeId node) const {
   Company company = founders_company(plan(), proxy_ != nullptr);
-  const bool founds = !founded_ || members().size() == 1 || !has_peers(plan().phase) ||
-                      host::holds_data(data_folder(plan(), node));
+  const bool founds =
+      !founded_ || members().size() == 1 || !has_peers(plan().phase) || !lacks_data(plan(), node);
   if (seats_.at(node.value - 1)->joins || !founds) {
     company.joins = true;
     company.peers = members();
@@ -449,9 +470,9 @@ void Cluster::seat(NodeId node, Done done) {
   here.joins = true;
   here.is_new = true;
   note_members();
-  std::error_code failure;
-  fs::remove_all(data_folder(plan(), node), failure);  // of a node that never became a member
-  if (const Result<> made = make_folder(data_folder(plan(), node)); !made) {
+  const std::string folder = data_folder(plan(), node);
+  const Result<> cleared = set_aside(folder);  // leave() may have failed to rename it
+  if (const Result<> made = cleared ? make_folder(folder) : cleared; !made) {
     here.member = false;
     return done(made);
   }
@@ -472,14 +493,8 @@ void Cluster::leave(NodeId node) {
   Seat& here = seat_of(node);
   here.member = false;
   note_members();
-  const std::string folder = data_folder(plan(), node);
-  std::error_code failure;
-  if (fs::exists(folder, failure)) {  // it is not, after the loss of a disk
-    fs::remove_all(folder + ".left", failure);
-    fs::rename(folder, folder + ".left", failure);
-  }
   const Done done = std::exchange(here.when_left, {});
-  done(result_for(folder, failure));
+  done(set_aside(data_folder(plan(), node)));
 }
 
 void Cluster::note(Level level, std::string_view fields) {
