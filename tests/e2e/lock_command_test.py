@@ -93,6 +93,28 @@ def test_a_group_that_the_command_makes_is_covered_too(box, db, lock, has_termin
             os.kill(worker, signal.SIGKILL)
 
 
+@pytest.mark.parametrize("has_terminal", [False, True])
+@pytest.mark.parametrize("ending", ["wait", "exit"])
+@pytest.mark.parametrize("wrapper", [["env", "-i"], ["setsid"], ["sh", "-c", 'timeout 1h "$@"; true', "script"]],
+                         ids=["env", "setsid", "script"])
+def test_the_workers_end_when_the_tool_is_killed_and_a_daemon_and_the_caller_stay(box, lock, has_terminal, wrapper,
+                                                                                  ending):
+    needs("setsid", "timeout")
+    box.write("job", f"""trap '' HUP TERM; sleep 1h & worker=$!
+                         setsid sh -c 'echo ids '$worker' $$; exec sleep 1h' & {ending}""")
+    words = ["sh", "-c", '"$@" & echo tool $!; exec sleep 1h', "caller", *lock, "--", *wrapper, "/bin/sh", "job"]
+    caller = at_terminal(box, *words) if has_terminal else box.start(*words)
+    worker, daemon = ids_in(caller.out)
+    try:
+        os.kill(int(caller.out.shows(r"tool (\d+)\s").group(1)), signal.SIGKILL)
+        eventually(lambda: has_ended(worker))
+        assert not has_ended(daemon) and not has_ended(caller.pid)
+    finally:
+        for pid in worker, daemon:
+            if not has_ended(pid):
+                os.kill(pid, signal.SIGKILL)
+
+
 def test_ctrl_c_reaches_a_group_that_the_command_makes(box, db, lock):
     needs("timeout")
     locker = at_terminal(box, *lock, "--", "timeout", "1h", "sh", "-c", "echo started; exec sleep 1h")

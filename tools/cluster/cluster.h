@@ -10,13 +10,15 @@
 
 #include "common/core/result.h"
 #include "common/os/log.h"
+#include "common/os/process/process_guard.h"
 #include "tools/cluster/cluster_plan.h"
 #include "tools/cluster/faults/fault_proxy.h"
-#include "tools/cluster/process_guard.h"
 #include "tools/cluster/replica_process.h"
 #include "tools/cluster/roll_call.h"
 
 namespace kv::cluster {
+
+using host::ProcessGuard;
 
 struct ClusterOptions {
   Plan plan;
@@ -43,7 +45,7 @@ class Cluster final : public FaultTarget {
   };
 
   /// Fails if a folder or port is not available.
-  static Result<std::unique_ptr<Cluster>> open(sockets::EventLoop& loop, ProcessGuard& guard,
+  static Result<std::unique_ptr<Cluster>> open(sockets::EventLoop& loop, host::ProcessGuard& guard,
                                                host::Log& log, ClusterOptions options,
                                                Events events);
   ~Cluster() override;  // kills all running replicas
@@ -70,8 +72,8 @@ class Cluster final : public FaultTarget {
   /// Starts a node that is no member, with an empty disk. It waits there until it is added. Calls
   /// `done` when it is ready or has failed. From now on the node is part of this cluster.
   void seat(NodeId node, Done done);
-  /// Stops the replica, renames its data folder to `nodeN.left` (replacing an older one), and
-  /// forgets it. Calls `done` when it is down.
+  /// Stops the replica, renames its data folder to the first free name of `nodeN.left`,
+  /// `nodeN.left.2` and so on, and forgets the replica. Calls `done` when it is down.
   void unseat(NodeId node, Done done);
   bool is_member(NodeId node) const;
   std::vector<NodeId> members() const override;
@@ -99,8 +101,8 @@ class Cluster final : public FaultTarget {
     Done when_left;              // set: forget it when it is down
   };
 
-  Cluster(sockets::EventLoop& loop, ProcessGuard& guard, host::Log& log, ClusterOptions options,
-          Events events);
+  Cluster(sockets::EventLoop& loop, host::ProcessGuard& guard, host::Log& log,
+          ClusterOptions options, Events events);
   Result<> prepare();
   Result<> prepare_data_folders() const;
   Result<> launch(NodeId node);
@@ -123,7 +125,7 @@ class Cluster final : public FaultTarget {
   std::uint16_t peer_port(NodeId from, NodeId to) const;
 
   sockets::EventLoop& loop_;
-  ProcessGuard& guard_;
+  host::ProcessGuard& guard_;
   host::LogWriter log_;
   ClusterOptions options_;
   Events events_;

@@ -93,7 +93,7 @@ std::string_view name_of(ReplicaProcess::State state) {
   return "?";
 }
 
-ReplicaProcess::ReplicaProcess(sockets::EventLoop& loop, ProcessGuard& guard, Events events)
+ReplicaProcess::ReplicaProcess(sockets::EventLoop& loop, host::ProcessGuard& guard, Events events)
     : loop_(loop), guard_(guard), events_(std::move(events)) {}
 
 ReplicaProcess::~ReplicaProcess() {
@@ -136,7 +136,7 @@ Result<> ReplicaProcess::start(const Launch& launch) {
   }
   ::setpgid(pid_, pid_);  // the child may not have come so far
   guard_.watch(pid_);
-  process_ = open_process(pid_);
+  process_ = host::open_process(pid_);
   if (!process_.open()) {
     Error error{std::string{"cannot watch the process: "} + std::strerror(errno)};
     end_at_once();

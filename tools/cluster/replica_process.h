@@ -15,7 +15,7 @@
 #include "common/core/result.h"
 #include "common/os/net/event_loop.h"
 #include "common/os/process/descriptor.h"
-#include "tools/cluster/process_guard.h"
+#include "common/os/process/process_guard.h"
 
 namespace kv::cluster {
 
@@ -47,7 +47,7 @@ class ReplicaProcess {
     std::function<void(std::string_view bytes)> output{};
   };
 
-  ReplicaProcess(sockets::EventLoop& loop, ProcessGuard& guard, Events events);
+  ReplicaProcess(sockets::EventLoop& loop, host::ProcessGuard& guard, Events events);
   ReplicaProcess(const ReplicaProcess&) = delete;
   ReplicaProcess& operator=(const ReplicaProcess&) = delete;
   ~ReplicaProcess();  // kills it
@@ -78,7 +78,7 @@ class ReplicaProcess {
   std::string last_words() const;
 
   sockets::EventLoop& loop_;
-  ProcessGuard& guard_;
+  host::ProcessGuard& guard_;
   Events events_;
   State state_ = State::down;
   bool was_ready_ = false;

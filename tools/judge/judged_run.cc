@@ -47,7 +47,7 @@ bool is_a_success(const maelstrom::Message& answer) {
 
 class JudgedRun {
  public:
-  JudgedRun(sockets::EventLoop& loop, cluster::ProcessGuard& guard, host::Log& log,
+  JudgedRun(sockets::EventLoop& loop, host::ProcessGuard& guard, host::Log& log,
             const RunOptions& options)
       : loop_(loop),
         options_(options),
@@ -463,7 +463,7 @@ void JudgedRun::arrive(const Router::Letter& letter) {
 
 }  // namespace
 
-Record run_judged(sockets::EventLoop& loop, cluster::ProcessGuard& guard, host::Log& log,
+Record run_judged(sockets::EventLoop& loop, host::ProcessGuard& guard, host::Log& log,
                   const RunOptions& options) {
   return JudgedRun{loop, guard, log, options}.play();
 }

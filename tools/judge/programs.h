@@ -61,7 +61,7 @@ class Programs final : public cluster::FaultTarget {
     std::function<void()> wiped = [] {};
   };
 
-  Programs(sockets::EventLoop& loop, cluster::ProcessGuard& guard, host::Log& log,
+  Programs(sockets::EventLoop& loop, host::ProcessGuard& guard, host::Log& log,
            cluster::FaultyLinks& links, Options options, Events events);
   ~Programs() override;  // kills the nodes
 

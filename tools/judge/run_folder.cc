@@ -78,7 +78,7 @@ Result<host::Descriptor> claim_folder(const fs::path& dir) {
 
 Result<Record> play_in_folder(const RunOptions& options) {
   const Orphans orphans;
-  const auto guard = cluster::ProcessGuard::start("");
+  const auto guard = host::ProcessGuard::start();
   if (!guard) {
     return guard.error();
   }

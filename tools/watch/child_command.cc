@@ -14,6 +14,7 @@
 #include <fstream>
 #include <map>
 #include <sstream>
+#include <utility>
 
 #include "common/core/transformed.h"
 #include "common/os/clock.h"
@@ -144,6 +145,15 @@ ChildCommand::ChildCommand() : descriptors_(numbers_in_folder("/proc/self/fd")) 
   sigprocmask(SIG_BLOCK, &signals_, nullptr);
 }
 
+Result<> ChildCommand::start_guard() {
+  auto guard = host::ProcessGuard::start();
+  if (!guard) {
+    return guard.error();
+  }
+  guard_ = std::move(*guard);
+  return {};
+}
+
 bool ChildCommand::has_signal() const {
   sigset_t pending;
   sigpending(&pending);
@@ -164,17 +174,18 @@ void ChildCommand::end_by_signal() const {
 
 Result<> ChildCommand::start(std::vector<std::string> words) {
   const pid_t parent = ::getpid();
-  if (has_child(P_ALL)) {
-    for (const auto& [pid, kinship] : living_processes()) {
-      if (kinship.parent == parent) {
-        strangers_.push_back(pid);
-      }
+  for (const auto& [pid, kinship] : living_processes()) {
+    if (kinship.parent == parent && pid != guard_->pid()) {
+      strangers_.push_back(pid);
     }
   }
   ::prctl(PR_SET_CHILD_SUBREAPER, 1);  // the command's orphans stay descendants, and get reaped
   has_group_ = !host::Descriptor{::open("/dev/tty", O_RDONLY | O_CLOEXEC)}.open();
   // The command must not lead the group: setsid would fork, and its parent would end at once.
   group_ = has_group_ ? found_group() : ::getpgrp();
+  if (has_group_ && group_ > 0) {
+    guard_->watch(group_);
+  }
   pid_ = group_ < 0 ? -1 : ::fork();
   if (pid_ < 0) {
     return Error{std::string{"can't start a process: "} + std::strerror(errno)};
@@ -193,6 +204,7 @@ void ChildCommand::become(std::vector<std::string>& words, pid_t parent) const {
   if (::getppid() != parent) {
     ::_exit(exit_by_signal + SIGKILL);
   }
+  guard_->watch_own_descendants();
   for (const int signal : signals_passed_on) {
     std::signal(signal, sigismember(&signals_, signal) == 1 ? SIG_DFL : SIG_IGN);
   }
@@ -214,6 +226,7 @@ void ChildCommand::become(std::vector<std::string>& words, pid_t parent) const {
 std::optional<int> ChildCommand::wait(Instant until) {
   for (;;) {
     has_ended_ = has_ended_ || has_ended();
+    forget_empty_groups();
     const Duration longest = status_ ? group_look_interval : std::chrono::hours{1};
     const Duration left =
         has_ended_ ? Duration{} : std::clamp(until - host::run_now(), Duration{}, longest);
@@ -255,10 +268,20 @@ bool ChildCommand::has_ended() {
         has_child(P_PGID, pid_) || (survivor_ != 0 && kinship_of(survivor_).belongs_to(pid_))) {
       return false;
     }
-    const auto living = has_child(P_ALL) ? members() : std::map<pid_t, pid_t>{};
+    const auto living = members();
     survivor_ = living.empty() ? 0 : living.begin()->first;
   } while (survivor_ != 0 || reap());
   return true;
+}
+
+/// The guard must not kill a group whose ID another program may have got.
+void ChildCommand::forget_empty_groups() {
+  if (has_group_ && !has_child(P_PGID, group_)) {
+    guard_->forget(group_);
+  }
+  if (status_ && !has_child(P_PGID, pid_)) {
+    guard_->forget(pid_);
+  }
 }
 
 /// The living descendants of the command, without daemons, each with its group.

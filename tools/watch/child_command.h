@@ -5,14 +5,15 @@
 // a pipeline, and stops with it. Then /proc tells which members descend from the command. Further
 // groups count too, such as those of timeout. Only a daemon, which begins a session, does not.
 //
-// The command gets the descriptors, ignored signals and signal mask that this program got. It dies
-// when this process dies.
+// The command gets the descriptors, ignored signals and signal mask that this program got. If this
+// process dies, a guard kills the command and its processes.
 #pragma once
 
 #include <sys/types.h>
 
 #include <csignal>
 #include <map>
+#include <memory>
 #include <optional>
 #include <set>
 #include <string>
@@ -20,6 +21,7 @@
 
 #include "common/core/result.h"
 #include "common/core/time.h"
+#include "common/os/process/process_guard.h"
 
 namespace kv::tools {
 
@@ -29,6 +31,9 @@ namespace kv::tools {
 class ChildCommand {
  public:
   ChildCommand();
+
+  /// Call it before start(), and before the process opens a connection, which the guard would keep.
+  Result<> start_guard();
 
   /// Before start(): whether one of those signals has come.
   bool has_signal() const;
@@ -48,9 +53,11 @@ class ChildCommand {
   [[noreturn]] void become(std::vector<std::string>& words, pid_t parent) const;
   bool reap();
   bool has_ended();
+  void forget_empty_groups();
   std::map<pid_t, pid_t> members() const;
   std::set<pid_t> targets() const;
 
+  std::unique_ptr<host::ProcessGuard> guard_;
   sigset_t signals_{};
   std::vector<int> descriptors_;  // inherited; sorted
   std::vector<pid_t> strangers_;  // children from before this program's exec

@@ -99,6 +99,10 @@ int hold(const Settings& settings, StoreLock& lock, ChildCommand& child) {
 }
 
 int run_locked(const Settings& settings, ChildCommand& child) {
+  if (const Result<> guarded = child.start_guard(); !guarded) {
+    host::print_error({program, ": ", guarded.error().message});
+    return EXIT_FAILURE;
+  }
   auto store = StoreCalls::open(settings.remote);
   if (!store) {
     host::print_error({program, ": ", store.error().message});
