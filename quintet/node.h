@@ -1,12 +1,15 @@
 // A replica of the store inside your program. It only opens a port for its peers.
 //
-//   auto opened = quintet::Node::open({.protocol = quintet::Protocol::raft,
-//                                      .number = 1,
-//                                      .peers = {{1, "10.0.0.1:7111"},
-//                                                {2, "10.0.0.2:7111"},
-//                                                {3, "10.0.0.3:7111"}},
-//                                      .data = "/var/lib/app/node1",
-//                                      .insecure = true});
+//   const quintet::Options options{.protocol = quintet::Protocol::raft,
+//                                  .number = 1,
+//                                  .peers = {{1, "10.0.0.1:7111"},
+//                                            {2, "10.0.0.2:7111"},
+//                                            {3, "10.0.0.3:7111"}},
+//                                  .data = "/var/lib/app/node1",
+//                                  .join = true,
+//                                  .insecure = true};
+//   if (the operator creates a new cluster) { … quintet::Node::found(options) … }
+//   auto opened = quintet::Node::open(options);
 //   if (!opened) { … opened.error().message … }
 //   quintet::Node& node = **opened;
 //   node.put("colour", "deep blue");
@@ -70,14 +73,15 @@ class EmbeddedServer;
 class Node {
  public:
   /// Fails if the node can't start: its port or folder is in use, the folder belongs to another
-  /// node … It does not wait for its peers. Until enough of them are there, operations end as
-  /// `unavailable` and are not executed.
+  /// node … A node with peers also refuses a folder without data, unless it has Options::join or
+  /// found() has prepared the folder. It does not wait for its peers. Until enough of them are
+  /// there, operations end as `unavailable` and are not executed.
   static Result<std::unique_ptr<Node>> open(const Options& options);
   /// This overload returns null on failure, with the reason in `why`.
   static std::unique_ptr<Node> open(const Options& options, std::string& why);
-  /// As --found: once for each founder of a new cluster, before its first open(). From then on set
-  /// Options::join, so that it begins no second cluster if its folder is lost. Fails if the options
-  /// are wrong, or a node has used the folder.
+  /// As --found: once for each founder of a new cluster, before its first open(). Never call it at
+  /// every start: after the loss of the folders, that would begin a second cluster. Fails if the
+  /// options are wrong, or a node has used the folder.
   static Result<> found(const Options& options);
   Node(const Node&) = delete;
   Node& operator=(const Node&) = delete;

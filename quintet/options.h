@@ -41,7 +41,7 @@ struct Options {
   /// They override the other options. Only a server can --record.
   std::vector<std::string> flags{};
 
-  /// With an empty folder the node founds no cluster. It waits until a member adds it.
+  /// As --join: on a folder without data, the node opens and waits until a member adds it.
   bool join = false;
   Tls tls{};
   bool insecure = false;  // allows peers on other machines without TLS

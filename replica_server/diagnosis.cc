@@ -233,8 +233,8 @@ Advice advice_for_joiner(const ReplicaSetup& setup, const PeerContacts& contacts
           "--servers ... add {0} HOST:PORT` adds it. If node {0} is a member that has lost its "
           "disk, use `replace {0}` instead. If node {0} was removed, stop this replica. If the "
           "cluster has lost too many disks, run `quintet restore` at every founder (first member). "
-          "Only for a new cluster without any data: stop this replica, delete {1} and start it "
-          "without --join, or run it once with --found before you start it with --join",
+          "Only for a new cluster without any data: stop this replica, delete {1}, run it once "
+          "with --found, and start it again",
           setup.self.value, setup.data)};
 }
 

@@ -12,6 +12,7 @@
 #include "common/os/clock.h"
 #include "common/os/disk/directory_owner.h"
 #include "common/os/disk/disk.h"
+#include "common/os/guest/anchored_path.h"
 #include "common/os/log.h"
 #include "common/os/process/server_process.h"
 #include "common/os/process/start_failure.h"
@@ -71,6 +72,38 @@ std::string without_dashes(std::string_view words) {
 /// cluster's first members (the founders), or says that the replica joined later.
 std::string founders_text(const host::ServerFlags& server) {
   return server.joins ? std::string{joiners_line} : founders_line(founders_of(server));
+}
+
+/// A replica on a directory without data can't tell a new cluster from a forgotten mount. So a
+/// replica with peers founds a cluster only if --found has prepared the directory for a cluster
+/// with peers. `prepared` are the founders that --found has stored. The check writes nothing.
+Result<> refuse_unplanned_founding(host::Disk& disk, const host::ServerFlags& server,
+                                   const std::vector<NodeId>& prepared) {
+  const auto is_other = [&server](NodeId node) { return node != server.node; };
+  if (std::ranges::none_of(server.peers, is_other, &host::Peer::node) ||
+      std::ranges::any_of(prepared, is_other) || (server.joins && prepared.empty())) {
+    return {};
+  }
+  const Result<bool> has_data = has_replica_data(disk, server.data);
+  if (!has_data) {
+    return has_data.error();
+  }
+  if (*has_data) {
+    return {};
+  }
+  const std::string directory = host::anchored(server.data);
+  if (!prepared.empty()) {
+    return Error{fmt::format(
+        "--found has prepared {} for a cluster of this node alone, but --peers names other nodes. "
+        "For a new cluster of all these nodes, run --found again with this --peers. To add this "
+        "replica to their cluster, delete the directory and start with --join",
+        directory)};
+  }
+  return Error{fmt::format(
+      "{} has no data, but --peers names other nodes. If this replica had data, check --data and "
+      "that its disk is mounted. If the replica is new in a running cluster, or has lost its disk, "
+      "start it with --join. Only for a new cluster: first run each replica once with --found",
+      directory)};
 }
 
 /// Returns the address at which the other replicas reach this one. That is its entry in --peers,
@@ -328,6 +361,9 @@ Result<> ReplicaServer::Parts::find_founders() {
   const auto noted = founders_by_step(disk, server.data);
   if (!noted) {
     return noted.error();
+  }
+  if (Result<> planned = refuse_unplanned_founding(disk, server, *noted); !planned) {
+    return planned;
   }
   founded_by_step = !noted->empty();
   founders = founded_by_step ? *noted : founders_of(server);

@@ -1,10 +1,10 @@
 // Detects a replica that has founded a second cluster at a member's address, and stops it.
 //
-// A founder (one of the cluster's first members) that lost its disk founds a new cluster, unless a
-// member of the old cluster reaches it in time. The old members keep dialling its address. Their
-// hello sets `listed_here` if their committed member list has that node at that address. This hello
-// shows the founder its mistake, and the founder stops serving. The exception is a cluster that was
-// founded on purpose, with --found (founding.h).
+// A member that lost its disk and starts without its --peers founds a new cluster, of itself alone.
+// The old members keep dialling its address. Their hello sets `listed_here` if their committed
+// member list has that node at that address. This hello shows the founder its mistake, and the
+// founder stops serving. The exception is a cluster that was founded on purpose, with --found
+// (founding.h).
 //
 // For this check, a member's address is the address at which the member last answered with the disk
 // ID from the member list. Until the member has answered, the address in the member list counts.

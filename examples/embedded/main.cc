@@ -1,30 +1,45 @@
-// Five replicas in this process. It writes at one, reads at another, and prints `ok`.
+// Five replicas in this process, in a temporary folder. It writes at one, reads at another, and
+// prints `ok`.
 //
 // embedded [PORT]: the first of five free ports, 7101 by default.
 #include <cstdio>
 #include <cstdlib>
 #include <filesystem>
+#include <string>
 #include <vector>
 
 #include "quintet/node.h"
 
-int main(int argc, char** argv) {
-  const int port = argc > 1 ? std::atoi(argv[1]) : 7101;
+namespace {
+
+int fail(std::uint32_t number, const std::string& why) {
+  std::fprintf(stderr, "node %u: %s\n", number, why.c_str());
+  return 1;
+}
+
+int run_new_cluster(int port, const std::string& folder) {
   std::map<std::uint32_t, std::string> peers;
   for (int i = 0; i < 5; ++i) {
     peers[i + 1] = "127.0.0.1:" + std::to_string(port + i);
   }
-  const std::string data = "embedded-data-" + std::to_string(port) + "/node";
 
   std::vector<std::unique_ptr<quintet::Node>> nodes;
   for (const auto& [number, address] : peers) {
-    std::string why;
-    nodes.push_back(quintet::Node::open(
-        {.number = number, .peers = peers, .data = data + std::to_string(number)}, why));
-    if (!nodes.back()) {
-      std::fprintf(stderr, "node %u: %s\n", number, why.c_str());
-      return 1;
+    const quintet::Options options{.number = number,
+                                   .peers = peers,
+                                   .data = folder + "/node" + std::to_string(number),
+                                   .join = true};
+    // This program has just made the folder, so it knows that the cluster is new. A program that
+    // keeps its data founds only once, when its operator says so. It must not found whenever its
+    // folder is empty: after a forgotten mount, that would begin a second cluster.
+    if (const auto founded = quintet::Node::found(options); !founded) {
+      return fail(number, founded.error().message);
     }
+    auto opened = quintet::Node::open(options);
+    if (!opened) {
+      return fail(number, opened.error().message);
+    }
+    nodes.push_back(std::move(*opened));
   }
 
   quintet::Reply put;
@@ -34,4 +49,17 @@ int main(int argc, char** argv) {
   const quintet::Reply got = nodes[3]->get("colour");
   std::puts(got.value == "deep blue" ? "ok" : (put.why + got.why).c_str());
   return got.value == "deep blue" ? 0 : 1;
+}
+
+}  // namespace
+
+int main(int argc, char** argv) {
+  std::string folder = std::filesystem::temp_directory_path() / "quintet-embedded-XXXXXX";
+  if (mkdtemp(folder.data()) == nullptr) {
+    std::perror(folder.c_str());
+    return 1;
+  }
+  const int status = run_new_cluster(argc > 1 ? std::atoi(argv[1]) : 7101, folder);
+  std::filesystem::remove_all(folder);
+  return status;
 }

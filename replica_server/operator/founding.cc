@@ -34,6 +34,15 @@ bool is_of_a_replica(const std::string& name) {
   return name == "owner" || name.starts_with("segment-") || name.starts_with("snapshot-");
 }
 
+Result<bool> has_replica_data(host::Disk& disk, const std::string& directory) {
+  std::vector<std::string> names;
+  const std::error_code error = disk.list(directory, names);
+  if (error && error != std::errc::no_such_file_or_directory) {
+    return Error{"cannot read " + directory + ": " + error.message(), error};
+  }
+  return std::ranges::any_of(names, is_of_a_replica);
+}
+
 std::string owner_line(std::uint32_t phase, NodeId node, const std::string& cluster) {
   return "phase=" + std::to_string(phase) + " node=" + std::to_string(node.value) +
          " cluster=" + cluster;

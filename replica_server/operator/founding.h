@@ -1,7 +1,7 @@
 // Implements --found, a one-time step that marks an empty data directory as belonging to a founder.
-// A founder is one of the first members of a new cluster. A replica with --join then founds its
-// cluster on this directory, and on no other one. So the same flags are safe at every start, even
-// after the disk was lost.
+// A founder is one of the first members of a new cluster. A replica with peers founds its cluster
+// on this directory, and on no other one. So the same flags are safe at every start, even after the
+// disk was lost.
 #pragma once
 
 #include <cstdint>
@@ -24,6 +24,10 @@ std::string owner_line(std::uint32_t phase, NodeId node, const std::string& clus
 
 /// Whether a file of this name shows that a replica has used its directory.
 bool is_of_a_replica(const std::string& name);
+
+/// Whether a replica has used `directory`, or a restore has filled it. A missing directory has no
+/// data. Fails if the directory can't be read.
+Result<bool> has_replica_data(host::Disk& disk, const std::string& directory);
 
 /// Records the cluster's first members (`founders`) in `directory`, and creates the directory if it
 /// is missing. Fails if a replica has already used the directory; that error has no `code`.

@@ -42,6 +42,71 @@ def stopped(box, replicas, phase):
     return replicas
 
 
+def refusal_of(replicas, node, **changed):
+    """Starts the replica without the step. Returns its error."""
+    replica = replicas.start(node, founds=False, must_start=False, **changed)
+    assert not replica.ready
+    assert replica.wait() == 1
+    assert "--found" in replica.err.text and "--join" in replica.err.text
+    return replica.err.text
+
+
+@pytest.mark.parametrize("phase, flags", [(3, {}), (4, {}), (4, {"acceptor": "diskless"}), (5, {})])
+def test_a_replica_with_peers_refuses_a_missing_directory_and_creates_none(box, replicas, flags):
+    assert f"{box / 'data1'} has no data" in refusal_of(replicas, 1, **flags)
+    assert not (box / "data1").exists()
+
+
+@pytest.mark.parametrize("names", [[], ["lost+found/"], ["lock"], ["founded.new"], ["lock", "spare-0", "addresses"]])
+def test_other_files_are_no_data_and_a_refusal_adds_none(box, replicas, names):
+    (data := box / "data1").mkdir()
+    for name in names:
+        (data / name).mkdir() if name.endswith("/") else (data / name).touch()
+    before = set(data.iterdir())
+    for _ in range(2):
+        refusal_of(replicas, 1)
+        assert set(data.iterdir()) == before
+    assert replicas.start(1, join=True).ready
+
+
+def test_a_log_in_the_directory_is_no_data(box, replicas):
+    (box / "data1").mkdir()
+    for _ in range(2):
+        refusal_of(replicas, 1, log="data1/server.log")
+
+
+@pytest.mark.parametrize("phase", PHASES)
+def test_members_whose_disks_are_not_mounted_are_refused_and_return_with_their_data(box, replicas):
+    assert [found(replicas, node) for node in replicas.rpc] == [0, 0]
+    replicas.start_all(founds=False)
+    replicas.works()
+    for node in replicas.rpc:
+        refusal_of(replicas, node, data=f"unmounted{node}")
+    for node in replicas.rpc:
+        (box / f"data{node}/founded").unlink()  # as in a cluster that an earlier release began without --found
+    one, _ = replicas.start_all(founds=False)
+    one.comes_to_answer("GET from", "VALUE 2$")
+
+
+@pytest.mark.parametrize("joins", [False, True])
+def test_founders_whose_step_lacked_the_peers_do_not_serve_alone(replicas, joins):
+    for node in replicas.rpc:
+        assert found(replicas, node, peers=None) == 0
+        assert "run --found again with this --peers" in refusal_of(replicas, node, join=joins)
+        assert found(replicas, node) == 0
+    replicas.start_all(join=joins)
+    replicas.works()
+
+
+@pytest.mark.parametrize("size", [3])
+def test_the_launcher_lets_a_founder_join_whose_new_disk_has_only_foreign_files(cluster):
+    cluster.ctl("kill", 3)
+    shutil.rmtree(cluster.dir / "data/node3")
+    (cluster.dir / "data/node3/lost+found").mkdir(parents=True)
+    cluster.ctl("restart", 3)
+    Log(cluster.dir / "logs/server-3.err").shows("serves nobody until it is added")
+
+
 @pytest.mark.parametrize("phase", PHASES)
 def test_after_the_step_the_same_flags_found_once_and_never_on_a_lost_disk(replicas):
     assert [found(replicas, node, join=True) for node in replicas.rpc] == [0, 0]

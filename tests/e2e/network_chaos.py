@@ -86,6 +86,7 @@ class Machines:
             box.run("mkfs.ext4", "-q", "-F", self.image(node))
             self.mount(node)
             box.run("chown", user_of(node), self.disk(node))
+            box.run(*self.command(node), "--found")
             self.start(node)
         for server in self.servers.values():
             server.wait_until_ready()
@@ -99,13 +100,16 @@ class Machines:
     def mount(self, node):
         self.box.run("mount", "-o", "loop", self.image(node), self.disk(node))
 
-    def start(self, node):
-        """Does not wait, so the next fault may strike a replica that still recovers."""
+    def command(self, node):
         user = flag_words(reuid=user_of(node), regid=user_of(node), clear_groups=True)
         flags = flag_words(node=node, peers=",".join(f"{each}={host_of(each)}:{RPC_PORT}" for each in ALL),
                            rpc=f"{host_of(node)}:{RPC_PORT}", tcp=f"{host_of(node)}:{TCP_PORT}", udp="off",
                            data=self.disk(node) / "data", log=self.box / f"logs/server-{node}.log")
-        self.servers[node] = self.box.start("setpriv", *user, self.program, *flags, kind=Server)
+        return ["setpriv", *user, self.program, *flags]
+
+    def start(self, node):
+        """Does not wait, so the next fault may strike a replica that still recovers."""
+        self.servers[node] = self.box.start(*self.command(node), kind=Server)
         self.started.append(self.servers[node])
 
     @contextlib.contextmanager

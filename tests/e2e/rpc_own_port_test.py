@@ -6,6 +6,7 @@ import pytest
 
 from harness.logs import Log
 from harness.needs import needs
+from harness.replicas import found
 from harness.server import start_server
 
 
@@ -31,7 +32,8 @@ def test_a_client_that_reaches_itself_says_that_it_was_refused_and_leaves_the_po
 
 
 def test_a_replica_that_reaches_itself_says_that_its_peer_has_refused_it(box):
-    replica = start_server(box, 5, wrapper=private_network(box, 50010), tcp="off", udp="off", rpc=50020,
-                           peers="1=127.0.0.1:50020,2=127.0.0.1:50010")
+    peers = "1=127.0.0.1:50020,2=127.0.0.1:50010"
+    found(box, 5, 1, peers, "data")
+    replica = start_server(box, 5, wrapper=private_network(box, 50010), tcp="off", udp="off", rpc=50020, peers=peers)
     first_failure = replica.log.shows("event=peer_unreachable.*\n")[0]
     assert first_failure == 'event=peer_unreachable peer=2 at=127.0.0.1:50010 why="Connection refused"\n'

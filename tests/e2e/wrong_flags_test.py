@@ -172,7 +172,7 @@ def test_a_directory_that_is_shared_or_of_another_node_is_refused(replicas):
 @pytest.mark.parametrize("phase", [3, 4, 5])
 def test_a_founder_with_join_is_told_and_so_are_those_that_it_stops(box, replicas):
     one, _ = replicas.start_all(but=3)
-    replicas.start(3, join=True).err.shows("Only for a new cluster .* start it without --join")
+    replicas.start(3, join=True).err.shows("Only for a new cluster .* run it once with --found")
     one.err.shows("the cluster can't begin: replica 3 began on an empty directory with --join")
     replicas[3].kill()
     shutil.rmtree(box / "data3")
@@ -186,7 +186,7 @@ def test_a_founder_with_join_gets_into_a_cluster_that_began_without_it(box, repl
     one, *_ = replicas.start_all(but=5)
     one.comes_to_answer("PUT k v", "OK")
     odd = replicas.start(5, join=True)
-    directory = odd.err.shows(r"delete (\S+) and start it without --join")[1]
+    directory = odd.err.shows(r"delete (\S+), run it once with --found")[1]
     odd.kill()
     shutil.rmtree(box / directory)
     replicas.start(5)
@@ -198,7 +198,8 @@ def test_a_new_member_without_join_is_told(box, replicas):
     replicas.works()
     address = box.free_address()
     flags = {"peers": replicas.peers({4: address}), "rpc": address}
-    replicas.start(4, **flags).err.shows("needs --join and an empty --data")
+    refused(replicas, 4, founds=False, **flags).err.shows("new in a running cluster.* start it with --join")
+    replicas.start(4, **flags).err.shows("needs --join and an empty --data")  # after --found
     replicas.start(4, join=True, data="new", **flags).err.shows("until it is added: `quintet ctl .* add 4 ")
     replicas.works()
 
@@ -216,7 +217,7 @@ def test_a_secret_on_one_side_or_another_secret_is_told_to_both_sides(box, repli
 
 def test_tls_on_one_side_is_told_to_both_sides(box, replicas):
     needs("openssl")
-    tls = make_certificate(box, names=None).flags
+    tls = {**make_certificate(box, names=None).flags, "tls_ports": "http", "insecure": True}  # works() speaks no TLS
     one, _ = replicas.start_all(but=3, **tls)
     for replica in one, replicas.start(3):
         replica.err.shows("give all replicas --tls-cert, --tls-key and the same --tls-ca, or none")

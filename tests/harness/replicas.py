@@ -1,5 +1,13 @@
 """Replicas that are started one by one, as in docs/operations/cluster.md."""
+from harness.programs import flag_words, program
 from harness.server import start_server
+
+
+def found(box, phase, node, peers, data, programs=None, **how):
+    """Prepares a founder's directory with --found."""
+    __tracebackhide__ = True
+    return box.run(program(f"phase{phase}_server", programs or box.programs),
+                   *flag_words(found=True, node=node, peers=peers, data=data), **how)
 
 
 class Replicas(dict):
@@ -21,15 +29,29 @@ class Replicas(dict):
         """The value of --servers."""
         return ",".join(self.rpc.values())
 
-    def start(self, number, phase=None, **changed):
-        """Kills the node's earlier process, and starts one with the right flags. `changed` is for start_server()."""
+    def start(self, number, phase=None, founds=True, **changed):
+        """Kills the node's earlier process, and starts one with the right flags. `changed` is for start_server().
+
+        If `founds`, a replica with other peers and without --join first gets --found for a new directory.
+        """
         __tracebackhide__ = True
         if number in self:
             self[number].kill()
         flags = {"node": number, "peers": self.peers(), "rpc": self.rpc.get(number), "data": f"data{number}",
                  "log": f"{number}.log"}
-        self[number] = start_server(self.box, phase or self.phase, **{**flags, **self.flags, **changed})
+        flags = {**flags, **self.flags, **changed}
+        if founds and self._needs_founding(flags):
+            # If the flags are wrong, the start itself must say so.
+            found(self.box, phase or self.phase, flags["node"], flags["peers"], flags["data"], flags.get("programs"),
+                  status=None)
+        self[number] = start_server(self.box, phase or self.phase, **flags)
         return self[number]
+
+    def _needs_founding(self, flags):
+        if flags.get("join") or flags.get("found") or not flags["peers"] or not flags["data"]:
+            return False
+        has_begun = any((self.box / flags["data"] / name).exists() for name in ("founded", "owner"))
+        return not has_begun and str(flags["peers"]).count("=") > 1
 
     def start_all(self, but=None, **changed):
         return [self.start(node, **changed) for node in self.rpc if node != but]

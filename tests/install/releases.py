@@ -8,7 +8,8 @@ from harness.programs import ROOT, run
 from harness.waiting import eventually
 
 # The oldest first.
-RELEASES = {"0.2.0": "f15df69", "0.3.0": "49409c47", "0.4.0": "f6b28493", "0.5.0": "7f02fc03", "0.6.0": "1b9f239f"}
+RELEASES = {"0.2.0": "f15df69", "0.3.0": "49409c47", "0.4.0": "f6b28493", "0.5.0": "7f02fc03", "0.6.0": "1b9f239f",
+            "0.7.0": "78ce72a3"}
 BUILD_TIMEOUT_S = 1400
 RUN_TIMEOUT_S = 120
 PROJECT = "cmake_minimum_required(VERSION 3.25)\nproject(user CXX)\n"
@@ -90,10 +91,12 @@ def build(folder, **how):
 
 
 def build_released_examples(box, *flags, env=None, then=""):
-    """Builds them unchanged in box / "build", and returns the programs. `then` is more CMake code.
+    """Builds them unchanged in box / "build", and returns the programs that must run. `then` is more CMake code.
 
     An example that a later release has too is built only there. The releases' targets have the same names, so they take
     turns in one project. Thus a fetched Quintet is built once.
+
+    An `embedded` that does not found its cluster must only build, because its nodes refuse their empty folders.
     """
     programs, seen = [], []
     for release in reversed(RELEASES):
@@ -104,7 +107,8 @@ def build_released_examples(box, *flags, env=None, then=""):
             box.write("CMakeLists.txt", PROJECT + folders + then)
             configure(box.folder, "-G", "Ninja", *flags, env=env)
             build(box.folder, env=env)
-            programs += [box / "build" / release / name / name for name in names]
+            programs += [box / "build" / release / name / name for name in names
+                         if name != "embedded" or b"Node::found" in examples[name]["main.cc"]]
         seen += examples.values()
     return programs
 

@@ -62,6 +62,10 @@ class Server:
         self.flags += ["--rpc", own, *shared]
         self._peer_flags = ["--node", 2, "--rpc", other, "--tcp", "off", "--udp", "off", "--data", "peer",
                             "--log", "peer.log", *shared, *self.run.tls_flags() * bool(self.tls_ports)]
+        for node, data in (1, "data"), (2, "peer"):
+            step = self.run.start("phase5_server", ["--found", "--node", node, "--data", data, *shared],
+                                  stdout=subprocess.DEVNULL)
+            assert step.wait() == 0, f"--found has failed for node {node}"
         self.restart_peer()
 
     def restart_peer(self):

@@ -219,6 +219,7 @@ def test_a_start_fails_at_a_wrong_flag(service):
 @pytest.mark.parametrize("phase", [3, 4, 5])
 def test_a_start_waits_neither_for_a_majority_nor_for_the_names_of_peers(service):
     service.set_flags("--node 1 --peers 1=127.0.0.1:7111,2=two.invalid:7111,3=three.invalid:7111")
+    service.type("systemctl start quintet-found@5")
     service.systemctl("start")
     eventually(service.health, re.compile("no majority|needs all").search)
 

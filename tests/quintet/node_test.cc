@@ -102,6 +102,20 @@ BOOST_AUTO_TEST_CASE(a_node_is_founded_once_and_not_again_when_its_folder_is_los
   BOOST_TEST(!Node::open(options));
 }
 
+BOOST_AUTO_TEST_CASE(a_node_with_peers_refuses_a_folder_without_data_until_it_is_founded) {
+  for (const Protocol protocol : all_protocols) {
+    const Nodes world{protocol, 2};
+    const Options options = world.options(1);
+    const auto refused = Node::open(options);
+    BOOST_REQUIRE(!refused);
+    BOOST_TEST(refused.error().message.find("--found") != std::string::npos);
+    BOOST_TEST(refused.error().message.find("--join") != std::string::npos);
+    BOOST_TEST(!std::filesystem::exists(options.data));
+    BOOST_REQUIRE(Node::found(options));
+    BOOST_TEST(Node::open(options).has_value());
+  }
+}
+
 BOOST_AUTO_TEST_CASE(a_node_that_began_a_second_cluster_stops_when_a_member_of_the_first_calls) {
   Nodes world{Protocol::raft, 2};
   world.open_all();

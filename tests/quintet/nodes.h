@@ -40,7 +40,12 @@ struct Nodes {
     }
     return options;
   }
+  /// Founds a node with peers at its first open(), unless it joins.
   Node& open(const Options& with) {
+    if (with.peers.size() > 1 && !with.join && !std::filesystem::exists(with.data)) {
+      const Result<> founded = Node::found(with);
+      BOOST_REQUIRE_MESSAGE(founded, founded.error().message);
+    }
     nodes.push_back(kv::must(Node::open(with)));
     return *nodes.back();
   }

@@ -60,7 +60,13 @@ struct ReplicaWorld {
     return flags;
   }
 
+  /// Founds a replica with peers at its first start, unless it joins.
   bool start(std::uint32_t node, const ReplicaFlags& with) {
+    const host::ServerFlags& server = with.server;
+    if (server.peers.size() > 1 && !server.joins && !std::filesystem::exists(server.data)) {
+      const Result<> founded = found_replica(server);
+      BOOST_REQUIRE_MESSAGE(founded, founded.error().message);
+    }
     auto started = ReplicaServer::start(program, with);
     why = started ? "" : started.error().message;
     servers[node - 1] = started ? std::move(*started) : nullptr;
