@@ -1,11 +1,13 @@
 """`quintet run` on free ports, and `quintet ctl` without flags. tests/pages/by_hand_test.py has the usual ports."""
 import re
+import shlex
 import shutil
 import subprocess
 
 import pytest
 
 from harness.clients import Endpoints
+from harness.credentials import certificates
 from harness.logs import Log
 from harness.programs import BIN
 from harness.sandbox import Sandbox
@@ -91,6 +93,17 @@ def test_the_terminal_names_each_fault_and_its_end(box):
                           ("for 1s kill 2 disk=wiped", "cannot recover: 2 of 3 disks are lost")]:
         box.quintet("ctl", *command.split())
         terminal.shows(line)
+
+
+@pytest.mark.parametrize("phase, flags", [(2, []), (2, ["--tls-ports", "resp", "--insecure"]),
+                                          pytest.param(5, ["--replicas", 3], marks=pytest.mark.ci)])
+def test_with_a_certificate_the_suggested_clients_get_in(box, phase, flags):
+    terminal = start(box, "--phase", phase, *certificates(box, folder="my tls"), *flags).out.text
+    commands = [shlex.split(line, comments=True) for line in terminal.splitlines() if "_client 127.0.0.1" in line]
+    assert sorted(words[0].rpartition("/")[2] for words in commands) == ["rpc_client", "tcp_client"]
+    for client, *words in commands:
+        typed = box.run(BIN / client.rpartition("/")[2], *words, "--no-demo", "--timeout", "20s", input="PUT a 1\n")
+        assert "-> OK" in typed.out
 
 
 def test_the_opening_text_and_the_advice_fit_what_was_typed(box):

@@ -7,6 +7,7 @@
 #include <fstream>
 #include <span>
 
+#include "common/core/text/shell_word.h"
 #include "tools/cluster/control/acceptor_failures.h"
 #include "tools/cluster/control/control_server.h"
 #include "tools/cluster/own_folder.h"
@@ -127,6 +128,21 @@ std::string command_line(const std::string& command, std::string_view purpose) {
   return (columns == 0 || line.size() <= columns ? line : "  " + command) + "\n";
 }
 
+/// What a client needs at this door. It shows the servers' own certificate.
+std::string access_flags(const Plan& plan, Door door) {
+  std::vector<std::string> flags{"--password-file"};
+  if (door == Door::rpc || has_tls_at_tcp(plan)) {
+    flags.insert(flags.end(), {"--tls-cert", "--tls-key", "--tls-ca", "--tls-name"});
+  }
+  std::string text;
+  for (const std::string& flag : flags) {
+    if (const std::string value = server_flag_of(plan, flag); !value.empty()) {
+      text += " " + flag + " " + shell_word(value);
+    }
+  }
+  return text;
+}
+
 std::string what_runs(const Plan& plan, const FolderState& folder) {
   std::string text =
       fmt::format("\nPhase {} runs. Its logs are in {}.\n", static_cast<int>(plan.phase), plan.dir);
@@ -220,8 +236,9 @@ std::string course_ports_text(const Plan& plan, const std::vector<NodeId>& membe
   const std::size_t shown = members.size() > node_rows_max ? node_rows_max - 1 : members.size();
   std::string text;
   for (const NodeId node : std::span{members}.first(shown)) {
-    text += fmt::format("node {} tcp=127.0.0.1:{} udp=127.0.0.1:{}", node.value,
-                        port_of(plan, Door::tcp, node), port_of(plan, Door::udp, node));
+    text += fmt::format("node {} tcp=127.0.0.1:{}", node.value, port_of(plan, Door::tcp, node));
+    text += guards_keys(plan) ? " udp=off"
+                              : fmt::format(" udp=127.0.0.1:{}", port_of(plan, Door::udp, node));
     text += plan.phase == host::Phase::sockets
                 ? "\n"
                 : fmt::format(" rpc=127.0.0.1:{}\n", port_of(plan, Door::rpc, node));
@@ -234,10 +251,9 @@ std::string course_ports_text(const Plan& plan, const std::vector<NodeId>& membe
 }
 
 std::string what_to_type_next(const Plan& plan, const FolderState& folder) {
-  const std::string password = server_flag_of(plan, "--password-file");
   const auto client = [&](std::string_view program, Door door) {
     return fmt::format("{} 127.0.0.1 {}{}", as_typed(program), port_of(plan, door, NodeId{1}),
-                       password.empty() ? "" : " --password-file " + password);
+                       access_flags(plan, door));
   };
   const std::string ctl = as_typed("quintet") + " ctl ";
   const std::string victim = has_peers(plan.phase) && plan.replicas > 1 ? "2" : "1";
@@ -250,7 +266,7 @@ std::string what_to_type_next(const Plan& plan, const FolderState& folder) {
   }
   text += command_line(client("tcp_client", Door::tcp),
                        teaches_rpc ? "the same over TCP" : first_purpose);
-  if (password.empty()) {
+  if (!guards_keys(plan)) {
     text += command_line(client("udp_client", Door::udp), "the same over UDP");
   }
   if (plan.phase > host::Phase::rpc) {

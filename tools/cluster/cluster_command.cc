@@ -21,7 +21,6 @@
 #include "tools/cluster/control/control_server.h"
 #include "tools/cluster/control/member_commands.h"
 #include "tools/cluster/control/role_calls.h"
-#include "tools/cluster/etcd_replica.h"
 #include "tools/cluster/faults/fault_player.h"
 #include "tools/cluster/narrator.h"
 #include "tools/cluster/own_folder.h"
@@ -112,6 +111,10 @@ std::string complete_for_etcd(Settings& settings) {
   constexpr std::uint16_t base_port_max = cluster::base_port_max - 200;
   if (settings.phase != 0 || !settings.options.through_proxy) {
     return fmt::format("--engine etcd takes no {}", settings.phase != 0 ? "--phase" : "--links");
+  }
+  if (cluster::guards_keys(plan)) {
+    return "--engine etcd takes no password or TLS, because etcd's own ports would stay open. "
+           "Guard etcd yourself, and connect `quintet gateway` to it";
   }
   if (plan.base_port > base_port_max) {
     return fmt::format("--base-port may be at most {} with --engine etcd", base_port_max);
@@ -313,9 +316,6 @@ void Run::on_ready(const std::vector<NodeId>& silent) {
   for (const NodeId node : silent) {
     warn(settings_, cluster::text_of(node) + " cannot serve yet; see " +
                         cluster::log_file(cluster_->plan(), node));
-  }
-  if (const std::string open = cluster::open_etcd_warning(cluster_->plan()); !open.empty()) {
-    warn(settings_, open);
   }
   std::string text;
   for (const NodeId node : cluster_->members()) {

@@ -71,6 +71,20 @@ bool all_free(const Plan& plan) {
   return true;
 }
 
+/// The value of each occurrence of `flag` among the flags for servers.
+std::vector<std::string> values_of(const Plan& plan, const std::string& flag) {
+  std::vector<std::string> values;
+  for (std::size_t i = 0; i < plan.server_flags.size(); ++i) {
+    const std::string& word = plan.server_flags[i];
+    if (word == flag && i + 1 < plan.server_flags.size()) {
+      values.push_back(plan.server_flags[i + 1]);
+    } else if (word.starts_with(flag + "=")) {
+      values.push_back(word.substr(flag.size() + 1));
+    }
+  }
+  return values;
+}
+
 }  // namespace
 
 std::string text_of(NodeId node) {
@@ -114,22 +128,23 @@ Company founders_company(const Plan& plan, bool through_proxy) {
 }
 
 std::string server_flag_of(const Plan& plan, const std::string& flag) {
-  std::string found;
-  for (std::size_t i = 0; i < plan.server_flags.size(); ++i) {
-    const std::string& word = plan.server_flags[i];
-    if (word == flag && i + 1 < plan.server_flags.size()) {
-      found = plan.server_flags[i + 1];
-    } else if (word.starts_with(flag + "=")) {
-      found = word.substr(flag.size() + 1);
-    }
-  }
-  return found;
+  const std::vector<std::string> values = values_of(plan, flag);
+  return values.empty() ? "" : values.back();
+}
+
+bool guards_keys(const Plan& plan) {
+  return !values_of(plan, "--password-file").empty() || !values_of(plan, "--tls-cert").empty();
+}
+
+bool has_tls_at_tcp(const Plan& plan) {
+  const std::string ports = joined(values_of(plan, "--tls-ports"), ",");
+  return !values_of(plan, "--tls-cert").empty() &&
+         (ports.empty() || ports.find("tcp") != std::string::npos);
 }
 
 std::vector<std::string> arguments_of(const Plan& plan, NodeId node, const Company& company,
                                       const PeerPort& peer_port) {
-  const bool has_password = !server_flag_of(plan, "--password-file").empty();
-  const std::string udp = has_password ? "off" : loopback(port_of(plan, Door::udp, node));
+  const std::string udp = guards_keys(plan) ? "off" : loopback(port_of(plan, Door::udp, node));
   std::vector<std::string> arguments{"--tcp",      loopback(port_of(plan, Door::tcp, node)),
                                      "--udp",      udp,
                                      "--http",     loopback(port_of(plan, Door::http, node)),
@@ -177,7 +192,9 @@ std::optional<std::uint16_t> usual_port_in_use(const Plan& plan) {
   for (std::uint32_t node = 1; plan.usual_ports && node <= plan.replicas; ++node) {
     for (const Door door : {Door::tcp, Door::udp, Door::rpc}) {
       const std::uint16_t port = port_of(plan, door, {node});
-      if ((door != Door::rpc || plan.phase >= host::Phase::rpc) && !is_free(port, door, true)) {
+      const bool is_closed = (door == Door::rpc && plan.phase == host::Phase::sockets) ||
+                             (door == Door::udp && guards_keys(plan));
+      if (!is_closed && !is_free(port, door, true)) {
         return port;
       }
     }

@@ -81,8 +81,12 @@ std::string data_folder(const Plan& plan, NodeId node);
 /// The port at which `from` reaches the RPC of `to`.
 using PeerPort = std::function<std::uint16_t(NodeId from, NodeId to)>;
 
-/// The value of `flag` among the plan's flags for servers. Empty: it is not there.
+/// The last value of `flag` among the plan's flags for servers. Empty: it is not there.
 std::string server_flag_of(const Plan& plan, const std::string& flag);
+/// Whether the servers have a password or a certificate. Then they open no UDP port.
+bool guards_keys(const Plan& plan);
+/// Whether the servers speak TLS at --tcp.
+bool has_tls_at_tcp(const Plan& plan);
 
 /// The arguments for a replica's program.
 std::vector<std::string> arguments_of(const Plan& plan, NodeId node, const Company& company,

@@ -53,18 +53,6 @@ Result<> connect_etcd_members(const Plan& plan, FaultProxy& proxy) {
   return {};
 }
 
-std::string open_etcd_warning(const Plan& plan) {
-  for (const char* const flag : {"--password-file", "--requirepass-file", "--tls-cert"}) {
-    if (plan.is_etcd && !server_flag_of(plan, flag).empty()) {
-      return fmt::format(
-          "{} guards only the gateways. etcd's own ports, such as {}, serve keys to every user of "
-          "this machine",
-          flag, port_of(plan, Door::etcd_client, {1}));
-    }
-  }
-  return {};
-}
-
 /// Paths and the user's flags are the shell's arguments, and no part of its script.
 ReplicaProcess::Launch etcd_launch_of(const Plan& plan, NodeId node) {
   std::vector<std::string> arguments{

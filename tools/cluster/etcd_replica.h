@@ -18,9 +18,6 @@ namespace kv::cluster {
 /// Fails if etcd or the gateway is missing, or a socket can't be opened. The data folders exist.
 Result<> connect_etcd_members(const Plan& plan, FaultProxy& proxy);
 
-/// Says that etcd's ports are open, if the gateways have a password or TLS. Otherwise it is empty.
-std::string open_etcd_warning(const Plan& plan);
-
 ReplicaProcess::Launch etcd_launch_of(const Plan& plan, NodeId node);
 
 }  // namespace kv::cluster

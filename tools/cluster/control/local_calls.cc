@@ -18,7 +18,8 @@ remote::RemoteFlags access_of(const Plan& plan) {
   access.security.tls = {.certificate = server_flag_of(plan, "--tls-cert"),
                          .key = server_flag_of(plan, "--tls-key"),
                          .authority = server_flag_of(plan, "--tls-ca"),
-                         .name = server_flag_of(plan, "--tls-name")};
+                         .name = server_flag_of(plan, "--tls-name"),
+                         .checks_dialed_name = false};  // it calls its own children
   access.secret_file = server_flag_of(plan, "--cluster-secret");
   access.password_file = server_flag_of(plan, "--password-file");
   return access;
