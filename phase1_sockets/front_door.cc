@@ -44,7 +44,6 @@ void FrontDoorOptions::take(const host::ServerFlags& flags) {
   memcache = flags.memcache;
   security = flags.security;
   tls_ports = flags.tls_ports;
-  open_port_warnings = host::open_port_warnings(flags);
   tcp_limits.read_ahead_bytes_max = flags.read_ahead_max.value;
   memory_max = flags.memory_max.value;
   has_journal = !flags.data.empty();
@@ -222,11 +221,9 @@ Result<> FrontDoor::open_memcache() {
   }
 }
 
-/// UDP uses the same port as TCP. It stays closed with TLS, because datagrams would be unencrypted.
-/// It also stays closed if the password guards all ports.
+/// UDP uses the same port as TCP.
 Result<> FrontDoor::open_memcache_udp() {
-  if (options_.memcache.off || access_.tls_for(Protocol::memcache) != nullptr ||
-      access_.closes_udp()) {
+  if (options_.memcache.off || access_.closes_udp()) {
     return {};
   }
   host::Endpoint where = options_.memcache;
@@ -250,7 +247,7 @@ Result<> FrontDoor::open_udp() {
     return {};
   }
   if (access_.closes_udp()) {
-    return Error{"UDP can't ask for a password"};
+    return Error{"UDP can have neither a password nor TLS"};
   }
   auto bound = bind_udp(options_.udp, workers_.size());
   if (!bound) {
@@ -397,7 +394,6 @@ void FrontDoor::start() {
   line.add("memcache", text_of(memcache_)).add("threads", workers_.size());
   line.add("read_ahead_max", options_.tcp_limits.read_ahead_bytes_max);
   workers_.front()->context.log.write(Level::info, line.text());
-  access_.report_open_ports();
   workers_.front()->watch_certificate(access_);
   for (const auto& worker : workers_) {
     threads_.emplace_back([&context = worker->context, number = threads_.size() + 1] {

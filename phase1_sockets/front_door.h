@@ -44,7 +44,6 @@ struct FrontDoorOptions {
   host::Endpoint http = host::endpoint_off;
   host::Endpoint resp = host::endpoint_off;      // for Redis's clients
   host::Endpoint memcache = host::endpoint_off;  // for memcached's
-  std::string password;                          // of Redis's and memcached's clients; empty: none
   /// Redis's and memcached's clients come from other machines with a password, with TLS, or if
   /// `insecure` lets them.
   host::Security security;
@@ -68,10 +67,9 @@ struct FrontDoorOptions {
   ExpirySweeper::Pace sweeps;
   /// Adds the service's numbers to /metrics and /status. Loop 0's thread calls it.
   std::function<void(std::vector<host::Metric>&)> more_figures;
-  /// Where they have no password or no TLS, `password` and `security` apply. If both have one, they
-  /// must agree, or open() fails.
+  /// The password and the certificates. If they have no TLS, that of `security` applies. If both
+  /// have TLS, they must agree, or open() fails.
   std::shared_ptr<host::Credentials> credentials;
-  std::vector<std::string> open_port_warnings;  // start() logs these
   /// Receives the warnings about access that the log gets too. Any thread may call it.
   std::function<void(const std::string& line)> on_warning;
   /// Any thread may call it. If it is empty, Service::healthy() decides.
@@ -187,11 +185,9 @@ class FrontDoor {
   Occupancy occupancy_;
   commands::Server server_;
   std::unique_ptr<RedisInfo> info_;
-  AccessPolicy access_{{.password = options_.password,
-                        .security = options_.security,
+  AccessPolicy access_{{.security = options_.security,
                         .tls_ports = options_.tls_ports,
                         .credentials = options_.credentials,
-                        .open_port_warnings = options_.open_port_warnings,
                         .on_warning = options_.on_warning},
                        log_};
   std::vector<std::unique_ptr<Worker>> workers_;

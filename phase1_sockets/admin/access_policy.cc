@@ -16,16 +16,9 @@ Result<> AccessPolicy::open(commands::Server& server) {
     }
     credentials_ = std::move(*read);
   }
-  if (credentials_->files().password.empty()) {
-    server.password = options_.password;
-    return open_tls();
-  }
-  server.password = credentials_->password();
-  if (!options_.password.empty() && options_.password != server.password) {
-    return Error{"the options password and credentials have different passwords: give only one"};
-  }
-  server.current_password = [credentials = credentials_] { return credentials->password(); };
-  if (credentials_->guards_all_ports()) {
+  if (credentials_->has_password()) {
+    server.password = credentials_->password();
+    server.current_password = [credentials = credentials_] { return credentials->password(); };
     line_password_ = [&server](ByteView guess) { return server.is_password(guess); };
   }
   return open_tls();
@@ -38,7 +31,7 @@ Result<> AccessPolicy::open_tls() {
     return opened.error();
   }
   tls_ = std::move(*opened);
-  if (!tls_ && (options_.tls_ports.tcp || options_.tls_ports.http)) {  // the others are the default
+  if (!tls_ && options_.tls_ports.http) {  // the others are the default
     return Error{"the option tls_ports names a port, but there is no certificate"};
   }
   return {};
@@ -63,28 +56,21 @@ Result<> AccessPolicy::may_listen(Protocol protocol, const host::SocketAddress& 
     return {};
   }
   const std::string is_exposed = host::to_text(bound) + " is for other machines too";
-  if (credentials_->guards_all_ports()) {
-    const std::string port{flag_of(protocol)};
-    return Error{"--" + port + " " + is_exposed +
-                 ", and the password would cross the network in plain: give TLS with " + port +
-                 " in --tls-ports, or --insecure"};
+  if (credentials_->has_password()) {
+    return Error{"--" + std::string{flag_of(protocol)} + " " + is_exposed +
+                 ", and the password would cross the network in plain: give --tls-cert, --tls-key "
+                 "and --tls-ca, or --insecure"};
   }
-  if (protocol == Protocol::line || !options_.password.empty() ||
-      !credentials_->password().empty()) {
+  if (protocol == Protocol::line) {
     return {};
   }
-  return Error{is_exposed +
-               ": give --requirepass-file or --tls-cert, --tls-key and --tls-ca, or --insecure to "
-               "let everybody in"};
+  return Error{
+      is_exposed +
+      ": give --tls-cert, --tls-key and --tls-ca. Or give --insecure, which lets everybody in "
+      "unless you add --password-file"};
 }
 
 // --- for the operator ----------------------------------------------------------------------------
-
-void AccessPolicy::report_open_ports() const {
-  for (const std::string& warning : options_.open_port_warnings) {
-    report(Level::warn, "port_open", warning);
-  }
-}
 
 bool AccessPolicy::check_certificate() {
   using Stage = host::CertificateEnd::Stage;

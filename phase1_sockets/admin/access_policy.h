@@ -1,5 +1,5 @@
 // Who may use the front door's ports: which of them speak TLS, ask for the password, or stay
-// closed. It also tells the operator of open ports, of reloads and of bad certificates.
+// closed. It also tells the operator of reloads and of bad certificates.
 #pragma once
 
 #include <atomic>
@@ -9,7 +9,6 @@
 #include <string>
 #include <string_view>
 #include <utility>
-#include <vector>
 
 #include "common/core/mutex.h"
 #include "common/core/result.h"
@@ -29,11 +28,9 @@ class AccessPolicy {
 
   /// FrontDoorOptions describes these fields.
   struct Options {
-    std::string password;
     host::Security security;
     host::TlsPorts tls_ports;
     std::shared_ptr<host::Credentials> credentials;
-    std::vector<std::string> open_port_warnings;
     std::function<void(const std::string& line)> on_warning;
   };
 
@@ -49,13 +46,11 @@ class AccessPolicy {
   host::Credentials::TlsContext tls_for_http() const;
   /// The result is empty if the line protocol asks for no password.
   const PasswordCheck& line_password() const { return line_password_; }
-  /// Returns true if a password rules out all datagrams.
-  bool closes_udp() const { return credentials_->guards_all_ports(); }
+  /// A datagram can have neither a password nor TLS, so either one rules out all datagrams.
+  bool closes_udp() const { return credentials_->has_password() || tls_ != nullptr; }
   /// Fails if other machines can reach `bound`, and it lacks the protection for that.
   Result<> may_listen(Protocol protocol, const host::SocketAddress& bound) const;
 
-  /// Warns of each port that stays open.
-  void report_open_ports() const;
   /// Warns if the certificate ends soon or has ended: when that is new, and then once a day. Also
   /// warns when it becomes unusable. Call it every certificate_check_interval. Without TLS it
   /// returns false, and needs no further call.

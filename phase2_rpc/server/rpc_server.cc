@@ -126,7 +126,7 @@ Result<> RpcServer::Impl::check_secret() const {
   if (options.secret != secret()) {
     return Error{"the options secret and credentials have different secrets: give only one"};
   }
-  if (options.credentials->guards_all_ports() &&
+  if (options.credentials->has_password() &&
       share_a_value(options.secret, options.credentials->password())) {
     return Error{"the option secret is the password too, so every caller would be trusted"};
   }
@@ -276,7 +276,7 @@ ServerCore::Options RpcServer::Impl::core_options() const {
   if (core.memory.empty()) {
     core.memory = memory_of_this_boot;
   }
-  const bool has_password = options.credentials && options.credentials->guards_all_ports();
+  const bool has_password = options.credentials && options.credentials->has_password();
   const bool has_secret = !secret().empty();
   if (has_secret || has_password) {
     core.nonce = draw_nonce();

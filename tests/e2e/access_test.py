@@ -53,7 +53,7 @@ def certified(box, module_box, issued):
 @pytest.fixture
 def password_and_tls(box, certified):
     """A server's words. Its clients need the password, and no certificate."""
-    return [*guarded(box), *certified, "--tls-client-certs", "optional", "--tls-ports", "tcp,resp,memcache"]
+    return [*guarded(box), *certified, "--tls-client-certs", "optional"]
 
 
 def guarded(box, password=PASSWORD, name="password"):
@@ -145,8 +145,11 @@ def test_no_port_executes_anything_before_the_password(box, phase):
         assert b"sesame" not in path.read_bytes(), path
 
 
-def test_udp_stays_closed(box):
-    server = start_server(box, 1, *guarded(box), udp=None, memcache=0)
+@pytest.mark.parametrize("udp", [None, "auto"])
+@pytest.mark.parametrize("has_tls", [False, True])
+def test_udp_stays_closed(box, certified, has_tls, udp):
+    words = [*certified, "--tls-ports", "tcp", "--insecure"] if has_tls else guarded(box)
+    server = start_server(box, 1, *words, udp=udp, memcache=0)
     assert "udp=off" in server.ready
     own = {os.readlink(descriptor) for descriptor in pathlib.Path(f"/proc/{server.pid}/fd").iterdir()}
     with open("/proc/net/udp") as table:
@@ -208,31 +211,21 @@ def test_without_a_secret_peers_and_operators_need_the_password(box, replicas):
     assert rpc.call(one, MEMBERS_LIST, password=PASSWORD).code == rpc.OK
 
 
-@phases(2, 5)
-def test_the_old_flags_warn_of_each_open_port(box, phase, certified):
-    server = start(box, phase, udp=0, requirepass_file=box.write("password", PASSWORD))
-    for port in "tcp", "udp", "rpc":
-        warns(server, f"--{port} serves keys without the password")
-    assert server.log.count("event=port_open") == 3
-    server.comes_to_answer("PUT k 1", "OK$")
-    assert rpc.call(server, GET, b"\1k").code == rpc.OK
-    assert server.ask("GET k", "resp").startswith("-NOAUTH")
-    assert server.stop() == 0
-    warns(start(box, phase, *certified, log="tls.log"), "--tcp serves keys without TLS")
-
-
 def test_flags_that_cannot_protect_are_refused(box, replicas, certified):
     password, tls, optional = guarded(box), certified, ["--tls-client-certs", "optional"]
     for words, reason in [
             ([*password, "--udp", 0], "a datagram can't give the password"),
-            ([*password, "--requirepass-file", "password"], "only one of them"),
+            ([*tls, "--udp", 0], "a datagram can't use the TLS"),
+            ([*tls, "--udp", 0, "--insecure"], "a datagram can't use the TLS"),
+            (["--requirepass-file", "password"], "--password-file, which guards every port. Beyond loopback it needs"),
             ([*password, "--cluster-secret", "password"], "a secret of its own"),
             ([*password, "--resp", "0.0.0.0:0"], "would cross the network in plain"),
-            ([*password, *tls, "--tcp", "0.0.0.0:0"], "tcp in --tls-ports"),
+            ([*password, *tls, "--tls-ports", "http"], "--tls-ports leaves out tcp"),
+            ([*tls, "--tls-ports", "tcp", "--memcache", 0], "--tls-ports leaves out memcache"),
+            ([*tls, "--tls-ports", "none"], "--tls-ports leaves out tcp"),
             ([*password, "--rpc", "0.0.0.0:0"], "--insecure"),
             ([*password, *optional], "TLS needs all of"),
             ([*tls, *optional], "give --password-file too"),
-            ([*tls, "--requirepass-file", "password", *optional], "give --password-file too"),
             ([*password, *tls, *optional, "--rpc", replicas.rpc[1], "--peers", replicas.peers()], "--cluster-secret"),
             (TRUST, "TLS needs all of"),
             (guarded(box, "", "empty"), "is empty"),
@@ -280,10 +273,11 @@ def test_our_clients_need_only_the_authority_and_the_password(box, phase, passwo
     comes_to_serve(server, tls=client_context(box))
 
 
-def test_a_client_without_a_certificate_checks_the_name_of_the_server(box, password_and_tls):
+@pytest.mark.parametrize("own", [[], ["--tls-cert", "tls/client.pem", "--tls-key", "tls/client.key"]])
+def test_a_client_checks_the_name_of_the_server(box, password_and_tls, own):
     certificates(box, hosts="elsewhere")
     server = start(box, 2, *password_and_tls)
-    words = [*TRUST, *guarded(box)]
+    words = [*TRUST, *guarded(box), *own]
     for protocol in "tcp", "rpc":
         run_client(box, server, protocol, *words, timeout="1s", typed="PING\n", status=1)
         run_client(box, server, protocol, *words, "--tls-name", "elsewhere")
@@ -294,7 +288,7 @@ def test_a_client_without_a_certificate_checks_the_name_of_the_server(box, passw
 
 
 def test_tcp_client_shows_its_certificate(box, certified):
-    server = start(box, 2, *certified, tls_ports="tcp")
+    server = start(box, 2, *certified)
     run_client(box, server, "tcp", *TRUST, "--tls-cert", "tls/client.pem", "--tls-key", "tls/client.key")
     said = run_client(box, server, "tcp", *TRUST, status=1)
     assert "certificate required" in said and "unknown" not in said
@@ -446,7 +440,7 @@ def test_replicas_dial_with_the_reloaded_secret_and_authority(box, replicas):
                           tls_key="tls/server.key", tls_ca="tls/ca.pem")
     for node in replicas.rpc:
         replicas.start(node, cluster_secret=box.write(f"secret{node}", "old"))
-    comes_to_serve(replicas[1])
+    comes_to_serve(replicas[1], tls=client_context(box, own="tls/client"))
     shutil.copytree(box / "theirs", box / "tls", dirs_exist_ok=True)
     both = "old\n--- or ---\nnew"
     for node, other, secret in (1, 2, both), (2, 1, both), (1, 2, "new"), (2, 1, "new"):
@@ -456,7 +450,7 @@ def test_replicas_dial_with_the_reloaded_secret_and_authority(box, replicas):
         assert replicas[other].stop() == 0
         replicas.start(other, cluster_secret=f"secret{other}")
         eventually(lambda: replicas[node].log.count("event=peer_connected") > dialed)
-        comes_to_serve(replicas[node])
+        comes_to_serve(replicas[node], tls=client_context(box, own="tls/client"))
     assert "does not know" not in replicas[1].log.text + replicas[2].log.text
 
 

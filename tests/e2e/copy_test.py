@@ -160,8 +160,8 @@ def test_a_server_that_is_absent_or_hangs_or_speaks_another_protocol_is_named(bo
 
 def test_each_side_has_its_password_and_none_is_printed(box):
     one, two = box.write("one", "secret one\n"), box.write("two", "secret two\n")
-    source = start_quintet(box, requirepass_file=one, access={"password": "secret one"})
-    target = start_quintet(box, requirepass_file=two, access={"password": "secret two"})
+    source = start_quintet(box, password_file=one, access={"password": "secret one"})
+    target = start_quintet(box, password_file=two, access={"password": "secret two"})
     source.client.set("key", 1)
     echo = Proxy(box, source, once_at(b"AUTH", lambda: b"-ERR unknown command 'AUTH', with: 'secret one'\r\n"))
     with_password = source.url.replace("//", "//:secret%20one@")

@@ -44,7 +44,7 @@ def all_ports(box):
 def test_a_global_node_serves_while_the_program_exits(box):
     port = box.free_port()
     context, flags = credentials(box)
-    user = start(box, "openssl open put wait wait_in_exit", resp=port, tls_ports="resp", **flags)
+    user = start(box, "openssl open put wait wait_in_exit", resp=port, **flags)
     for count, moment in enumerate(["waiting", "exiting"], 1):
         await_line(user, moment)
         client = resp.Client(connect(port, tls=context))

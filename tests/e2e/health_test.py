@@ -189,7 +189,7 @@ def test_a_replica_is_live_but_not_healthy_while_it_opens_its_data(box, phase, h
     flags, tls = {"http": box.free_address(), "sync": "always"}, None
     if has_tls:
         certificate = make_certificate(box)
-        flags.update(certificate.flags, tls_ports="http")
+        flags.update(certificate.flags, tls_ports="tcp,http")
         tls = certificate.context()
     disks = TroubledDisks(box.folder)
     environment = disks.environment(1)

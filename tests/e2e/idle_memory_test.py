@@ -91,7 +91,7 @@ def test_idle_threads_keep_nothing_of_long_requests_and_long_answers(box, port):
 def test_an_idle_connection_keeps_little_of_a_long_request_and_a_long_answer(box, port, has_tls):
     connections, kib_each_max = 200, 70 if has_tls else 40
     certificate = make_certificate(box)
-    flags = {**certificate.flags, "tls_ports": "tcp,resp,memcache"} if has_tls else {}
+    flags = certificate.flags if has_tls else {}
     tls = certificate.context() if has_tls else None
     # With this setting, `before` has no free pages.
     server = start_server(box, 5, udp="off", resp=0, memcache=0, env={"MALLOC_CONF": "dirty_decay_ms:0"}, **flags)

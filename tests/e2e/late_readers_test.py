@@ -70,7 +70,7 @@ def under_address_limit(mib):
 def test_a_line_client_sends_64_mib_and_half_closes_before_it_reads(box, phase, has_tls):
     certificate = make_certificate(box)
     tls = certificate.context() if has_tls else None
-    server = start_server(box, phase, udp="off", **{**certificate.flags, "tls_ports": "tcp"} if has_tls else {})
+    server = start_server(box, phase, udp="off", **certificate.flags if has_tls else {})
     server.comes_to_answer("PUT k 1", "OK$", tls=tls)
     requests, answers = pipeline_of(64)
     link = box.keep(server.connect("tcp", tls=tls))
@@ -204,7 +204,7 @@ def test_receiving_counts_as_progress(box):
 
 def test_nothing_is_read_ahead_before_the_password(box):
     box.write("password", "a long secret\n").chmod(0o600)
-    server = start_server(box, 1, http=0, resp=0, requirepass_file="password", write_timeout="100ms")
+    server = start_server(box, 1, http=0, resp=0, password_file="password", write_timeout="100ms")
     send_until_closed(box.keep(server.connect("resp")), resp.encode("GET", "k"))
     assert server.metrics()["received_bytes_total"] < 20 * MIB
 

@@ -67,7 +67,7 @@ def test_a_reader_that_comes_back_learns_how_many_lines_were_dropped(box):
 
 @each_phase
 def test_a_signal_ends_a_start_that_hangs(box, phase, fifo):
-    server = box.start(*DEAF, *words(box, phase, requirepass_file=fifo))
+    server = box.start(*DEAF, *words(box, phase, password_file=fifo))
     with open(fifo, "wb"):
         assert server.stop(signal.SIGINT) == 0
     assert "while it was starting" in server.err.text

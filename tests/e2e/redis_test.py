@@ -140,7 +140,7 @@ def test_node_redis_ioredis_redlock_and_redis_semaphore_work(ports):
 
 
 def start_small_server(box, **flags):
-    return start_server(box, 1, tcp="off", udp="off", resp=0, requirepass_file=box.write("password", PASSWORD + "\n"),
+    return start_server(box, 1, tcp="off", udp="off", resp=0, password_file=box.write("password", PASSWORD + "\n"),
                         memory_max="1MiB", **flags)
 
 

@@ -1,6 +1,7 @@
 """Each security setting takes effect, or the start is refused with its cause (docs/operations/security.md).
 
-The rows are all that listens or connects. The columns are in harness/security_cells.py.
+One rule holds in every cell: a password or a certificate guards every port that serves keys. Only --insecure lets
+--tls-ports leave one out. The rows are all that listens or connects. harness/security_cells.py has the columns.
 """
 import contextlib
 import dataclasses
@@ -19,7 +20,6 @@ import pytest
 
 from harness import rpc
 from harness.clients import Endpoints, connect
-from harness.cluster import Cluster
 from harness.credentials import certificates, client_context
 from harness.etcd import Etcd
 from harness.logs import Log
@@ -80,15 +80,18 @@ def check_refusal(process, cause):
 
 LISTENER_COLUMNS = {"tls": SERVER_TLS, "optional": {"tls_client_certs": "optional"}, "name": {"tls_name": "localhost"},
                     "resp_port": {"tls_ports": "resp"}, "all_ports": {"tls_ports": ALL_PORTS},
-                    "requirepass": {"requirepass_file": "password"}, **PASSWORD_AND_SECRET}
+                    "insecure": {"insecure": True}, **PASSWORD_AND_SECRET}
 LISTENER_CELLS = cells_of(LISTENER_COLUMNS, [
     ("tls", "optional", "password"), ("tls", "password", "secret"), ("tls", "all_ports", "password"),
-    ("tls", "all_ports", "requirepass"), ("tls", "all_ports", "optional", "password", "secret")])
+    ("tls", "resp_port", "password"), ("tls", "resp_port", "insecure"), ("tls", "resp_port", "insecure", "password"),
+    ("tls", "all_ports", "optional", "password", "secret")])
 WITHOUT_SECRET = LISTENER_COLUMNS.keys() - {"secret"}
 
 
 def with_ports(flags):
-    return {"tcp": 0, "udp": "off" if "password_file" in flags else 0, "resp": 0, "memcache": 0, "http": 0, **flags}
+    """With a credential, UDP has its default."""
+    udp = None if flags.keys() & {"password_file", "tls_cert"} else 0
+    return {"tcp": 0, "udp": udp, "resp": 0, "memcache": 0, "http": 0, **flags}
 
 
 def server_row(phase, is_deep):
@@ -106,6 +109,7 @@ def cluster_words(box, flags):
 
 
 def node_words(box, flags):
+    flags = {flag: "yes" if value is True else value for flag, value in flags.items()}
     flags = flag_words(tcp=box.free_address(), rpc=box.free_address(), data="data", log="server.log", **flags)
     return [box.program("library_user"), "node", *flags]
 
@@ -118,19 +122,27 @@ def rpc_server_row(by_option):
 
 LISTENERS = [*(server_row(phase, is_deep=phase in (2, 3, 4)) for phase in range(1, 6)),
              Row("phase1_with_only_tcp", lambda box, flags: server_words(box, 1, udp="off", **flags),
-                 {"tls", "password", "requirepass", "resp_port"}),
+                 {"tls", "password", "resp_port", "insecure"}),
+             Row("phase1_with_a_port", lambda box, flags: server_words(box, 1, 0, tcp=None, udp=None, **flags),
+                 {"tls", "password", "resp_port", "insecure"}),
              Row("gateway", gateway_words, WITHOUT_SECRET, is_deep=True),
              Row("cluster", cluster_words, is_deep=True, has_peers=True),
              Row("Node", node_words),
              *map(rpc_server_row, ["nothing", "tls", "secret", "tls,secret"])]
 
 
+def has_credential(cell):
+    return "tls" in cell or "password" in cell
+
+
 def why_listener_refuses(row, cell):
     """A pattern for the cause, or None if it must start."""
-    if "password" in cell and "requirepass" in cell:
-        return "only one of them"
+    if "name" in cell and row.name in ("phase1", "phase2", "gateway"):
+        return "this server calls none"
     if "tls" not in cell and {"optional", "name", "resp_port", "all_ports"} & set(cell.settings):
         return "TLS needs"
+    if "resp_port" in cell and "insecure" not in cell:
+        return "leaves out tcp"
     if "optional" in cell and "password" not in cell and not row.name.startswith("RpcServer"):
         return "give --password-file"  # a program's own service may be public
     if "optional" in cell and "secret" not in cell and row.has_peers:
@@ -140,9 +152,9 @@ def why_listener_refuses(row, cell):
 
 def credentials_for(port, cell):
     """What security.md lets this port ask for. `operator` is the RPC port, with a method that needs the secret."""
-    tls_ports = ["rpc", "operator", *cell.flags.get("tls_ports", "resp,memcache").split(",")]
+    tls_ports = ["rpc", "operator", *cell.flags.get("tls_ports", "tcp,resp,memcache").split(",")]
     has_tls = "tls" in cell and port in tls_ports
-    has_password = ("password" in cell and port != "http") or ("requirepass" in cell and port in ("resp", "memcache"))
+    has_password = "password" in cell and port != "http"
     return {"tls": has_tls, "certificate": "tls/client" if has_tls and "optional" not in cell else None,
             "password": PASSWORD if has_password else "",
             "secret": SECRET if port == "operator" and "secret" in cell else ""}
@@ -199,25 +211,22 @@ def udp_ports_of(pid):
 
 
 def check_datagrams(server, pid, cell):
-    """A datagram has no credentials. So it gets data only at --udp, or where memcached's TCP port asks for none."""
-    for port in udp_ports_of(pid):
+    """A datagram has no credentials. So a server with one has no UDP socket, and any other answers at each."""
+    ports = udp_ports_of(pid)
+    assert not (ports and has_credential(cell))
+    for port in ports:
         is_line = port == server.ports.get("udp")
         with connect(port, udp=True) as link:
             link.send(f"@a.1 GET {KEY}\n".encode() if is_line else b"\0\1\0\0\0\1\0\0get %b\r\n" % KEY.encode())
-            is_open = not any(credentials_for("udp" if is_line else "memcache", cell).values())
-            assert (VALUE.encode() in link.recv(2000)) == is_open, port
+            assert VALUE.encode() in link.recv(2000), port
 
 
-def check_log(box, log, server, cell):
-    """It names each port that stays open. No file that others can read has the key."""
+def check_log(box, log, cell):
+    """No file that others can read has the key."""
     log.shows(f"key={KEY}")
-    if not {"tls", "password", "requirepass"} & set(cell.settings):
+    if not has_credential(cell):
         assert log.path.stat().st_mode & 0o777 == 0o644
         return
-    is_tls_unused = "tls" in cell and not any(credentials_for(port, cell)["tls"] for port in server.ports)
-    for port in server.ports.keys() - {"http"}:
-        if is_tls_unused or not any(credentials_for(port, cell).values()):
-            log.shows(f'event=port_open why="--{port} serves keys without')
     for path in box.root.rglob("*"):
         with contextlib.suppress(FileNotFoundError):  # a replica renames files
             is_exposed = path.is_file() and path.stat().st_mode & 0o007 and KEY.encode() in path.read_bytes()
@@ -252,15 +261,14 @@ def test_a_listener_gives_data_only_for_the_credentials_or_refuses_to_start(requ
     if "tcp" in server.ports:
         is_cluster = row.name == "cluster"
         check_datagrams(server, first_line.partition("pid=")[2] if is_cluster else process.pid, cell)
-        check_log(box, Log(box / ("logs/server-1.log" if is_cluster else "server.log")), server, cell)
+        check_log(box, Log(box / ("logs/server-1.log" if is_cluster else "server.log")), cell)
 
 
-@pytest.mark.deep
-@pytest.mark.parametrize("setting", ["tls", "password", "requirepass"])
-def test_a_local_cluster_of_etcd_warns_that_its_members_stay_open(box, setting):
-    needs("etcd")
-    cluster = Cluster(box, None, engine="etcd", replicas=1, **LISTENER_COLUMNS[setting])
-    cluster.process.err.shows("guards only the gateways. etcd's own ports")
+@pytest.mark.parametrize("setting", ["tls", "password"])
+def test_a_local_cluster_of_etcd_refuses_a_credential(box, setting):
+    flags = flag_words(engine="etcd", dir="etcd", base_port=0, **LISTENER_COLUMNS[setting])
+    assert "etcd's own ports" in box.run(box.program("quintet"), "cluster", *flags, status=2).complaint()
+    assert not (box / "etcd").exists()
 
 
 # --- all that connects ---
@@ -306,7 +314,7 @@ def copy_row(side):
 
 def peer_words(box, address, flags):
     own = box.free_address()
-    return server_words(box, 5, udp="off", rpc=own, peers=f"1={own},2={address}", **flags)
+    return server_words(box, 5, udp="off", rpc=own, peers=f"1={own},2={address}", join=True, **flags)
 
 
 def etcd_client_words(box, address, flags):
@@ -360,7 +368,7 @@ def is_called(listener):
 @table(CONNECTORS, [cell for cell in CONNECTOR_CELLS if cell.bad_file or set(cell.settings) - {"password", "secret"}])
 def test_a_connector_with_tls_trusts_no_impostor_or_refuses_to_start(box, row, cell):
     """One impostor has another authority, and one another name."""
-    checks_name = "name" in cell or "tls_cert" not in cell.flags or row.name.startswith(("gateway", "copy"))
+    checks_name = "name" in cell or not row.has_peers  # a replica's certificate need not name its address
     for certificate, is_trusted in {"theirs/server": False, "tls/client": not checks_name, "tls/server": True}.items():
         listener, address = listen(box)
         process = box.start(*row.words(box, address, cell.flags))
@@ -393,7 +401,7 @@ def server_flags_for(cell):
     flags = {flag: cell.flags[flag] for flag in ("password_file", "cluster_secret") if flag in cell.flags}
     if "tls_ca" in cell.flags:
         certs = "required" if "tls_cert" in cell.flags else "optional"
-        flags.update(SERVER_TLS, tls_ports=ALL_PORTS, tls_client_certs=certs)
+        flags.update(SERVER_TLS, tls_client_certs=certs)
     return None if flags.get("tls_client_certs") == "optional" and "password" not in cell else flags
 
 

@@ -54,8 +54,8 @@ def test_every_port_speaks_tls(box, phase, tls_flags, client, redis_cli):
     assert "closed" in in_plain.text, "a client without TLS gets nothing"
 
 
-def test_by_default_the_line_protocol_stays_plain_and_redis_needs_a_certificate(box, tls_flags, redis_cli):
-    server = start_server(box, 1, udp="off", resp=0, **tls_flags)
+def test_with_insecure_the_line_protocol_may_stay_plain_while_redis_needs_a_certificate(box, tls_flags, redis_cli):
+    server = start_server(box, 1, resp=0, tls_ports="resp", insecure=True, **tls_flags)
     assert server.tell("PUT city Rome") == ["OK"]
     assert redis_cli(server, "get", "city") == "Rome\n"
     without = box.run("redis-cli", "--tls", "--cacert", tls_flags["tls_ca"], "-p", server.ports["resp"], "get", "city",
@@ -66,11 +66,16 @@ def test_by_default_the_line_protocol_stays_plain_and_redis_needs_a_certificate(
 @pytest.mark.parametrize("port", ["resp", "memcache"])
 def test_a_port_for_other_machines_wants_a_password_or_tls_or_insecure(box, port):
     refused = box.run(*only_redis(box, **{"resp": None, port: "0.0.0.0:0"}), status=1)
-    assert re.search("--requirepass-file or --tls-cert.*--insecure", refused.err)
+    assert re.search("--tls-cert.*--insecure.*--password-file", refused.err)
 
 
 def test_with_tls_other_machines_may_come(box, tls_flags, redis_cli):
     server = start_server(box, 1, tcp="off", udp="off", resp="0.0.0.0:0", **tls_flags)
+    assert redis_cli(server, "ping") == "PONG\n"
+
+
+def test_a_repeated_tls_ports_names_all_its_ports(box, tls_flags, redis_cli):
+    server = start_server(box, 1, resp=0, tls_ports=["resp", "tcp"], **tls_flags)
     assert redis_cli(server, "ping") == "PONG\n"
 
 

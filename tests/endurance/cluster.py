@@ -46,7 +46,7 @@ class Cluster:
         with Sandbox(self.quintet.parent) as box:
             cluster = harness.cluster.Cluster(
                 box, self.phase, *self.access, dir=self.folder, replicas=len(self.nodes), log_level="warn",
-                snapshot_every="4MiB", tls_ports="resp", tls_client_certs="optional", timeout_s=TIMEOUT_S)
+                snapshot_every="4MiB", tls_client_certs="optional", timeout_s=TIMEOUT_S)
             self.ports = {number: node.ports for number, node in cluster.items()}
             try:
                 yield

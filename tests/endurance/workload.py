@@ -151,4 +151,4 @@ class Workload:
 
     def connect(self, node, listener):
         connection = socket.create_connection((HOST, self.cluster.ports[node][listener]), CLIENT_TIMEOUT_S)
-        return self.tls.wrap_socket(connection, server_hostname=HOST) if listener == "resp" else connection
+        return self.tls.wrap_socket(connection, server_hostname=HOST) if listener in ("resp", "tcp") else connection

@@ -3,7 +3,7 @@ import dataclasses
 import itertools
 
 PASSWORD, SECRET = "sesame", "shibboleth"
-FILE_FLAGS = ("tls_cert", "tls_key", "tls_ca", "password_file", "requirepass_file", "cluster_secret")
+FILE_FLAGS = ("tls_cert", "tls_key", "tls_ca", "password_file", "cluster_secret")
 
 
 @dataclasses.dataclass

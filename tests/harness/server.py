@@ -47,7 +47,9 @@ def usual_flags(phase):
 def server_words(box, phase, *words, programs=None, **flags):
     """A server's command. `flags` change the usual ones, and None leaves one out."""
     server = program(f"phase{phase}_server", programs or box.programs)
-    return [server, *flag_words(**{**usual_flags(phase), **flags}), *words]
+    given = [*flag_words(**flags), *words]
+    closes_udp = {"udp": None} if "--password-file" in given or "--tls-cert" in given else {}
+    return [server, *flag_words(**{**usual_flags(phase), **closes_udp, **flags}), *words]
 
 
 def start_server(box, phase, *words, wrapper=(), env=None, must_start=True, **flags):

@@ -35,9 +35,9 @@ class Crowd:
 
     def dialects(self):
         kinds = [dialects.Line, dialects.LineWithIds, dialects.Legacy, dialects.Resp, dialects.Resp, dialects.Memcache,
-                 dialects.Memcache, dialects.LineOverUdp, dialects.Http, dialects.Http10]
-        kinds += [dialects.MemcacheOverUdp] * ("memcache" not in self.server.tls_ports)
-        kinds += [dialects.LegacyOverUdp] * self.server.legacy
+                 dialects.Memcache, dialects.Http, dialects.Http10]
+        if not self.server.tls_ports:  # a certificate closes UDP
+            kinds += [dialects.LineOverUdp, dialects.MemcacheOverUdp] + [dialects.LegacyOverUdp] * self.server.legacy
         return kinds + [dialects.Rpc] * 5 * (self.server.phase > 1) + [dialects.Peer] * 2 * (self.server.phase == 5)
 
     def arrive(self):

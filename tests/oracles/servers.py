@@ -22,7 +22,7 @@ def start_quintet(run, protocol):
     flags += ["--rpc", 0] * (phase > 1)
     flags += ["--data", "data", "--sync", "never"] if phase > 2 else ["--threads", run.random.choice([1, 2, 8])]
     tls = tls_context(run.certificate) if run.chance(0.3) else None
-    flags += [*run.tls_flags(), "--tls-ports", protocol] if tls else []
+    flags += run.tls_flags() if tls else []
     ready = run.start(f"phase{phase}_server", flags, stdout=subprocess.PIPE).stdout.readline().decode()
     port = re.search(rf"{protocol}=127.0.0.1:(\d+)", ready)
     require(port, "a server starts", f"it printed {ready!r}")

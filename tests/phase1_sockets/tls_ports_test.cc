@@ -23,7 +23,8 @@ struct World {
     FrontDoorOptions options = on_free_ports();
     options.resp = options.memcache = options.http = options.tcp;
     options.security.tls = files;
-    options.tls_ports = {.tcp = true, .http = true};
+    options.udp = host::endpoint_off;
+    options.tls_ports.http = true;
     return options;
   }
 
@@ -169,12 +170,12 @@ BOOST_AUTO_TEST_CASE(a_handshake_that_never_comes_has_a_deadline) {
   BOOST_TEST(TcpTalk{world.door->resp()}.receive_until_closed() == "");
 }
 
-BOOST_AUTO_TEST_CASE(credentials_without_tls_and_a_password_leave_both_options_in_effect) {
+BOOST_AUTO_TEST_CASE(credentials_without_tls_leave_the_option_security_in_effect) {
   host::Certificates certificates;
   certificates.authority("ours");
   FrontDoorOptions options = World::options(certificates.signed_by("ours", "server"));
-  options.password = "sesame";
-  options.credentials = must(host::Credentials::read({}));
+  std::ofstream{certificates.file("password")} << "sesame";
+  options.credentials = must(host::Credentials::read({.password = certificates.file("password")}));
   DoorWorld world{options};
   TcpTalk plain{world.door->resp()};
   plain.send("AUTH sesame\r\nQUIT\r\n");
@@ -190,7 +191,6 @@ BOOST_AUTO_TEST_CASE(a_door_does_not_open_with_a_setting_that_would_have_no_effe
   PatientService service;
   LogFile file{Level::info};
   FrontDoorOptions options = World::options({});
-  options.udp = host::endpoint_off;
   const auto refusal = [&] {
     const auto door = FrontDoor::open(service, file.log(), options);
     return door ? "" : door.error().message;
@@ -201,8 +201,10 @@ BOOST_AUTO_TEST_CASE(a_door_does_not_open_with_a_setting_that_would_have_no_effe
   BOOST_TEST(refusal() == "");
   options.security.tls = certificates.signed_by("ours", "other");
   BOOST_TEST(refusal().starts_with("the options tls and credentials have different"));
-  options.password = "other";
-  BOOST_TEST(refusal().starts_with("the options password and credentials have different"));
+  options.security.tls = certificates.signed_by("ours", "one");
+  options.credentials = nullptr;
+  options.udp = options.tcp;
+  BOOST_TEST(refusal().starts_with("UDP can have neither"));
 }
 
 BOOST_AUTO_TEST_SUITE_END()

@@ -72,6 +72,7 @@ void refuse_other_flags() {
   quintet::Options options{.peers = {{1, take("--rpc")}},
                            .data = take("--data"),
                            .tls = take_tls<quintet::Tls>(),
+                           .insecure = take("--insecure") == "yes",
                            .password_file = take("--password-file"),
                            .secret_file = take("--cluster-secret")};
   for (const auto& [flag, value] : given) {

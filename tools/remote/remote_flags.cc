@@ -27,7 +27,7 @@ Result<> may_call(const host::Endpoint& server, const host::Security& security) 
 }  // namespace
 
 void add_remote_flags(host::Flags& flags, RemoteFlags& target) {
-  flags.add_value(
+  flags.add_list(
       "--servers", "HOST:PORT,...", "",
       [&target](std::string_view text) { return host::read_endpoints(text, target.servers); },
       "the RPC address of one or more replicas");

@@ -1,7 +1,10 @@
 #include "common/os/process/server_flags.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <memory>
+#include <utility>
 
 #include "common/core/check.h"
 #include "common/os/disk/directory_owner.h"
@@ -63,70 +66,104 @@ void add_log_flags(Flags& flags, Phase phase, ServerFlags& target) {
   });
 }
 
-/// What ServerFlags does not show: whether a flag was there.
-struct GivenAccessFlags {
-  bool udp = false;
-  std::string password_file;
-  std::string client_certificates;
-};
-
-std::string settle_password(const GivenAccessFlags& given, ServerFlags& target) {
-  if (given.password_file.empty()) {
-    return {};
-  }
-  if (!target.password_file.empty()) {
-    return "--password-file guards the ports of --requirepass-file too: give only one of them";
-  }
-  if (given.udp && !target.udp.off) {
-    return "--udp: a datagram can't give the password of --password-file: leave --udp out";
-  }
-  target.password_file = given.password_file;
-  target.password_guards_all = true;
-  target.udp = endpoint_off;
-  return {};
+/// By default UDP is open only without a password and TLS, because a datagram can have neither.
+void add_udp_flag(Flags& flags, ServerFlags& target) {
+  const auto is_automatic = std::make_shared<bool>(true);
+  const Endpoint usual = target.udp;
+  flags.add_value(
+      "--udp", "[HOST:]PORT", "auto",
+      [is_automatic, &target](std::string_view text) {
+        *is_automatic = text == "auto";
+        return *is_automatic ? std::string{} : read_endpoint(text, target.udp);
+      },
+      "the line protocol over UDP; off closes it, 0 takes a free port; auto is " + to_text(usual) +
+          ", or off with a password or TLS");
+  flags.finally([is_automatic, usual, &target]() -> std::string {
+    if (*is_automatic) {
+      target.udp = target.guards_keys() ? endpoint_off : usual;
+    }
+    if (target.udp.off) {
+      return {};
+    }
+    if (!target.password_file.empty()) {
+      return "--udp: a datagram can't give the password of --password-file: leave --udp out";
+    }
+    return target.security.tls.certificate.empty()
+               ? ""
+               : "--udp: a datagram can't use the TLS of --tls-cert: leave --udp out";
+  });
 }
 
-std::string settle_tls(const Flags& flags, const GivenAccessFlags& given, ServerFlags& target) {
-  TlsFiles& tls = target.security.tls;
-  const bool has_all = !tls.certificate.empty() && !tls.key.empty() && !tls.authority.empty();
+std::string why_tls_is_incomplete(const Flags& flags, const ServerFlags& target) {
+  const TlsFiles& tls = target.security.tls;
+  if (!tls.certificate.empty() && !tls.key.empty() && !tls.authority.empty()) {
+    return {};
+  }
   std::string needs_all = "TLS needs all of --tls-cert, --tls-key and --tls-ca";
-  if (!has_all && tls.wanted()) {
+  if (flags.was_given("--tls-client-certs")) {
+    return "--tls-client-certs: " + needs_all;
+  }
+  if (tls.wanted()) {
     return needs_all;
   }
   const TlsPorts& ports = target.tls_ports;
-  if (!has_all && flags.was_given("--tls-ports") &&
-      (ports.tcp || ports.http || ports.resp || ports.memcache)) {
-    return "--tls-ports: " + needs_all;
-  }
-  if (!has_all && !given.client_certificates.empty()) {
-    return "--tls-client-certs: " + needs_all;
-  }
-  tls.client_certificates_optional = given.client_certificates == "optional";
-  return tls.client_certificates_optional && !target.password_guards_all
-             ? "--tls-client-certs optional would let everybody in: give --password-file too"
-             : "";
+  const bool names_a_port = ports.tcp || ports.http || ports.resp || ports.memcache;
+  return flags.was_given("--tls-ports") && names_a_port ? "--tls-ports: " + needs_all : "";
 }
 
-void add_access_flags(Flags& flags, const std::shared_ptr<GivenAccessFlags>& given,
-                      ServerFlags& target) {
-  flags.add("--password-file", given->password_file,
+/// Names the first open port with keys that the certificate does not guard.
+std::string why_a_port_lacks_tls(const ServerFlags& target) {
+  if (!target.security.tls.wanted() || target.security.insecure) {
+    return {};
+  }
+  const TlsPorts& tls = target.tls_ports;
+  for (const auto& [name, is_plain] : {std::pair{"tcp", !target.tcp.off && !tls.tcp},
+                                       {"resp", !target.resp.off && !tls.resp},
+                                       {"memcache", !target.memcache.off && !tls.memcache}}) {
+    if (is_plain) {
+      return fmt::format(
+          "--tls-ports leaves out {0}, which would serve keys without TLS: add {0} to the list, or "
+          "give --{0} off or --insecure",
+          name);
+    }
+  }
+  return {};
+}
+
+void add_access_flags(Flags& flags, Phase phase, ServerFlags& target) {
+  flags.add("--password-file", target.password_file,
             "clients of every port with keys must give the password in this file; closes UDP",
             "FILE");
-  flags.add("--requirepass-file", target.password_file,
-            "clients of --resp and --memcache must give the password in this file", "FILE");
-  flags.finally([given, &target] { return settle_password(*given, target); });
-  flags.finally([&flags, given, &target] { return settle_tls(flags, *given, target); });
+  flags.add_value(
+      "--requirepass-file", "FILE", "", [](std::string_view) { return ""; }, "");
+  flags.refuse(
+      "--requirepass-file",
+      "is gone, because it left ports open. Give --password-file, which guards every port. "
+      "Beyond loopback it needs TLS or --insecure");
+  flags.finally([&flags, &target] { return why_tls_is_incomplete(flags, target); });
   add_security_flags(flags, target.security);
+  if (phase <= Phase::rpc) {
+    flags.refuse("--tls-name",
+                 "is the name of a server that this side calls, and this server calls none. It "
+                 "admits every client of --tls-ca, so leave --tls-name out");
+  }
   add_tls_ports_flag(flags, target.tls_ports);
+  flags.finally([&target] { return why_a_port_lacks_tls(target); });
+  bool& is_optional = target.security.tls.client_certificates_optional;
   flags.add_value(
       "--tls-client-certs", "required|optional", "required",
-      [given](std::string_view text) {
-        given->client_certificates = text;
-        return text == "required" || text == "optional"
+      [&is_optional](std::string_view text) {
+        is_optional = text == "optional";
+        return is_optional || text == "required"
                    ? ""
                    : "'" + std::string{text} + "' is not required or optional";
       },
       "optional: with --password-file, clients need no certificate");
+  flags.finally([&is_optional, &target] {
+    return is_optional && target.password_file.empty()
+               ? "--tls-client-certs optional would let everybody in: give --password-file too"
+               : "";
+  });
 }
 
 void add_announce_flag(Flags& flags, ServerFlags& target) {
@@ -249,14 +286,7 @@ void add_server_flags(Flags& flags, Phase phase, ServerFlags& target,
                       const std::vector<std::string>& roles) {
   target.threads = default_threads(phase);
   flags.add("--tcp", target.tcp, "the line protocol over TCP; off closes it, 0 takes a free port");
-  const auto given = std::make_shared<GivenAccessFlags>();
-  flags.add_value(
-      "--udp", "[HOST:]PORT", to_text(target.udp),
-      [given, &target](std::string_view text) {
-        given->udp = true;
-        return read_endpoint(text, target.udp);
-      },
-      "the line protocol over UDP; off closes it, 0 takes a free port");
+  add_udp_flag(flags, target);
   if (phase >= Phase::rpc) {
     flags.add("--rpc", target.rpc,
               phase == Phase::rpc ? "RPC for clients" : "RPC for clients and peers");
@@ -268,7 +298,7 @@ void add_server_flags(Flags& flags, Phase phase, ServerFlags& target,
   add_announce_flag(flags, target);
   flags.add("--memcache", target.memcache, "memcached's text protocol; 0 takes a free port");
   flags.topic("Passwords and TLS");
-  add_access_flags(flags, given, target);
+  add_access_flags(flags, phase, target);
   flags.finally([&target, phase]() -> std::string {
     const bool all_off = target.tcp.off && target.udp.off && target.rpc.off && target.resp.off &&
                          target.memcache.off;
@@ -284,7 +314,11 @@ void add_server_flags(Flags& flags, Phase phase, ServerFlags& target,
         target.reload_pid = static_cast<std::uint32_t>(pid);
         return why;
       },
-      "instead of serving: sends SIGHUP to that server, waits, and fails if it refuses its files");
+      "instead of serving: makes that server read its files again, and fails if it refuses them");
+  flags.allow_once("--reload");
+  flags.allow_alone("--reload",
+                    "The server reads the files that it was started with: replace their contents, "
+                    "or restart it with other flags");
   add_limit_flags(flags, phase, target);
   flags.topic("Other ports");
   flags.add_value(
@@ -323,49 +357,11 @@ CredentialFiles credential_files_of(const ServerFlags& flags) {
   }
   return {.tls = flags.security.tls,
           .password = flags.password_file,
-          .password_guards_all = flags.password_guards_all,
           .has_tls_port = !flags.rpc.off || (tls.tcp && !flags.tcp.off) ||
                           (tls.http && !flags.http.off) || (tls.resp && !flags.resp.off) ||
                           (tls.memcache && !flags.memcache.off),
           .announced_host = flags.announce.off ? "" : flags.announce.host,
           .is_on_loopback = is_on_loopback};
-}
-
-std::vector<std::string> open_port_warnings(const ServerFlags& flags) {
-  struct Port {
-    std::string flag;
-    bool is_off;
-    bool takes_requirepass;
-    bool takes_tls;
-  };
-  const Port ports[] = {{"--tcp", flags.tcp.off, false, flags.tls_ports.tcp},
-                        {"--udp", flags.udp.off, false, false},
-                        {"--rpc", flags.rpc.off, false, true},
-                        {"--resp", flags.resp.off, true, flags.tls_ports.resp},
-                        {"--memcache", flags.memcache.off, true, flags.tls_ports.memcache}};
-  const bool has_password = !flags.password_file.empty();
-  const bool has_tls = flags.security.tls.wanted();
-  const bool is_tls_unused = has_tls && !credential_files_of(flags).has_tls_port;
-  std::vector<std::string> warnings;
-  for (const Port& port : ports) {
-    if (port.is_off) {
-      continue;
-    }
-    if (has_password && !flags.password_guards_all && !port.takes_requirepass) {
-      warnings.push_back(port.flag +
-                         " serves keys without the password of --requirepass-file. "
-                         "--password-file guards every port");
-    } else if (!has_password && has_tls && !port.takes_tls) {
-      warnings.push_back(port.flag + " serves keys without TLS or a password: say " + port.flag +
-                         " off, or give --password-file" +
-                         (port.flag == "--udp" ? "" : ", or name it in --tls-ports"));
-    } else if (is_tls_unused) {
-      warnings.push_back(port.flag +
-                         " serves keys without TLS, and no port uses the certificate: name it in "
-                         "--tls-ports");
-    }
-  }
-  return warnings;
 }
 
 }  // namespace kv::host

@@ -45,9 +45,6 @@ struct ServerFlags {
   std::string sync = "always";  // or "never"
   std::vector<RoleFailure> failures;
 
-  /// `password_file` is from --password-file, not from --requirepass-file.
-  bool password_guards_all = false;
-
   Endpoint announce = endpoint_off;  // port 0: the one that the client has reached
 
   ByteCount history_max{history_bytes_default};
@@ -61,7 +58,7 @@ struct ServerFlags {
 
   bool has_port_argument = false;  // as in `phase1_server 32000`
 
-  /// Whether there is a password or TLS.
+  /// Whether there is a password or TLS. Either one guards every port with keys, and closes UDP.
   bool guards_keys() const { return !password_file.empty() || security.tls.wanted(); }
 };
 
@@ -72,9 +69,5 @@ void add_server_flags(Flags& flags, Phase phase, ServerFlags& target,
 
 /// The files that these flags name. A replica adds its secret.
 CredentialFiles credential_files_of(const ServerFlags& flags);
-
-/// A warning for each port that serves keys without the password or the certificate that the flags
-/// require at another port. If no port uses the certificate, each port with keys gets a warning.
-std::vector<std::string> open_port_warnings(const ServerFlags& flags);
 
 }  // namespace kv::host

@@ -184,15 +184,13 @@ Result<Credentials::Loaded> Credentials::load(const Values* before) const {
     values.secret = std::move(*secret);
   }
   if (!stays(files_.password)) {
-    auto password = files_.password_guards_all
-                        ? read_password_file(files_.password)
-                        : read_secret_file("--requirepass-file", files_.password);
+    auto password = read_password_file(files_.password);
     if (!password) {
       return password.error();
     }
     values.password = std::move(*password);
   }
-  if (guards_all_ports() && share_a_value(values.password, values.secret)) {
+  if (has_password() && share_a_value(values.password, values.secret)) {
     return Error{
         "--password-file and --cluster-secret have the same text, so every client could act as a "
         "replica: give the cluster a secret of its own"};
@@ -215,7 +213,9 @@ Result<> Credentials::load_tls(Loaded& loaded) const {
   loaded.values.end = certificate_end_of(*loaded.server_tls, files_.tls);
   loaded.values.check = CertificateCheck{*loaded.server_tls, files_.tls};
   if (files_.has_peers) {
-    auto client = open_tls(files_.tls, TlsSide::client);
+    TlsFiles for_peers = files_.tls;
+    for_peers.checks_dialed_name = false;
+    auto client = open_tls(for_peers, TlsSide::client);
     if (!client) {
       return client.error();
     }
@@ -266,7 +266,7 @@ std::string Credentials::password() const {
 
 std::string Credentials::peer_secret() const {
   const MutexLock lock{mutex_};
-  const bool stands_in = files_.has_peers && guards_all_ports() && values_.secret.empty();
+  const bool stands_in = files_.has_peers && values_.secret.empty();
   return stands_in ? values_.password : values_.secret;
 }
 

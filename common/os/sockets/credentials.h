@@ -29,9 +29,6 @@ struct UpstreamTls {
 struct CredentialFiles {
   TlsFiles tls{};
   std::string password{};
-  /// As --password-file. False is --requirepass-file: only Redis's and memcached's ports ask, and
-  /// an RpcServer serves callers without the password.
-  bool password_guards_all = true;
   std::string secret{};
   bool has_peers = false;        // a replica, which also is a client of others
   bool has_tls_port = true;      // false: nobody sees the certificate
@@ -74,10 +71,10 @@ class Credentials {
   std::optional<CertificateEnd> certificate_end() const;
 
   std::string password() const;
-  /// Whether there is a password, and every port with keys asks for it.
-  bool guards_all_ports() const { return files_.password_guards_all && !files_.password.empty(); }
-  /// What replicas prove to each other: the cluster's secret, else the password of all ports. So
-  /// nobody without the password can act as a peer. Empty: no proof is needed.
+  /// If so, every port with keys asks for it.
+  bool has_password() const { return !files_.password.empty(); }
+  /// What replicas prove to each other: the cluster's secret, else the password. So nobody without
+  /// the password can act as a peer. Empty: no proof is needed.
   std::string peer_secret() const;
 
  private:

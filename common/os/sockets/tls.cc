@@ -47,7 +47,6 @@ struct TicketTerms {
 /// reads an earlier successor, which the last of its connections frees on another thread.
 struct ContextState {
   TlsFiles files;
-  bool checks_dialed_name = false;
   Mutex mutex;
   TicketTerms tickets QUINTET_GUARDED_BY(mutex);  // of the latest context
   std::shared_ptr<ssl::context> successor QUINTET_GUARDED_BY(mutex);
@@ -211,6 +210,12 @@ bool is_unset_or_same_file(const std::string& path, const std::string& other) {
   return path.empty() || path == other || std::filesystem::equivalent(path, other, is_missing);
 }
 
+/// A client without a certificate always checks, because its authority may be a public one, which
+/// signs for everybody.
+bool expects_dialed_name(const TlsFiles& files) {
+  return files.name.empty() && (files.checks_dialed_name || files.certificate.empty());
+}
+
 /// Whether each setting of `files` that matters on this side holds in a context of `opened`.
 bool holds_in(const TlsFiles& files, const TlsFiles& opened, TlsSide side) {
   return is_unset_or_same_file(files.certificate, opened.certificate) &&
@@ -218,7 +223,21 @@ bool holds_in(const TlsFiles& files, const TlsFiles& opened, TlsSide side) {
          is_unset_or_same_file(files.authority, opened.authority) &&
          (side == TlsSide::server
               ? files.client_certificates_optional == opened.client_certificates_optional
-              : files.name.empty() || files.name == opened.name);
+              : (files.name.empty() || files.name == opened.name) &&
+                    (!files.checks_dialed_name || opened.checks_dialed_name));
+}
+
+/// Returns a client's context that makes its connections from `opened`, but has
+/// TlsFiles::checks_dialed_name off. It reads no file, because a key from a pipe comes only once.
+std::shared_ptr<ssl::context> without_dialed_name(std::shared_ptr<ssl::context> opened) {
+  auto context = std::make_shared<ssl::context>(ssl::context::tls_client);
+  auto* const state = new ContextState;
+  check(SSL_CTX_set_ex_data(context->native_handle(), context_state_index(), state) == 1);
+  state->files = state_of_context(*opened)->files;
+  state->files.checks_dialed_name = false;
+  const MutexLock lock{state->mutex};
+  state->successor = std::move(opened);
+  return context;
 }
 
 }  // namespace
@@ -246,7 +265,7 @@ void add_security_flags(Flags& flags, Security& target) {
 
 void add_tls_ports_flag(Flags& flags, TlsPorts& target) {
   const auto read = [&target](std::string_view text) -> std::string {
-    TlsPorts ports{.resp = false, .memcache = false};
+    TlsPorts ports{.tcp = false, .resp = false, .memcache = false};
     for (bool more = text != "none"; more;) {
       const std::string_view name = text.substr(0, text.find(','));
       more = name.size() < text.size();
@@ -257,15 +276,17 @@ void add_tls_ports_flag(Flags& flags, TlsPorts& target) {
                          : name == "memcache" ? &ports.memcache
                                               : nullptr;
       if (port == nullptr) {
-        return "'" + std::string{name} + "' is not tcp, http, resp, memcache or none";
+        return "'" + std::string{name} + "' is not tcp, http, resp or memcache; none stands alone";
       }
       *port = true;
     }
     target = ports;
     return {};
   };
-  flags.add_value("--tls-ports", "PORT,...", "resp,memcache", read,
-                  "with --tls-cert: what speaks TLS besides RPC: tcp, http, resp, memcache; none");
+  flags.add_list(
+      "--tls-ports", "PORT,...", "tcp,resp,memcache", read,
+      "with --tls-cert: what speaks TLS besides RPC: tcp, http, resp, memcache; or none. "
+      "Leaving out an open port with keys needs --insecure");
 }
 
 std::string why_not_in_plain(const SocketAddress& address, const TlsFiles& files, bool insecure) {
@@ -296,8 +317,6 @@ Result<std::shared_ptr<ssl::context>> open_tls(const TlsFiles& files, TlsSide si
     set_up_server(*context, files);
   } else {
     context->set_verify_mode(ssl::verify_peer, error);
-    // Its authority may be a public one, which signs for everybody.
-    state->checks_dialed_name = files.certificate.empty() && files.name.empty();
   }
   Bytes authority;
   if (const auto used = use_files(*context, files, authority); !used) {
@@ -328,6 +347,9 @@ Result<std::shared_ptr<ssl::context>> choose_tls(const TlsFiles& files, TlsSide 
     return Error{"the options tls and " + other +
                  " have different settings for TLS: give them in only one"};
   }
+  if (side == TlsSide::client && !files.checks_dialed_name && state->files.checks_dialed_name) {
+    return without_dialed_name(std::move(shared));
+  }
   return shared;
 }
 
@@ -357,7 +379,7 @@ ssl_st* new_tls_connection(ssl::context& context, std::string_view dialed) {
     return connection;
   }
   send_server_name(connection, dialed);
-  if (state->checks_dialed_name) {
+  if (expects_dialed_name(state->files)) {
     const std::string name{dialed.substr(0, dialed.find('%'))};  // without an IPv6 zone
     if (!expect_name(SSL_get0_param(connection), name)) {
       SSL_set_verify(connection, SSL_VERIFY_PEER, [](int, X509_STORE_CTX*) { return 0; });

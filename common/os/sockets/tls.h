@@ -24,11 +24,14 @@ struct TlsFiles {
   std::string certificate;  // this side's certificate, with its chain
   std::string key;          // its private key
   std::string authority;    // the authority that signed the other side's certificate
-  std::string name = {};    // the host name or address in the other side's certificate; empty: any
+  std::string name = {};  // the name or address in the server's certificate; empty: the dialed one
   bool client_certificates_optional = false;  // for a server; it still checks one that is shown
+  /// False is for the addresses of a member list, which the replicas' certificates need not name.
+  /// Then a client that has a certificate, and no `name`, accepts every name.
+  bool checks_dialed_name = true;
 
-  /// Whether any field is set. So an incomplete set fails in open_tls(), and never means plain
-  /// text.
+  /// Whether a file, a name or optional certificates are asked for. So an incomplete set fails in
+  /// open_tls(), and never means plain text.
   bool wanted() const {
     return !certificate.empty() || !key.empty() || !authority.empty() || !name.empty() ||
            client_certificates_optional;
@@ -47,7 +50,7 @@ struct Security {
 
 /// The ports besides RPC that speak TLS, if there is a certificate.
 struct TlsPorts {
-  bool tcp = false;
+  bool tcp = true;
   bool http = false;
   bool resp = true;
   bool memcache = true;
@@ -66,7 +69,7 @@ enum class TlsSide : std::uint8_t { server, client };
 
 /// It fails, and names the file, if a file can't be used. Needs TLS 1.2 or later. The other side
 /// must show a certificate of the authority. A client (also a replica that calls its peers) refuses
-/// a server whose certificate is not for `files.name`. See also new_tls_connection().
+/// a server whose certificate is not for `files.name`, or else for the host that it has dialed.
 Result<std::shared_ptr<boost::asio::ssl::context>> open_tls(const TlsFiles& files, TlsSide side);
 inline std::shared_ptr<boost::asio::ssl::context> open_tls(const TlsFiles& files, TlsSide side,
                                                            std::string& why) {
@@ -86,8 +89,8 @@ void renew_tls(boost::asio::ssl::context& context,
                std::shared_ptr<boost::asio::ssl::context> fresh);
 
 /// For TlsPipe, which frees it. `dialed` is the host name or address that a client connects to. A
-/// client with neither a certificate nor TlsFiles::name expects it in the server's certificate; for
-/// a loopback address, `localhost` will do too. Thread-safe. Null if memory lacks.
+/// client without TlsFiles::name expects it in the server's certificate; for a loopback address,
+/// `localhost` will do too. Thread-safe. Null if memory lacks.
 ssl_st* new_tls_connection(boost::asio::ssl::context& context, std::string_view dialed);
 
 /// A log message for a failed connection. If a certificate caused it, the message names the failed

@@ -19,7 +19,8 @@ class Certificates {
   /// The file of a new authority with this name. If `signer` is given, that authority signs it.
   std::string authority(const std::string& name, const std::string& signer = "");
   /// A certificate signed by `signer` (a name given to authority()), its key, and that authority's
-  /// file to trust. `usage`: its only purpose, for example "serverAuth".
+  /// file to trust. It is for `name` and localhost. `usage`: its only purpose, such as
+  /// "serverAuth".
   TlsFiles signed_by(const std::string& signer, const std::string& name,
                      const std::string& usage = "");
 

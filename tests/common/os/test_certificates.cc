@@ -107,6 +107,7 @@ TlsFiles Certificates::signed_by(const std::string& signer, const std::string& n
   const Signer above{*this, signer};
   const Key key{EVP_EC_gen("P-256")};
   const Certificate certificate = make(*key, name, above.certificate.get());
+  extend(*certificate, NID_subject_alt_name, "DNS:" + name + ",DNS:localhost");
   if (!usage.empty()) {
     extend(*certificate, NID_ext_key_usage, usage);
   }
