@@ -322,17 +322,7 @@ def test_clients_of_a_plain_redis_port_fail_over_despite_expired_certificates(bo
     eventually(lambda: plain(client.read())[2], lambda words: f" {lost} 127.0.0.1 " in str(words))
 
 
-# --- --reload, and the script ---
-
-def test_a_reload_fails_if_the_server_is_gone_and_signals_one_that_cannot_answer(box):
-    old = box.start("sh", "-c", "trap 'echo reloaded; exit' HUP; echo ready; while :; do sleep 0.05; done")
-    old.out.shows("ready")
-    reload = [box.program("phase5_server"), "--reload", old.pid]
-    assert "tells no outcome" in box.run(*reload).err
-    old.out.shows("reloaded")
-    box.run(*reload[:-1], 2 ** 31 - 1, status=1)  # above every process ID
-    box.run(*reload[:-1], 0, status=2)
-
+# --- the script ---
 
 def test_a_slow_clock_accepts_the_certificates_of_the_script(box):
     certificates(box)

@@ -1,6 +1,8 @@
 #include "common/os/process/reload_requests.h"
 
 #include <sys/socket.h>
+#include <sys/stat.h>
+#include <sys/syscall.h>
 #include <sys/un.h>
 #include <unistd.h>
 
@@ -10,11 +12,17 @@
 #include <cstddef>
 #include <cstdlib>
 #include <cstring>
+#include <filesystem>
+#include <fstream>
+#include <iterator>
+#include <sstream>
 #include <string_view>
+#include <thread>
 #include <utility>
 #include <vector>
 
 #include "common/os/clock.h"
+#include "common/os/process/server_process.h"
 #include "common/os/process/standard_output.h"
 
 namespace kv::host {
@@ -22,10 +30,19 @@ namespace {
 
 constexpr std::string_view reload_succeeded = "ok";
 
+constexpr Duration connect_period = std::chrono::milliseconds{20};
+
+/// Containers that share a network also share these names, and their servers may have the same
+/// process ID. So the name includes the namespace of the ID.
+std::string socket_name(pid_t server) {
+  struct stat ids {};
+  const ino_t space = ::stat("/proc/self/ns/pid", &ids) == 0 ? ids.st_ino : 0;
+  return "quintet-reload-" + std::to_string(space) + "-" + std::to_string(server);
+}
+
 /// Binds or connects. Returns 0 or the error number.
 int use_reload_socket(int (*use)(int, const sockaddr*, socklen_t), const Descriptor& socket,
-                      pid_t server) {
-  const std::string name = "quintet-reload-" + std::to_string(server);
+                      const std::string& name) {
   sockaddr_un address{.sun_family = AF_UNIX, .sun_path = {}};
   name.copy(address.sun_path + 1, name.size());
   const auto length = static_cast<socklen_t>(offsetof(sockaddr_un, sun_path) + 1 + name.size());
@@ -54,32 +71,91 @@ Result<> read_reload_outcome(const Descriptor& link) {
   return answer == reload_succeeded ? Result<>{} : Error{std::move(answer)};
 }
 
-Result<> reload_process(const std::string& program, pid_t server) {
-  const Descriptor link{::socket(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0)};
+/// Closed unless process `server` itself listens at `name`. Any process can take any name.
+Descriptor connect_to(pid_t server, const std::string& name) {
+  Descriptor link{::socket(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0)};
   const timeval timeout = timeval_of(reload_timeout);
   ::setsockopt(link.number(), SOL_SOCKET, SO_RCVTIMEO, &timeout, sizeof timeout);
   ::setsockopt(link.number(), SOL_SOCKET, SO_SNDTIMEO, &timeout, sizeof timeout);
-  const int error = use_reload_socket(::connect, link, server);
-  const std::string process = "process " + std::to_string(server);
-  if (::kill(server, SIGHUP) != 0) {
-    return Error{"no signal reaches " + process + ": " + std::strerror(errno)};
+  if (use_reload_socket(::connect, link, name) != 0 || other_side_of(link).pid != server) {
+    link.close();
   }
-  const std::string is_silent = process + " has got SIGHUP, but tells no outcome: see its log";
-  if (error == ECONNREFUSED) {  // an upgrade of the package leaves the old server running
-    print_error({program, ": ", is_silent});
-    return {};
+  return link;
+}
+
+/// Whether the process prints to a terminal or reads from one, even one that has been closed.
+bool uses_terminal(const std::filesystem::path& process) {
+  for (const char* const number : {"0", "1", "2"}) {
+    std::error_code ignored;
+    if (read_symlink(process / "fd" / number, ignored).native().starts_with("/dev/pts/")) {
+      return true;
+    }
   }
-  if (error != 0 || other_side_of(link).pid != server) {
-    return Error{is_silent};
+  return false;
+}
+
+/// A server of 0.7.0 reloads only at SIGHUP, which ends it if it was started at a terminal.
+bool survives_hangup(pid_t server) {
+  const std::filesystem::path process = "/proc/" + std::to_string(server);
+  std::string line;
+  std::getline(std::ifstream{process / "stat"}, line);
+  // The fields as proc(5) numbers them. The second one is the name, which may contain blanks.
+  std::istringstream after_name{line.substr(line.rfind(')') + 1)};
+  std::vector<std::string> fields(3);
+  fields.insert(fields.end(), std::istream_iterator<std::string>{after_name}, {});
+  if (fields.size() <= 33) {
+    // A unit's sandbox can hide its server from ExecReload. A unit has no terminal.
+    const char* const main_pid = std::getenv("MAINPID");
+    return main_pid != nullptr && main_pid == std::to_string(server);
   }
-  return read_reload_outcome(link);
+  const auto has_hangup = [](const std::string& mask) {
+    return (std::strtoull(mask.c_str(), nullptr, 10) & (1ULL << (SIGHUP - 1))) != 0;
+  };
+  const bool leads_session = fields[6] == std::to_string(server);
+  const bool had_terminal = fields[7] != "0" || (!leads_session && uses_terminal(process));
+  const bool is_blocked = has_hangup(fields[32]);
+  const bool is_ignored = has_hangup(fields[33]);
+  return is_blocked && (is_ignored || !had_terminal);
+}
+
+Result<> reload_process(pid_t server) {
+  const std::string name = "process " + std::to_string(server);
+  // A pidfd keeps naming this process, even if it ends and another one gets its ID.
+  const Descriptor process{static_cast<int>(::syscall(SYS_pidfd_open, server, 0))};
+  const auto send = [&process](int signal) {
+    return ::syscall(SYS_pidfd_send_signal, process.number(), signal, nullptr, 0) == 0;
+  };
+  const auto unreachable = [&name] {
+    const int error = errno;
+    return Error{"no signal reaches " + name + ": " + std::strerror(error)};
+  };
+  for (const Instant end = run_now() + reload_socket_timeout; run_now() < end;
+       std::this_thread::sleep_for(connect_period)) {
+    if (!process.open() || !send(0)) {  // 0 only checks that a signal would be allowed
+      return unreachable();
+    }
+    if (const Descriptor link = connect_to(server, socket_name(server)); link.open()) {
+      return send(reload_signal) ? read_reload_outcome(link) : unreachable();
+    }
+    // An upgrade of the package leaves the server of 0.7.0 running.
+    const Descriptor link = connect_to(server, "quintet-reload-" + std::to_string(server));
+    if (link.open() && survives_hangup(server)) {
+      return send(SIGHUP) ? read_reload_outcome(link) : unreachable();
+    }
+    if (link.open()) {
+      return Error{name +
+                   " got no signal: it seems to be a server of 0.7.0 at a terminal, which a reload "
+                   "would end. Restart it instead"};
+    }
+  }
+  return Error{name + " got no signal: it does not answer as a Quintet server. Check the PID"};
 }
 
 }  // namespace
 
 ReloadRequests::ReloadRequests()
     : listener_(::socket(AF_UNIX, SOCK_SEQPACKET | SOCK_NONBLOCK | SOCK_CLOEXEC, 0)) {
-  if (use_reload_socket(::bind, listener_, ::getpid()) != 0 ||
+  if (use_reload_socket(::bind, listener_, socket_name(::getpid())) != 0 ||
       ::listen(listener_.number(), callers_max - 1) != 0) {  // Linux queues one more
     listener_.close();
   }
@@ -106,7 +182,7 @@ void ReloadRequests::serve(const std::function<Result<>()>& reload) const {
 }
 
 int request_reload(const std::string& program, std::uint32_t pid) {
-  const Result<> reloaded = reload_process(program, static_cast<pid_t>(pid));
+  const Result<> reloaded = reload_process(static_cast<pid_t>(pid));
   if (!reloaded) {
     print_error({program, ": ", reloaded.error().message});
   }

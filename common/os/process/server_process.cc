@@ -84,14 +84,16 @@ bool has_terminal() {
   return Descriptor{::open("/dev/tty", O_RDONLY | O_NOCTTY | O_CLOEXEC)}.open();
 }
 
-EndSignals::EndSignals(bool takes_ignored_hangup)
-    : hangup_ends_(has_terminal() && !is_ignored(SIGHUP)) {
+EndSignals::EndSignals(bool reloads) : hangup_ends_(has_terminal() && !is_ignored(SIGHUP)) {
   std::signal(SIGPIPE, SIG_IGN);
   sigemptyset(&signals_);
   sigaddset(&signals_, SIGTERM);
   sigaddset(&signals_, SIGINT);
-  if (takes_ignored_hangup || !is_ignored(SIGHUP)) {
+  if (reloads || !is_ignored(SIGHUP)) {
     sigaddset(&signals_, SIGHUP);  // Linux keeps a blocked signal, even an ignored one
+  }
+  if (reloads) {
+    sigaddset(&signals_, reload_signal);
   }
   ::pthread_sigmask(SIG_BLOCK, &signals_, nullptr);
 }

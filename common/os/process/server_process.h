@@ -19,15 +19,18 @@ bool is_ignored(int signal);
 /// means that the log was renamed.
 bool has_terminal();
 
+/// What `--reload` sends. Unlike SIGHUP, it never ends a process, and no terminal sends it.
+inline constexpr int reload_signal = SIGURG;
+
 /// Blocks SIGTERM, SIGINT and SIGHUP in this thread and all that it starts, so that wait() receives
 /// them. SIGHUP stays ignored if it was. Create this before the first thread. SIGPIPE is off:
 /// write() reports closed connections.
 class EndSignals {
  public:
   EndSignals() : EndSignals(false) {}
-  /// `takes_ignored_hangup`: an ignored SIGHUP is received too, and never ends the process. So a
-  /// server under nohup can reload.
-  explicit EndSignals(bool takes_ignored_hangup);
+  /// `reloads`: reload_signal and an ignored SIGHUP are received too, and never end the process. So
+  /// a server at a terminal or under nohup can reload.
+  explicit EndSignals(bool reloads);
   EndSignals(const EndSignals&) = delete;
   EndSignals& operator=(const EndSignals&) = delete;
 
@@ -36,7 +39,7 @@ class EndSignals {
   int wait(const std::function<void()>& reopen_log) const;
 
   /// Whether this signal of set() asks the process to end.
-  bool ends(int signal) const { return signal != SIGHUP || hangup_ends_; }
+  bool ends(int signal) const { return signal == SIGHUP ? hangup_ends_ : signal != reload_signal; }
 
   /// For a signalfd, instead of wait().
   const sigset_t& set() const { return signals_; }

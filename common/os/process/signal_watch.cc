@@ -41,7 +41,7 @@ Instant process_deadline() {
 SignalWatch::SignalWatch(std::string program, Duration drain_timeout)
     : program_(std::move(program)),
       stop_timeout_(drain_timeout + close_timeout - Duration{2 * last_line_timeout_us}),
-      signals_(/*takes_ignored_hangup=*/true),
+      signals_(/*reloads=*/true),
       thread_([this] { watch(); }) {
   hold_warnings();
 }
