@@ -58,7 +58,13 @@ void add_addresses(Arguments& arguments, const Options& options) {
   for (const auto& [number, address] : options.peers) {
     peers += (peers.empty() ? "" : ",") + std::to_string(number) + "=" + address;
   }
-  arguments.add_unless_empty("--peers", peers);
+  // `flags` override the other options, but the parser would join two lists.
+  const bool is_overridden = std::ranges::any_of(options.flags, [](const std::string& word) {
+    return word == "--peers" || word.starts_with("--peers=");
+  });
+  if (!is_overridden) {
+    arguments.add_unless_empty("--peers", peers);
+  }
 }
 
 void add_security(Arguments& arguments, const Options& options) {

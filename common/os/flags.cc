@@ -169,7 +169,8 @@ std::string read_role_failures(std::string_view text, std::vector<RoleFailure>& 
   std::vector<RoleFailure> read;
   std::string why = for_each_part(text, [&](std::string_view part) {
     RoleFailure failure;
-    std::string wrong = read_role_failure(part, failure);
+    std::string wrong = part == "none" ? "'none' can't be combined with other values"
+                                       : read_role_failure(part, failure);
     if (wrong.empty() && std::ranges::find(read, failure.role, &RoleFailure::role) != read.end()) {
       wrong = "role " + failure.role + " is there twice";
     }
@@ -278,6 +279,16 @@ struct Flags::Parser {
     return std::nullopt;
   }
 
+  /// The first flag or argument that was given besides `name`; empty if there is none.
+  std::string given_besides(const std::string& name) const {
+    for (const CLI::Option* const option : app.parse_order()) {
+      if (option != find(name)) {
+        return option->get_name();
+      }
+    }
+    return {};
+  }
+
   /// The error for the first argument too many; empty if there is none.
   std::string surplus() const {
     const auto extras = app.remaining();
@@ -306,6 +317,36 @@ void Flags::add_value(const std::string& name, const std::string& shape, const s
                       const Reader& reader, const std::string& help) {
   parser_->add(name, shape, reader)->multi_option_policy(CLI::MultiOptionPolicy::TakeLast);
   parser_->page.add_flag(name, initial.empty() ? shape : shape + "=" + initial, help);
+}
+
+void Flags::add_list(const std::string& name, const std::string& shape, const std::string& initial,
+                     const Reader& reader, const std::string& help) {
+  const auto take = [name, reader](const CLI::results_t& occurrences) {
+    if (const std::string why = reader(joined(occurrences, ",")); !why.empty()) {
+      throw CLI::ValidationError(name, why);
+    }
+    return true;
+  };
+  parser_->app.add_option(name, CLI::callback_t{take})
+      ->type_name(shape)
+      ->multi_option_policy(CLI::MultiOptionPolicy::TakeAll);
+  parser_->page.add_flag(name, initial.empty() ? shape : shape + "=" + initial, help);
+}
+
+// These two checks run before all other steps, whose advice would be for a wrong command line.
+
+void Flags::allow_once(const std::string& name) {
+  parser_->steps.insert(parser_->steps.begin(), [this, name] {
+    return parser_->app.count(name) > 1 ? name + ": is given twice: run the command once for each"
+                                        : "";
+  });
+}
+
+void Flags::allow_alone(const std::string& name, const std::string& why) {
+  parser_->steps.insert(parser_->steps.begin(), [this, name, why] {
+    const std::string other = was_given(name) ? parser_->given_besides(name) : "";
+    return other.empty() ? "" : name + ": can't be combined with " + other + ". " + why;
+  });
 }
 
 void Flags::topic(const std::string& heading) {
@@ -395,12 +436,12 @@ void Flags::add(const std::string& name, std::optional<std::uint64_t>& target,
 void Flags::add(const std::string& name, std::vector<RoleFailure>& target,
                 const std::string& help) {
   const auto reader = [&target](std::string_view text) { return read_role_failures(text, target); };
-  add_value(name, "ROLE=UP:DOWN,...", "", reader, help);
+  add_list(name, "ROLE=UP:DOWN,...", "", reader, help);
 }
 
 void Flags::add(const std::string& name, std::vector<Peer>& target, const std::string& help) {
   const auto reader = [&target](std::string_view text) { return read_peers(text, target); };
-  add_value(name, "1=HOST:PORT,...", "", reader, help);
+  add_list(name, "1=HOST:PORT,...", "", reader, help);
 }
 
 void Flags::add_switch(const std::string& name, bool& target, const std::string& help) {

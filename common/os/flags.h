@@ -11,9 +11,10 @@
 //   }
 //
 // A target's value at its declaration is the default, and --help shows it. Targets must outlive
-// parse(). If a flag is repeated, the last one counts. `--flag value` and `--flag=value` are the
-// same. An empty value is an error, since it mostly comes from an unset shell variable. So is a
-// value that looks like a flag; write `--flag=--other` if you mean it.
+// parse(). A repeated list is joined. Of a repeated single value, the last one counts.
+// `--flag value` and `--flag=value` are the same. An empty value is an error, since it mostly comes
+// from an unset shell variable. So is a value that looks like a flag; write `--flag=--other` if you
+// mean it.
 #pragma once
 
 #include <cstdint>
@@ -101,6 +102,15 @@ class Flags {
   /// For all other types. `initial` is the default as --help shows it.
   void add_value(const std::string& name, const std::string& shape, const std::string& initial,
                  const Reader& reader, const std::string& help);
+
+  /// For a list with commas. The reader gets all occurrences of the flag, joined by commas.
+  void add_list(const std::string& name, const std::string& shape, const std::string& initial,
+                const Reader& reader, const std::string& help);
+
+  /// A second occurrence of this declared flag is an error.
+  void allow_once(const std::string& name);
+  /// Any other flag or argument beside this declared flag is an error, which ends with `why`.
+  void allow_alone(const std::string& name, const std::string& why);
 
   /// --help lists the flags that are declared from now on under this heading. A heading may come
   /// again. Headings stand in the order of their first use.

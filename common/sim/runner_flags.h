@@ -16,6 +16,7 @@ void add_seed_flags(auto& flags, RunnerOptions& options) {
             "how many runs to play, with consecutive seeds");
   flags.add("--scenario", options.scenario, "plays this scenario file instead of a random scenario",
             "FILE");
+  flags.allow_once("--scenario");
   flags.add("--log", options.log, "writes the log of every node into this folder", "DIR");
   flags.add("--shrink", options.shrink_runs_max, {},
             "the most runs to spend on making a failing scenario smaller");

@@ -71,7 +71,7 @@ def test_without_peers_a_restored_replica_refuses_the_usual_flags_and_can_grow(s
 def test_deliberate_clusters_of_one_warn_and_status_fails_when_it_meets_two(box, saved):
     for node in saved.rpc:
         lose(saved, node)
-        box.quintet(*restore_words(saved, node), "--peers", f"{node}={saved.rpc[node]}")
+        box.quintet(*restore_words(saved, node, peers=f"{node}={saved.rpc[node]}"))
         saved.start(node, join=True)
     saved[1].err.shows("--peers has nodes 2, which the member list in data1 lacks")
     for node, address in saved.rpc.items():
@@ -133,7 +133,7 @@ def restore_other_backup(replicas, node):
 
 def restore_with_other_peers(replicas, node):
     lose(replicas, node)
-    replicas.box.quintet(*restore_words(replicas, node), "--peers", replicas.peers({9: replicas.box.free_address()}))
+    replicas.box.quintet(*restore_words(replicas, node, peers=replicas.peers({9: replicas.box.free_address()})))
 
 
 # What the operator does at a machine, and what its replica then advises.

@@ -24,8 +24,8 @@ def back_up(replicas, file="saved", *flags, **how):
                                 timeout_s=2 * TIMEOUT_S, **how).text
 
 
-def restore_words(replicas, node, file="saved"):
-    return ["restore", file, "--phase", replicas.phase, "--node", node, "--peers", replicas.peers(),
+def restore_words(replicas, node, file="saved", peers=None):
+    return ["restore", file, "--phase", replicas.phase, "--node", node, "--peers", peers or replicas.peers(),
             "--data", f"data{node}"]
 
 

@@ -252,7 +252,7 @@ int main(int argc, char** argv) {
   kv::host::Flags flags{"bench_bare",
                         "Replicates lines without a protocol: what `make bench` compares with."};
   flags.add("--tcp", tcp, "where a leader awaits clients, and a follower its leader");
-  flags.add_value(
+  flags.add_list(
       "--followers", "HOST:PORT,...", "",
       [&followers](std::string_view text) { return kv::host::read_endpoints(text, followers); },
       "makes this process their leader");

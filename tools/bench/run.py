@@ -81,11 +81,12 @@ def parse_flags() -> argparse.Namespace:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter,
                                      allow_abbrev=False)
     flag = parser.add_argument
-    flag("--groups", type=group_names, default=list(GROUPS), metavar="NAME,...", help=f"of {', '.join(GROUPS)} (all)")
+    flag("--groups", type=group_names, action="extend", metavar="NAME,...", help=f"of {', '.join(GROUPS)} (all)")
     flag("--seconds", type=seconds, help=f"of one turn ({usual.seconds})")
     flag("--rounds", type=count, help=f"turns of each server ({usual.rounds})")
-    flag("--items", type=count_list, metavar="N,...", help=f"store sizes for the group memory ({usual.items[0]})")
-    flag("--keys", type=count_list, dest="backup_keys", metavar="N,...",
+    flag("--items", type=count_list, action="extend", metavar="N,...",
+         help=f"store sizes for the group memory ({usual.items[0]})")
+    flag("--keys", type=count_list, action="extend", dest="backup_keys", metavar="N,...",
          help=f"different keys of a load: the first N ({usual.keys}); store sizes for the group backup: all "
               f"({','.join(map(str, usual.backup_keys))})")
     flag("--accept-seconds", type=seconds, metavar="SECONDS",
@@ -100,6 +101,9 @@ def parse_flags() -> argparse.Namespace:
          help="waits for a quiet machine, measures all that the docs and the README show, and writes it there; "
               f"the README's rates get at least {pages.HEADLINE_ROUNDS_MIN} rounds")
     flags = parser.parse_args()
+    flags.groups = flags.groups or list(GROUPS)
+    flags.items = flags.items and tuple(flags.items)
+    flags.backup_keys = flags.backup_keys and tuple(flags.backup_keys)
     if flags.publish and (flags.quick or flags.baseline or set(flags.groups) != set(GROUPS)):
         parser.error("--publish takes one whole run of this version: leave out --quick, --groups and --baseline")
     return flags

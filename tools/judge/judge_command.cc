@@ -267,7 +267,14 @@ void add_grade_flags(host::Flags& flags, Settings& settings) {
   flags.add_switch("--grade", settings.grades,
                    "play named tests that also demand progress, and write results.json; exits "
                    "with 1 if a test fails, 2 if the grade is incomplete");
-  flags.add("--only", settings.only, "play only these tests, and print their faults", "NAME,...");
+  flags.add_list(
+      "--only", "NAME,...", "",
+      [&settings](std::string_view text) {
+        settings.only = text;
+        return std::string{text.empty() ? "its value is empty: leave the flag out to play all"
+                                        : ""};
+      },
+      "play only these tests, and print their faults");
   flags.add_switch("--list", settings.lists, "print the names of the tests");
   flags.add_value(
       "--progress-within", "TIME", "15s",
@@ -310,6 +317,7 @@ int judge_command(int argc, const char* const* argv) {
                    "also kill and restart nodes; the folder in QUINTET_DATA survives that");
   flags.add("--scenario", settings.scenario, "play this file's faults instead of the judge's own",
             "FILE");
+  flags.allow_once("--scenario");
   flags.add("--seed", settings.seed,
             "the seed of the load and the faults; the program's timing still differs between runs");
   flags.add("--dir", options.programs.dir,

@@ -130,7 +130,7 @@ std::string combination_error(Settings& settings) {
 void declare_load(host::Flags& flags, Settings& settings) {
   Plan& plan = settings.plan;
   flags.topic("Load");
-  flags.add_value(
+  flags.add_list(
       "--target", "SCHEME://HOST:PORT[,...]", "",
       [&plan](std::string_view text) { return load::read_target(text, plan.target); },
       "the servers and their protocol: line, udp, rpc (Quintet); resp (Redis); memcache, "
@@ -282,9 +282,10 @@ int play(Settings& settings) {
     json.add("server_us_per_op", used / static_cast<double>(outcome.ops));
   }
   std::printf("%s\n", json.text().c_str());
-  return outcome.history_lost
-             ? fail(settings.plan.history + ": not all of the history could be written")
-             : 0;
+  if (outcome.history_lost) {
+    return fail(settings.plan.history + ": not all of the history could be written");
+  }
+  return outcome.ops > 0 ? 0 : fail("no operation succeeded");
 }
 
 int play_connections(const Settings& settings) {
@@ -311,7 +312,7 @@ int play_connections(const Settings& settings) {
     std::fprintf(stderr, "quintet bench: first error: %s\n", outcome->first_error.c_str());
   }
   std::printf("%s\n", json.text().c_str());
-  return 0;
+  return outcome->served > 0 ? 0 : fail("no connection was served");
 }
 
 }  // namespace

@@ -39,9 +39,18 @@ std::string read_target(std::string_view text, Target& target) {
     return fmt::format("write SCHEME://HOST:PORT[,HOST:PORT...], where SCHEME is one of {}",
                        joined(transformed(schemes, &Scheme::name), ", "));
   }
+  // A repeated --target names its scheme each time.
+  std::string addresses{text.substr(slashes + 3)};
+  const std::string again = fmt::format(",{}://", name);
+  for (std::size_t at = addresses.find(again); at != std::string::npos;
+       at = addresses.find(again)) {
+    addresses.replace(at, again.size(), ",");
+  }
+  if (addresses.find("://") != std::string::npos) {
+    return fmt::format("all targets of a run must have the same scheme, here {}", name);
+  }
   std::vector<host::Endpoint> endpoints;
-  if (std::string wrong = host::read_endpoints(text.substr(slashes + 3), endpoints);
-      !wrong.empty()) {
+  if (std::string wrong = host::read_endpoints(addresses, endpoints); !wrong.empty()) {
     return wrong;
   }
   for (const host::Endpoint& endpoint : endpoints) {

@@ -132,10 +132,19 @@ BOOST_AUTO_TEST_CASE(every_kind_of_value_is_read) {
   BOOST_TEST(program.sync == "never");
 }
 
-BOOST_AUTO_TEST_CASE(the_last_of_a_repeated_flag_counts) {
+BOOST_AUTO_TEST_CASE(the_last_of_a_repeated_single_value_counts) {
   Program program;
   BOOST_TEST(!program.run({"--threads", "3", "--threads", "4"}).exit_code.has_value());
   BOOST_TEST(program.threads == 4U);
+}
+
+BOOST_AUTO_TEST_CASE(a_repeated_list_is_joined) {
+  Program program;
+  const Outcome outcome = program.run({"--peers", "1=a:1,2=b:2", "--fail", "raft=1s:1s",
+                                       "--peers=3=[::1]:3", "--fail", "learner=1s:1s"});
+  BOOST_TEST(outcome.error == "");
+  BOOST_TEST(program.peers.size() == 3U);
+  BOOST_TEST(program.failures.size() == 2U);
 }
 
 BOOST_AUTO_TEST_CASE(a_wrong_flag_is_one_line_that_says_which_and_why_and_exits_2) {

@@ -21,7 +21,7 @@ void set_default_log(host::Flags& flags, GatewaySettings& settings) {
 
 void declare(host::Flags& flags, GatewaySettings& settings) {
   flags.topic("Connection to etcd");
-  flags.add_value(
+  flags.add_list(
       "--etcd", "HOST:PORT,...", "",
       [&settings](std::string_view text) { return host::read_endpoints(text, settings.members); },
       "the client addresses of etcd's members; one is enough, but then it must run");
