@@ -130,6 +130,7 @@ constexpr auto generic_docs = std::to_array<CommandDoc>({
     {"keys", "pattern", "Lists the keys that fit a pattern."},
     {"object", "", "Tells how a key is stored."},
     {"object|encoding", "key", "Names the nearest of Redis's encodings."},
+    {"object|flags", "key", "Gives the flags that a client of memcached has stored."},
     {"object|freq", "key", "Fails: the store does not count reads."},
     {"object|idletime", "key", "Fails: the store keeps no time of the last read."},
     {"object|refcount", "key", "Gives 1: keys share no values."},

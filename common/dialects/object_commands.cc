@@ -24,6 +24,13 @@ void object_encoding(Call& call) {
   item ? call.out.bulk(encoding_of(*item)) : call.out.null();
 }
 
+/// Only Quintet has this command. `quintet copy` asks it, because no command of Redis carries
+/// flags.
+void object_flags(Call& call) {
+  const std::optional<Item> item = call.items.get(call[2]);
+  item ? call.out.integer(item->flags) : call.out.null();
+}
+
 void object_refcount(Call& call) {
   call.items.get(call[2]) ? call.out.integer(1) : call.out.null();
 }
@@ -84,6 +91,7 @@ std::vector<CommandInfo> object_commands() {
   return {
       {"object", -2, nullptr, server},
       {"object|encoding", 3, object_encoding, reads, Keys::one},
+      {"object|flags", 3, object_flags, reads, Keys::one},
       {"object|freq", 3, object_freq, reads, Keys::one},
       {"object|help", 2, help, server},
       {"object|idletime", 3, object_idletime, reads, Keys::one},

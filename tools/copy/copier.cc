@@ -146,7 +146,7 @@ void Copier::name_what_is_no_key() {
         "the source's cached scripts ({}) are not copied; clients load them again", count));
   }
   if (info.is_quintet()) {
-    report_.note("memcached's flags and the keys' revisions are not copied");
+    report_.note("the keys' revisions are not copied");
   }
 }
 
@@ -195,11 +195,40 @@ Result<> Copier::copy_scanned(std::uint32_t database, RespAnswers& keys, bool ha
   if (names.empty()) {
     return {};
   }
+  if (auto named = name_keys_with_flags(database, names); !named) {
+    return named;
+  }
   if (auto copied = copy_page(route_, std::move(names), tell); !copied) {
     return copied;
   }
   const Result<> current = recheck_source();
   return current ? check_evictions() : current;
+}
+
+/// Redis's protocol can't write memcached's flags. A client of memcached needs them to decode the
+/// value, for example if it is compressed.
+Result<> Copier::name_keys_with_flags(std::uint32_t database, const std::vector<Bytes>& keys) {
+  if (!asks_for_flags_) {
+    return {};
+  }
+  Requests requests;
+  for (const Bytes& key : keys) {
+    requests.add({"OBJECT", "FLAGS", key});
+  }
+  const auto answers = route_.source.ask(requests);
+  if (!answers) {
+    return answers.error();
+  }
+  for (std::size_t i = 0; i < keys.size() && asks_for_flags_; ++i) {
+    const RespAnswer& flags = (*answers)[i];
+    if (flags.is_error()) {
+      report_.leave("memcached's flags, if a key has any: the source is too old to tell");
+      asks_for_flags_ = false;
+    } else if (flags.kind == RespAnswer::Kind::integer && flags.number != 0) {
+      report_.leave_flags(database, keys[i]);
+    }
+  }
+  return {};
 }
 
 /// A full cache accepts every write, and erases other keys for it.

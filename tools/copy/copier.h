@@ -33,11 +33,13 @@ class Copier {
   void name_what_is_no_key();
   Result<> copy_database(std::uint32_t from, std::uint32_t to);
   Result<> copy_scanned(std::uint32_t database, RespAnswers& keys, bool has_database);
+  Result<> name_keys_with_flags(std::uint32_t database, const std::vector<Bytes>& keys);
   Result<> check_evictions();
 
   Route route_;
   CopyReport& report_;
   std::function<void()> on_key_;
+  bool asks_for_flags_ = route_.source.info().is_quintet();
 };
 
 }  // namespace kv::copy

@@ -13,7 +13,14 @@ void CopyReport::count(std::uint32_t database, ByteView key, const Outcome& outc
     return;
   }
   const bool has_room = left_keys_.size() < reasons_max || left_keys_.contains(outcome.why);
-  LeftKeys& left = left_keys_[has_room ? outcome.why : "other reasons"];
+  add_key(left_keys_[has_room ? outcome.why : "other reasons"], database, key);
+}
+
+void CopyReport::leave_flags(std::uint32_t database, ByteView key) {
+  add_key(left_flags_, database, key);
+}
+
+void CopyReport::add_key(LeftKeys& left, std::uint32_t database, ByteView key) const {
   if (left.count++ < shown_max_) {
     left.shown.push_back(fmt::format("  db {}: {}\n", database, safe_text(key)));
   }
@@ -40,15 +47,24 @@ std::string CopyReport::counts() const {
       count_of(copied), count_of(replaced), count_of(equal), count_of(gone), count_of(left));
 }
 
+std::string CopyReport::list_of(const LeftKeys& left) const {
+  std::string lines = joined(left.shown, "");
+  if (left.count > left.shown.size() && shown_max_ > 0) {
+    lines += fmt::format("  and {} more; --show N lists them\n", left.count - left.shown.size());
+  }
+  return lines;
+}
+
 std::string CopyReport::text() const {
   std::string lines = counts() + "\n";
   for (const auto& [why, left] : left_keys_) {
     lines +=
         fmt::format("not copied: {} {}: {}\n", left.count, left.count == 1 ? "key" : "keys", why);
-    lines += joined(left.shown, "");
-    if (left.count > left.shown.size() && shown_max_ > 0) {
-      lines += fmt::format("  and {} more; --show N lists them\n", left.count - left.shown.size());
-    }
+    lines += list_of(left);
+  }
+  if (left_flags_.count > 0) {
+    lines += fmt::format("not copied: memcached's flags of {} {}\n{}", left_flags_.count,
+                         left_flags_.count == 1 ? "key" : "keys", list_of(left_flags_));
   }
   return lines + left_besides_ + notes_;
 }

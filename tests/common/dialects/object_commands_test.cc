@@ -41,8 +41,8 @@ BOOST_AUTO_TEST_CASE(an_expired_key_or_one_of_another_database_is_null) {
   RespTalk talk{store, server};
   talk.ask("SET elsewhere 1\nSELECT 1\nSET expired 1 PX 5\n");
   store.now += 5;
-  for (const std::string request :
-       {"MEMORY USAGE", "OBJECT ENCODING", "OBJECT FREQ", "OBJECT IDLETIME", "OBJECT REFCOUNT"}) {
+  for (const std::string request : {"MEMORY USAGE", "OBJECT ENCODING", "OBJECT FLAGS",
+                                    "OBJECT FREQ", "OBJECT IDLETIME", "OBJECT REFCOUNT"}) {
     BOOST_TEST(talk.ask(request + " expired\n") == "$-1\r\n", request);
     BOOST_TEST(talk.ask(request + " elsewhere\n") == "$-1\r\n", request);
   }
