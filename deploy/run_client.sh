@@ -1,7 +1,7 @@
 #!/bin/bash
 # Runs a client with the server that deploy.sh started: run_client.sh NAME PORT TCP|UDP. Several
-# clients can run at once with different names. Exits like the client: 0 if every operation was
-# answered.
+# clients can run at once with different names. Exits like the client: see
+# docs/operations/clients.md.
 set -euo pipefail
 # shellcheck source=deploy/settings.sh
 . "$(dirname "${BASH_SOURCE[0]}")/settings.sh"

@@ -1,7 +1,5 @@
 #include "common/client/console.h"
 
-#include <fmt/format.h>
-
 #include <array>
 #include <utility>
 
@@ -117,6 +115,28 @@ Result<> parse_words(std::string_view line, wire::LineRequest& request) {
   return {};
 }
 
+/// A valid line of the protocol keeps its meaning, or is refused. Only other lines can have a
+/// script's form, or end with a comment.
+Result<> parse(std::string_view line, wire::LineRequest& request) {
+  Result<> parsed = parse_words(line, request);
+  if (is_malformed(request)) {
+    if (const auto translated = translate_script_line(line)) {
+      return *translated ? parse_words(**translated, request) : translated->error();
+    }
+    if (!begins_with_word(line, "put") && !begins_with_word(line, "putfor")) {  // no value is cut
+      parsed = parse_words(before_comment(line), request);
+    }
+  }
+  if (parsed && request.kind == wire::LineRequest::Kind::command) {
+    return check_plain_line(line, request.command);
+  }
+  return has_quoted_key_with_blank(line) ? Error{std::string{blank_in_quoted_key}} : parsed;
+}
+
+bool is_blank_or_comment(std::string_view line) {
+  return line.empty() || line.starts_with('#');
+}
+
 /// Wraps `words`, and keeps `tail` in one piece behind them, so that a person can copy a value.
 std::string result_lines(const std::string& words, const std::string& tail, std::size_t columns) {
   if (columns == 0) {
@@ -161,7 +181,11 @@ bool Console::run() {
   const std::string_view reason = run_typed();
   print_totals();
   log_stop(reason);
-  return answered_ == operations_;
+  if (terminal_.is_typed()) {
+    return answered_ == operations_;
+  }
+  const bool is_input_read = reason == "exit" || reason == "end_of_input";
+  return is_input_read && not_sent_ == 0 && executed_ == operations_;
 }
 
 bool Console::ping() {
@@ -214,6 +238,7 @@ std::string_view Console::run_typed() {
     }
     ++lines_;
     if (!run_line(*line)) {
+      refuse_line_after_exit();
       return "exit";
     }
   }
@@ -221,9 +246,12 @@ std::string_view Console::run_typed() {
 }
 
 /// False if the line was EXIT.
-bool Console::run_line(std::string_view line) {
-  line = without_stray_blanks(line);
-  if (line.empty() || line.starts_with('#')) {
+bool Console::run_line(std::string_view read) {
+  // The terminal has cut a line that is too long. It must stay too long, so that it is refused.
+  const std::string line = read.size() > input_line_bytes_max
+                               ? std::string{read}
+                               : without_row_syntax(without_stray_blanks(read));
+  if (is_blank_or_comment(line)) {
     return true;
   }
   if (begins_with_word(line, "help") || line == "?") {
@@ -276,53 +304,18 @@ std::string Console::why_no_command(std::string_view line, wire::LineRequest& re
   return {};
 }
 
-/// A valid line of the protocol keeps its meaning. Only others can have a script's form, or end
-/// with a comment.
-Result<> Console::parse(std::string_view line, wire::LineRequest& request) {
-  Result<> parsed = parse_words(line, request);
-  if (is_malformed(request)) {
-    if (const auto translated = translate_script_line(line)) {
-      return *translated ? parse_words(**translated, request) : translated->error();
+/// A script with an EXIT in its middle has not run whole. A pipe may stay open after EXIT, so only
+/// the lines that have arrived count.
+void Console::refuse_line_after_exit() {
+  for (std::string_view rest = terminal_.unread(); !rest.empty();) {
+    const std::size_t end = rest.find(rest.find('\n') == rest.npos ? '\r' : '\n');
+    const std::string line = without_row_syntax(without_stray_blanks(rest.substr(0, end)));
+    ++lines_;
+    if (!is_blank_or_comment(line)) {
+      return refuse_line(line, "it comes after EXIT, which has ended the client");
     }
-    if (!begins_with_word(line, "put") && !begins_with_word(line, "putfor")) {  // no value is cut
-      parsed = parse_words(before_comment(line), request);
-    }
-  } else if (!in_batch_ && resembles_script_line(line)) {
-    const Command& command = request.command;  // in `PUT (k, v)` the key is `(k,`
-    return admit_punctuation(
-        "key", command.key,
-        "drop the blank, as in " + script_example(command.verb, command.key.starts_with('(')));
+    rest.remove_prefix(end == rest.npos ? rest.size() : end + 1);
   }
-  if (terminal_.is_typed() && has_quoted_key_with_blank(line)) {
-    return Error{"a key can't have blanks, even in quotes: write my_key. A value needs no quotes"};
-  }
-  const bool is_command = parsed && !in_batch_ && request.kind == wire::LineRequest::Kind::command;
-  return is_command ? admit_stray_comma(request.command) : parsed;
-}
-
-Result<> Console::admit_stray_comma(const Command& command) {
-  const StrayComma comma = stray_comma_in(command);
-  if (comma == StrayComma::none) {
-    return {};
-  }
-  const std::string advice = "drop the comma, as in " + plain_example(command.verb);
-  return comma == StrayComma::ends_key ? admit_punctuation("key", command.key, advice)
-                                       : admit_punctuation("value", command.value, advice);
-}
-
-/// A person gets advice. A script may rely on what the line has always stored, so it only gets a
-/// warning, once.
-Result<> Console::admit_punctuation(std::string_view part, std::string_view bytes,
-                                    std::string_view advice) {
-  const std::string_view shown = cut_utf8(bytes, wire::line_key_bytes_max);
-  const std::string text = escaped(shown) + (shown.size() < bytes.size() ? "..." : "");
-  if (terminal_.is_typed()) {
-    return Error{fmt::format("the {} would be '{}': {}", part, text, advice)};
-  }
-  if (!std::exchange(has_warned_of_punctuation_, true)) {
-    print(fmt::format("  {} warning: the {} is '{}': {}\n", line_name(), part, text, advice));
-  }
-  return {};
 }
 
 /// "line 7" for a line of a pipe or a file, else empty.
@@ -356,6 +349,9 @@ CallResult Console::perform(Command command) {
   }
   if (result.outcome == Outcome::answered) {
     ++answered_;
+  }
+  if (certainty_of(result) == Certainty::executed) {
+    ++executed_;
   }
   print_result(command, result, took);
   return result;
@@ -473,6 +469,7 @@ void Console::print_result(const Command& command, const CallResult& result, Dur
 void Console::print_totals() {
   print(std::to_string(operations_) + (operations_ == 1 ? " operation, " : " operations, ") +
         std::to_string(answered_) + " answered" +
+        (executed_ == answered_ ? "" : "; errors: " + std::to_string(answered_ - executed_)) +
         (not_sent_ == 0 ? "" : "; lines refused: " + std::to_string(not_sent_)) + "\n");
 }
 

@@ -54,8 +54,9 @@ class Console {
   Console(Options options, Transport& transport, Terminal& terminal, EventSink& events,
           std::function<Instant()> now);
 
-  /// Runs until EXIT, the end of input, or the terminal's end. True if every operation got an
-  /// answer, whatever it says. Lines that are no operation don't count.
+  /// Runs until EXIT, the end of input, or the terminal's end. At a terminal, the result is true if
+  /// every operation got an answer, whatever it says. For a pipe or file, it is true only if every
+  /// line and every operation of the demo was executed: see Certainty.
   bool run();
 
   /// Sends one PING. True if the answer was ok.
@@ -67,12 +68,9 @@ class Console {
   void run_demo();
   bool run_group(std::string_view title, std::string_view group);
   std::string_view run_typed();
-  bool run_line(std::string_view line);
+  bool run_line(std::string_view read);
   std::string why_no_command(std::string_view line, wire::LineRequest& request);
-  Result<> parse(std::string_view line, wire::LineRequest& request);
-  Result<> admit_stray_comma(const Command& command);
-  Result<> admit_punctuation(std::string_view part, std::string_view bytes,
-                             std::string_view advice);
+  void refuse_line_after_exit();
   std::string line_name() const;
   void refuse_line(std::string_view line, std::string_view why);
 
@@ -94,10 +92,10 @@ class Console {
   std::uint64_t sessions_ = 1;
   std::uint64_t operations_ = 0;
   std::uint64_t answered_ = 0;
+  std::uint64_t executed_ = 0;
   std::uint64_t lines_ = 0;     // read so far, empty ones too
   std::uint64_t not_sent_ = 0;  // lines
   bool in_batch_ = false;       // a MULTI was refused: its lines are refused too
-  bool has_warned_of_punctuation_ = false;
 };
 
 }  // namespace kv::client

@@ -1,15 +1,20 @@
 #include "common/client/script_line.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <array>
+#include <cstdint>
 #include <utility>
 
 #include "common/client/wording.h"
+#include "common/core/utf8.h"
 
 namespace kv::client {
 namespace {
 
 constexpr std::string_view padding = " \t";
+constexpr std::array script_verbs{"put", "get", "delete", "del"};
 
 struct QuotePair {
   std::string_view opening;
@@ -32,31 +37,55 @@ std::string_view without_padding(std::string_view text) {
   return skip_padding(text.substr(0, text.find_last_not_of(padding) + 1));
 }
 
+/// Drops the empty cells, quoted or not, with which a spreadsheet fills a row.
+std::string_view without_empty_cells(std::string_view row) {
+  for (;;) {
+    std::string_view rest = without_padding(row);
+    if (rest.ends_with("\"\"")) {
+      rest = without_padding(rest.substr(0, rest.size() - 2));
+    }
+    if (!rest.ends_with(',')) {
+      return without_padding(row);
+    }
+    row = rest.substr(0, rest.size() - 1);
+  }
+}
+
 /// Whether only a comment remains, a statement's semicolon, or a spreadsheet's empty cells.
 bool is_line_end(std::string_view rest) {
-  const std::size_t next = rest.find_first_not_of(" \t,;");
-  return next == std::string_view::npos || rest[next] == '#';
+  for (;;) {
+    const std::size_t next = rest.find_first_not_of(" \t,;");
+    if (next == rest.npos || rest[next] == '#') {
+      return true;
+    }
+    if (rest.find(',') > next || !rest.substr(next).starts_with("\"\"")) {
+      return false;
+    }
+    rest.remove_prefix(next + 2);
+  }
 }
 
 bool is_call_end(std::string_view rest) {
   return rest.starts_with(')') && is_line_end(rest.substr(1));
 }
 
-/// Nothing unless `text` begins with a quote that it closes. A quote inside is doubled as in CSV,
-/// or follows a backslash as in Java.
-std::optional<Field> quoted_field(std::string_view text) {
+/// Null unless `text` begins with a quote.
+const QuotePair* opening_quote_of(std::string_view text) {
   const auto* const quotes = std::ranges::find_if(
       quote_pairs, [text](const QuotePair& pair) { return text.starts_with(pair.opening); });
-  if (quotes == quote_pairs.end()) {
-    return std::nullopt;
-  }
-  const std::string_view closing = quotes->closing;
-  text.remove_prefix(quotes->opening.size());
+  return quotes == quote_pairs.end() ? nullptr : quotes;
+}
+
+enum class Backslash : std::uint8_t { escapes_quote, is_text };
+
+/// `text` begins behind the opening quote. A doubled quote stands for one.
+std::optional<Field> until_closing_quote(std::string_view text, std::string_view closing,
+                                         Backslash backslash) {
   std::string content;
   for (std::size_t end = text.find(closing); end != text.npos; end = text.find(closing)) {
     content += text.substr(0, end);
     text.remove_prefix(end + closing.size());
-    if (content.ends_with('\\') && text.find(closing) != text.npos) {
+    if (backslash == Backslash::escapes_quote && content.ends_with('\\')) {
       content.pop_back();
     } else if (text.starts_with(closing)) {
       text.remove_prefix(closing.size());
@@ -66,6 +95,22 @@ std::optional<Field> quoted_field(std::string_view text) {
     content += closing;
   }
   return std::nullopt;
+}
+
+/// Nothing unless `text` begins with a quote that it closes. A quote inside is doubled as in CSV,
+/// or follows a backslash as in Java.
+std::optional<Field> quoted_field(std::string_view text) {
+  const QuotePair* const quotes = opening_quote_of(text);
+  if (quotes == nullptr) {
+    return std::nullopt;
+  }
+  text.remove_prefix(quotes->opening.size());
+  std::optional<Field> field = until_closing_quote(text, quotes->closing, Backslash::escapes_quote);
+  if (field && (field->rest.empty() || field->rest.find_first_of(",);#") == 0)) {
+    return field;
+  }
+  // Java's rule finds no end of the field. In CSV, a backslash is text: "C:\dir\","next".
+  return until_closing_quote(text, quotes->closing, Backslash::is_text);
 }
 
 /// A single quote does not count, since it may be an apostrophe.
@@ -106,14 +151,30 @@ Result<std::string> last_argument(std::string_view text, bool is_call) {
   if (field && (is_call ? is_call_end(field->rest) : is_line_end(field->rest))) {
     return std::move(field->text);
   }
+  if (field && field->rest.starts_with(',')) {
+    return Error{
+        "a further value follows the quoted one: put the whole value into one pair of quotes"};
+  }
   if (has_open_quote(text)) {
     return Error{"the value's closing quote is missing"};
   }
-  return is_call ? before_call_end(text) : std::string{without_padding(text)};
+  return is_call ? before_call_end(text) : std::string{without_empty_cells(text)};
 }
 
 std::string word_for(Verb verb) {
   return verb == Verb::put ? "PUT" : verb == Verb::get ? "GET" : "DELETE";
+}
+
+/// "PUT(key, value)" for a call, or else "PUT,key,value". `verb` is put, get or erase.
+std::string script_example(Verb verb, bool is_call) {
+  if (verb == Verb::put) {
+    return is_call ? "PUT(key, value)" : "PUT,key,value";
+  }
+  return word_for(verb) + (is_call ? "(key)" : ",key");
+}
+
+std::string plain_example(Verb verb) {
+  return word_for(verb) + (verb == Verb::put ? " key value" : " key");
 }
 
 Result<std::string> protocol_line(Verb verb, const std::string& key) {
@@ -150,6 +211,66 @@ Result<std::string> translate_key_alone(Verb verb, std::string_view arguments, b
   return key ? protocol_line(verb, *key) : key.error();
 }
 
+/// Whether a valid line of the protocol was probably meant as a script's form: `PUT (k, v)`.
+bool resembles_script_line(std::string_view line) {
+  const auto translated = translate_script_line(line);
+  if (!translated || translated->has_value()) {
+    return translated.has_value();
+  }
+  // A faulty call counts too, as in `PUT (my key, v)`. `PUT (1,2) a` has a whole key in
+  // parentheses.
+  const Field key = field_until(field_until(line, padding).rest, padding);
+  return key.text.starts_with('(') && key.text.find(')') == std::string::npos &&
+         line.find(',') != line.npos && line.ends_with(')');
+}
+
+/// A value that is only a comma separates nothing.
+bool begins_with_comma(std::string_view value) {
+  value = without_padding(value);
+  return value.size() > 1 && value.starts_with(',');
+}
+
+/// Empty if the line probably means what the protocol reads in it.
+std::string mistake_in(std::string_view line, const Command& command, bool has_quoted_form) {
+  const auto would_be = [](std::string_view part, std::string_view bytes, std::string_view advice) {
+    const std::string_view shown = cut_utf8(bytes, shown_request_bytes_max);
+    return fmt::format("the {} would be '{}{}': {}", part, escaped(shown),
+                       shown.size() < bytes.size() ? "..." : "", advice);
+  };
+  const std::string& key = command.key;
+  if (resembles_script_line(line)) {  // in `PUT (k, v)` the key is `(k,`
+    return would_be("key", key,
+                    "drop the blank, as in " + script_example(command.verb, key.starts_with('(')));
+  }
+  if (has_quoted_key_with_blank(line)) {
+    return std::string{blank_in_quoted_key};
+  }
+  if (command.verb != Verb::put && command.verb != Verb::get && command.verb != Verb::erase) {
+    return {};
+  }
+  const std::string example = ", as in " + plain_example(command.verb);
+  if (has_quoted_form ? key.find(',') != key.npos : key.size() > 1 && key.ends_with(',')) {
+    return would_be("key", key, "drop the comma" + example);
+  }
+  if (has_quoted_form && opening_quote_of(key) != nullptr) {
+    return would_be("key", key, "drop the quotes" + example);
+  }
+  return begins_with_comma(command.value)
+             ? would_be("value", command.value, "drop the comma" + example)
+             : "";
+}
+
+std::string quoted_form_advice(const Command& command) {
+  std::string key;
+  for (const char byte : escaped(command.key)) {
+    key += byte == '"' ? "\\\"" : std::string{byte};
+  }
+  const std::string_view value = command.verb != Verb::put          ? ""
+                                 : begins_with_comma(command.value) ? R"(, ", value")"
+                                                                    : ", value";
+  return fmt::format(R"x(If you mean it, write {}("{}"{}))x", word_for(command.verb), key, value);
+}
+
 }  // namespace
 
 std::optional<Result<std::string>> translate_script_line(std::string_view line) {
@@ -165,7 +286,7 @@ std::optional<Result<std::string>> translate_script_line(std::string_view line) 
       field_until(line, padding).text != verb.text) {
     return Error{"only PUT, GET and DELETE take commas or parentheses: see HELP"};
   }
-  if (std::ranges::none_of(std::array{"put", "get", "delete", "del"}, is)) {
+  if (std::ranges::none_of(script_verbs, is)) {
     return std::nullopt;
   }
   const std::string_view arguments = skip_padding(verb.rest.substr(1));
@@ -176,39 +297,31 @@ std::optional<Result<std::string>> translate_script_line(std::string_view line) 
                    : translate_key_alone(is("get") ? Verb::get : Verb::erase, arguments, is_call);
 }
 
-bool resembles_script_line(std::string_view line) {
-  const auto translated = translate_script_line(line);
-  if (!translated || translated->has_value()) {
-    return translated.has_value();
+std::string without_row_syntax(std::string_view line) {
+  constexpr std::size_t key_begin = std::string_view{"PUT\t"}.size();
+  if (const std::size_t key_end = line.find('\t', key_begin);
+      begins_with_word(line, "put") && line.find('\t') == key_begin - 1 && key_end != line.npos) {
+    return std::string{line.substr(0, std::max(key_end, line.find_last_not_of('\t')) + 1)};
   }
-  // A faulty call counts too, as in `PUT (my key, v)`. `PUT (1,2) a` has a whole key in
-  // parentheses.
-  const Field key = field_until(field_until(line, padding).rest, padding);
-  return key.text.starts_with('(') && key.text.find(')') == std::string::npos &&
-         line.find(',') != line.npos && line.ends_with(')');
+  const std::optional<Field> quoted = quoted_field(line);
+  if (quoted && without_empty_cells(quoted->rest).empty()) {
+    return std::string{without_stray_blanks(quoted->text)};
+  }
+  // With a blank, it may be a plain PUT, whose value keeps its commas.
+  const Field first = field_until(line, ", \t");
+  const bool is_row = first.rest.starts_with(',') && without_empty_cells(first.rest).empty() &&
+                      line.find_first_of(padding) > first.text.size();
+  return is_row ? first.text : std::string{line};
 }
 
-StrayComma stray_comma_in(const Command& command) {
-  if (command.verb != Verb::put && command.verb != Verb::get && command.verb != Verb::erase) {
-    return StrayComma::none;
+Result<> check_plain_line(std::string_view line, const Command& command) {
+  const auto begins_line = [line](std::string_view word) { return begins_with_word(line, word); };
+  const bool has_quoted_form = std::ranges::any_of(script_verbs, begins_line);
+  const std::string mistake = mistake_in(line, command, has_quoted_form);
+  if (mistake.empty()) {
+    return {};
   }
-  // A key or value that is only a comma separates nothing.
-  if (command.key.size() > 1 && command.key.ends_with(',')) {
-    return StrayComma::ends_key;
-  }
-  const std::string_view value = without_padding(command.value);
-  return value.size() > 1 && value.starts_with(',') ? StrayComma::begins_value : StrayComma::none;
-}
-
-std::string script_example(Verb verb, bool is_call) {
-  if (verb == Verb::put) {
-    return is_call ? "PUT(key, value)" : "PUT,key,value";
-  }
-  return word_for(verb) + (is_call ? "(key)" : ",key");
-}
-
-std::string plain_example(Verb verb) {
-  return word_for(verb) + (verb == Verb::put ? " key value" : " key");
+  return Error{has_quoted_form ? mistake + ". " + quoted_form_advice(command) : mistake};
 }
 
 std::string_view before_comment(std::string_view text) {

@@ -3,7 +3,6 @@
 // docs/operations/clients.md has the rules.
 #pragma once
 
-#include <cstdint>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -17,22 +16,18 @@ namespace kv::client {
 /// begin with a verb and a comma or parenthesis. An Error names what is wrong behind them.
 std::optional<Result<std::string>> translate_script_line(std::string_view line);
 
-/// Whether a valid line of the protocol was probably meant as one of these forms: `PUT (k, v)`.
-bool resembles_script_line(std::string_view line);
+/// A row with a single cell is the line in that cell: `EXIT,,` and `"EXIT",""` become `EXIT`. A row
+/// of empty cells becomes an empty line. A PUT with tabs between its cells loses the empty cells
+/// behind its value. Other lines stay as they are.
+std::string without_row_syntax(std::string_view line);
 
-/// Where a valid PUT, GET or DELETE has a comma that was probably meant as a separator.
-enum class StrayComma : std::uint8_t {
-  none,
-  ends_key,     // `PUT k, v`, `GET k,`
-  begins_value  // `PUT k , v`, `PUT k ,v`
-};
-StrayComma stray_comma_in(const Command& command);
+/// Refuses a valid line of the protocol whose quotes, commas or parentheses were probably meant as
+/// syntax, as in `PUT "k" v`, `PUT k, v` and `PUT (k, v)`. `command` is the parsed line. For PUT,
+/// GET and DELETE, the Error shows the quoted form of the same command.
+Result<> check_plain_line(std::string_view line, const Command& command);
 
-/// "PUT(key, value)" for a call, or else "PUT,key,value". `verb` is put, get or erase.
-std::string script_example(Verb verb, bool is_call);
-
-/// "PUT key value", "GET key" or "DELETE key".
-std::string plain_example(Verb verb);
+inline constexpr std::string_view blank_in_quoted_key =
+    "a key can't have blanks, even in quotes: write my_key. A value needs no quotes";
 
 /// The text before the first `#` that follows a blank, without blanks around it.
 std::string_view before_comment(std::string_view text);

@@ -222,7 +222,17 @@ std::string_view StandardTerminal::ended() const {
   if (output_error_ != 0) {
     return "output_closed";
   }
+  if (input_error_ != 0) {
+    return "input_failed";
+  }
   return is_signalled(stop_) ? "signal" : "";
+}
+
+std::string_view StandardTerminal::unread() {
+  if (!keyboard_ && buffer_.empty() && readable_now(input_)) {
+    fill_buffer();
+  }
+  return buffer_;
 }
 
 /// False when the client should end.
@@ -303,8 +313,11 @@ bool StandardTerminal::fill_buffer() {
     const ssize_t count = read(input_, chunk, sizeof chunk);
     if (count > 0) {
       buffer_ += decoder_.decode({chunk, static_cast<std::size_t>(count)});
-    } else {
-      input_ended_ = count == 0 || (errno != EINTR && errno != EAGAIN);
+    } else if (count == 0 || errno == EBADF) {  // nohup gives an input that is only for writing
+      input_ended_ = true;
+    } else if (errno != EINTR && errno != EAGAIN) {
+      input_error_ = errno;
+      input_ended_ = true;
     }
   }
   if (line_end_ == '\0' && !buffer_.empty()) {

@@ -32,11 +32,14 @@ class StandardTerminal final : public Terminal {
 
   std::optional<std::string> read_line(std::string_view prompt) override;
   bool is_typed() const override { return keyboard_ != nullptr; }
+  std::string_view unread() override;
   /// After a signal it gives up where it would have to wait, and prints nothing more.
   void print(std::string_view text) override;
   std::string_view ended() const override;
   /// The error number behind ended() == "output_closed"; else 0.
   int output_error() const { return output_error_; }
+  /// The error number behind ended() == "input_failed"; else 0.
+  int input_error() const { return input_error_; }
 
   static constexpr int history_lines_max = LineEditor::history_lines_max;
 
@@ -52,6 +55,7 @@ class StandardTerminal final : public Terminal {
   int input_;
   int output_;
   int stop_;
+  int input_error_ = 0;
   int output_error_ = 0;
   bool output_given_up_ = false;
   bool input_ended_ = false;

@@ -24,9 +24,14 @@ class Terminal {
   /// Whether a person types the lines. Otherwise they come from a pipe or a file.
   virtual bool is_typed() const { return false; }
 
+  /// The beginning of what a pipe or file has after the last line that was read. It never waits.
+  /// The text is valid until the next read.
+  virtual std::string_view unread() { return {}; }
+
   virtual void print(std::string_view text) = 0;
 
-  /// Why to stop before the input ends, in one word ("signal", "output_closed"). Empty: continue.
+  /// Why to stop before the input ends: "signal", "output_closed" or "input_failed". Empty:
+  /// continue.
   virtual std::string_view ended() const = 0;
 };
 

@@ -123,11 +123,15 @@ int run_console(const ClientProgram& program, const ClientFlags& flags, client::
   terminal.print(host::fitted_for(
       STDOUT_FILENO, flags.console.name + " talks to " + transport.server() +
                          "; its log: " + (flags.log == "-" ? "standard error" : flags.log) + "\n"));
-  const bool all_answered = console.run();
+  const bool succeeded = console.run();
   if (terminal.output_error() != 0) {
     return fail(program, host::why_output_lost(terminal.output_error()));
   }
-  return all_answered ? 0 : 1;
+  if (terminal.input_error() != 0) {
+    return fail(program, fmt::format("cannot read standard input: {}",
+                                     std::strerror(terminal.input_error())));
+  }
+  return succeeded ? 0 : 1;
 }
 
 }  // namespace

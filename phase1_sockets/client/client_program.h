@@ -50,8 +50,8 @@ struct ClientProgram {
   std::string_view (*method_of)(Verb) = nullptr;
 };
 
-/// Runs the program and returns its exit status: 0 if every operation was answered, 1 if one was
-/// not or the client could not start, 2 for a wrong flag. SIGINT, SIGTERM and SIGHUP end it at
+/// Runs the program and returns its exit status: 0 if Console::run() is true, 1 if it is false or
+/// the client could not start, 2 for a wrong flag. SIGINT, SIGTERM and SIGHUP end it at
 /// once: see CallDeadline.
 int run_client(const ClientProgram& program, int argc, char** argv);
 

@@ -81,7 +81,7 @@ def test_without_the_editor_backspace_takes_one_invalid_byte(box, server):
 
 def test_a_cr_in_the_long_first_line_of_a_file_is_not_its_end(box, server):
     with box.write("lines", b"PUT k a\r" + LONG * 20 + b"\n").open() as lines:
-        printed = box.run(*client_words(box, "tcp", server.addresses["tcp"]), stdin=lines).out
+        printed = box.run(*client_words(box, "tcp", server.addresses["tcp"]), stdin=lines, status=1).out
     assert printed.count("not sent: ") == 1 and "line 1 not sent: " in printed
     assert server.ask("GET k") == "NOT_FOUND"
 

@@ -63,18 +63,18 @@ def test_the_demo_is_answered_and_logged(box, client, server):
 
 def test_piped_commands_are_done_and_wrong_ones_explained(box, client):
     lines = "PUT a one two\nPUTT a\nCAS k\nGET a\nPING\nCAS a one two\nEXIT\nGET never\n"
-    out = box.run(*client, "--no-demo", input=lines).out
+    out = box.run(*client, "--no-demo", input=lines, status=1).out
     assert "Enter command" not in out, "a pipe sees no prompt"
     assert "GET a -> VALUE one two  (" in out
-    assert out.count("not sent: ") == 2
+    assert out.count("not sent: ") == 3
     assert "never" not in out, "nothing is done after EXIT"
 
 
 def test_a_wrong_line_of_a_windows_file_is_named_by_its_number_and_counted(box, client):
     lines = b"\xef\xbb\xbfPUT a 1\r\n\r\nPUTT a\r\nDel a\r\nQuit\r\nGET never\r\n"
-    printed = box.run(*client, "--no-demo", input=lines).lines
+    printed = box.run(*client, "--no-demo", input=lines, status=1).lines
     assert any(line.startswith("  line 3 not sent: ") for line in printed)
-    assert printed[-1] == "2 operations, 2 answered; lines refused: 1"
+    assert printed[-1] == "2 operations, 2 answered; lines refused: 2"
 
 
 def test_an_output_that_takes_nothing_is_exit_1_and_one_line(box, client, protocol):
@@ -150,11 +150,11 @@ def test_a_client_outlives_its_server_and_finds_the_next_one(box):
     assert client.wait() == 1, "one operation was not answered"
 
 
-def test_sigterm_ends_a_client_that_waits_for_input_with_0_and_its_log_says_so(box, server):
+def test_sigterm_ends_a_client_that_waits_for_a_pipe_with_1_and_its_log_says_so(box, server):
     client = box.start(*command(box, "tcp", server.ports["tcp"]), "--log", "client.log", kind=Client)
     client.out.shows("still a little green")
     client.out.shows("DELETE .*no-such-fruit -> NOT_FOUND")
-    assert client.stop() == 0
+    assert client.stop() == 1
     assert "event=stop reason=signal" in (box / "client.log").read_text()
 
 

@@ -126,7 +126,7 @@ def test_a_deployed_server_serves_clients_until_the_cleanup(box, deployment):
     box.write("state/stranger.pid", f"{stranger.pid} 1\n")  # a process ID that came again
     deployment.clean_up()
     assert has_ended(pid)
-    assert carol.wait() == 0, "the cleanup politely ends a client that waits for input"
+    assert carol.wait() == 1, "the cleanup politely ends a client whose pipe is still open"
     assert "op=alice-" in (deployment.logs / "server-1.log").read_text()
     assert stranger.is_running
     assert not list(deployment.state.glob("*.pid"))

@@ -61,7 +61,7 @@ def blocks_of(page):
 def claims_of(line):
     """The command without its comment, whether it must fail, and the texts that it must print."""
     command, comment = re.fullmatch(r"(.*?)(?:\s+# (.*))?", line, re.S).groups("")
-    printed = re.match(r"prints ([^;]*)", comment)
+    printed = re.match(r"(?:fails and )?prints ([^;]*)", comment)
     return command, comment.startswith("fails"), printed[1].split(", then ") if printed else []
 
 

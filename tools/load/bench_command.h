@@ -11,8 +11,8 @@ namespace kv::tools {
 /// The printed object, with the settings and results. One line without its line end.
 std::string to_json(const load::Plan& plan, const load::Outcome& outcome);
 
-/// Exit status: 0 if the run took place, whatever the server answered; 1 if it could not; 2 for a
-/// wrong flag.
+/// Exit status: 0 if at least one operation or connection succeeded; 1 if none did, or the run
+/// could not take place; 2 for a wrong flag.
 int bench_command(int argc, const char* const* argv);
 
 }  // namespace kv::tools

@@ -113,7 +113,7 @@ if [ "$phase" -eq 3 ]; then
   ctl restart "$dead"
   sleep "$catch_up_s"
   asked=$dead
-  must_succeed tcp 'PUT colour yellow'
+  put_after_crash yellow # on a slow machine, the restarted replica may still refuse it
 fi
 ctl stop
 wait "$cluster" || fail "the cluster ended with exit status $?"

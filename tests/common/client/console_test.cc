@@ -168,18 +168,6 @@ BOOST_AUTO_TEST_CASE(a_key_between_tabs_is_not_cut_at_its_blank) {
   BOOST_TEST(world.terminal.shows("line 1 not sent: a key can't have blanks"));
 }
 
-BOOST_AUTO_TEST_CASE(a_quoted_key_with_a_blank_gets_advice_only_at_a_terminal) {
-  for (const bool typed : {false, true}) {
-    World world;
-    world.terminal.typed = typed;
-    world.terminal.lines = {"PUT \"my key\" v", "PUT 'my key' v", "PUT k \"a b\"", "PUT 'tis true"};
-    BOOST_TEST(world.console().run());
-    BOOST_TEST(world.transport.store.size() == (typed ? 2U : 4U));
-    BOOST_TEST(world.transport.store.at("k") == "\"a b\"");
-    BOOST_TEST(world.terminal.shows("even in quotes") == typed);
-  }
-}
-
 BOOST_AUTO_TEST_CASE(a_script_may_have_commas_calls_and_comments) {
   World world;
   world.terminal.lines = {"# fill\r",        " put,a,1\r",      "PUT(b, 2)",
@@ -200,65 +188,73 @@ BOOST_AUTO_TEST_CASE(a_scripts_forms_obey_the_rules_of_other_lines) {
   BOOST_TEST(world.terminal.shows("line 2 not sent: a bad key"));
 }
 
-BOOST_AUTO_TEST_CASE(a_blank_before_a_call_gets_advice_at_a_terminal) {
-  World world;
-  world.terminal.typed = true;
-  world.terminal.lines = {"PUT (k, v)", "GET (k)", "del (k)"};
-  world.console().run();
-  BOOST_TEST(world.transport.commands.empty());
-  BOOST_TEST(world.terminal.shows("the key would be '(k,': drop the blank, as in PUT(key, value)"));
-  BOOST_TEST(world.terminal.shows("as in DELETE(key)"));
-}
-
-BOOST_AUTO_TEST_CASE(a_blank_before_a_call_keeps_its_meaning_in_a_pipe_with_one_warning) {
-  World world;
-  world.terminal.lines = {"PUT (k, v)", "GET (k)"};
-  world.console().run();
-  BOOST_TEST(world.transport.store.at("(k,") == "v)");
-  BOOST_TEST(world.transport.commands.at(1).key == "(k)");
-  BOOST_TEST(world.terminal.shows("line 1 warning: the key is '(k,'"));
-  BOOST_TEST(!world.terminal.shows("line 2 warning"));
-}
-
-BOOST_AUTO_TEST_CASE(a_comma_behind_the_key_gets_advice_at_a_terminal) {
+BOOST_AUTO_TEST_CASE(a_pipe_and_a_terminal_refuse_punctuation_that_was_probably_meant_as_syntax) {
   const struct {
     const char* line;
     const char* advice;
-  } rows[] = {{"PUT k, v", "the key would be 'k,': drop the comma, as in PUT key value"},
+  } rows[] = {{"PUT (k, v)", "the key would be '(k,': drop the blank, as in PUT(key, value)"},
+              {"del (k)", "as in DELETE(key)"},
+              {"PUT k, v", "the key would be 'k,': drop the comma, as in PUT key value"},
               {"put\tk,\tv", "the key would be 'k,'"},
               {R"(PUT "k", "v")", R"(the key would be '"k",')"},
               {"PUTFOR 500 k, v", "the key would be 'k,'"},
               {"PUT k , v", "the value would be ', v': drop the comma, as in PUT key value"},
-              {"PUT k ,v", "the value would be ',v'"},
+              {"PUT k ,v", R"(write PUT("k", ", value"))"},
               {"GET k,", "the key would be 'k,': drop the comma, as in GET key"},
-              {"del k, # gone", "as in DELETE key"}};
-  for (const auto& [line, advice] : rows) {
-    World world;
-    world.terminal.typed = true;
-    world.terminal.lines = {line};
-    world.console().run();
-    BOOST_TEST(world.transport.commands.empty(), line);
-    BOOST_TEST(world.terminal.shows(advice), world.terminal.printed);
+              {"del k, # gone", "as in DELETE key"},
+              {"PUT a,b c", R"(write PUT("a,b", value))"},
+              {"GET “k”", "drop the quotes"},
+              {"PUT 'tis true", R"(write PUT("'tis", value))"},
+              {"PUT \"my key\" v", "even in quotes"},
+              {"GET 'my key'", "even in quotes"},
+              {"CAS 'my key' v", "even in quotes"}};
+  for (const bool typed : {false, true}) {
+    for (const auto& [line, advice] : rows) {
+      World world;
+      world.terminal.typed = typed;
+      world.terminal.lines = {line};
+      BOOST_TEST(world.console().run() == typed, line);
+      BOOST_TEST(world.transport.commands.empty(), line);
+      BOOST_TEST(world.terminal.shows(advice), world.terminal.printed);
+    }
   }
 }
 
-BOOST_AUTO_TEST_CASE(a_person_can_still_store_commas) {
+BOOST_AUTO_TEST_CASE(the_form_that_a_refusal_shows_stores_the_key) {
+  for (const std::string key :
+       {",", "a,b", "\"k\"", "'k", "“k”", R"("a\"b)", R"(a,\)", "a,)", "\"\"", "a,#"}) {
+    World world;
+    world.terminal.lines = {"PUT " + key + " v"};
+    world.console().run();
+    const std::string printed = world.terminal.printed;
+    const std::size_t begin = printed.rfind("PUT(");
+    BOOST_REQUIRE_MESSAGE(begin != printed.npos, printed);
+    world.terminal.lines = {printed.substr(begin, printed.find('\n', begin) - begin)};
+    BOOST_TEST(world.console().run());
+    BOOST_TEST(world.transport.store[key] == "value", printed);
+  }
+}
+
+BOOST_AUTO_TEST_CASE(values_and_the_keys_of_other_verbs_keep_their_punctuation) {
   World world;
-  world.terminal.typed = true;
-  world.terminal.lines = {"PUT 1,2 a, b,", "PUT , ,", R"(PUT("k,", ", v"))"};
-  world.console().run();
-  const std::map<std::string, std::string> stored{{"1,2", "a, b,"}, {",", ","}, {"k,", ", v"}};
+  world.terminal.lines = {"PUT a a, b,",      "PUT b ,",          "PUT it's \"a b\"",
+                          "PUTFOR 500 1,2 v", "PUTFOR 500 'k' v", "CAS \"a,b\" x y"};
+  BOOST_TEST(world.console().run());
+  const std::map<std::string, std::string> stored{
+      {"a", "a, b,"}, {"b", ","}, {"it's", "\"a b\""}, {"1,2", "v"}, {"'k'", "v"}};
   BOOST_TEST((world.transport.store == stored), world.terminal.printed);
 }
 
-BOOST_AUTO_TEST_CASE(a_comma_behind_the_key_keeps_its_meaning_in_a_pipe_with_one_warning) {
+BOOST_AUTO_TEST_CASE(the_rows_of_a_spreadsheet_may_have_empty_cells_and_quotes) {
   World world;
-  world.terminal.lines = {"PUT k, v", "PUT k , w"};
-  world.console().run();
-  BOOST_TEST(world.transport.store.at("k,") == "v");
-  BOOST_TEST(world.transport.store.at("k") == ", w");
-  BOOST_TEST(world.terminal.shows("line 1 warning: the key is 'k,': drop the comma"));
-  BOOST_TEST(!world.terminal.shows("line 2 warning"));
+  world.terminal.lines = {R"("# fill","","")", "PUT,a,1,,",     ",,,",     R"("PUT","b","2 3","")",
+                          R"("","","")",       "PUT\tc\t4\t\t", "PING,,,", R"("GET","a","","")",
+                          R"("PUT d 5, 6")",   R"("EXIT","")"};
+  BOOST_TEST(world.console().run(), world.terminal.printed);
+  const std::map<std::string, std::string> stored{
+      {"a", "1"}, {"b", "2 3"}, {"c", "4"}, {"d", "5, 6"}};
+  BOOST_TEST((world.transport.store == stored), world.terminal.printed);
+  BOOST_TEST(world.events.count("event=stop reason=exit operations=6") == 1U);
 }
 
 BOOST_AUTO_TEST_CASE(the_end_of_the_input_is_an_exit) {
@@ -272,7 +268,7 @@ BOOST_AUTO_TEST_CASE(a_wrong_line_is_explained_and_the_next_one_is_done) {
   World world;
   world.terminal.lines = {"PUT a", "FETCH a", "@x.1 GET a",
                           std::string(input_line_bytes_max + 1, 'x'), "GET a"};
-  BOOST_TEST(world.console().run());
+  BOOST_TEST(!world.console().run());
   BOOST_TEST(world.transport.commands.size() == 1U);
   BOOST_TEST(world.terminal.shows("not sent: PUT takes a key and a value: PUT key value\n"));
   BOOST_TEST(
@@ -285,7 +281,7 @@ BOOST_AUTO_TEST_CASE(a_wrong_line_is_explained_and_the_next_one_is_done) {
 BOOST_AUTO_TEST_CASE(help_del_and_quit_are_understood_in_any_letter_case) {
   World world;
   world.terminal.lines = {"Help", "PUT del quit", "dEl del", "delta a", "qUIT", "GET never"};
-  BOOST_TEST(world.console().run());
+  BOOST_TEST(!world.console().run());
   BOOST_TEST(world.terminal.shows(help_text));
   BOOST_TEST(world.terminal.shows("PUT del quit -> OK"));
   BOOST_TEST(world.terminal.shows("DELETE del -> OK"));
@@ -317,7 +313,7 @@ BOOST_AUTO_TEST_CASE(of_a_batch_that_is_refused_nothing_is_done) {
   World world;
   world.terminal.lines = {"MULTI", "IF a 10", "PUT a 7", "nonsense", "PUT b 3", "EXEC",
                           "GET a", "MULTI",   "PUT c 1", "DISCARD",  "GET c"};
-  BOOST_TEST(world.console().run());
+  BOOST_TEST(!world.console().run());
   BOOST_TEST(world.transport.commands.size() == 2U);
   BOOST_TEST(world.events.count("event=wrong_line") == 9U);
   BOOST_TEST(world.terminal.shows("2 operations, 2 answered; lines refused: 9\n"));
@@ -357,7 +353,7 @@ BOOST_AUTO_TEST_CASE(after_session_expired_only_a_write_that_was_sent_once_is_re
                         .reply = {.status = Status::unknown, .why = "session expired"},
                         .sent_twice = sent_twice};
     };
-    BOOST_TEST(world.console().run());
+    BOOST_TEST(world.console().run() == !sent_twice);
     BOOST_TEST(world.transport.store.contains("a") == !sent_twice);
     BOOST_TEST(world.terminal.shows(sent_twice ? "PUT a 1 -> UNKNOWN" : "PUT a 1 -> OK"));
     BOOST_TEST(world.terminal.shows("PUT b 2 -> OK"));
@@ -402,8 +398,9 @@ BOOST_AUTO_TEST_CASE(what_was_never_sent_is_said_to_be_not_done) {
   BOOST_TEST(world.events.count("event=not_sent op=alice-r1.1 result=unavailable") == 1U);
 }
 
-BOOST_AUTO_TEST_CASE(an_error_is_an_answer_too) {
+BOOST_AUTO_TEST_CASE(at_a_terminal_an_error_is_an_answer_too) {
   World world;
+  world.terminal.typed = true;
   world.terminal.lines = {"PUT a 1"};
   world.transport.answer = [](const Command&) {
     return CallResult{.outcome = Outcome::answered,
@@ -415,13 +412,29 @@ BOOST_AUTO_TEST_CASE(an_error_is_an_answer_too) {
   BOOST_TEST(world.events.count("result=unavailable us=50 why=\"no majority\"") == 1U);
 }
 
+BOOST_AUTO_TEST_CASE(a_script_succeeds_only_if_the_store_has_executed_each_line) {
+  using enum Status;
+  for (const Status status :
+       {ok, not_found, conflict, bad_request, aborted, unavailable, unknown}) {
+    World world;
+    world.terminal.lines = {"CAS a x y", "CAS b x y"};
+    world.transport.answer = [status](const Command& command) {
+      return CallResult{.outcome = Outcome::answered,
+                        .reply = {.status = command.key == "a" ? status : ok}};
+    };
+    const bool is_executed = status == ok || status == not_found || status == conflict;
+    BOOST_TEST(world.console().run() == is_executed, name_of(status));
+    BOOST_TEST(world.terminal.shows("2 answered; errors: 1\n") == !is_executed);
+  }
+}
+
 BOOST_AUTO_TEST_CASE(a_signal_ends_the_demo_after_the_operation_in_flight) {
   World world;
   world.transport.answer = [&](const Command& command) {
     world.terminal.end = command.origin.sequence == 7 ? "signal" : "";
     return world.transport.answer_as_a_store(command);
   };
-  BOOST_TEST(world.console(true).run());
+  BOOST_TEST(!world.console(true).run());
   BOOST_TEST(world.transport.commands.size() == 7U);
   BOOST_TEST(world.terminal.prompts.empty());
   BOOST_TEST(world.events.count("event=stop reason=signal operations=7 answered=7") == 1U);

@@ -19,6 +19,20 @@ std::string meaning_of(std::string_view line) {
 
 BOOST_AUTO_TEST_SUITE(script_line)
 
+BOOST_AUTO_TEST_CASE(empty_cells_at_the_end_of_a_row_are_dropped) {
+  for (const std::string cells : {",", ",,", " , ,", R"(,"","")", R"(,, "")"}) {
+    BOOST_TEST(meaning_of("PUT,k,a,,b" + cells) == "PUT k a,,b");
+    BOOST_TEST(meaning_of("PUT,k," + cells) == "PUT k ");
+    BOOST_TEST(meaning_of(R"("PUT","k","v,")" + cells) == "PUT k v,");
+    BOOST_TEST(meaning_of(R"("GET","k")" + cells) == "GET k");
+  }
+}
+
+BOOST_AUTO_TEST_CASE(a_quoted_cell_may_have_a_backslash_before_a_quote) {
+  BOOST_TEST(meaning_of(R"("PUT","dir\","C:\dir\","","")") == R"(PUT dir\ C:\dir\)");
+  BOOST_TEST(meaning_of(R"(PUT,k,"[""a\""b""]")") == R"(PUT k ["a\"b"])");
+}
+
 BOOST_AUTO_TEST_CASE(case_blanks_quotes_and_endings_do_not_count) {
   for (const char* line :
        {"PUT,k,v", "put , k ,\tv ", "Put(k,v)", "PUT( k , v );", "PUT(k, v) # f(x), y",
@@ -60,6 +74,7 @@ BOOST_AUTO_TEST_CASE(a_faulty_line_gets_its_cause) {
               {"GET(k) x", "the line must end with"},
               {"PUT(a, 1); PUT(b, 2)", "a parenthesis has no partner"},
               {"PUT,k,\"v", "the value's closing quote"},
+              {R"("PUT","k","a","b")", "a further value follows"},
               {"GET(\"k)", "the key's closing quote"},
               {"CAS,k,a,b", "only PUT, GET and DELETE"},
               {"FETCH,k", "another form"}};
@@ -68,14 +83,18 @@ BOOST_AUTO_TEST_CASE(a_faulty_line_gets_its_cause) {
   }
 }
 
-BOOST_AUTO_TEST_CASE(not_each_key_with_punctuation_resembles_a_scripts_line) {
+BOOST_AUTO_TEST_CASE(not_each_line_with_punctuation_resembles_a_scripts_line) {
+  const auto resembles = [](std::string_view line) {
+    const Result<> checked = check_plain_line(line, {.verb = Verb::put, .key = "k"});
+    return !checked && checked.error().message.find("drop the blank") != std::string::npos;
+  };
   for (const char* line :
        {"PUT (k, v)", "PUT\t(k, v)", "PUT (my key, v)", "GET (k)", "PUT , k, v"}) {
-    BOOST_TEST(resembles_script_line(line), line);
+    BOOST_TEST(resembles(line), line);
   }
   for (const char* line : {"PUT (a) b", "PUT (1,2) (3,4)", "PUT k (a, b)", "PUT , comma", "GET (k,",
                            "CAS (a, b, c)"}) {
-    BOOST_TEST(!resembles_script_line(line), line);
+    BOOST_TEST(!resembles(line), line);
   }
 }
 
