@@ -14,7 +14,7 @@ function ioredis(sentinels) {
   const redis = new Redis({
     name: 'quintet',
     sentinels,
-    ...(library === 'ioredis' && timeouts),
+    ...(library === 'ioredis' && { ...timeouts, autoResendUnfulfilledCommands: false }),
     ...(tls && { password, sentinelPassword: password, tls, sentinelTLS: tls, enableTLSForSentinelMode: true }),
   });
   redis.on('error', searchesAgain);
@@ -32,6 +32,7 @@ function nodeRedis(sentinelRootNodes) {
   });
   const redis = require('redis').createSentinel({
     name: 'quintet', sentinelRootNodes, sentinelClientOptions: options(300), nodeClientOptions: options(3000),
+    maxCommandRediscovers: 0,
   });
   redis.on('error', searchesAgain);
   return {

@@ -7,7 +7,9 @@ function connect(array $ports): Predis\Client
 {
     $timeouts = ['timeout' => 0.5, 'read_write_timeout' => 0.5];
     $sentinels = array_map(fn ($port) => ['host' => '127.0.0.1', 'port' => $port] + $timeouts, $ports);
-    return new Predis\Client($sentinels, ['replication' => 'sentinel', 'service' => 'quintet', 'parameters' => $timeouts]);
+    $store = new Predis\Client($sentinels, ['replication' => 'sentinel', 'service' => 'quintet', 'parameters' => $timeouts]);
+    $store->getConnection()->setRetryLimit(0);
+    return $store;
 }
 
 while (($line = fgets(STDIN)) !== false) {

@@ -10,7 +10,8 @@ $stdin.each_line(chomp: true) do |line|
   unless line.empty?
     redis&.close
     sentinels = line.split(",").map { |port| { host: "127.0.0.1", port: port.to_i, password: password } }
-    redis = Redis.new(host: "quintet", sentinels: sentinels, timeout: 0.5, password: password, **tls)
+    redis = Redis.new(host: "quintet", sentinels: sentinels, timeout: 0.5, password: password,
+                      reconnect_attempts: 0, **tls)
   end
   begin
     redis.set("k", "v")
