@@ -534,7 +534,7 @@ BOOST_AUTO_TEST_CASE(a_removed_node_ends_the_change_that_it_was_asked_for) {
   cluster.cut = {{{1}, {2}}, {{2}, {1}}};
   cluster.pass(seconds{2});
   const RequestId removal =
-      cluster.change(2, {.verb = MemberVerb::remove, .node = {1}, .address = {}});
+      cluster.change(2, {.verb = MemberVerb::remove, .node = {1}, .dead = std::vector{NodeId{1}}});
   cluster.pass(seconds{1});
   BOOST_TEST(!cluster.answers.contains(removal));  // it waits for replica 1
   cluster.loses = [](const Cluster::Mail&) { return false; };
