@@ -95,6 +95,8 @@ BOOST_AUTO_TEST_CASE(replicas_replicate_over_tls_and_serve_only_rpc_clients_that
   const auto flags = [&](std::uint32_t node) {
     ReplicaFlags with = world.flags(node);
     with.server.security.tls = certificates.signed_by("ours", "node" + std::to_string(node));
+    with.server.tls_ports.tcp = false;  // for the plain client below
+    with.server.security.insecure = true;
     return with;
   };
   BOOST_REQUIRE_MESSAGE(world.start(1, flags(1)), world.why);

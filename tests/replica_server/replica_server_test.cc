@@ -104,6 +104,11 @@ BOOST_AUTO_TEST_CASE(a_replica_with_fixed_members_refuses_to_restart_with_other_
   ReplicaFlags other = world.flags(1);
   other.server.peers.push_back({.node = {3}, .rpc = other.server.peers.back().rpc});
   BOOST_TEST(!world.start(1, other));
+  BOOST_TEST(world.why.find("was founded with --peers of nodes 1,2, but") != std::string::npos,
+             world.why);
+  // An earlier release may have begun the directory without --found.
+  BOOST_REQUIRE(std::filesystem::remove(other.server.data + "/founded"));
+  BOOST_TEST(!world.start(1, other));
   BOOST_TEST(
       world.why.find("was first started with --peers of nodes 1,2, and this is nodes 1,2,3: start "
                      "it with the same nodes as the first time") != std::string::npos,
@@ -155,12 +160,14 @@ BOOST_AUTO_TEST_CASE(a_failed_start_gives_its_reason_in_one_line) {
   BOOST_TEST(!world.start(2, flags));
   BOOST_TEST(world.why.find("is in use by another process") != std::string::npos, world.why);
   flags = world.flags(2);
+  flags.server.joins = true;  // so the world founds no directory
   flags.server.rpc = world.flags(1).server.rpc;
   BOOST_TEST(!world.start(2, flags));
   BOOST_TEST(world.why.starts_with("cannot serve RPC at 127.0.0.1:"), world.why);
   // The failed start has not even created the data directory.
   BOOST_TEST(!std::filesystem::exists(flags.server.data));
   flags = world.flags(2);
+  flags.server.joins = true;
   flags.server.tcp.port = world.at(1).tcp().port();
   BOOST_TEST(!world.start(2, flags));
   BOOST_TEST(world.why.find("in use") != std::string::npos, world.why);
