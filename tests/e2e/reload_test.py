@@ -10,7 +10,7 @@ from harness.server import server_words, start_server
 
 # Listens at `names`, which are filled in with its own process ID or with its argument.
 LISTENS = """
-import os, signal, socket, sys, time
+import os, signal, socket, sys
 pid = sys.argv[1] if sys.argv[1:] else os.getpid()
 listeners = [socket.socket(socket.AF_UNIX, socket.SOCK_SEQPACKET) for _ in names]
 for listener, name in zip(listeners, names):
@@ -22,8 +22,7 @@ WAITS = "print('ready', flush=True); signal.pause()"
 SERVES_AS_0_7_0 = """
 signal.pthread_sigmask(signal.SIG_BLOCK, [signal.SIGHUP])
 print("ready", flush=True)
-while signal.SIGHUP not in signal.sigpending():
-    time.sleep(0.01)
+signal.sigwait([signal.SIGHUP])
 listeners[0].accept()[0].send(b"ok")
 """
 
@@ -80,26 +79,19 @@ def test_another_program_gets_no_signal_even_if_a_third_one_has_the_names_of_its
     assert got_no_hangup(other)
 
 
-def test_a_process_that_a_hangup_would_end_gets_none_even_if_it_has_the_socket(box):
-    other = start_listener(box, [OLD_NAME], WAITS)
-    reload(box, other.pid, status=1)
-    assert got_no_hangup(other)
-
-
 def test_a_pid_without_a_process_is_an_error(box):
     assert "no signal reaches" in reload(box, 2 ** 31 - 1, status=1).err  # above every process ID
     reload(box, 0, status=2)
 
 
-@pytest.mark.parametrize("under_nohup", [False, True])
-def test_a_server_of_the_last_release_reloads(box, terminal, under_nohup):
-    old = start_listener(box, [OLD_NAME], SERVES_AS_0_7_0, wrapper=[*terminal[1], "nohup"] if under_nohup else [])
-    reload(box, old.pid)
+def test_a_unit_reloads_its_server_of_the_last_release(box):
+    old = start_listener(box, [OLD_NAME], SERVES_AS_0_7_0)
+    box.run(box.program("phase5_server"), "--reload", old.pid, env={"MAINPID": old.pid})
     old.finish()
 
 
 def test_a_server_of_the_last_release_at_a_terminal_gets_no_signal(box, terminal):
-    old = start_listener(box, [OLD_NAME], SERVES_AS_0_7_0, wrapper=terminal[1])
+    old = start_listener(box, [OLD_NAME], WAITS, wrapper=terminal[1])
     assert "at a terminal" in reload(box, old.pid, status=1).err
     assert got_no_hangup(old)
 

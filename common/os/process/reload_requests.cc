@@ -2,7 +2,6 @@
 
 #include <sys/socket.h>
 #include <sys/stat.h>
-#include <sys/syscall.h>
 #include <sys/un.h>
 #include <unistd.h>
 
@@ -12,10 +11,6 @@
 #include <cstddef>
 #include <cstdlib>
 #include <cstring>
-#include <filesystem>
-#include <fstream>
-#include <iterator>
-#include <sstream>
 #include <string_view>
 #include <thread>
 #include <utility>
@@ -83,69 +78,35 @@ Descriptor connect_to(pid_t server, const std::string& name) {
   return link;
 }
 
-/// Whether the process prints to a terminal or reads from one, even one that has been closed.
-bool uses_terminal(const std::filesystem::path& process) {
-  for (const char* const number : {"0", "1", "2"}) {
-    std::error_code ignored;
-    if (read_symlink(process / "fd" / number, ignored).native().starts_with("/dev/pts/")) {
-      return true;
-    }
-  }
-  return false;
-}
-
-/// A server of 0.7.0 reloads only at SIGHUP, which ends it if it was started at a terminal.
-bool survives_hangup(pid_t server) {
-  const std::filesystem::path process = "/proc/" + std::to_string(server);
-  std::string line;
-  std::getline(std::ifstream{process / "stat"}, line);
-  // The fields as proc(5) numbers them. The second one is the name, which may contain blanks.
-  std::istringstream after_name{line.substr(line.rfind(')') + 1)};
-  std::vector<std::string> fields(3);
-  fields.insert(fields.end(), std::istream_iterator<std::string>{after_name}, {});
-  if (fields.size() <= 33) {
-    // A unit's sandbox can hide its server from ExecReload. A unit has no terminal.
-    const char* const main_pid = std::getenv("MAINPID");
-    return main_pid != nullptr && main_pid == std::to_string(server);
-  }
-  const auto has_hangup = [](const std::string& mask) {
-    return (std::strtoull(mask.c_str(), nullptr, 10) & (1ULL << (SIGHUP - 1))) != 0;
-  };
-  const bool leads_session = fields[6] == std::to_string(server);
-  const bool had_terminal = fields[7] != "0" || (!leads_session && uses_terminal(process));
-  const bool is_blocked = has_hangup(fields[32]);
-  const bool is_ignored = has_hangup(fields[33]);
-  return is_blocked && (is_ignored || !had_terminal);
+/// Whether systemd runs us to reload this server. Then the server has no terminal.
+bool is_main_process_of_our_unit(pid_t server) {
+  const char* const main_pid = std::getenv("MAINPID");
+  return main_pid != nullptr && main_pid == std::to_string(server);
 }
 
 Result<> reload_process(pid_t server) {
   const std::string name = "process " + std::to_string(server);
-  // A pidfd keeps naming this process, even if it ends and another one gets its ID.
-  const Descriptor process{static_cast<int>(::syscall(SYS_pidfd_open, server, 0))};
-  const auto send = [&process](int signal) {
-    return ::syscall(SYS_pidfd_send_signal, process.number(), signal, nullptr, 0) == 0;
-  };
   const auto unreachable = [&name] {
     const int error = errno;
     return Error{"no signal reaches " + name + ": " + std::strerror(error)};
   };
   for (const Instant end = run_now() + reload_socket_timeout; run_now() < end;
        std::this_thread::sleep_for(connect_period)) {
-    if (!process.open() || !send(0)) {  // 0 only checks that a signal would be allowed
+    if (::kill(server, 0) != 0) {  // 0 only checks that a signal would be allowed
       return unreachable();
     }
     if (const Descriptor link = connect_to(server, socket_name(server)); link.open()) {
-      return send(reload_signal) ? read_reload_outcome(link) : unreachable();
+      return ::kill(server, reload_signal) == 0 ? read_reload_outcome(link) : unreachable();
     }
-    // An upgrade of the package leaves the server of 0.7.0 running.
+    // An upgrade of the package leaves the server of 0.7.0 running. It reloads only at SIGHUP.
     const Descriptor link = connect_to(server, "quintet-reload-" + std::to_string(server));
-    if (link.open() && survives_hangup(server)) {
-      return send(SIGHUP) ? read_reload_outcome(link) : unreachable();
+    if (link.open() && is_main_process_of_our_unit(server)) {
+      return ::kill(server, SIGHUP) == 0 ? read_reload_outcome(link) : unreachable();
     }
     if (link.open()) {
       return Error{name +
-                   " got no signal: it seems to be a server of 0.7.0 at a terminal, which a reload "
-                   "would end. Restart it instead"};
+                   " got no signal: it is a server of an earlier release, which a reload would end "
+                   "at a terminal. Restart it, or send SIGHUP if it has no terminal"};
     }
   }
   return Error{name + " got no signal: it does not answer as a Quintet server. Check the PID"};
