@@ -117,7 +117,7 @@ def test_a_replica_whose_peers_lead_to_another_cluster_is_no_way_to_change_it(bo
     Ctl(f"{stray.rpc[1]},{replicas.rpc[2].replace('127.0.0.1', 'localhost')}").does("remove", 3)
 
 
-def test_ctl_checks_the_name_at_a_typed_address_but_not_at_one_from_the_member_list(box, replicas):
+def test_ctl_checks_the_name_at_its_servers_but_not_at_an_address_of_the_member_list(box, replicas):
     certificate = make_certificate(box, names="DNS:one.invalid")
     named = make_certificate(box, "named", signed_by=certificate)
     replicas.start(1, **named.flags)
@@ -127,7 +127,10 @@ def test_ctl_checks_the_name_at_a_typed_address_but_not_at_one_from_the_member_l
     ctl.all_healthy(1, 2, 3)
     ctl.does("transfer", 2)
     ctl.does("transfer", 3, "--tls-key", "/dev/stdin", input=named.key.read_bytes())
-    ctl.refuses("mismatch", "add", 2, replicas.rpc[2], "--timeout", "500ms")
+    replicas.rpc[4] = box.free_address()
+    replicas.start(4, join=True, **certificate.flags)
+    ctl.does("add", 4, replicas.rpc[4])
+    ctl.does("remove", 4)
     Ctl(replicas.rpc[2], *tls).refuses("mismatch", "status")
     assert "mismatch" in box.quintet("backup", "--servers", replicas.rpc[2], *tls, "--timeout", "1s", "file",
                                      status=1).err

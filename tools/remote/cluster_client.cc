@@ -65,7 +65,6 @@ class RpcClusterClient final : public ClusterClient {
 
  private:
   std::vector<std::string> given_addresses() const;
-  bool is_typed(const host::Endpoint& server) const;
   std::vector<Probe> ask_all(const std::vector<std::string>& given, bool follows_lists);
   Result<std::unique_ptr<RpcClient>> client_for(const std::string& address) const;
   void start(SingleCall& call, rpc::Request request, Duration timeout) const;
@@ -95,15 +94,6 @@ bool RpcClusterClient::pause(Duration duration) {
   return !options_.must_stop();
 }
 
-/// Whether the user has typed this address.
-bool RpcClusterClient::is_typed(const host::Endpoint& server) const {
-  const std::string address = host::to_text(server);
-  return address == options_.newcomer_address ||
-         std::ranges::any_of(options_.access.servers, [&address](const host::Endpoint& typed) {
-           return host::to_text(typed) == address;
-         });
-}
-
 Result<std::unique_ptr<RpcClient>> RpcClusterClient::client_for(const std::string& address) const {
   host::Endpoint server;
   if (!host::read_endpoint(address, server).empty() || server.off) {
@@ -120,7 +110,8 @@ Result<std::unique_ptr<RpcClient>> RpcClusterClient::client_for(const std::strin
   }
   RpcClient::Options options = rpc_options_;
   options.servers = {server};
-  options.tls.checks_dialed_name = is_typed(server);
+  options.tls.checks_dialed_name =
+      std::ranges::find(options_.access.servers, server) != options_.access.servers.end();
   auto client = std::make_unique<RpcClient>(options, [](Level, std::string_view) {});
   if (!client->why_unusable().empty()) {
     return Error{client->why_unusable()};

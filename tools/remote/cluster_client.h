@@ -29,10 +29,9 @@ class ClusterClient {
   static constexpr std::size_t addresses_max = 256;
 
   struct Options {
+    /// With TLS, a certificate must name the dialed host at `access.servers`, but not at an address
+    /// of the member list.
     RemoteFlags access;
-    /// The address that the user has typed for a new member, if any. With TLS, a certificate must
-    /// name the dialed host here and at `access.servers`, but not at an address from a member list.
-    std::string newcomer_address;
     /// The timeout of a call of server.status, including the time to connect.
     Duration answer_timeout = answer_timeout_default;
     /// A caller that runs the replicas itself returns their current addresses here. A survey then

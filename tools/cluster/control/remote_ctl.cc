@@ -131,9 +131,7 @@ Result<std::optional<ChangeRequest>> read_remote_words(const std::vector<std::st
 
 Result<> run_remote_ctl(const RemoteCtl& ctl) {
   remote::ClusterClient::Options options{.access = ctl.access};
-  if (ctl.change) {
-    options.newcomer_address = ctl.change->address;
-  } else {
+  if (!ctl.change) {
     options.answer_timeout = ctl.timeout.value_or(options.answer_timeout);
   }
   const auto client = remote::ClusterClient::open(options);
