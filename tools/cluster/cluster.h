@@ -18,8 +18,6 @@
 
 namespace kv::cluster {
 
-using host::ProcessGuard;
-
 struct ClusterOptions {
   Plan plan;
   bool through_proxy = true;  // false: replicas connect directly, and links can't be cut

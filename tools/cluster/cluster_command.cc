@@ -221,7 +221,7 @@ int fail(const Settings& settings, const std::string& why) {
 class Run {
  public:
   Run(const Settings& settings, cluster::FolderState folder, sockets::EventLoop& loop,
-      cluster::ProcessGuard& guard, host::Log& log)
+      host::ProcessGuard& guard, host::Log& log)
       : settings_(settings), folder_(std::move(folder)), loop_(loop), guard_(guard), log_(log) {}
 
   int play(host::SignalWatch& signals);
@@ -238,7 +238,7 @@ class Run {
   const Settings& settings_;
   const cluster::FolderState folder_;  // of a run by hand
   sockets::EventLoop& loop_;
-  cluster::ProcessGuard& guard_;
+  host::ProcessGuard& guard_;
   host::Log& log_;
   std::unique_ptr<Cluster> cluster_;
   std::unique_ptr<cluster::RoleCalls> roles_;
@@ -428,7 +428,7 @@ int run(const Settings& settings) {
     return fail(settings, folder.error().message);
   }
   const auto guard =
-      cluster::ProcessGuard::start(plan.dir + "/" + std::string{cluster::control_socket_name});
+      host::ProcessGuard::start(plan.dir + "/" + std::string{cluster::control_socket_name});
   const auto opened = sockets::EventLoop::open();
   if (!opened) {
     return fail(settings, opened.error().message);
