@@ -86,7 +86,6 @@ std::string complete_side(SideFlags& side, const AccessFlags& both) {
   fill_if_empty(access.tls.certificate, both.tls.certificate);
   fill_if_empty(access.tls.key, both.tls.key);
   fill_if_empty(access.tls.name, both.tls.name);
-  fill_if_empty(access.tls.name, side.url.endpoint.host);
   if (access.tls.authority.empty()) {
     return "rediss:// in " + side.argument + " needs " + side.prefix + "tls-ca or --tls-ca";
   }
