@@ -20,7 +20,7 @@ def target(box):
 def test_every_kind_of_key_arrives_and_a_second_run_writes_nothing(box, source):
     target = start_quintet(box, 5)
     fill_with_every_kind(source)
-    copy(source, target, says=["1528 copied", "0 not copied", "memcached's flags"])
+    copy(source, target, says=["1528 copied", "0 not copied", "revisions are not copied"])
     assert target.content() == source.content()
     revision = target.client.execute_command("REVISION", "many fields")
     copy(source, target, "--replace", says="0 copied, 0 replaced, 1528 already there")

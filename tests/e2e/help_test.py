@@ -17,7 +17,7 @@ FLAGS_WITHOUT_TOPICS_MAX = 12  # with --help and --version
 # For each file or folder that declares flags: the commands that list them, together.
 DECLARED_FOR = {
     "common/os/process/server_flags.cc": ["phase2_server", "phase3_server"],
-    "common/os/sockets/tls.cc": ["phase1_server"],
+    "common/os/sockets/tls.cc": ["phase3_server"],
     "common/sim": ["phase5_sim"],
     "phase1_sockets/server_main.cc": ["phase1_server"],
     "phase1_sockets/client": ["tcp_client"],
@@ -71,6 +71,7 @@ def test_help_lists_every_flag_that_the_source_declares(place):
     path = ROOT / place
     sources = [path] if path.is_file() else [*path.rglob("*.cc"), *path.rglob("*.h")]
     declared = {flag for source in sources for flag in re.findall(r'\.add\w*\(\s*"(--[a-z0-9-]+)"', source.read_text())}
+    declared.discard("--requirepass-file")  # it is declared only for its error
     assert declared
     assert declared <= {flag for command in DECLARED_FOR[place] for flag in flags_in(help_of(command))}
 

@@ -125,7 +125,7 @@ def test_unusable_files_are_refused_and_clients_still_connect(box, phase):
 
 @pytest.mark.parametrize("phase", [1, 5])
 def test_files_that_work_without_peers_are_taken(box, phase):
-    server = start_alone(box, phase, "good", tls_name="localhost")
+    server = start_alone(box, phase, "good", tls_name="localhost" if phase > 2 else None)
     for chain, authorities, trusting in [
             ("for_servers", "root", "root"), ("misnamed", "root", "root"), ("below", "root middle", "root"),
             ("good", "old_root early_root root", "root"), ("good old_middle", "root", "root"),
@@ -313,7 +313,7 @@ def test_a_replica_whose_certificate_has_expired_names_a_peer_to_sentinels_clien
 @pytest.mark.deep
 @pytest.mark.real_time
 def test_clients_of_a_plain_redis_port_fail_over_despite_expired_certificates(box, replicas):
-    client = outlive_certificates(box, replicas, [1, 2, 3], tls_ports="memcache")
+    client = outlive_certificates(box, replicas, [1, 2, 3], tls_ports="memcache", insecure=True)
     with may_time_out(LINK_LOST):
         becomes(lambda: named_port(client), replicas[1].ports["resp"])
     client.call("SUBSCRIBE", "+switch-master")

@@ -7,9 +7,10 @@ import re
 
 import pytest
 
+from harness.certificates import make_certificate
 from harness.logs import Log
 from harness.needs import needs
-from harness.programs import BIN, ROOT
+from harness.programs import BIN, ROOT, flag_words
 from harness.server import start_listening
 from harness.waiting import eventually
 
@@ -72,10 +73,10 @@ def rotate_logs(box, unit, command=("logrotate", "--force")):
     box.run(*command, "--state", box / "state", config)
 
 
-def log_survives_rotation(box, unit, name):
+def log_survives_rotation(box, unit, name, login=()):
     log = box / "var/log/quintet" / name
     for key in "first", "second":
-        assert unit.server.ask(f"PUT {key} 1") == "OK"
+        assert set(unit.server.tell(*login, f"PUT {key} 1")) == {"OK"}
         Log(log).shows(f"key={key}")
         rotate_logs(box, unit)
         eventually(log.exists)
@@ -132,14 +133,22 @@ def test_the_server_of_phase_1_is_started_reloaded_and_stopped(box):
     unit.stop()
 
 
+@pytest.mark.parametrize("has_tls", [False, True])
+def test_the_unit_of_phase_1_opens_no_udp_port_beside_a_credential(box, has_tls):
+    credential = make_certificate(box).flags if has_tls else {"password_file": box.write("password", "old")}
+    unit = Unit(box, "quintet-phase1", "QUINTET_TCP=0\nQUINTET_FLAGS=" + " ".join(flag_words(**credential)))
+    assert "udp=off" in unit.start().ready
+
+
 @pytest.mark.parametrize("name, log", [("quintet-phase1", "server.log"), ("quintet@5", "phase5.log")])
 def test_a_rotation_succeeds_while_reloads_are_refused(box, name, log, flags):
     password = box.write("password", "old")
-    unit = Unit(box, name, f"QUINTET_TCP=0\nQUINTET_UDP=off\nQUINTET_FLAGS=--requirepass-file {password} --resp 0 "
+    unit = Unit(box, name, f"QUINTET_TCP=0\nQUINTET_UDP=off\nQUINTET_FLAGS=--password-file {password} --resp 0 "
                 + (flags if "@" in name else ""))
-    unit.start().comes_to_answer("PUT key 1", "OK$")
+    server = unit.start()
+    eventually(lambda: server.tell("AUTH old", "PUT key 1"), ["OK", "OK"].__eq__)
     box.write("password", "")
-    log_survives_rotation(box, unit, log)
+    log_survives_rotation(box, unit, log, login=["AUTH old"])
     Log(box / "var/log/quintet" / log).shows("event=reload_failed")
 
 

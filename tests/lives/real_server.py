@@ -47,7 +47,7 @@ class Server:
             flags += [f"--{port}", 0]
         if run.chance(0.4):
             chosen = [port for port in ("tcp", "http", "resp", "memcache") if run.chance(0.75)] or ["tcp"]
-            flags += [*run.tls_flags(), "--tls-ports", ",".join(chosen)]
+            flags += [*run.tls_flags(), "--tls-ports", ",".join(chosen), "--insecure", "--udp", "off"]
             self.tls_ports = [*chosen, "rpc"]
         if self.phase == 5:
             return flags + ["--data", "data", "--election-timeout", "40ms", "--answer-timeout", "60s"]

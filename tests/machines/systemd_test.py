@@ -152,15 +152,15 @@ def test_a_reload_takes_new_files_or_fails_with_its_reason(machine, service):
     machine.run("quintet-certificates /etc/quintet node=127.0.0.1; echo old >/etc/quintet/password; "
                 "chown -R quintet: /etc/quintet; chmod -R g+rX,o= /etc/quintet")
     machine.edit("quintet-phase1.service", "[Service]\nSupplementaryGroups=quintet\n")
-    service.set_flags("--udp off --password-file /etc/quintet/password --tls-ca /etc/quintet/ca.pem "
-                      "--tls-cert /etc/quintet/node.pem --tls-key /etc/quintet/node.key")
+    tls = "--tls-ca /etc/quintet/ca.pem --tls-cert /etc/quintet/node.pem --tls-key /etc/quintet/node.key"
+    service.set_flags(f"--password-file /etc/quintet/password {tls}")
     service.type("systemctl enable --now quintet@5")
     (machine / "etc/quintet/password").write_text("")
     service.type("systemctl reload quintet@5", status=1)
     eventually(lambda: "password is empty" in service.systemctl("status").out)
     (machine / "etc/quintet/password").write_text("new")
     service.type("systemctl reload quintet@5")
-    assert service.ask("AUTH new") == "OK"
+    machine.run(f"tcp_client 127.0.0.1 1111 --ping --log /dev/null --password-file /etc/quintet/password {tls}")
     service.rotate()
     eventually(service.log.exists)
     assert [os.stat(f"{service.log}{suffix}").st_mode & 0o777 for suffix in ("", ".1")] == [0o640, 0o640]
@@ -190,7 +190,7 @@ def test_a_server_needs_nothing_that_its_unit_forbids(machine, service):
     machine.edit(f"{service.unit}.service", "[Service]\nSystemCallErrorNumber=\n")
     machine.run("quintet-certificates /etc/quintet node=localhost; chmod -R a+rX /etc/quintet")
     tls = "--tls-ca /etc/quintet/ca.pem --tls-cert /etc/quintet/node.pem --tls-key /etc/quintet/node.key"
-    service.set_flags(f"--resp localhost:6379 {tls} --tls-ports tcp")
+    service.set_flags(f"--resp localhost:6379 {tls} --tls-ports tcp --insecure")
     service.systemctl("start")
     becomes(service.health, "ok\n")
     machine.run(f"tcp_client 127.0.0.1 1111 --ping --log /dev/null {tls}")
@@ -207,7 +207,7 @@ def test_a_server_needs_nothing_that_its_unit_forbids(machine, service):
 @each_unit
 def test_a_start_fails_at_a_wrong_flag(service):
     for flags, reason, is_tried_again in [("--wrong", "--wrong", False),
-                                          ("--requirepass-file /etc/missing", "/etc/missing", True),
+                                          ("--password-file /etc/missing", "/etc/missing", True),
                                           ("--resp 0.0.0.0:6379", "is for other machines too", True)]:
         service.set_flags(flags)
         service.systemctl("start", status=1)
