@@ -205,7 +205,7 @@ void add_replica_flags(Flags& flags, Phase phase, const std::vector<std::string>
   flags.add("--peers", target.peers, "the RPC addresses of all replicas, this one among them");
   if (phase >= Phase::two_phase) {
     flags.add_switch("--join", target.joins,
-                     "on an empty disk this replica founds nothing: it waits until it is added to "
+                     "on a directory without data: start, and wait until this replica is added to "
                      "its peers' cluster");
     flags.add("--routes", target.routes, "addresses of other replicas for this replica only");
   }
