@@ -95,15 +95,18 @@ def test_the_terminal_names_each_fault_and_its_end(box):
         terminal.shows(line)
 
 
-@pytest.mark.parametrize("phase, flags", [(2, []), (2, ["--tls-ports", "resp", "--insecure"]),
-                                          pytest.param(5, ["--replicas", 3], marks=pytest.mark.ci)])
-def test_with_a_certificate_the_suggested_clients_get_in(box, phase, flags):
-    terminal = start(box, "--phase", phase, *certificates(box, folder="my tls"), *flags).out.text
+@pytest.mark.parametrize("phase, hosts, flags", [
+    (2, "localhost", []), (2, "db.example", ["--tls-ports", "resp", "--insecure"]),
+    pytest.param(5, "db.example", ["--replicas", 3], marks=pytest.mark.ci)])
+def test_with_a_certificate_the_suggested_clients_get_in(box, phase, hosts, flags):
+    terminal = start(box, "--phase", phase, *certificates(box, folder="my tls", hosts=hosts), *flags).out.text
     commands = [shlex.split(line, comments=True) for line in terminal.splitlines() if "_client 127.0.0.1" in line]
     assert sorted(words[0].rpartition("/")[2] for words in commands) == ["rpc_client", "tcp_client"]
     for client, *words in commands:
         typed = box.run(BIN / client.rpartition("/")[2], *words, "--no-demo", "--timeout", "20s", input="PUT a 1\n")
         assert "-> OK" in typed.out
+    if phase == 5:
+        box.quintet("ctl", "remove", 3)
 
 
 def test_the_opening_text_and_the_advice_fit_what_was_typed(box):

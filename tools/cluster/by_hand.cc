@@ -8,6 +8,7 @@
 #include <span>
 
 #include "common/core/text/shell_word.h"
+#include "common/os/sockets/certificate_check.h"
 #include "tools/cluster/control/acceptor_failures.h"
 #include "tools/cluster/control/control_server.h"
 #include "tools/cluster/own_folder.h"
@@ -128,19 +129,27 @@ std::string command_line(const std::string& command, std::string_view purpose) {
   return (columns == 0 || line.size() <= columns ? line : "  " + command) + "\n";
 }
 
+/// The name that a client at 127.0.0.1 must be told to expect. Empty if it needs none.
+std::string tls_name_for_clients(const host::TlsFiles& files) {
+  const auto context = host::open_tls(files, host::TlsSide::server);
+  if (!files.name.empty() || !context) {
+    return files.name;
+  }
+  const host::CertificateCheck certificate{**context, files};
+  const bool fits = certificate.is_for("127.0.0.1") || certificate.is_for("localhost");
+  return fits || certificate.names().empty() ? "" : certificate.names().front();
+}
+
 /// What a client needs at this door. It shows the servers' own certificate.
 std::string access_flags(const Plan& plan, Door door) {
-  std::vector<std::string> flags{"--password-file"};
-  if (door == Door::rpc || has_tls_at_tcp(plan)) {
-    flags.insert(flags.end(), {"--tls-cert", "--tls-key", "--tls-ca", "--tls-name"});
-  }
-  std::string text;
-  for (const std::string& flag : flags) {
-    if (const std::string value = server_flag_of(plan, flag); !value.empty()) {
-      text += " " + flag + " " + shell_word(value);
-    }
-  }
-  return text;
+  const host::TlsFiles tls =
+      door == Door::rpc || has_tls_at_tcp(plan) ? tls_files_of(plan) : host::TlsFiles{};
+  const auto flag = [](const std::string& name, const std::string& value) {
+    return value.empty() ? "" : " " + name + " " + shell_word(value);
+  };
+  return flag("--password-file", server_flag_of(plan, "--password-file")) +
+         flag("--tls-cert", tls.certificate) + flag("--tls-key", tls.key) +
+         flag("--tls-ca", tls.authority) + flag("--tls-name", tls_name_for_clients(tls));
 }
 
 std::string what_runs(const Plan& plan, const FolderState& folder) {

@@ -136,6 +136,13 @@ bool guards_keys(const Plan& plan) {
   return !values_of(plan, "--password-file").empty() || !values_of(plan, "--tls-cert").empty();
 }
 
+host::TlsFiles tls_files_of(const Plan& plan) {
+  return {.certificate = server_flag_of(plan, "--tls-cert"),
+          .key = server_flag_of(plan, "--tls-key"),
+          .authority = server_flag_of(plan, "--tls-ca"),
+          .name = server_flag_of(plan, "--tls-name")};
+}
+
 bool has_tls_at_tcp(const Plan& plan) {
   const std::string ports = joined(values_of(plan, "--tls-ports"), ",");
   return !values_of(plan, "--tls-cert").empty() &&

@@ -85,6 +85,8 @@ using PeerPort = std::function<std::uint16_t(NodeId from, NodeId to)>;
 std::string server_flag_of(const Plan& plan, const std::string& flag);
 /// Whether the servers have a password or a certificate. Then they open no UDP port.
 bool guards_keys(const Plan& plan);
+/// Those of the servers. All are empty without TLS.
+host::TlsFiles tls_files_of(const Plan& plan);
 /// Whether the servers speak TLS at --tcp.
 bool has_tls_at_tcp(const Plan& plan);
 

@@ -15,11 +15,7 @@ constexpr Duration stop_look_interval = std::chrono::milliseconds{50};
 
 remote::RemoteFlags access_of(const Plan& plan) {
   remote::RemoteFlags access;
-  access.security.tls = {.certificate = server_flag_of(plan, "--tls-cert"),
-                         .key = server_flag_of(plan, "--tls-key"),
-                         .authority = server_flag_of(plan, "--tls-ca"),
-                         .name = server_flag_of(plan, "--tls-name"),
-                         .checks_dialed_name = false};  // it calls its own children
+  access.security.tls = tls_files_of(plan);
   access.secret_file = server_flag_of(plan, "--cluster-secret");
   access.password_file = server_flag_of(plan, "--password-file");
   return access;
