@@ -113,6 +113,21 @@ std::optional<Field> quoted_field(std::string_view text) {
   return until_closing_quote(text, quotes->closing, Backslash::is_text);
 }
 
+/// If all cells of a row are quoted, tabs or semicolons may separate them. Other lines stay.
+std::string with_commas_between_quoted_cells(std::string_view line) {
+  std::string row;
+  for (std::string_view rest = line; !rest.empty();) {
+    const std::optional<Field> cell = quoted_field(rest);
+    if (!cell) {
+      return std::string{line};
+    }
+    row += row.empty() ? "" : ",";
+    row += without_padding(rest.substr(0, rest.size() - cell->rest.size()));
+    rest = skip_padding(cell->rest.substr(cell->rest.starts_with(';') ? 1 : 0));
+  }
+  return row;
+}
+
 /// A single quote does not count, since it may be an apostrophe.
 bool has_open_quote(std::string_view text) {
   return text.starts_with('"') && !quoted_field(text);
@@ -297,7 +312,9 @@ std::optional<Result<std::string>> translate_script_line(std::string_view line) 
                    : translate_key_alone(is("get") ? Verb::get : Verb::erase, arguments, is_call);
 }
 
-std::string without_row_syntax(std::string_view line) {
+std::string without_row_syntax(std::string_view read) {
+  const std::string row = with_commas_between_quoted_cells(read);
+  const std::string_view line = row;
   constexpr std::size_t key_begin = std::string_view{"PUT\t"}.size();
   if (const std::size_t key_end = line.find('\t', key_begin);
       begins_with_word(line, "put") && line.find('\t') == key_begin - 1 && key_end != line.npos) {

@@ -18,8 +18,9 @@ std::optional<Result<std::string>> translate_script_line(std::string_view line);
 
 /// A row with a single cell is the line in that cell: `EXIT,,` and `"EXIT",""` become `EXIT`. A row
 /// of empty cells becomes an empty line. A PUT with tabs between its cells loses the empty cells
-/// behind its value. Other lines stay as they are.
-std::string without_row_syntax(std::string_view line);
+/// behind its value. A row whose cells are all quoted gets commas between them. Other lines stay as
+/// they are.
+std::string without_row_syntax(std::string_view read);
 
 /// Refuses a valid line of the protocol whose quotes, commas or parentheses were probably meant as
 /// syntax, as in `PUT "k" v`, `PUT k, v` and `PUT (k, v)`. `command` is the parsed line. For PUT,

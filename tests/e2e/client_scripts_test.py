@@ -59,9 +59,11 @@ def test_an_input_that_cannot_be_read_is_exit_1(box, server):
 
 
 def test_the_rows_of_a_spreadsheet_store_their_cells(box, server):
-    rows = ["PUT,a,1,,", ",,,,", '"PUT","b,c","2, 3","",""', '"GET","a","","",""', "EXIT,,,,"]
+    rows = ["PUT,a,1,,", ",,,,", '"PUT","b,c","2, 3","",""', '"GET","a","","",""', '"PUT"\t"d"\t"4\t""5"""\t""',
+            '"PUT";"e";"6;7"', "EXIT,,,,"]
     run_script(box, server, "\r\n".join(rows), status=0)
     assert server.tell("GET a", "GET b,c") == ["VALUE 1", "VALUE 2, 3"]
+    assert server.tell("GET d", "GET e") == ['VALUE 4\t"5"', "VALUE 6;7"]
 
 
 @pytest.mark.parametrize("flags, count", [("--no-fill --gets 0 --ops 4", "ops"), ("--history history --ops 4", "ops"),
