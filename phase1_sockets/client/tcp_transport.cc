@@ -150,10 +150,12 @@ CallResult TcpTransport::connection_lost(const std::string& why) {
   if (reason_in(filter_.server_error()) == FailureReason::server_is_full) {  // it has read nothing
     return not_sent(text, Obstacle::server, {});
   }
+  const std::string advice = client::advice_wrong_port(client::Protocol::tcp) +
+                             ". A server with a certificate needs the TLS flags";
   return {.outcome = Outcome::lost,
           .reply = {},
           .why = text,
-          .advice = awaits_first_byte_ ? client::advice_wrong_port(client::Protocol::tcp) : ""};
+          .advice = awaits_first_byte_ ? advice : ""};
 }
 
 CallResult TcpTransport::wrong_port() {

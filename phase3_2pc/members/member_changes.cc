@@ -204,8 +204,9 @@ std::string MemberChanges::refusal_to_force(Instant now, const DisksOfCluster& n
     if (leaves && is_silent(member.node) && !is_dead) {
       return node_text(member.node) +
              " does not answer, and the others are no majority. If it still runs, it can serve old "
-             "values for ever. Stop it first, or use --force if it is dead (a program names it in "
-             "the field `dead` of members.change)";
+             "values for ever. Make sure that it is dead, and then use --force, with a ctl of "
+             "0.8.0 "
+             "or later. A program names the node in the field `dead` of members.change";
     }
   }
   return {};

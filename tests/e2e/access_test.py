@@ -222,7 +222,7 @@ def test_flags_that_cannot_protect_are_refused(box, replicas, certified):
             ([*password, "--resp", "0.0.0.0:0"], "would cross the network in plain"),
             ([*password, *tls, "--tls-ports", "http"], "--tls-ports leaves out tcp"),
             ([*tls, "--tls-ports", "tcp", "--memcache", 0], "--tls-ports leaves out memcache"),
-            ([*tls, "--tls-ports", "none"], "--tls-ports leaves out tcp"),
+            ([*tls, "--tls-ports", "none", "--resp", 0], "--tls-ports leaves out tcp and resp"),
             ([*password, "--rpc", "0.0.0.0:0"], "--insecure"),
             ([*password, *optional], "TLS needs all of"),
             ([*tls, *optional], "give --password-file too"),
@@ -292,6 +292,7 @@ def test_tcp_client_shows_its_certificate(box, certified):
     run_client(box, server, "tcp", *TRUST, "--tls-cert", "tls/client.pem", "--tls-key", "tls/client.key")
     said = run_client(box, server, "tcp", *TRUST, status=1)
     assert "certificate required" in said and "unknown" not in said
+    assert "needs the TLS flags" in run_client(box, server, "tcp", status=1)
 
 
 def test_bench_speaks_tls_and_gives_the_password(box, password_and_tls):

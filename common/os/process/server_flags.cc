@@ -1,12 +1,11 @@
 #include "common/os/process/server_flags.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <memory>
 #include <utility>
 
 #include "common/core/check.h"
+#include "common/core/joined.h"
 #include "common/os/disk/directory_owner.h"
 #include "common/os/process/descriptor.h"
 #include "common/os/process/limits/memory_limit.h"
@@ -111,23 +110,22 @@ std::string why_tls_is_incomplete(const Flags& flags, const ServerFlags& target)
   return flags.was_given("--tls-ports") && names_a_port ? "--tls-ports: " + needs_all : "";
 }
 
-/// Names the first open port with keys that the certificate does not guard.
+/// Names the open ports with keys that the certificate does not guard.
 std::string why_a_port_lacks_tls(const ServerFlags& target) {
-  if (!target.security.tls.wanted() || target.security.insecure) {
-    return {};
-  }
   const TlsPorts& tls = target.tls_ports;
+  std::vector<std::string> plain;
   for (const auto& [name, is_plain] : {std::pair{"tcp", !target.tcp.off && !tls.tcp},
                                        {"resp", !target.resp.off && !tls.resp},
                                        {"memcache", !target.memcache.off && !tls.memcache}}) {
     if (is_plain) {
-      return fmt::format(
-          "--tls-ports leaves out {0}, which would serve keys without TLS: add {0} to the list, or "
-          "give --{0} off or --insecure",
-          name);
+      plain.emplace_back(name);
     }
   }
-  return {};
+  if (plain.empty() || !target.security.tls.wanted() || target.security.insecure) {
+    return {};
+  }
+  return "--tls-ports leaves out " + joined(plain, " and ") +
+         ", which would serve keys without TLS: list every open port with keys, or give --insecure";
 }
 
 void add_access_flags(Flags& flags, Phase phase, ServerFlags& target) {
