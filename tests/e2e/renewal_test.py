@@ -183,11 +183,11 @@ def test_a_server_starts_with_unusable_files_but_is_unhealthy_until_it_gets_othe
 
 
 def test_a_certificate_that_no_port_shows_leaves_the_server_healthy(box):
-    becomes_healthy(start_alone(box, 1, "late", resp="off"))
+    becomes_healthy(start_alone(box, 1, "late", tls_ports="none", insecure=True))
 
 
 def test_an_expired_certificate_does_not_keep_a_password_from_changing(box):
-    server = start_alone(box, 1, "late", password_file=box.write("password", "leaked"))
+    server = start_alone(box, 1, "late", password_file=box.write("password", "leaked"), tls_ports="resp", insecure=True)
     box.write("password", "")
     assert "is empty" in refusal(box, server)
     box.write("password", "new")
