@@ -17,9 +17,9 @@ int fail(std::uint32_t number, const std::string& why) {
   return 1;
 }
 
-int run_new_cluster(int port, const std::string& folder) {
+int run_new_cluster(unsigned long port, const std::string& folder) {
   std::map<std::uint32_t, std::string> peers;
-  for (int i = 0; i < 5; ++i) {
+  for (std::uint32_t i = 0; i < 5; ++i) {
     peers[i + 1] = "127.0.0.1:" + std::to_string(port + i);
   }
 
@@ -59,7 +59,8 @@ int main(int argc, char** argv) {
     std::perror(folder.c_str());
     return 1;
   }
-  const int status = run_new_cluster(argc > 1 ? std::atoi(argv[1]) : 7101, folder);
+  const unsigned long port = argc > 1 ? std::strtoul(argv[1], nullptr, 10) : 7101;
+  const int status = run_new_cluster(port, folder);
   std::filesystem::remove_all(folder);
   return status;
 }
