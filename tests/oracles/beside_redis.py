@@ -259,7 +259,7 @@ class Comparison:
         """Quintet declares each command as Redis does, and this test knows all of them."""
         names = [name.content.decode() for name in self.other.quintet.ask("command", "list").content]
         names = [name for name in names if not name.startswith("sentinel")]  # only a Redis in that mode has them
-        for name in set(names) - {"client|setinfo", "revision", "changes"}:  # of Redis 7.2, and our own
+        for name in set(names) - {"client|setinfo", "revision", "changes", "object|flags"}:  # of Redis 7.2, and our own
             theirs, ours = (declaration(client, name) for client in (self.other.redis, self.other.quintet))
             require(theirs == ours, SAME, f"{name} is {theirs} in Redis, {ours} here")
         unknown = {name.split("|")[0] for name in names} - {name for name, _ in COMMANDS} - set("""
