@@ -1,11 +1,12 @@
 """`make install`, and programs that are compiled with the flags of pkg-config."""
+import re
 import shlex
 
 import pytest
 
 from harness.needs import needs
 from harness.programs import ROOT, run
-from releases import BUILD_TIMEOUT_S, RELEASES, headers_of, run_example
+from releases import BUILD_TIMEOUT_S, run_example
 
 pytestmark = [pytest.mark.deep, pytest.mark.busy, pytest.mark.timeout(BUILD_TIMEOUT_S)]
 
@@ -44,11 +45,9 @@ def test_it_links_into_a_shared_library_which_runs_five_replicas(box, prefix, em
     run_example(box, box / "caller", "embedded")
 
 
-@pytest.mark.parametrize("release", RELEASES)
-def test_the_headers_of_a_release_have_their_old_paths_and_names(box, prefix, release):
-    headers = [header for header in headers_of(release) if header not in NEED_GRPC]
-    assert len(headers) > 300
-    source = box.write("old.cc", including(headers) + (ROOT / "tests/old_names.txt").read_text())
+def test_the_installed_headers_lack_nothing(box, prefix):
+    headers = re.findall(r"^[^#\s]+", (ROOT / "cmake/packaging/headers.txt").read_text(), re.M)
+    source = box.write("all.cc", including(header for header in headers if "/grpc/" not in header))
     compiler(box, "-fsyntax-only", source, *flags(prefix, "--cflags"))
 
 

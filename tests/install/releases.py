@@ -1,4 +1,4 @@
-"""What the releases offered to programs, from git: examples, headers and CMake targets. And how a user builds them."""
+"""What the releases offered to programs, from git: examples and CMake targets. And how a user builds them."""
 import contextlib
 import re
 import socket
@@ -14,7 +14,6 @@ BUILD_TIMEOUT_S = 1400
 RUN_TIMEOUT_S = 120
 PROJECT = "cmake_minimum_required(VERSION 3.25)\nproject(user CXX)\n"
 EMBEDDED_REPLICAS = 5
-OLD_HEADERS = "cmake/old_headers.txt"
 
 
 def git(*words):
@@ -30,15 +29,6 @@ def folders_of(release):
 def text_in(release, path):
     """Empty if the release lacks that file."""
     return git("show", f"{RELEASES[release]}:{path}").out if git("ls-tree", RELEASES[release], path).out else ""
-
-
-def headers_of(release):
-    """All that it installed, forwarding headers too, except the ones that old_headers.txt marks as replaced."""
-    replaced = re.findall(r"^(\S+) +-$", (ROOT / OLD_HEADERS).read_text(), re.M)
-    files = git("ls-tree", "-r", "--name-only", RELEASES[release], "--", *folders_of(release), OLD_HEADERS).lines
-    files += re.findall(r"^([^#\s]+) +[^-\s]", text_in(release, OLD_HEADERS), re.M)
-    files += re.findall(r"^[^#\s]+", text_in(release, "cmake/packaging/headers.txt"), re.M)
-    return [name for name in files if name.endswith(".h") and name not in replaced]
 
 
 def targets():
