@@ -79,9 +79,10 @@ def test_a_copy_is_exit_3_only_if_it_drops_flags_of_memcached(box):
     server = start_server(box, 1, resp=0, memcache=0)
     source, target = Side(server.ports["resp"], server), start_quintet(box)
     assert server.memcache("set plain 0 0 1", "a") == ["STORED"]
+    source.client.mset(dict.fromkeys(range(200), "c"))
     copy(source, target)
     assert server.memcache("set packed 4294967295 3600 1", "b") == ["STORED"]
-    for counts in "1 copied", "2 already there":
+    for counts in "1 copied", "202 already there":
         copy(source, target, status=3, says=[counts, "not copied: memcached's flags of 1 key\n  db 0: packed\n"])
     assert target.client.get("packed") == b"b"
 
@@ -89,5 +90,6 @@ def test_a_copy_is_exit_3_only_if_it_drops_flags_of_memcached(box):
 def test_a_copy_is_exit_3_if_the_source_cannot_tell_its_flags(box):
     source, target = start_quintet(box), start_quintet(box)
     source.client.set("k", "v")
-    old = Proxy(box, source, lambda piece, seen: b"-ERR unknown subcommand\r\n" if b"FLAGS" in piece else None)
+    refusal = b"+OK\r\n-ERR unknown subcommand\r\n-EXECABORT\r\n"
+    old = Proxy(box, source, lambda piece, seen: refusal if b"FLAGS" in piece else None)
     copy(old, target, status=3, says=["1 copied", "the source is too old to tell"])

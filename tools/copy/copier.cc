@@ -2,13 +2,16 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <cstdlib>
 #include <set>
+#include <span>
 #include <string>
 #include <utility>
 
 #include "common/kv/command.h"
 #include "common/os/process/server_process.h"
+#include "tools/copy/key_writer.h"
 #include "tools/copy/page_copier.h"
 #include "tools/copy/safe_text.h"
 
@@ -208,24 +211,29 @@ Result<> Copier::copy_scanned(std::uint32_t database, RespAnswers& keys, bool ha
 /// Redis's protocol can't write memcached's flags. A client of memcached needs them to decode the
 /// value, for example if it is compressed.
 Result<> Copier::name_keys_with_flags(std::uint32_t database, const std::vector<Bytes>& keys) {
-  if (!asks_for_flags_) {
-    return {};
-  }
-  Requests requests;
-  for (const Bytes& key : keys) {
-    requests.add({"OBJECT", "FLAGS", key});
-  }
-  const auto answers = route_.source.ask(requests);
-  if (!answers) {
-    return answers.error();
-  }
-  for (std::size_t i = 0; i < keys.size() && asks_for_flags_; ++i) {
-    const RespAnswer& flags = (*answers)[i];
-    if (flags.is_error()) {
+  // Outside a MULTI, each request costs a replica a read of its own. This many of the longest
+  // values stay well below what one MULTI may touch.
+  constexpr std::size_t keys_at_once = 64;
+  for (std::size_t first = 0; asks_for_flags_ && first < keys.size(); first += keys_at_once) {
+    const auto some = std::span{keys}.subspan(first, std::min(keys_at_once, keys.size() - first));
+    Requests requests;
+    requests.add({"MULTI"});
+    for (const Bytes& key : some) {
+      requests.add({"OBJECT", "FLAGS", key});
+    }
+    const Result<RespAnswer> all = commit(route_.source, requests);
+    if (!all) {
+      return all.error();
+    }
+    if (all->is_error()) {
       report_.leave("memcached's flags, if a key has any: the source is too old to tell");
       asks_for_flags_ = false;
-    } else if (flags.kind == RespAnswer::Kind::integer && flags.number != 0) {
-      report_.leave_flags(database, keys[i]);
+    }
+    for (std::size_t i = 0; i < all->elements.size(); ++i) {
+      const RespAnswer& flags = all->elements[i];
+      if (flags.kind == RespAnswer::Kind::integer && flags.number != 0) {
+        report_.leave_flags(database, some[i]);
+      }
     }
   }
   return {};
