@@ -129,7 +129,7 @@ std::string command_line(const std::string& command, std::string_view purpose) {
   return (columns == 0 || line.size() <= columns ? line : "  " + command) + "\n";
 }
 
-/// The name that a client at 127.0.0.1 must be told to expect. Empty if it needs none.
+/// Returns the --tls-name for a client that dials 127.0.0.1, or nothing if the client needs none.
 std::string tls_name_for_clients(const host::TlsFiles& files) {
   const auto context = host::open_tls(files, host::TlsSide::server);
   if (!files.name.empty() || !context) {
@@ -140,7 +140,8 @@ std::string tls_name_for_clients(const host::TlsFiles& files) {
   return fits || certificate.names().empty() ? "" : certificate.names().front();
 }
 
-/// What a client needs at this door. It shows the servers' own certificate.
+/// Returns the flags with which a client gets in at this door. The client uses the servers' own
+/// certificate.
 std::string access_flags(const Plan& plan, Door door) {
   const host::TlsFiles tls =
       door == Door::rpc || has_tls_at_tcp(plan) ? tls_files_of(plan) : host::TlsFiles{};

@@ -66,7 +66,8 @@ Result<> read_reload_outcome(const Descriptor& link) {
   return answer == reload_succeeded ? Result<>{} : Error{std::move(answer)};
 }
 
-/// Closed unless process `server` itself listens at `name`. Any process can take any name.
+/// Returns a closed descriptor unless process `server` itself listens at `name`. The check is
+/// needed because any process can bind any name.
 Descriptor connect_to(pid_t server, const std::string& name) {
   Descriptor link{::socket(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0)};
   const timeval timeout = timeval_of(reload_timeout);
