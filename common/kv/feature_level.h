@@ -25,8 +25,12 @@ inline constexpr FeatureLevel third_feature_level = 3;
 /// commands if those are shorter than their writes, SCAN has longer pages, and the digest of an
 /// edit covers only the changed bytes.
 inline constexpr FeatureLevel fourth_feature_level = 4;
+/// From this level on, the store's time goes on while it is ahead of the clocks, a replica's
+/// default memory limit binds the cluster, scripts have their own space, and SCAN ends a page of
+/// long values early.
+inline constexpr FeatureLevel fifth_feature_level = 5;
 /// The highest level that this program supports.
-inline constexpr FeatureLevel newest_feature_level = fourth_feature_level;
+inline constexpr FeatureLevel newest_feature_level = fifth_feature_level;
 
 /// Why a replica whose program supports only `supported` does not work at `needed`.
 inline std::string why_too_old(FeatureLevel needed, FeatureLevel supported) {
