@@ -41,6 +41,7 @@ DIFFERENCES = {
     "`CLIENT` `CONFIG` `COMMAND` `INFO`": [["config", "get", "port"]],
     "`OBJECT` `MEMORY`": [["set", "number", 1], ["object", "encoding", "number"]],
     "`CLUSTER` `ACL` `MODULE` `LASTSAVE`": [["acl", "users"]],
+    "long numbers in Lua": [["eval", "return tostring(1700000000123456)", 0]],
     "scripts": [["eval", "return type(struct)", 0]],
 }
 

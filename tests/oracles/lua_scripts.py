@@ -6,9 +6,11 @@ PATTERN_PARTS = ["a", "b", "ab", ".", "%a", "%d", "%s", "%W", "%z", "%.", "%%", 
 TEXT_PARTS = ["a", "b", "ab", "aab", "c", "1", "23", " ", "(", ")", "]", "-", ".", "%", "\0", "^", "$", "A", "\xe9"]
 REPLACEMENTS = ["'x'", "''", "'%0%0'", "'<%1>'", "'%2'", "'%%'", "'%x'", "'%'", "7", "{a='A', b=false, ab=1}", "{a={}}",
                 "string.upper", "function(...) return select('#', ...) end", "function() end", "nil", "true"]
+# In these uses Redis rounds these numbers to 14 digits, and Quintet does not.
+LONG_INTEGERS = ["1700000000123456", "1e15"]
+ROUNDING_USES = ["cjson.encode(%s)", "cjson.decode(cjson.encode(%s))", "redis.sha1hex(%s)"]
 NUMBERS = ["0", "1", "-1", "3.99", "-3.99", "127", "128", "255", "256", "-32", "-33", "-128", "-129", "65535", "65536",
-           "-32769", "2^31", "2^32", "-2^31-1", "2^53", "1700000000123456", "0.1", "0.5", "1e15", "1e17", "-1e18",
-           "1e300"]
+           "-32769", "2^31", "2^32", "-2^31-1", "2^53", *LONG_INTEGERS, "0.1", "0.5", "1e17", "-1e18", "1e300"]
 STRINGS = ["''", "'a'", "'a\\0b'", "'two\\r\\nlines'", "'\"/\\\\'", "string.rep('x', 32)", "string.rep('x', 256)",
            "'MY error'", "'-word'", "'\\200'"]
 STATEMENTS = [
@@ -70,10 +72,13 @@ def pattern_script(random):
 
 
 def value_script(random):
-    use = random.choice(["%s", "%s", "cjson.encode(%s)", "cjson.decode(cjson.encode(%s))", "cmsgpack.pack(%s)",
-                         "cmsgpack.unpack(cmsgpack.pack(%s))", "redis.pcall('echo', %s)", "redis.error_reply(%s)",
-                         "redis.status_reply(%s)", "redis.sha1hex(%s)"])
-    return f"redis.setresp({random.choice([2, 3])}) return " + use % literal(random), []
+    use = random.choice(["%s", "%s", "cmsgpack.pack(%s)", "cmsgpack.unpack(cmsgpack.pack(%s))",
+                         "redis.pcall('echo', %s)", "redis.error_reply(%s)", "redis.status_reply(%s)", *ROUNDING_USES])
+    value = literal(random)
+    if use in ROUNDING_USES:
+        for number in LONG_INTEGERS:
+            value = value.replace(number, "99999999999999")
+    return f"redis.setresp({random.choice([2, 3])}) return " + use % value, []
 
 
 def unpacking_script(random):

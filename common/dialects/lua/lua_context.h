@@ -86,8 +86,15 @@ inline void push_string(lua_State* lua, ByteView bytes) {
   }
 }
 
+/// Whether the value at `place` is a whole number that a double holds exactly, but Lua's 14 digits
+/// don't. A revision is one.
+bool is_long_integer(lua_State* lua, int place);
+/// Replaces such a number by a string with all its digits. Call it before Lua converts the value.
+void write_out_long_integer(lua_State* lua, int place);
+
 /// The string or number at `place`; empty for other values.
 inline ByteView string_at(lua_State* lua, int place) {
+  write_out_long_integer(lua, place);
   std::size_t bytes = 0;
   const char* const begin = lua_tolstring(lua, place, &bytes);
   return {begin, bytes};
@@ -95,6 +102,7 @@ inline ByteView string_at(lua_State* lua, int place) {
 
 /// The same for an argument; raises an error for other values.
 inline ByteView string_argument(lua_State* lua, int place) {
+  write_out_long_integer(lua, place);
   luaL_checkstring(lua, place);
   return string_at(lua, place);
 }

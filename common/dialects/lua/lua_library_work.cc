@@ -1,5 +1,6 @@
 // Guards that count the work of Lua's own library functions, where it grows with their arguments.
-// An error can end a function after its work, so most guards pay first.
+// An error can end a function after its work, so most guards pay first. The guards also keep these
+// functions from rounding a long integer to 14 digits.
 #include <algorithm>
 #include <cmath>
 #include <initializer_list>
@@ -37,14 +38,20 @@ int pay_for_result(lua_State* lua) {
   return results;
 }
 
+int pay_for_part(lua_State* lua) {
+  write_out_long_integer(lua, 1);
+  return pay_for_result(lua);
+}
+
 int pay_for_each_byte(lua_State* lua) {
   spend(lua, work_of_text_at(lua, 1) * 2);
-  return pay_for_result(lua);
+  return pay_for_part(lua);
 }
 
 int pay_for_conversion(lua_State* lua) {
   const bool converts = lua_type(lua, 1) != LUA_TSTRING;
   spend(lua, converts ? work_of_a_conversion : 0);
+  write_out_long_integer(lua, 1);
   return call_guarded(lua);
 }
 
@@ -63,6 +70,7 @@ int pay_for_format(lua_State* lua) {
   std::size_t work = 0;
   for (int place = 1; place <= lua_gettop(lua); ++place) {
     work += work_of_a_conversion / 2 + work_of_text_at(lua, place) + 3 * exponent_at(lua, place);
+    write_out_long_integer(lua, place);  // %d and %f get the same number back
   }
   spend(lua, work);
   return pay_for_result(lua);
@@ -74,19 +82,37 @@ int pay_for_remainder(lua_State* lua) {
   return call_guarded(lua);
 }
 
+/// Replaces the arguments of table.concat() by a table of these elements, and the separator.
+void write_out_elements(lua_State* lua, int first, int last) {
+  lua_settop(lua, 2);
+  lua_createtable(lua, last - first + 1, 0);
+  for (int i = 0; i <= last - first; ++i) {
+    lua_rawgeti(lua, 1, first + i);
+    write_out_long_integer(lua, -1);
+    lua_rawseti(lua, -2, i + 1);
+  }
+  lua_replace(lua, 1);
+}
+
 int pay_for_concat(lua_State* lua) {
   constexpr std::size_t work_of_an_element = 16;
   const std::size_t work_between = work_of_an_element + work_of_text_at(lua, 2);
+  write_out_long_integer(lua, 2);
   luaL_optstring(lua, 2, "");
   luaL_checktype(lua, 1, LUA_TTABLE);
   const int first = luaL_optint(lua, 3, 1);
   const int last = luaL_optint(lua, 4, static_cast<int>(lua_objlen(lua, 1)));
   bool is_text = true;
+  bool has_long_integer = false;
   for (std::int64_t i = first; i <= last && is_text; ++i) {
     lua_rawgeti(lua, 1, static_cast<int>(i));
     is_text = lua_isstring(lua, -1) != 0;
+    has_long_integer = has_long_integer || is_long_integer(lua, -1);
     spend(lua, work_between + work_of_text_at(lua, -1));
     lua_pop(lua, 1);
+  }
+  if (is_text && has_long_integer) {
+    write_out_elements(lua, first, last);
   }
   return pay_for_result(lua);
 }
@@ -139,7 +165,8 @@ void count_library_work(lua_State* lua) {
   guard_functions(lua, "_G", {"tostring"}, pay_for_conversion);
   guard_functions(lua, "_G", {"tonumber"}, pay_for_parsing);
   guard_functions(lua, "_G", {"error"}, pay_for_message);
-  guard_functions(lua, LUA_STRLIBNAME, {"sub", "byte", "char"}, pay_for_result);
+  guard_functions(lua, LUA_STRLIBNAME, {"char"}, pay_for_result);
+  guard_functions(lua, LUA_STRLIBNAME, {"sub", "byte", "len"}, pay_for_part);
   guard_functions(lua, LUA_STRLIBNAME, {"lower", "upper", "reverse"}, pay_for_each_byte);
   guard_functions(lua, LUA_STRLIBNAME, {"format"}, pay_for_format);
   guard_functions(lua, LUA_STRLIBNAME, {"dump"}, pay_for_dump);

@@ -421,6 +421,7 @@ void add_computed_text(lua_State* lua, const Matcher& matcher, ByteView whole,
     luaL_error(lua, "invalid replacement value (a %s)", luaL_typename(lua, -1));
   }
   spend(lua, lua_type(lua, -1) == LUA_TNUMBER ? work_of_a_conversion : lua_objlen(lua, -1) / 16);
+  write_out_long_integer(lua, -1);
   luaL_addvalue(&result);
 }
 
