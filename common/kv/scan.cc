@@ -6,13 +6,20 @@
 #include "common/kv/items/stored_key.h"
 
 namespace kv {
+namespace {
+
+/// Scan::limits_values shares a number with Scan::which.
+constexpr std::uint64_t limits_values_bit = 4;
+
+}  // namespace
 
 Command command_of(const Scan& scan) {
   Command command;
   command.verb = Verb::scan;
   write_varint(command.value, scan.from);
   write_varint(command.value, scan.keys_most);
-  write_varint(command.value, static_cast<std::uint64_t>(scan.which));
+  write_varint(command.value, static_cast<std::uint64_t>(scan.which) |
+                                  (scan.limits_values ? limits_values_bit : 0));
   write_varint(command.value, scan.now_ms);
   write_varint(command.value, scan.kind ? static_cast<std::uint64_t>(*scan.kind) + 1 : 0);
   write_varint(command.value, scan.database);
@@ -30,7 +37,8 @@ std::optional<Scan> scan_of(ByteView bytes) {
     }
     number = *read;
   }
-  const auto [from, keys_most, which, now_ms, kind, database, overdue_ms] = numbers;
+  const auto [from, keys_most, bits, now_ms, kind, database, overdue_ms] = numbers;
+  const std::uint64_t which = bits & ~limits_values_bit;
   if (which > static_cast<std::uint64_t>(Scan::Which::due) ||
       kind > static_cast<std::uint64_t>(last_of(ItemKind{})) + 1 ||
       (database >= databases && database != Scan::every_database)) {
@@ -43,7 +51,8 @@ std::optional<Scan> scan_of(ByteView bytes) {
               .kind = kind == 0 ? std::nullopt : std::optional{static_cast<ItemKind>(kind - 1)},
               .database = static_cast<unsigned>(database),
               .overdue_ms = overdue_ms,
-              .pattern = std::string{bytes}};
+              .pattern = std::string{bytes},
+              .limits_values = (bits & limits_values_bit) != 0};
 }
 
 void begin_page(Bytes& out, std::uint64_t next, std::uint64_t items, std::uint64_t store_bytes,

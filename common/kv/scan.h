@@ -24,6 +24,19 @@ inline constexpr std::size_t scan_page_bytes_max = 64 * 1024;  // and one key mo
 inline constexpr unsigned scan_place_bits = 44;
 inline constexpr std::uint64_t scan_place_mask = (std::uint64_t{1} << scan_place_bits) - 1;
 
+/// What a page holds so far.
+struct PageSize {
+  /// Clients read a page by one MGET, or rewrite it in one script. So its values should fit into
+  /// one request, if those of Redis's ten keys do.
+  static constexpr std::uint64_t keys_min = 10;
+  static constexpr std::uint64_t value_bytes_enough = 3 * 1024 * 1024;
+
+  std::uint64_t keys = 0;
+  std::uint64_t value_bytes = 0;  // counted only for Scan::limits_values
+
+  bool has_enough_values() const { return value_bytes > value_bytes_enough && keys >= keys_min; }
+};
+
 struct Scan {
   /// `due`: the stored keys (stored_key.h) that expired `overdue_ms` ago or earlier, by the store's
   /// own time. They come from its index, oldest first, in one page.
@@ -44,6 +57,8 @@ struct Scan {
   unsigned database = 0;
   std::uint64_t overdue_ms = 0;
   std::string pattern = "*";
+  /// The page also ends with PageSize::has_enough_values(). Stores know it from feature level 5 on.
+  bool limits_values = false;
 
   bool wants(ByteView stored) const {
     if (which == Which::all && !kind) {

@@ -98,7 +98,7 @@ void Store::list_at(FeatureLevel level, const Scan& scan, commands::Budget& budg
   } else if (scan.keys_most == Scan::every_key) {
     list_all(spaces, scan, budget, listing.keys);
   } else {
-    listing.next = list_page(spaces, scan, budget, listing.keys);
+    list_page(spaces, scan, budget, listing);
   }
 }
 
@@ -160,7 +160,10 @@ void Store::list_all(const Spaces& spaces, const Scan& scan, commands::Budget& b
 
 std::uint64_t Store::scan(const Scan& scan, Bytes& page) const {
   commands::Budget budget;
-  return list_page(spaces_for(newest_feature_level, scan), scan, budget, page);
+  Listing listing{.keys = std::move(page)};
+  list_page(spaces_for(newest_feature_level, scan), scan, budget, listing);
+  page = std::move(listing.keys);
+  return listing.next;
 }
 
 std::pair<std::uint64_t, std::uint64_t> Store::addresses_of(const Scan& scan, std::uint64_t next) {
@@ -174,19 +177,21 @@ std::pair<std::uint64_t, std::uint64_t> Store::addresses_of(const Scan& scan, st
 ///
 /// Each step sorts the entries of a range of places, which ends with the narrowest subtable. The
 /// first range may end earlier, where the page will very likely be full.
-std::uint64_t Store::list_page(const Spaces& spaces, const Scan& scan, commands::Budget& budget,
-                               Bytes& page) const {
+void Store::list_page(const Spaces& spaces, const Scan& scan, commands::Budget& budget,
+                      Listing& listing) const {
+  Bytes& page = listing.keys;
   std::uint64_t keys_left = std::min<std::uint64_t>(scan.keys_most, scan_keys_max);
   const bool is_matching = scan.keys_most == Scan::matching_keys;
   const std::uint64_t far = is_matching ? (scan.from & scan_place_mask) + matching_places_min : 0;
   std::size_t seen = 0;
   std::uint64_t last_place = UINT64_MAX;
-  std::uint64_t next = 0;
+  listing.next = 0;
   const auto add_to_page = [&](const PlacedEntries::Entry& entry) {
     const bool is_full = keys_left == 0 || page.size() >= scan_page_bytes_max ||
+                         listing.page_size.has_enough_values() ||
                          seen >= (entry.place < far ? matching_entries_max : scan_entries_max);
     if (std::exchange(last_place, entry.place) != entry.place && is_full) {
-      next = entry.place;
+      listing.next = entry.place;
       return false;
     }
     ++seen;
@@ -194,6 +199,10 @@ std::uint64_t Store::list_page(const Spaces& spaces, const Scan& scan, commands:
         shown && (!is_matching || commands::matches_glob(scan.pattern, *shown))) {
       write_string(page, *shown);
       keys_left -= keys_left > 0 ? 1 : 0;
+      ++listing.page_size.keys;
+      if (scan.limits_values) {
+        listing.page_size.value_bytes += content_bytes(item_of(entry.stored));
+      }
     }
     return true;
   };
@@ -225,7 +234,6 @@ std::uint64_t Store::list_page(const Spaces& spaces, const Scan& scan, commands:
     from = end;
   }
   budget.spend(work_of_a_place * (seen + subtable_items_max));
-  return next;
 }
 
 }  // namespace kv

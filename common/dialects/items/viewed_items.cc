@@ -122,23 +122,26 @@ Totals ViewedItems::totals() {
 Basis ViewedItems::begin_run() {
   misses_ = has_met_undecided_ = has_read_expired_ = false;
   if (reuses_keys_) {
-    return {.now_ms = now_ms_, .feature_level = newest_feature_level};
+    return {.now_ms = now_ms_, .feature_level = level_, .ahead_ms = ahead_ms_};
   }
   keys_.clear();
   lists_.clear();
   bytes_ = value_bytes_ = 0;
   set_guard_bytes(0);
   if (!view_) {
-    return {.now_ms = Stamp::time_unknown, .feature_level = newest_feature_level};
+    return {.now_ms = Stamp::time_unknown, .feature_level = level_};
   }
   // An unsettled expiry makes a run write, and then others can overtake it. At the store's own time
   // there is none. That time will do if it is no earlier than the last run's.
   const StoreView::Facts& facts = view_->facts();
+  // Level 1 has rules that bind only the store, such as that a list erases all expired items.
+  level_ = std::max(facts.basis.feature_level, first_feature_level + 1);
   const bool takes_settled =
       sees_ == Sees::values && may_have_met_expired_ && facts.settled_ms >= now_ms_;
   now_ms_ = takes_settled ? facts.settled_ms : facts.basis.now_ms;
+  ahead_ms_ = facts.basis.ahead_ms;
   may_have_met_expired_ = has_expired(now_ms_);
-  return {.now_ms = now_ms_, .feature_level = newest_feature_level};
+  return {.now_ms = now_ms_, .feature_level = level_, .ahead_ms = ahead_ms_};
 }
 
 void ViewedItems::end_run() {

@@ -49,6 +49,7 @@ class ViewedItems final : public DoorItems {
   Program wanted() const override;
   std::vector<Question> guards() const override;
   std::uint64_t run_ms() const override { return now_ms_ > Stamp::time_unknown ? now_ms_ : 0; }
+  std::uint64_t run_ahead_ms() const override { return ahead_ms_; }
   bool is_of_one_moment() const override { return !reuses_keys_; }
   void learn(const std::vector<Question>& asked, const ProgramReply& reply,
              const std::shared_ptr<StoreView>& view) override;
@@ -76,6 +77,8 @@ class ViewedItems final : public DoorItems {
   // Of the current run.
   ReadSet keys_;
   std::uint64_t now_ms_ = Stamp::time_unknown;
+  std::uint64_t ahead_ms_ = 0;
+  FeatureLevel level_ = newest_feature_level;  // of the last view
   std::map<Bytes, Listed> lists_;
   std::size_t bytes_ = 0;  // of keys and values
   std::size_t value_bytes_ = 0;
