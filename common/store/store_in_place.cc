@@ -129,7 +129,7 @@ std::size_t Store::apply_in_place(const Request& request, std::uint64_t now_ms, 
 void Store::put_in_place(const HashedKey& key, ByteView value, Notice notice,
                          std::uint64_t now_ms) {
   time_ms_ = std::max(time_ms_, now_ms);
-  ++revision_;
+  raise_revision();
   ++early_writes_;
   if (recorder_) {
     recorder_->add_string(key.key, value, notice, revision_);

@@ -8,7 +8,7 @@ namespace kv {
 bool Store::enter_epoch(const Stamp& stamp) {
   if (lacks_epoch(stamp) && stamp.now_ms > Stamp::time_unknown) {
     const Revision least = stamp.feature_level > first_feature_level ? epoch_least : 0;
-    jump_to(std::max(epoch_at(stamp.now_ms), least));
+    jump_to(std::max(epoch_at(StoreTime{stamp.now_ms, stamp.ahead_ms}.utc_ms()), least));
   }
   return !lacks_epoch(stamp);
 }
@@ -17,6 +17,19 @@ void Store::jump_to(Revision epoch) {
   skipped_ = {.from = revision_, .to = epoch};
   awaits_epoch_ = false;
   see_revision(epoch);
+}
+
+void Store::begin_at(const LocalEpoch& epoch) {
+  jump_to(epoch.revision);
+  erasures_.set_floor(epoch.revision);
+  if (epoch.await_due) {
+    await_due_ = epoch.await_due;
+    revision_due_ = epoch.revision;
+  }
+}
+
+void Store::await_revision() {
+  revision_due_ = await_due_(revision_);
 }
 
 void Store::see_planned(Revision revision) {

@@ -71,7 +71,7 @@ Reply StoreLock::try_to_take(Instant until, const Interrupted& interrupted) {
   return outcome.value_or(held_by_another());
 }
 
-/// Phase 2's revisions, and so the tokens, rise across its restarts only after a watch.
+/// The queue needs the history of its list, which phase 2 keeps only from its first watch on.
 Reply StoreLock::watch_once_a_connection(const Interrupted& interrupted) {
   if (connections_at_watch_ != 0 && connections_at_watch_ == store_.connections()) {
     return {};
@@ -168,11 +168,10 @@ std::optional<Reply> StoreLock::claim(std::vector<Guard> guards) {
   return reply.status == Status::conflict ? std::nullopt : std::optional{reply};
 }
 
-/// Renews a lock whose renewal is due already, or whose token may come from a restarted server.
+/// Renews a lock whose renewal is due already.
 Reply StoreLock::confirm(Reply taken) {
-  if (connections_at_watch_ != store_.connections() || host::run_now() >= written_at_ + life_ / 3) {
-    taken = watch_once_a_connection({});
-    taken = taken.status == Status::ok ? renew(StoreCalls::answer_timeout) : taken;
+  if (host::run_now() >= written_at_ + life_ / 3) {
+    taken = renew(StoreCalls::answer_timeout);
   }
   if (taken.status == Status::ok && host::run_now() >= written_at_ + life_ * 2 / 3) {
     erase();  // others may be faster. If this fails, the lock expires

@@ -30,6 +30,9 @@ class Erasures {
     return erasures;
   }
 
+  /// No key has a lower revision. That takes no memory, and is not encoded.
+  void set_floor(Revision revision) { floor_ = revision; }
+
   void add(std::uint64_t hash, Revision revision) {
     if (revision <= oldest_revision) {
       return;
@@ -47,7 +50,8 @@ class Erasures {
       return frozen_.at(hash).revision;
     }
     const auto [one, two, three] = cells_of(hash);
-    return cells_.empty() ? oldest_revision : std::min({cells_[one], cells_[two], cells_[three]});
+    return cells_.empty() ? floor_
+                          : std::max(floor_, std::min({cells_[one], cells_[two], cells_[three]}));
   }
 
   /// Returns the key's revision, which stays until the key is thawed or erased. Nothing of that is
@@ -113,6 +117,7 @@ class Erasures {
 
   std::vector<Revision> cells_;  // empty until the first erasure
   std::size_t raised_ = 0;
+  Revision floor_ = oldest_revision;
   std::unordered_map<std::uint64_t, Frozen> frozen_;
 };
 

@@ -96,8 +96,8 @@ class WatchedShards final : public Service {
   WatchedShards() {
     store_.set_clock([this] { return now_ms; });
     store_.observe_locks([this](const auto& taken) { was_ordered_ = taken.is_ordered; });
-    store_.publish_on_demand(
-        feed_, [this] { return now_ms; }, [] { return epoch; });
+    store_.begin_at({epoch}, feed_);
+    store_.publish_on_demand(feed_, [this] { return now_ms; });
   }
 
   void submit(const Command& command, Done done) override { done(apply(command)); }
@@ -362,7 +362,9 @@ BOOST_AUTO_TEST_CASE(shards_give_their_changes_one_order) {
   std::uint64_t now_ms = 1000;
   store.set_clock([&] { return ++now_ms; });
   ChangeFeed feed;
-  store.publish_to(feed, 100);
+  store.begin_at({100}, feed);
+  store.publish_on_demand(feed, [] { return 1; });
+  const ChangeFeed::Reader subscriber{feed, [] {}};
   Reply reply;
   for (int i = 0; i < 50; ++i) {
     const std::string key = std::to_string(i);
@@ -412,7 +414,7 @@ BOOST_AUTO_TEST_CASE(a_watch_that_returns_after_a_pause_misses_nothing_silently)
   WatchedShards world;
   world.put("quiet");
   const Position before = watch_once(world, {.is_prefix = true}).position;
-  BOOST_TEST(before.revision == WatchedShards::epoch);
+  BOOST_TEST(before.revision == WatchedShards::epoch + 2);  // the write, and the shards' gap
   world.now_ms += ChangeFeed::linger_ms_min;
   Revision highest = 0;
   for (int i = 0; i < 20; ++i) {
