@@ -24,7 +24,7 @@ from harness.waiting import eventually
 
 OLD_BIN = os.environ["QUINTET_OLD_BIN"]
 # The highest feature level of each version.
-LEVELS = {"0.3.0": 1, "0.4.0": 2, "0.5.0": 3, "0.6.0": 3, "0.7.0": 4, "0.8.0": 4}
+LEVELS = {"0.3.0": 1, "0.4.0": 2, "0.5.0": 3, "0.6.0": 3, "0.7.0": 4, "0.8.0": 5}
 OLD, NEW = (LEVELS[re.search(r"\d+\.\d+\.\d+", run(program("phase5_server", folder), "--version").out)[0]]
             for folder in (OLD_BIN, BIN))
 NODES = (1, 2, 3)
@@ -34,7 +34,8 @@ PAUSE_S = 0.01  # after a refusal
 
 COUNT = "local n = (redis.call('get', KEYS[1]) or 0) + 1 redis.call('set', KEYS[1], n) return n"
 SURVEY = """local keys, page = redis.call('keys', '*'), redis.call('scan', 0, 'count', 5)
-redis.call('hset', KEYS[1], 'keys', #keys, 'page', #page[2], 'size', redis.call('dbsize'))"""
+local usual = redis.call('scan', 0)
+redis.call('hset', KEYS[1], 'keys', #keys, 'page', #page[2], 'usual', #usual[2], 'size', redis.call('dbsize'))"""
 MOVE = """for _, member in ipairs(redis.call('zrange', KEYS[1], 0, 2)) do
 redis.call('zrem', KEYS[1], member) redis.call('sadd', KEYS[2], member) end"""
 READS = {"string": ["GET"], "hash": ["HGETALL"], "set": ["SMEMBERS"], "zset": ["ZRANGE", 0, -1, "WITHSCORES"]}

@@ -14,7 +14,7 @@ from harness.waiting import becomes, eventually
 pytestmark = pytest.mark.ci
 
 PHASES = [pytest.param(3, marks=pytest.mark.deep), pytest.param(4, marks=pytest.mark.deep), 5]
-OLD, NEW = 1, 4  # the feature levels of two programs
+OLD, NEW = 1, 5  # the feature levels of two programs
 WRITE_INTERVAL_S = 0.005
 
 
@@ -80,20 +80,20 @@ def test_a_restored_cluster_keeps_the_level_of_its_backup(replicas, level):
 
 
 def test_ctl_shows_and_raises_the_level_of_a_local_cluster(box):
-    cluster = Cluster(box, 3, replicas=3, feature_level_max=6)
+    cluster = Cluster(box, 3, replicas=3, feature_level_max=NEW + 2)
 
     def status_shows(pattern):
         eventually(lambda: cluster.ctl("status", status=None).out, re.compile(pattern, re.M).search)
 
-    status_shows(r"^feature level: 4\. All replicas support 6")
+    status_shows(rf"^feature level: {NEW}\. All replicas support {NEW + 2}")
     assert "is not a feature level" in cluster.ctl("raise", "two", status=1).err
-    assert "node 1 supports only feature level 6" in cluster.ctl("raise", 7, status=1).err
-    cluster.ctl("raise", 5)
-    status_shows(r"^feature level: 5\. ")
+    assert f"node 1 supports only feature level {NEW + 2}" in cluster.ctl("raise", NEW + 3, status=1).err
+    cluster.ctl("raise", NEW + 1)
+    status_shows(rf"^feature level: {NEW + 1}\. ")
     eventually(lambda: cluster.ctl("raise", 1, status=None),
                lambda done: done.status == 1 and "never falls" in done.err)
-    assert "the feature level is 6" in cluster.ctl("upgrade").out
-    status_shows("^feature level: 6$")
+    assert f"the feature level is {NEW + 2}" in cluster.ctl("upgrade").out
+    status_shows(f"^feature level: {NEW + 2}$")
 
 
 @pytest.mark.deep
@@ -121,7 +121,7 @@ def test_a_cluster_under_load_goes_to_a_new_program_and_back_and_loses_no_write(
     install(OLD, 3, 2, 1)
     assert "the feature level is 1" in ctl.does("upgrade")
     install(NEW, 1, 2, 3)
-    assert "the feature level is 4" in ctl.does("upgrade")
+    assert f"the feature level is {NEW}" in ctl.does("upgrade")
     ctl.does("raise", NEW)
     ctl.refuses("never falls", "upgrade", OLD)
     writer.continues()
@@ -144,10 +144,10 @@ def test_the_old_program_returns_until_the_raise_and_is_refused_after_it(box, re
     address = box.free_address()
     joiner = replicas.start(4, rpc=address, peers=replicas.peers({4: address}), join=True, feature_level_max=OLD)
     change(members, ADD, 4, address, refusal="node 4 supports only feature level 1")
-    joiner.err.shows("the cluster is at feature level 4, and this program supports only 1")
+    joiner.err.shows(f"the cluster is at feature level {NEW}, and this program supports only 1")
     replicas.works()
     old = replicas.start(3, must_start=False, feature_level_max=OLD)
-    old.err.shows("data3 is too new: the cluster is at feature level 4")
+    old.err.shows(f"data3 is too new: the cluster is at feature level {NEW}")
     assert old.wait() == 1
     replicas.start(3, feature_level_max=NEW)
     replicas.works()

@@ -260,10 +260,11 @@ OperatedProtocol::Flags OperatedCluster::flags_of(NodeId self, std::uint64_t see
     connections_->write_flags(self, named);
   }
   const bool is_old = habits_.upgrades && self.value == 1 && starting.first_seed == 0;
+  const FeatureLevel old_level = seed % 3 == 0 ? newest_feature_level - 1 : first_feature_level;
   starting.first_seed = starting.first_seed == 0 ? seed : starting.first_seed;
   return {.nodes = std::move(named),
           .seed = habits_.keeps_seed ? starting.first_seed : seed,
-          .feature_level_max = is_old ? first_feature_level : newest_feature_level};
+          .feature_level_max = is_old ? old_level : newest_feature_level};
 }
 
 // --- the console ---------------------------------------------------------------------------------

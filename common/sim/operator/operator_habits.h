@@ -21,8 +21,8 @@ struct OperatorHabits {
   bool keeps_seed = false;     // the operator gives a node the same --seed at every start
   bool forces = false;         // the operator repeats a refused removal with --force
   bool has_addresses = false;  // the replicas have addresses, and use Connections
-  /// Node 1 begins with a program of feature level 1. The operator replaces that program, and then
-  /// raises the level.
+  /// Node 1 begins with a program of feature level 1, or of the level before the newest. The
+  /// operator replaces that program, and then raises the level.
   bool upgrades = false;
   /// The operator changes nothing until a replica reports damaged data. Before that, a new member
   /// could copy the damage, and a removal could leave the undamaged replicas without a majority.

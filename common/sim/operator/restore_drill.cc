@@ -107,7 +107,7 @@ RestoreDrill::RestoreDrill(World& world, OperatedProtocol& protocol,
     all_.push_back(each->id());
     each->use(connections_);
   }
-  world.stamp = [&world] {
+  world.stamp = [&world](auto&&...) {
     const auto passed = std::chrono::duration_cast<milliseconds>(world.now().time_since_epoch());
     return Stamp{.now_ms =
                      backup_time_ms + backup_age_ms + static_cast<std::uint64_t>(passed.count())};
