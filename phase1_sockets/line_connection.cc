@@ -26,12 +26,11 @@ void LineConnection::submit(std::uint64_t number, Command& command) {
   if (context_.logs_requests) {
     context_.log.request(logged_client(), number, command);
   }
-  // try_now() executes a request without an ID, and gives its reply.
+  // A write with an ID may be a retry. try_now() executes it unless the Deduplicator knows the ID.
   if (ReplyView reply; context_.service.try_now(command, reply)) {
     return answer(number, reply, *output_);
   }
-  // A request with an ID may be a retry. gather() executes it unless the Deduplicator knows the ID.
-  // The callback gets the reply: in phase 1 at once, and from a replica later.
+  // Extension: a replica's reply comes later.
   context_.service.gather(command, [this, number](const Reply& reply) { on_reply(number, reply); });
 }
 

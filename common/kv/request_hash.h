@@ -3,8 +3,9 @@
 
 #include <cstdint>
 
+#include <boost/endian/conversion.hpp>
+
 #include "common/core/hash.h"
-#include "common/core/varint.h"
 #include "common/kv/command.h"
 
 namespace kv {
@@ -14,9 +15,8 @@ namespace kv {
 inline std::uint64_t request_hash(const Command& command) {
   std::uint64_t hash = 0;
   const auto add = [&hash](ByteView text, std::uint64_t number) {
-    Bytes digits;
-    write_fixed(digits, number);
-    hash = hash_of(text, hash_of(digits, hash));
+    boost::endian::native_to_little_inplace(number);
+    hash = hash_of(text, hash_of({reinterpret_cast<const char*>(&number), sizeof number}, hash));
   };
   add(command.key, static_cast<std::uint64_t>(command.verb));
   add(command.value, command.lives_ms != 0 ? 1 : 0);

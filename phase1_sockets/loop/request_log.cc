@@ -7,7 +7,6 @@
 #include "common/os/clock.h"
 #include "common/os/process/this_thread.h"
 #include "common/wire/logfmt.h"
-#include "common/wire/text/line.h"
 
 namespace kv::sockets {
 namespace {
@@ -60,9 +59,8 @@ class RequestLog::LineWriter {
     if (origin.client.empty() && origin.sequence == 0) [[likely]] {
       return text(client.transport).number(client.connection).text(".").number(number_of_request);
     }
-    quoted_.clear();
-    wire::append_origin(quoted_, origin);
-    return text(quoted_);
+    text(origin.client);  // as wire::append_origin()
+    return origin.sequence == 0 ? *this : text(".").number(origin.sequence);
   }
   const char* at() const { return at_; }
 

@@ -116,6 +116,11 @@ std::pair<std::string, std::string> halves(const std::string& line, std::string_
 class MapService final : public Service {
  public:
   void submit(const Command& command, Done done) override { done(apply(command)); }
+  bool try_now(const Command& command, ReplyView& reply) override {
+    reply = last_ = apply(command);
+    return true;
+  }
+  bool is_local() const override { return true; }
   bool healthy() const override { return true; }
 
   std::map<std::string, std::string> values;
@@ -139,6 +144,8 @@ class MapService final : public Service {
     }
     return {};
   }
+
+  Reply last_;
 };
 
 struct World {
@@ -429,9 +436,8 @@ BOOST_AUTO_TEST_CASE(the_limits_the_protocol_page_names_are_those_of_the_code) {
   static_assert(wire::datagram_bytes_max == 65'507 && wire::legacy_text_bytes_max == 65'535);
   BOOST_TEST(says("A datagram carries at most 65,507 bytes"));
   constexpr sockets::Deduplicator::Options options;
-  static_assert(options.entries_max == 1'048'576 && options.bytes_max >> 20 == 128 &&
-                options.waiting_max == 8);
-  BOOST_TEST(says("up to 1,048,576 IDs or 128 MiB"));
+  static_assert(options.entries_max == 1'048'576);
+  BOOST_TEST(says("up to 1,048,576 writes"));
 }
 
 BOOST_AUTO_TEST_SUITE_END()

@@ -53,12 +53,18 @@ struct World {
 
   struct Counting : Service {
     explicit Counting(ShardedStore& its_store) : store(its_store) {}
-    void submit(const Command& command, Done done) override {
-      Reply reply;
+    void submit(const Command& command, Done done) override { done(apply(command)); }
+    bool try_now(const Command& command, ReplyView& reply) override {
+      reply = apply(command);
+      return true;
+    }
+    const Reply& apply(const Command& command) {
+      static thread_local Reply reply;
       store.apply(command, reply);
       ++executed;
-      done(reply);
+      return reply;
     }
+    bool is_local() const override { return true; }
     bool healthy() const override { return true; }
 
     ShardedStore& store;

@@ -1,49 +1,47 @@
-// Executes each operation with an ID once, however often its request arrives.
+// Executes each write with an ID once, however often its request arrives.
 //
-// It stands in front of a Service that ignores IDs, such as a plain store. The first request with
-// an ID goes through, and its answer is kept. A retry gets the same answer, and waits if the first
-// request is still running. Don't use it in front of a replica: a replica has sessions, which do
-// the same and survive a crash.
+// It stands in front of a local Service, which ignores IDs. The first write with an ID goes
+// through, and a retry gets the same status, reason and revision. A read is executed each time, and
+// leaves nothing here. A replica needs no Deduplicator: it has sessions, which survive a crash.
 //
-// The table is limited and drops the oldest answers first. A retry that comes after its answer was
-// dropped is executed again. At the highest rate of the front door, answers stay for about a
-// second; at normal rates for minutes.
+// It remembers about the latest million writes, in 40 MiB, and never refuses a new ID. A retry that
+// comes after its write was forgotten is executed again. At the highest rate of the front door,
+// that takes less than a second; at normal rates it takes minutes.
+//
+// An ID is known by 100 bits of a hash with a random seed. So a new ID is mistaken for a remembered
+// one with a probability of 2^-80: at ten million writes a second, once in three billion years.
+// Even then the client gets an error, unless both requests are the same too.
 #pragma once
 
-#include <array>
 #include <cstdint>
 #include <deque>
 #include <functional>
 #include <memory>
 #include <string>
-#include <unordered_map>
 #include <vector>
 
 #include "common/core/mutex.h"
 #include "common/kv/command.h"
 #include "common/kv/service.h"
+#include "common/store/service/id_table.h"
 
 namespace kv::sockets {
 
-/// The class is thread-safe, and the inner service may answer on any thread. IDs are divided into
-/// shards with one lock each. No lock is held while the inner service or a Done runs. Commands
-/// without an ID pass without a lock.
+/// The class is as thread-safe as the inner service. IDs are divided into shards with one lock
+/// each. A write holds that lock while it runs, so a retry on another thread waits for its result.
+/// Other commands pass without a lock.
 class Deduplicator final : public Service {
  public:
-  static constexpr std::size_t shards = 16;  // each has an equal share of the limits below
+  static constexpr std::size_t shards = 16;  // each has an equal share of the entries
 
   struct Options {
-    std::size_t entries_max = 1024 * 1024;
-    std::size_t bytes_max = 128 * 1024 * 1024;  // as entry_bytes() counts; at least bytes_least
-    std::size_t waiting_max = 8;                // retries of one ID while it is running
+    std::size_t entries_max = shards * IdTable::capacity_max;  // or a lower power of two
     /// This seeds the hash of IDs. Draw it at random, so that clients can't choose colliding IDs.
     std::uint64_t seed = 0;
   };
-  /// With this budget, the longest answer fits into each shard.
-  static constexpr std::size_t bytes_least = shards * 2 * value_bytes_max;
 
   explicit Deduplicator(Service& inner) : Deduplicator(inner, Options{}) {}
-  /// `inner` must outlive this. This must outlive all answers of `inner`.
+  /// `inner` must be local, and must outlive this.
   Deduplicator(Service& inner, Options options);
 
   /// `observer` is called for each request that is not executed because its ID is known, on that
@@ -52,88 +50,52 @@ class Deduplicator final : public Service {
     repetition_observer_ = std::move(observer);
   }
 
-  /// What happens to an ID depends on its result:
-  /// - ok, not_found, conflict, bad_request: kept. A retry gets the same answer.
-  /// - aborted, unavailable: certainly not executed, so forgotten. A retry is executed.
-  /// - unknown: kept, because it may have been executed, and a second execution would be wrong. To
-  ///   be certain, a client reads the key and then uses a new ID.
+  /// Executes every command. What happens to the ID of a write depends on its result:
+  /// - ok, not_found, conflict, bad_request, unknown: remembered. A retry gets the same reply, but
+  ///   without a value. Only a program has one, and no client's dialect gives a program an ID.
+  /// - aborted, unavailable: certainly not executed, so a retry is executed.
   ///
-  /// The class also gives answers of its own: bad_request if the ID belonged to another request;
-  /// unknown if too many retries wait already; unavailable if all entries of a shard are running.
+  /// The reply is bad_request if the ID belonged to another write.
+  bool try_now(const Command& command, ReplyView& reply) override {
+    return needs_entry(command) ? write_once(command, reply) : inner_.try_now(command, reply);
+  }
   void submit(const Command& command, Done done) override;
 
-  /// This override makes the normal path one call shorter.
-  void gather(const Command& command, Done done) override { submit(command, std::move(done)); }
-  bool try_now(const Command& command, ReplyView& reply) override {
-    return command.origin.client.empty() && inner_.try_now(command, reply);
-  }
   void begin() override { inner_.begin(); }
   ChangeFeed* feed() override { return inner_.feed(); }
-  bool is_local() const override { return inner_.is_local(); }
+  bool is_local() const override { return true; }
   Store* near_store() override { return inner_.near_store(); }
   Shards* near_shards() override { return inner_.near_shards(); }
   Alone run_alone(const Work& work) override { return inner_.run_alone(work); }
-  Order order() const override { return inner_.order(); }
-  FeatureLevel store_level() const override { return inner_.store_level(); }
-  bool gives_views() const override { return inner_.gives_views(); }
-
   bool healthy() const override { return inner_.healthy(); }
 
   std::size_t entries() const;
   std::size_t bytes() const;
 
  private:
-  struct Id {
-    std::string client;
-    std::uint64_t sequence = 0;
-    std::uint64_t hash = 0;  // of both parts
-    bool operator==(const Id&) const = default;
-  };
-  struct IdHash {
-    std::size_t operator()(const Id& id) const noexcept { return id.hash; }
-  };
-  struct Entry {
-    std::uint64_t request = 0;  // a hash of the request
-    bool answered = false;
-    Status status = Status::ok;
-    std::shared_ptr<const Reply> full_reply;  // the complete reply, unless a status is enough
-    std::vector<Done> waiting;  // until it is answered: the first request and its retries
-  };
-  using Entries = std::unordered_map<Id, Entry, IdHash>;
-  using Node = Entries::value_type;  // its address never changes
+  /// A store gives only a few different reasons. Beyond this many, a retry gets none.
+  static constexpr std::size_t reasons_max = 256;
 
   struct alignas(64) Shard {
+    explicit Shard(std::size_t capacity) : table(capacity) {}
+
     mutable Mutex mutex;
-    /// The running and the answered operations.
-    Entries entries QUINTET_GUARDED_BY(mutex);
-    /// The answered ones, oldest first.
-    std::deque<const Node*> answered QUINTET_GUARDED_BY(mutex);
-    std::size_t bytes QUINTET_GUARDED_BY(mutex) = 0;  // of the answered ones
-  };
-  struct Arrival {
-    Node* first = nullptr;                    // not null: execute it
-    bool waits = false;                       // answer it when the first one ends
-    Status status = Status::ok;               // otherwise answer now with this status …
-    std::shared_ptr<const Reply> full_reply;  // … or this reply
-    bool is_repetition = false;
+    IdTable table QUINTET_GUARDED_BY(mutex);
+    /// The texts of WriteResult::reason. They never move, so a reply may point to them.
+    std::deque<std::string> reasons QUINTET_GUARDED_BY(mutex) = {""};
   };
 
-  void submit_once(const Command& command, Done done);
-  Shard& shard_of(const Id& id) { return shards_[id.hash % shards]; }
-  Arrival admit(Shard& shard, Id id, std::uint64_t request, Done& done);
-  Arrival repeat(Entry& entry, std::uint64_t request, Done& done) const;
-  void finish(Node& node, const Reply& reply);
-  void keep(Shard& shard, Node& node, const Reply& reply) QUINTET_REQUIRES(shard.mutex);
-  static void drop_oldest(Shard& shard) QUINTET_REQUIRES(shard.mutex);
-  static std::size_t entry_bytes(const Node& node);
+  static bool needs_entry(const Command& command) {
+    return !command.origin.client.empty() && changes_something(command.verb);
+  }
+  bool write_once(const Command& command, ReplyView& reply);
+  bool admit(Shard& shard, IdHash id, const Command& command, ReplyView& reply);
+  static std::uint8_t number_of(Shard& shard, std::string_view why) QUINTET_REQUIRES(shard.mutex);
 
   Service& inner_;
-  const Options options_;
-  std::array<Shard, shards> shards_;
+  const std::uint64_t seed_;
+  std::vector<std::unique_ptr<Shard>> shards_;
   std::function<void(const Origin&)> repetition_observer_;
 };
-
-// Its name in release 0.2.0.
-using OnceService = Deduplicator;
 
 }  // namespace kv::sockets

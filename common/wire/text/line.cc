@@ -1,6 +1,7 @@
 #include "common/wire/text/line.h"
 
 #include <algorithm>
+#include <array>
 #include <charconv>
 #include <utility>
 
@@ -48,22 +49,52 @@ ByteView take_word(ByteView& text) {
 
 // --- IDs -----------------------------------------------------------------------------------------
 
-constexpr bool is_id_byte(char byte) {
-  return (byte >= 'a' && byte <= 'z') || (byte >= 'A' && byte <= 'Z') ||
-         (byte >= '0' && byte <= '9') || byte == '_' || byte == '-';
+constexpr std::array<bool, 256> id_bytes = [] {
+  std::array<bool, 256> table{};
+  for (std::size_t byte = 0; byte < table.size(); ++byte) {
+    table[byte] = (byte >= 'a' && byte <= 'z') || (byte >= 'A' && byte <= 'Z') ||
+                  (byte >= '0' && byte <= '9') || byte == '_' || byte == '-';
+  }
+  return table;
+}();
+
+/// Returns the length of the part of an ID at the front of `text`, or 0 if it is too long.
+std::size_t id_part_length(ByteView text) {
+  std::size_t length = 0;
+  while (length < text.size() && id_bytes[static_cast<unsigned char>(text[length])]) {
+    ++length;
+  }
+  return length <= origin_part_bytes_max ? length : 0;
 }
 
 bool is_id_part(std::string_view part) {
-  return !part.empty() && part.size() <= origin_part_bytes_max &&
-         std::ranges::all_of(part, is_id_byte);
+  return !part.empty() && id_part_length(part) == part.size();
 }
 
-/// Parses a positive number in the form that to_chars() writes; otherwise returns 0.
-std::uint64_t sequence_of(std::string_view text) {
+/// Moves an ID from the front of `text` into the empty `origin`. The ID must end with `text`, or at
+/// a blank. If this returns false, nothing has changed.
+bool take_id(ByteView& text, Origin& origin) {
+  const std::size_t dot = id_part_length(text);
+  if (dot == 0 || dot == text.size() || text[dot] != '.') {
+    return false;
+  }
+  const ByteView rest = text.substr(dot + 1);
+  const auto ends_at = [rest](std::size_t at) { return at == rest.size() || rest[at] == ' '; };
+  // A sequence is a positive number in the form that to_chars() writes.
   std::uint64_t sequence = 0;
-  const char* const end = text.data() + text.size();
-  const auto [stop, error] = std::from_chars(text.data(), end, sequence);
-  return error == std::errc{} && stop == end && text.front() != '0' ? sequence : 0;
+  const auto [stop, error] = std::from_chars(rest.data(), rest.data() + rest.size(), sequence);
+  auto length = static_cast<std::size_t>(stop - rest.data());
+  if (error != std::errc{} || rest.front() == '0' || !ends_at(length)) {
+    sequence = 0;
+    length = id_part_length(rest);
+    if (length == 0 || !ends_at(length)) {
+      return false;
+    }
+  }
+  origin.sequence = sequence;
+  origin.client.append(text.substr(0, sequence > 0 ? dot : dot + 1 + length));
+  text = rest.substr(length);
+  return true;
 }
 
 void clear(Origin& origin) {
@@ -80,19 +111,28 @@ bool take_origin(ByteView& line, Origin& origin) {
     return true;
   }
   ByteView rest = line.substr(1);
-  if (!parse_origin(take_word(rest), origin)) {
+  if (!take_id(rest, origin)) {
     return false;
   }
-  line = rest;
+  line = rest.substr(rest.empty() ? 0 : 1);
   return true;
 }
 
 void append_id(Bytes& out, const Origin& origin) {
-  if (!origin.client.empty()) {
-    out += '@';
-    append_origin(out, origin);
-    out += ' ';
+  if (origin.client.empty()) {
+    return;
   }
+  // Each append to a string costs as much as writing a short ID, so there are few of them.
+  std::array<char, 24> rest;
+  char* end = rest.data();
+  if (origin.sequence > 0) {
+    *end++ = '.';
+    end = std::to_chars(end, &rest.back(), origin.sequence).ptr;
+  }
+  *end++ = ' ';
+  out += '@';
+  out += origin.client;
+  out.append(rest.data(), static_cast<std::size_t>(end - rest.data()));
 }
 
 // --- requests ------------------------------------------------------------------------------------
@@ -518,14 +558,7 @@ bool parse_line_answer(ByteView line, LineAnswer& answer) {
 
 bool parse_origin(std::string_view id, Origin& origin) {
   clear(origin);
-  const std::size_t dot = id.find('.');
-  if (dot == std::string_view::npos || !is_id_part(id.substr(0, dot)) ||
-      !is_id_part(id.substr(dot + 1))) {
-    return false;
-  }
-  origin.sequence = sequence_of(id.substr(dot + 1));
-  origin.client.assign(origin.sequence > 0 ? id.substr(0, dot) : id);
-  return true;
+  return !holds(id, ' ') && take_id(id, origin);
 }
 
 void append_origin(Bytes& out, const Origin& origin) {
