@@ -125,13 +125,11 @@ void UdpServer::execute(Command& command, Request& request) {
   if (context_.logs_requests) {
     context_.log.request(logged_client(request.from), request.number, command);
   }
-  // try_now() executes a request without an ID, and gives its reply.
+  // A write with an ID may be a retry. try_now() executes it unless the Deduplicator knows the ID.
   if (ReplyView reply; context_.service.try_now(command, reply)) {
     return answer(command, reply, request);
   }
-  // A request with an ID may be a retry. submit() executes it unless the Deduplicator knows the ID,
-  // and calls answer(). It is in replicated/udp_replies.cc, because a replica's reply comes later.
-  submit(command, request);
+  submit(command, request);  // extension: a replica's reply comes later (replicated/udp_replies.cc)
 }
 
 // --- step 5: answer ------------------------------------------------------------------------------
@@ -213,7 +211,7 @@ UdpServer::UdpServer(LoopContext& context, Descriptor socket, std::uint64_t id,
       id_(id),
       limits_(limits),
       controls_(brings_destinations(socket_.number()) ? batch_max : 0),
-      late_(*context.loop, [this](Late& late) { answer_late(late.ticket, late.reply); }) {
+      late_(*context.loop, [this](Late& late) { deliver(late); }) {
   event_ = context.loop->watch<&UdpServer::again>(socket_, *this, EV_ET);
 }
 

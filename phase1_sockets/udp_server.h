@@ -10,6 +10,7 @@
 #include <sys/socket.h>
 
 #include <array>
+#include <atomic>
 #include <cstddef>
 #include <cstdint>
 #include <memory>
@@ -39,6 +40,8 @@ class UdpServer final : private Again {
 
   /// This many requests may wait for a late service. Further ones get UNAVAILABLE.
   static constexpr std::size_t in_flight_max = 4096;
+  /// Values of this size may be on their way from a late service. Further reads get UNAVAILABLE.
+  static constexpr std::size_t transit_bytes_max = 16 * 1024 * 1024;
   static constexpr std::size_t batch_max = 64;
 
   /// After drain() it reads until the socket is empty, but no more batches than its buffer holds.
@@ -105,6 +108,7 @@ class UdpServer final : private Again {
   void submit(const Command& command, const Request& request);
   std::uint32_t take_ticket();
   void on_reply(std::uint32_t ticket, const Reply& reply);
+  void deliver(Late& late);
   void answer_late(std::uint32_t ticket, const Reply& reply);
 
   LoopContext& context_;
@@ -131,6 +135,7 @@ class UdpServer final : private Again {
   std::vector<std::uint32_t> free_tickets_;
   std::size_t unanswered_ = 0;
   Inbox<Late> late_;
+  std::atomic<std::size_t> transit_bytes_{0};  // of the values in late_
 
   Alarm shrink_{*context_.loop, [this] { free_buffers_if_idle(); }};
   std::uint64_t number_at_shrink_ = 0;

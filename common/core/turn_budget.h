@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <cstddef>
 #include <cstdint>
 
 #include "common/core/time.h"
@@ -12,6 +13,8 @@ namespace kv {
 
 /// In units of commands::Budget: about 6 ms.
 inline constexpr std::uint64_t turn_work_default = 1 << 21;
+/// A turn's answers stay in memory until it ends. So a turn also ends after this many bytes.
+inline constexpr std::size_t turn_answer_bytes_max = std::size_t{4} * 1024 * 1024;
 
 /// It is told the time. Use it from one thread.
 class TurnBudget {
@@ -19,13 +22,14 @@ class TurnBudget {
   explicit TurnBudget(std::uint64_t work_max) : work_max_(work_max) {}
 
   bool has_left() const { return refills_at_ == never; }
-  void spend(Instant now, std::uint64_t work) {
+  void spend(Instant now, std::uint64_t work, std::size_t answer_bytes = 0) {
     if (now - began_ >= long_turn) {
       began_ = now;
-      spent_ = 0;
+      spent_ = answer_bytes_ = 0;
     }
     spent_ += work;
-    if (spent_ >= work_max_) {
+    answer_bytes_ += answer_bytes;
+    if (spent_ >= work_max_ || answer_bytes_ >= turn_answer_bytes_max) {
       refills_at_ = now + Duration{1};  // all calls of a turn have the same time
     }
   }
@@ -40,7 +44,7 @@ class TurnBudget {
     const Duration took = now - refills_at_;
     const bool rests = commands_wait && spent_ > 0 && took >= long_turn;
     refills_at_ = rests ? now + std::min(took / 8, rest_max) : never;
-    spent_ = 0;
+    spent_ = answer_bytes_ = 0;
   }
 
  private:
@@ -48,7 +52,8 @@ class TurnBudget {
   static constexpr Duration rest_max = std::chrono::milliseconds{100};
 
   std::uint64_t work_max_;
-  std::uint64_t spent_ = 0;  // since began_
+  std::uint64_t spent_ = 0;         // since began_
+  std::uint64_t answer_bytes_ = 0;  // since began_
   Instant began_{};
   Instant refills_at_ = never;
 };

@@ -72,7 +72,7 @@ void for_each_command(const Command& command, Visit visit) {
 }
 
 // The reply to a group is ok, and its value has the commands' replies. Any other status applies to
-// all its commands.
+// all its commands. The reply to a group of reads may end early: see PacedReader.
 
 void append_reply(Bytes& replies, const Reply& reply);
 /// Removes the next reply, and sets every field of `reply`. False if there is no valid one.

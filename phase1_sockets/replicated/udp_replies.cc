@@ -2,6 +2,7 @@
 #include <utility>
 
 #include "common/core/check.h"
+#include "phase1_sockets/tcp/connection_protocol.h"
 #include "phase1_sockets/udp_server.h"
 
 namespace kv::sockets {
@@ -43,13 +44,25 @@ std::uint32_t UdpServer::take_ticket() {
 void UdpServer::on_reply(std::uint32_t ticket, const Reply& reply) {
   if (!context_.loop->is_here()) {
     const std::size_t bytes = reply.value.size();
-    late_.put(
-        {.ticket = ticket, .reply = bytes > limits_.answer_bytes_max ? too_large(bytes) : reply});
+    if (bytes > limits_.answer_bytes_max) {
+      late_.put({ticket, too_large(bytes)});
+    } else if (bytes > TcpLimits::short_value_bytes && transit_bytes_ >= transit_bytes_max) {
+      late_.put({ticket, {.status = Status::unavailable, .why = "too many answers are waiting"}});
+    } else {
+      transit_bytes_ += bytes;
+      late_.put({ticket, reply});
+    }
   } else if (submitting_ != nullptr && ticket == submitting_ticket_) [[likely]] {
     answer(context_.lines.request.command, reply, *std::exchange(submitting_, nullptr));
   } else {
     answer_late(ticket, reply);
   }
+}
+
+void UdpServer::deliver(Late& late) {
+  answer_late(late.ticket, late.reply);
+  transit_bytes_ -= late.reply.value.size();
+  free_bytes(late.reply.value);  // the inbox keeps a reply until it has delivered all
 }
 
 void UdpServer::answer_late(std::uint32_t ticket, const Reply& reply) {

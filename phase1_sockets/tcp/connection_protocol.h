@@ -18,8 +18,8 @@ struct TcpLimits {
   /// While more output waits for the client, the server executes none of its requests. This
   /// includes late answers that wait for earlier ones, or are on their way from other threads. The
   /// server drops an answer that does not fit, and repeats its request later. One answer may exceed
-  /// the limit (two with a late service), and so may the short answers of open requests. Only the
-  /// number of open requests limits the answers inside the service (AnswerQueue).
+  /// the limit (two with a late service), and so may the short answers of open requests. A
+  /// replica has its own limit for the answers inside it (TurnBudget).
   std::size_t output_bytes_max = 1024 * 1024;
   /// A connection executes this many requests before the others get their turn.
   std::size_t requests_per_turn = 512;

@@ -10,6 +10,7 @@ namespace {
 /// When a connection is no longer full, this many calls run at once. Fewer will most likely fill it
 /// again, so more would be moved back and forth for nothing.
 constexpr std::size_t run_at_once_max = 16;
+constexpr std::size_t uncounted_bytes_max = 1024;
 
 std::size_t held_bytes_of(const CallResult& result) {
   return result.body.size() + result.why.size();
@@ -84,6 +85,61 @@ void AnswerGate::Path::cut() {
   if (some_parked_) {
     resume_parked();
   }
+  set_output_bytes(0);
+  repeat_deferred();
+}
+
+// --- deferred reads ------------------------------------------------------------------------------
+
+/// Short answers and short output don't count, so they cost no atomic operation.
+void AnswerGate::Path::hold(std::size_t bytes) {
+  if (bytes > uncounted_bytes_max) {
+    held_bytes_ += bytes;
+    gate_->held_bytes_ += bytes;
+  }
+}
+
+void AnswerGate::Path::release(std::size_t bytes) {
+  if (bytes > uncounted_bytes_max) {
+    held_bytes_ -= bytes;
+    gate_->held_bytes_ -= bytes;
+  }
+}
+
+void AnswerGate::Path::set_output_bytes(std::size_t bytes) {
+  constexpr std::size_t step_bytes = std::size_t{64} * 1024;
+  const std::size_t rounded = detached_ ? 0 : bytes / step_bytes * step_bytes;
+  if (rounded != output_bytes_) {
+    hold(rounded);
+    release(std::exchange(output_bytes_, rounded));
+  }
+}
+
+/// Without space, this connection holds bytes itself. It calls repeat_deferred() when they leave.
+bool AnswerGate::Path::defer(std::size_t bytes, const Repeat& repeat) {
+  const MutexLock lock{gate_->mutex_};
+  some_deferred_ = true;  // before the check, so that the loop's thread can't miss this read
+  if (has_read_space()) {
+    some_deferred_ = !deferred_.empty();
+    return false;
+  }
+  deferred_.push_back({bytes, repeat});
+  return true;
+}
+
+void AnswerGate::Path::repeat_deferred() {
+  while (some_deferred_ && has_read_space()) {
+    MutexLock lock{gate_->mutex_};
+    if (deferred_.empty()) {
+      return;
+    }
+    const Deferred next = std::move(deferred_.front());
+    deferred_.pop_front();
+    some_deferred_ = !deferred_.empty();
+    lock.unlock();
+    hold(next.bytes);
+    next.repeat(!detached_);
+  }
 }
 
 // --- the loop ------------------------------------------------------------------------------------
@@ -94,6 +150,7 @@ void AnswerGate::enqueue(QueuedAnswer queued) {
     return;
   }
   queued.to->queued_bytes_ += held_bytes_of(queued.result);
+  queued.to->hold(held_bytes_of(queued.result));
   queue_.push_back(std::move(queued));
   if (queue_.size() == 1) {
     asio::post(*loop_, [self = shared_from_this()] { self->deliver(); });
@@ -105,9 +162,11 @@ void AnswerGate::deliver() {
     const MutexLock lock{mutex_};
     queue_.swap(delivering_);
   }
-  for (const QueuedAnswer& queued : delivering_) {
+  for (QueuedAnswer& queued : delivering_) {
     queued.to->deliver(queued.id, queued.result);
     queued.to->queued_bytes_ -= held_bytes_of(queued.result);
+    queued.to->release(held_bytes_of(queued.result));
+    free_bytes(queued.result.body);
   }
   delivering_.clear();
 }

@@ -6,6 +6,7 @@
 #include <atomic>
 #include <deque>
 #include <functional>
+#include <list>
 #include <memory>
 #include <thread>
 #include <utility>
@@ -35,6 +36,11 @@ class LateAnswers {
 /// for each batch. There are at most as many as calls in flight.
 class AnswerGate : public std::enable_shared_from_this<AnswerGate> {
  public:
+  /// A late answer to a read may wait while all connections of the loop together hold less than
+  /// the first limit, or its own holds less than the second. Otherwise the read is deferred.
+  static constexpr std::size_t shared_read_bytes_max = std::size_t{16} * 1024 * 1024;
+  static constexpr std::size_t own_read_bytes_max = std::size_t{1024} * 1024;
+
   explicit AnswerGate(asio::io_context& loop) : loop_(&loop) {}
   AnswerGate(const AnswerGate&) = delete;
   AnswerGate& operator=(const AnswerGate&) = delete;
@@ -57,6 +63,12 @@ class AnswerGate : public std::enable_shared_from_this<AnswerGate> {
       return !detached_ && (blocked_ || queued_bytes_.load() > bytes_max_);
     }
     bool park(const std::function<void()>& again) override;
+    bool has_read_space() const override {
+      return gate_->held_bytes_ < shared_read_bytes_max || held_bytes_ < own_read_bytes_max ||
+             detached_;
+    }
+    bool defer(std::size_t bytes, const Repeat& repeat) override;
+    void end_reservation(std::size_t bytes) override { release(bytes); }
     bool leads_through(const AnswerGate& gate) const { return gate_.get() == &gate; }
 
     // For the loop's thread only:
@@ -82,7 +94,11 @@ class AnswerGate : public std::enable_shared_from_this<AnswerGate> {
       }
       return some_parked_ && !is_full() && resume_parked();
     }
-    /// The connection has closed. Parked calls run again.
+    /// The connection's output now has this size.
+    void set_output_bytes(std::size_t bytes);
+    /// Repeats as many deferred reads as there is space for.
+    void repeat_deferred();
+    /// The connection has closed. Parked calls run again, and deferred reads end.
     void cut();
 
     const Caller caller;
@@ -94,6 +110,13 @@ class AnswerGate : public std::enable_shared_from_this<AnswerGate> {
     friend class AnswerGate;
     void forget(CallId id);
     bool resume_parked();
+    void hold(std::size_t bytes);
+    void release(std::size_t bytes);
+
+    struct Deferred {
+      std::size_t bytes = 0;
+      Repeat repeat;
+    };
 
     const std::shared_ptr<AnswerGate> gate_;
     const std::size_t bytes_max_;
@@ -101,6 +124,10 @@ class AnswerGate : public std::enable_shared_from_this<AnswerGate> {
     std::atomic<bool> detached_{false};
     std::atomic<bool> blocked_{false};
     std::atomic<std::size_t> queued_bytes_{0};  // on their way through the gate
+    std::atomic<std::size_t> held_bytes_{0};    // those, the output, and the reserved bytes
+    std::size_t output_bytes_ = 0;              // only for the loop's thread
+    std::atomic<bool> some_deferred_{false};
+    std::list<Deferred> deferred_ QUINTET_GUARDED_BY(gate_->mutex_);
     std::atomic<bool> some_cancelled_{false};
     std::atomic<bool> some_parked_{false};
     std::deque<std::function<void()>> parked_ QUINTET_GUARDED_BY(gate_->mutex_);
@@ -137,6 +164,7 @@ class AnswerGate : public std::enable_shared_from_this<AnswerGate> {
   std::vector<QueuedAnswer> queue_ QUINTET_GUARDED_BY(mutex_);
   std::vector<QueuedAnswer> delivering_;  // only for the loop's thread
   std::atomic<std::thread::id> thread_{};
+  std::atomic<std::size_t> held_bytes_{0};  // of all its paths
 };
 
 }  // namespace kv::rpc

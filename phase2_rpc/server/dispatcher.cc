@@ -79,7 +79,8 @@ struct Dispatcher::Running {
   CallContext context;
   Bytes body;  // for a call that leaves the thread that read it
   const std::shared_ptr<ReturnPath> path;
-  bool keeps_answer = false;  // the table awaits the result of this first run
+  std::size_t reserved_bytes = 0;  // on `path`, for the answer to a deferred read
+  bool keeps_answer = false;       // the table awaits the result of this first run
   std::atomic<bool> ended{false};
   std::atomic<std::uint32_t> owners{1};
 };
@@ -94,6 +95,18 @@ void Dispatcher::Respond::operator()(const CallResult& result) const {
 
 bool Dispatcher::Respond::is_full() const {
   return call_ != nullptr && call_->path != nullptr && call_->path->is_full();
+}
+
+bool Dispatcher::Respond::defer_if_full(std::size_t answer_bytes) const {
+  constexpr std::size_t short_bytes = 1024;  // a deferred call would take about as much
+  Running& call = *call_;
+  if (answer_bytes <= std::max(short_bytes, call.reserved_bytes) || call.path->has_read_space()) {
+    return false;
+  }
+  call.path->end_reservation(std::exchange(call.reserved_bytes, 0));
+  return call.path->defer(answer_bytes, [respond = *this, answer_bytes](bool is_open) {
+    respond.call_->dispatcher.repeat(respond, answer_bytes, is_open);
+  });
 }
 
 void* Dispatcher::Respond::release() && {
@@ -140,6 +153,15 @@ Dispatcher::Respond Dispatcher::Asked::later() {
                                call->context, call->respond_to.later())};
   }
   return std::move(respond_);
+}
+
+Dispatcher::Respond Dispatcher::Asked::later_or_again() {
+  const InlineCall* const call = inline_call_;
+  Respond respond = later();
+  if (call != nullptr) {
+    respond.call_->body = call->context.request;
+  }
+  return respond;
 }
 
 void Dispatcher::Asked::fail(std::string_view why) {
@@ -401,6 +423,16 @@ bool Dispatcher::Core::park_while_full(const Respond& respond) {
   return once && !call.keeps_answer;
 }
 
+void Dispatcher::Core::repeat(const Respond& respond, std::size_t reserved_bytes, bool is_open) {
+  Running& call = *respond.call_;
+  call.reserved_bytes = reserved_bytes;
+  if (!is_open || call.path->given_up(call.context.id)) {
+    respond(failure(Code::cancelled, Executed::no, "the caller gave up while its read waited"));
+  } else {
+    start(respond, false);
+  }
+}
+
 void Dispatcher::Core::execute(const Respond& respond) {
   const Running& call = *respond.call_;
   const ServingScope serving{call.path.get()};
@@ -437,6 +469,9 @@ void Dispatcher::Core::end(Running& call, const CallResult& result) {
     answers_.finished(call.context.metadata.origin, result);
   }
   finish(call.entry, call.context, result);
+  if (call.reserved_bytes != 0) {
+    call.path->end_reservation(call.reserved_bytes);  // the answer may let the next read begin
+  }
   call.path->answer(call.context.id, result);
 }
 

@@ -68,6 +68,17 @@ class ReturnPath {
   /// … and then the call may wait for buffer space. If this returns true, the function is called
   /// later, on any thread, whatever happens to the connection. False means that there is space now.
   virtual bool park(const std::function<void()>&) { return false; }
+
+  // For reads whose answers come late, and may be long:
+
+  /// Gets false if the connection has closed.
+  using Repeat = std::function<void(bool is_open)>;
+  /// Whether one more such answer may wait for the client.
+  virtual bool has_read_space() const { return true; }
+  /// If this returns true, the function is called later, with `bytes` reserved for the answer.
+  /// False means that there is space now.
+  virtual bool defer(std::size_t /*bytes*/, const Repeat&) { return false; }
+  virtual void end_reservation(std::size_t /*bytes*/) {}
 };
 
 /// Where a handler runs.
@@ -116,6 +127,10 @@ class Dispatcher {
     void operator()(const CallResult& result) const;
     /// See ReturnPath.
     bool is_full() const;
+    /// For a call from Asked::later_or_again(), whose answer would have this size. If too many
+    /// answers wait for the client, this returns true: drop the answer. The handler then runs again
+    /// when there is space.
+    [[nodiscard]] bool defer_if_full(std::size_t answer_bytes) const;
 
     /// Returns a pointer that owns the call, for a small callback. Pass it to adopt() exactly once.
     void* release() &&;
@@ -158,6 +173,8 @@ class Dispatcher {
     void answer(const CallResult& result);
     /// After this, the handler's context has no metadata any more.
     Respond later();
+    /// The same for a read that may be deferred. It keeps a copy of the request.
+    Respond later_or_again();
 
     Asked(const Asked&) = delete;
     Asked& operator=(const Asked&) = delete;

@@ -65,6 +65,7 @@ class Dispatcher::Core {
   void submit_to_pool(const Respond& respond);
   void run_in_pool(const Respond& respond);
   bool park_while_full(const Respond& respond);
+  void repeat(const Respond& respond, std::size_t reserved_bytes, bool is_open);
   void execute(const Respond& respond);
 
   const Now now_;

@@ -144,12 +144,38 @@ void serve_one(Dispatcher& dispatcher, const Method<Ask, Reply>& method, Verb ve
       return;
     }
     // The callback holds a single pointer, because a std::function would allocate for a Respond.
-    service.submit(command, [call = asked.later().release()](const Reply& reply) {
-      answer(Dispatcher::Respond::adopt(call), reply);
+    void* const call = (verb == Verb::get ? asked.later_or_again() : asked.later()).release();
+    service.submit(command, [call, verb](const Reply& reply) {
+      const Dispatcher::Respond respond = Dispatcher::Respond::adopt(call);
+      if (verb != Verb::get || !respond.defer_if_full(reply.value.size())) {
+        answer(respond, reply);
+      }
     });
   };
   dispatcher.add(method.id, method.name, method.safety,
                  {.where = where, .once_by = OnceBy::handler}, Dispatcher::DirectHandler{handler});
+}
+
+void serve_scan(Dispatcher& dispatcher, Service& service, Where where, AccessLog* steps) {
+  const auto handler = [&service, where, steps](const CallContext& context, ByteView bytes,
+                                                Dispatcher::Asked& asked) {
+    const auto scan = wire::decode<ScanRequest>(bytes);
+    if (!scan) {
+      return asked.answer(Dispatcher::malformed());
+    }
+    const host::OperationScope scope;
+    if (steps != nullptr) {
+      steps->begin_handler(context, where);
+    }
+    service.submit(prefix_page_command(scan->prefix, scan->from),
+                   [prefix = scan->prefix, respond = asked.later_or_again()](const Reply& reply) {
+                     if (!respond.defer_if_full(reply.value.size())) {
+                       respond({.body = wire::encode(key_page_of(reply, prefix))});
+                     }
+                   });
+  };
+  dispatcher.add(kv_scan.id, kv_scan.name, kv_scan.safety, {.where = where},
+                 Dispatcher::DirectHandler{handler});
 }
 
 }  // namespace
@@ -160,17 +186,7 @@ void serve_service(Dispatcher& dispatcher, Service& service, Where where, Access
   serve_one(dispatcher, kv_delete, Verb::erase, service, where, steps);
   serve_one(dispatcher, kv_cas, Verb::compare_and_set, service, where, steps);
   serve_one(dispatcher, kv_batch, Verb::batch, service, where, steps);
-  dispatcher.serve_late(
-      kv_scan, {.where = where},
-      [&service, where, steps](const CallContext& context, const ScanRequest& scan, auto done) {
-        const host::OperationScope scope;
-        if (steps != nullptr) {
-          steps->begin_handler(context, where);
-        }
-        service.submit(
-            prefix_page_command(scan.prefix, scan.from),
-            [prefix = scan.prefix, done](const Reply& reply) { done(key_page_of(reply, prefix)); });
-      });
+  serve_scan(dispatcher, service, where, steps);
 }
 
 void serve_watches(Dispatcher& dispatcher, OpenWatches& watches) {

@@ -107,6 +107,7 @@ void ServerConnection::answer(CallId id, const CallResult& result) {
 void ServerConnection::answer_late(CallId id, const CallResult& result) {
   path_->ended(id);
   answer(id, result);
+  path_->set_output_bytes(core_.output_bytes() + stream_.held_bytes());
   if (!feeding_) {
     write_soon();
   }
@@ -235,6 +236,8 @@ void ServerConnection::write() {
   if (stage_ == Stage::finishing && !has_more_to_send) {
     end_output();
   }
+  path_->set_output_bytes(core_.output_bytes() + stream_.held_bytes());
+  path_->repeat_deferred();
   if (stage_ != Stage::closed && path_->block(!may_go_on())) {
     write_soon();
   }

@@ -105,8 +105,10 @@ void TwoPhaseReplica::execute(Instant now, RequestId id, const Command& command,
     return;
   }
   const std::uint64_t work = participant_.state().command_work();
+  const std::size_t answers = out.answers.size();
   participant_.read(now, id, command, out);
-  read_budget_.spend(now, participant_.state().command_work() - work);
+  read_budget_.spend(now, participant_.state().command_work() - work,
+                     out.answers.size() > answers ? out.answers.back().reply.value.size() : 0);
 }
 
 /// The lease is needed when a request arrives. If the answer comes later, it still shows a state

@@ -85,7 +85,7 @@ void WaitingReads::resume(Instant now, CommittedState& state, Effects& out) {
     }
     const std::uint64_t work_before = state.command_work();
     state.read(read.command, out.answers.emplace_back(Answer{read.id, {}}).reply);
-    budget_.spend(now, state.command_work() - work_before);
+    budget_.spend(now, state.command_work() - work_before, out.answers.back().reply.value.size());
   }
 }
 

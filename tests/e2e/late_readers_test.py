@@ -7,7 +7,7 @@ import socket
 
 import pytest
 
-from harness import resp
+from harness import resp, rpc
 from harness.certificates import make_certificate
 from harness.process import memory_kib
 from harness.programs import with_ulimit
@@ -236,3 +236,43 @@ def test_idle_loops_free_the_buffers_of_long_answers(box):
         client.ask("SET", "page", PAGE)
         assert len(client.ask("MGET", *["page"] * 150).content) == 150
     eventually(lambda: memory_kib(server.pid), lambda kib: kib < 30_000)
+
+
+LONG = b"x" * 1_000_000
+
+
+def replica_with_long_value(box, phase):
+    """It has 512 MiB of memory."""
+    server = start_server(box, phase, wrapper=under_address_limit(512), log_level="warn")
+    server.comes_to_answer("PUT short 1", "OK$")
+    assert server.tell("PUT long " + LONG.decode()) == ["OK"]
+    return server
+
+
+@pytest.mark.parametrize("phase", [5, *(pytest.param(each, marks=pytest.mark.ci) for each in (3, 4))])
+def test_line_clients_whose_answers_become_long_do_not_end_a_replica(box, phase):
+    server = replica_with_long_value(box, phase)
+    links = [box.keep(server.connect("tcp")) for _ in range(3)]
+    streams = [box.keep(link.makefile("rb")) for link in links]
+    for link, stream in zip(links, streams):
+        link.sendall(b"GET short\n" * 1000)  # after short answers, a connection may have many open reads
+        assert stream.read(8000) == b"VALUE 1\n" * 1000
+    for link in links:
+        link.sendall(b"GET long\n" * 260)
+    assert all(stream.readline() == b"VALUE %b\n" % LONG for stream in streams)
+    assert all(streams[0].readline() == b"VALUE %b\n" % LONG for _ in range(259))
+
+
+@pytest.mark.parametrize("phase, clients, calls", [(5, 1, 600), *(
+    pytest.param(*each, marks=pytest.mark.ci) for each in [(3, 1, 600), (4, 1, 600), (5, 24, 40)])])
+def test_rpc_clients_that_read_late_get_all_long_answers_of_a_replica(box, phase, clients, calls):
+    server = replica_with_long_value(box, phase)
+    kv_get = 16
+    links = [box.keep(server.connect("rpc")) for _ in range(clients)]
+    for link in links:
+        link.sendall(rpc.frame(rpc.HELLO, bytes(5))
+                     + b"".join(rpc.frame(rpc.REQUEST, b"\4long", kv_get, 1 + each) for each in range(calls)))
+    eventually(lambda: server.tell("GET short") == ["VALUE 1"])
+    for link in links:
+        with link.makefile("rb") as stream:
+            assert all(LONG in rpc.read_frame(stream, rpc.ANSWER).body for _ in range(calls))

@@ -221,7 +221,9 @@ void HostCore::serve_requests() {
   if (waiting_.empty()) {
     return;
   }
-  Stamp stamp = driver_.stamp();
+  const std::optional<Footprint> footprint = replica_.footprint();
+  Stamp stamp =
+      driver_.stamp(feature_level(), footprint ? std::optional{footprint->time_ms} : std::nullopt);
   stamp.feature_level = feature_level();
   HostFacts host = facts();
   host.knows_time = stamp.now_ms != Stamp::time_unknown;
@@ -343,8 +345,13 @@ void HostCore::apply_effects() {
   if (!after_sync.empty() || !effects_.answers.empty() || !effects_.changes.empty()) {
     const std::uint64_t records = journal_.next_record();
     check(withheld_.empty() || withheld_.back().records <= records);  // effects leave in order
+    std::size_t answer_bytes = 0;
+    for (const Answer& answer : effects_.answers) {
+      answer_bytes += answer.reply.value.size();
+    }
+    withheld_answer_bytes_ += answer_bytes;
     withheld_.push_back({records, std::move(after_sync), std::move(effects_.answers),
-                         std::move(effects_.changes), now_});
+                         std::move(effects_.changes), now_, answer_bytes});
   }
   effects_.clear();
   release_durable();  // sends them at once if all records are durable already
@@ -405,6 +412,7 @@ void HostCore::release_durable() {
   for (; !withheld_.empty() && withheld_.front().records <= durable; withheld_.pop_front()) {
     send_messages(withheld_.front().sends);
     release_answers(withheld_.front().changes, withheld_.front().answers);
+    withheld_answer_bytes_ -= withheld_.front().answer_bytes;
   }
 }
 

@@ -168,6 +168,7 @@ class HostCore {
     std::vector<Answer> answers;
     std::vector<ChangeBatch> changes;
     Instant since;
+    std::size_t answer_bytes = 0;
   };
   struct DownRoles {
     std::map<std::string, int> dead;  // for each dead role, the number of kills not yet undone
@@ -194,7 +195,12 @@ class HostCore {
   void release_answers(std::vector<ChangeBatch>& changes, const std::vector<Answer>& answers);
   void log_if_slow(std::string_view event, Instant since);
   /// The Replica gets no input while the journal's queue is full, or while a role waits to restart.
-  bool input_paused() const { return disk_.is_backlogged() || down_roles_.pause_input; }
+  /// While answers of this size wait for a sync, the Replica gets no input, so it reads no more.
+  static constexpr std::size_t withheld_answer_bytes_max = std::size_t{16} * 1024 * 1024;
+  bool is_held_up() const { return disk_.is_backlogged() || down_roles_.pause_input; }
+  bool input_paused() const {
+    return is_held_up() || withheld_answer_bytes_ >= withheld_answer_bytes_max;
+  }
   bool may_begin_snapshot() const {
     return !stopping() && down_roles_.dead.empty() && down_roles_.revived.empty();
   }
@@ -242,6 +248,7 @@ class HostCore {
   std::deque<PeerMessage> messages_;
   Effects effects_;
   std::deque<WithheldEffects> withheld_;
+  std::size_t withheld_answer_bytes_ = 0;
 };
 
 }  // namespace kv::host

@@ -59,7 +59,7 @@ void HostCore::deliver_busy_signals() {
 /// So a signal follows each of those syncs. Signals also go out while records wait for a snapshot
 /// to free space, until the disk counts as full.
 void HostCore::signal_new_segment() {
-  if (withheld_.empty() || !options_.link_signals || input_paused()) {
+  if (withheld_.empty() || !options_.link_signals || is_held_up()) {
     return;
   }
   const Instant since = withheld_.front().since;

@@ -136,9 +136,9 @@ void OpenRequests::mark_delivered(const WaitingRequest& request, Instant now) {
 }
 
 void OpenRequests::keep_for_resubmission(RequestId id, Command&& command) {
-  const bool reads =
-      command.verb == Verb::get || command.verb == Verb::view || command.verb == Verb::read_group;
-  if (command.stamp.now_ms == Stamp::time_unknown || (reads && command.stamp.now_ms != 0)) {
+  const bool reads = command.verb == Verb::get || command.verb == Verb::view;
+  if (command.stamp.now_ms == Stamp::time_unknown || command.verb == Verb::read_group ||
+      (reads && command.stamp.now_ms != 0)) {
     if (const auto found = open_.find(id); found != open_.end()) {
       found->second.command = std::move(command);
     }
@@ -177,6 +177,7 @@ void OpenRequests::finish(Table::iterator request, const Reply& reply) {
     send_answer(open.key(), reply, open.mapped().done);
   } else {
     finish_group(open.mapped(), reply);
+    free_if_long(grouped_reply_);
   }
 }
 
@@ -187,6 +188,8 @@ void OpenRequests::finish_group(Open& group, const Reply& reply) {
     Requester& requester = group.requesters[i];
     if (reply.status != Status::ok) {
       send_answer(requester.id, reply, requester.done);
+    } else if (replies.empty() && i > 0 && group.kind == Kind::read && group.command) {
+      return resubmit_reads(group, i);
     } else if (!take_reply(replies, own)) {
       replies = {};
       send_answer(requester.id,
@@ -207,7 +210,20 @@ void OpenRequests::finish_group(Open& group, const Reply& reply) {
              reply_after(reason_in(reply.why) == FailureReason::expired_at_repeat, own));
     }
   }
-  free_if_long(own);
+}
+
+/// The group's reply has reached its limit of bytes before the read with the index `first`.
+void OpenRequests::resubmit_reads(Open& group, std::size_t first) {
+  std::size_t index = 0;
+  for_each_command(*group.command, [&](const Command& each) {
+    if (index++ >= first) {
+      Requester& requester = group.requesters[index - 1];
+      open_single(group, requester).delivered = false;
+      Command read = each;
+      read.stamp = {};
+      on_return_(requester.id, std::move(read));
+    }
+  });
 }
 
 void OpenRequests::send_answer(RequestId id, const Reply& reply, const Service::Done& done) {

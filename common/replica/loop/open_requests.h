@@ -35,7 +35,8 @@ inline constexpr const char* why_overloaded = "the cluster is overloaded";
 class OpenRequests {
  public:
   /// Receives a command that the Replica has handed back because the command needs the cluster's
-  /// time. The request stays open. The Replica can hand the same read back twice.
+  /// time. The request stays open. The Replica can hand the same read back twice. A read that
+  /// did not fit into the reply to its group comes back too, without a stamp.
   using OnReturn = std::function<void(RequestId, Command&&)>;
 
   /// `timeout` counts from a request's submission. `driver` must outlive this object.
@@ -133,6 +134,7 @@ class OpenRequests {
   void refuse(const WaitingRequest& request, const std::string& why);
   void finish(Table::iterator request, const Reply& reply);
   void finish_group(Open& group, const Reply& reply);
+  void resubmit_reads(Open& group, std::size_t first);
   void send_answer(RequestId id, const Reply& reply, const Service::Done& done);
   Open& open_single(const Open& group, Requester& requester);
   std::optional<Reply> with_outage_reason(const Open& request, const Reply& reply) const;

@@ -12,7 +12,7 @@ bool PacedReader::read(Instant now, Instant deadline, StateMachine& machine, con
     return read_one(now, deadline, machine, command, reply);
   }
   GroupReader reader{command, grouped_};
-  for (std::size_t number = 0; reader.next(); ++number) {
+  for (std::size_t number = 0; replies_.size() < group_reply_bytes_max && reader.next(); ++number) {
     if (number < done_) {
       continue;
     }
@@ -39,7 +39,7 @@ bool PacedReader::read_one(Instant now, Instant deadline, StateMachine& machine,
   }
   const std::uint64_t before = machine.store().read_work();
   machine.read(command, reply);
-  budget_.spend(now, machine.store().read_work() - before);
+  budget_.spend(now, machine.store().read_work() - before, reply.value.size());
   return true;
 }
 

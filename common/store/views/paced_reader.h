@@ -14,6 +14,10 @@ namespace kv {
 
 class PacedReader {
  public:
+  /// The reply to a group ends when it has reached this size. The host then submits the other reads
+  /// again, each alone.
+  static constexpr std::size_t group_reply_bytes_max = std::size_t{2} * 1024 * 1024;
+
   explicit PacedReader(std::uint64_t turn_work_max) : budget_(turn_work_max) {}
 
   /// Returns true when `reply` is complete. After `deadline`, the remaining reads are refused.

@@ -33,6 +33,26 @@ BOOST_AUTO_TEST_CASE(a_group_takes_several_turns_and_keeps_its_replies_at_the_de
   BOOST_TEST(replies.empty());
 }
 
+BOOST_AUTO_TEST_CASE(long_values_end_the_reply_to_a_group_and_then_the_turn) {
+  StateMachine machine;
+  Reply reply;
+  machine.apply({.command = {.verb = Verb::put, .key = "k", .value = Bytes(value_bytes_max, 'v')}},
+                reply);
+  const Command read{.verb = Verb::get, .key = "k"};
+  Command group = begin_group(read);
+  while (commands_in(group) < group_commands_max) {
+    add_to_group(group, read);
+  }
+
+  PacedReader reader{turn_work_default};
+  std::size_t bytes = 0;
+  while (reader.read(Instant{1min}, never, machine, group, reply)) {
+    BOOST_REQUIRE(reply.value.size() < PacedReader::group_reply_bytes_max + value_bytes_max);
+    bytes += reply.value.size();
+  }
+  BOOST_TEST(bytes / value_bytes_max == turn_answer_bytes_max / value_bytes_max);
+}
+
 BOOST_AUTO_TEST_CASE(only_waiting_commands_rest_after_a_long_turn) {
   for (const bool commands_wait : {false, true}) {
     TurnBudget budget{100};

@@ -38,12 +38,12 @@ void RequestQueue::add(WaitingRequest&& request) {
   lanes_[arrived].push_back(std::move(request));
 }
 
-/// The protocol hands a command back in two cases. If the command was stamped while the cluster's
-/// time was unknown, it only needs a new stamp. Otherwise it is a read that found an expired item.
-/// Such a read becomes a write, which erases the item before the client learns that the item is
-/// gone.
+/// The protocol hands a command back in three cases. If the command was stamped while the
+/// cluster's time was unknown, or was left over from a group, it only needs a new stamp. Otherwise
+/// it is a read that found an expired item. Such a read becomes a write, which erases the item
+/// before the client learns that the item is gone.
 void RequestQueue::resubmit(RequestId id, Command&& command, Instant now) {
-  if (command.stamp.now_ms != Stamp::time_unknown) {
+  if (command.stamp.now_ms > Stamp::time_unknown) {
     command.verb = command.verb == Verb::get ? Verb::expire : Verb::update;
     command.origin.client.clear();
   }

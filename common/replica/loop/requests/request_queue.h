@@ -43,8 +43,8 @@ class RequestQueue {
 
   /// Registers the request with OpenRequests, and appends it to the queue.
   void add(WaitingRequest&& request);
-  /// Puts a command back into the queue after the protocol has returned it for lack of the
-  /// cluster's time.
+  /// Puts a command back into the queue after the protocol has returned it unexecuted: see
+  /// OpenRequests::OnReturn.
   void resubmit(RequestId id, Command&& command, Instant now);
 
   /// Calls `on_leave`, in order, for each request that need not wait. The queue itself fills in
