@@ -19,16 +19,18 @@ constexpr std::uint64_t evicted_share = 16;
 /// An eviction chooses among at least this many keys. A short page might hold only keys in use.
 constexpr std::uint64_t keys_least = 16;
 
-/// Notes which keys are read.
+/// Notes which keys are read, and how many bytes they have.
 class TouchedItems final : public Items {
  public:
   TouchedItems(Items& items, KeyAges& ages) : items_(items), ages_(ages) {}
 
   Found find(ByteView key) override {
+    const Found found = items_.find(key);
     if (parts_of(key).space == KeySpace::item) {
       ages_.touch(key);
+      bytes_ += found.stored.value_or("").size();
     }
-    return items_.find(key);
+    return found;
   }
   void list(const Scan& scan, commands::Budget& budget, Listing& listing) override {
     items_.list(scan, budget, listing);
@@ -37,9 +39,12 @@ class TouchedItems final : public Items {
   Totals totals() override { return items_.totals(); }
   void prefetch(std::span<const ByteView> keys) override { items_.prefetch(keys); }
 
+  std::uint64_t bytes() const { return bytes_; }
+
  private:
   Items& items_;
   KeyAges& ages_;
+  std::uint64_t bytes_ = 0;
 };
 
 /// Returns the stored keys of the next page of the store, or of several short pages, each key with
@@ -102,19 +107,27 @@ bool Evictor::try_now(const Command& command, ReplyView& reply) {
   if (may_grow) {
     evict_for(bytes);
   }
+  const std::uint64_t used_before = may_grow ? used_bytes_() : 0;
   check(inner_.try_now(command, reply));
+  age_by(bytes + reply.value.size(), may_grow ? growth_since(used_before) : 0);
   return true;
 }
 
 /// The size of the changes is not known in advance, so this evicts afterwards.
 Service::Alone Evictor::run_alone(const Work& work) {
   std::uint64_t bytes = 0;
-  const Alone result = inner_.run_alone([&](Items& items, const Basis& basis, Changes& changes) {
+  std::uint64_t read_bytes = 0;
+  const std::uint64_t used_before = used_bytes_();
+  const Alone result = inner_.run_alone([&](Items& items, Basis basis, Changes& changes) {
     TouchedItems touched{items, ages_};
+    basis.script_bytes_max = script_bytes_max_for(bytes_max_);
     work(touched, basis, changes);
+    read_bytes = touched.bytes();
     for (const Changes::Write& write : changes.writes) {
-      ages_.touch(owner_of(write.key));
-      bytes += write.stored ? write.key.size() + write.stored->size() : 0;
+      if (!is_of_scripts(write.key)) {
+        ages_.touch(owner_of(write.key));
+        bytes += write.stored ? write.key.size() + write.stored->size() : 0;
+      }
     }
     if (bytes > bytes_max_ / 2) {
       changes = {};
@@ -123,10 +136,24 @@ Service::Alone Evictor::run_alone(const Work& work) {
   if (bytes > bytes_max_ / 2) {
     return Alone::store_is_full;
   }
+  age_by(bytes + read_bytes, growth_since(used_before));
   if (bytes > 0) {
     evict_for(0);
   }
   return result;
+}
+
+/// Growth brings the next eviction nearer, so it counts in full. Other uses count at most as one of
+/// an average item. Otherwise a long value that is often read would make the ages of many short
+/// ones start again at 0.
+void Evictor::age_by(std::uint64_t handled_bytes, std::uint64_t grown_bytes) {
+  const std::uint64_t mean_bytes = mean_item_bytes_.load(std::memory_order_relaxed);
+  ages_.advance(std::max(grown_bytes, std::min(handled_bytes, mean_bytes)));
+}
+
+/// It includes what other threads have done meanwhile.
+std::uint64_t Evictor::growth_since(std::uint64_t used_before) const {
+  return std::max(used_bytes_(), used_before) - used_before;
 }
 
 void Evictor::evict_for(std::uint64_t bytes) {
@@ -160,8 +187,10 @@ bool Evictor::evict_some() {
   std::uint64_t from = place_;
   const Work evict = [&](Items& items, const Basis& basis, Changes& changes) {
     const Bytes sample = sample_keys(items, from);
+    const Totals totals = items.totals();
+    mean_item_bytes_ = totals.used_bytes / std::max<std::uint64_t>(totals.items(), 1);
     const std::vector<ByteView> keys =
-        oldest_keys(sample, ages_, 1 + items.totals().items() / evicted_share);
+        oldest_keys(sample, ages_, 1 + totals.items() / evicted_share);
     changes.now_ms = basis.now_ms;
     changes.revision = basis.revision + 1;
     changes.writes.reserve(keys.size());

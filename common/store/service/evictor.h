@@ -34,6 +34,8 @@ class Evictor final : public Service {
 
  private:
   void touch(const Command& command);
+  void age_by(std::uint64_t handled_bytes, std::uint64_t grown_bytes);
+  std::uint64_t growth_since(std::uint64_t used_before) const;
   void evict_for(std::uint64_t bytes);
   bool has_memory_for(std::uint64_t bytes) const;
   bool evict_some() QUINTET_REQUIRES(evicting_);
@@ -45,6 +47,7 @@ class Evictor final : public Service {
   Mutex evicting_;
   std::uint64_t place_ QUINTET_GUARDED_BY(evicting_) = 0;  // where in the store it evicts next
   std::atomic<std::uint64_t> evicted_{0};
+  std::atomic<std::uint64_t> mean_item_bytes_{UINT64_MAX};  // at the last eviction
 };
 
 }  // namespace kv::sockets

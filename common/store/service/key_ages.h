@@ -22,12 +22,20 @@ class KeyAges {
   static constexpr std::uint64_t places_max = std::uint64_t{1} << 30;
 
   explicit KeyAges(std::uint64_t store_bytes)
-      : places_(std::clamp<std::uint64_t>(std::bit_ceil(store_bytes / 128), steps, places_max)),
+      : places_(std::clamp<std::uint64_t>(std::bit_ceil(store_bytes / bytes_of_a_use), steps,
+                                          places_max)),
         used_(std::make_unique<std::atomic<std::uint16_t>[]>(places_)) {}
 
   void touch(ByteView key) {
     used_[place_of(key)].store(now(uses_.fetch_add(1, std::memory_order_relaxed)),
                                std::memory_order_relaxed);
+  }
+  /// Lets all keys age as by one use for each 128 bytes, because a cache of long values has few
+  /// uses between its evictions. One step is enough to tell two uses apart.
+  void advance(std::uint64_t bytes) {
+    if (bytes >= long_bytes_least) {
+      uses_.fetch_add(std::min(bytes / bytes_of_a_use, places_ / steps), std::memory_order_relaxed);
+    }
   }
   /// The age counts in steps of `places / 1024` uses of any keys. After 65,536 steps it starts
   /// again at 0.
@@ -38,6 +46,9 @@ class KeyAges {
 
  private:
   static constexpr std::uint64_t steps = 1024;  // take as many uses as there are places
+  static constexpr std::uint64_t bytes_of_a_use = 128;
+  /// A cache holds so many shorter values that their uses alone give them different ages.
+  static constexpr std::uint64_t long_bytes_least = 1024;
 
   std::uint64_t place_of(ByteView key) const { return hash_of(key) & (places_ - 1); }
   std::uint16_t now(std::uint64_t uses) const {

@@ -98,10 +98,11 @@ BOOST_AUTO_TEST_CASE(a_small_cache_of_many_shards_keeps_the_key_that_is_always_r
   BOOST_TEST(cache.evicted() > 3'000U);
 }
 
-BOOST_AUTO_TEST_CASE(without_a_limit_nothing_stands_before_the_store) {
+BOOST_AUTO_TEST_CASE(only_a_cache_stands_before_the_store) {
   World world;
-  BOOST_TEST(world.room.near_store() == nullptr);
-  BOOST_TEST(StoreService{world.store}.near_store() == &world.store);
+  Evictor cache{world.room, bytes_max, [&world] { return world.store.used_bytes(); }};
+  BOOST_TEST(cache.near_store() == nullptr);
+  BOOST_TEST(world.room.near_store() == &world.store);
 }
 
 BOOST_AUTO_TEST_SUITE_END()
