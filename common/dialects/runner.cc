@@ -155,9 +155,12 @@ void Runner::abandon() {
 
 /// Nobody else uses the items meanwhile, so the job needs no guards.
 Service::Work Runner::work_of(Job& job) {
-  return [this, &job](Items& store, const Basis& basis, Changes& changes) {
+  return [this, &job](Items& store, Basis basis, Changes& changes) {
+    if (basis.script_bytes_max == 0) {  // a cache has set it already
+      basis.script_bytes_max = script_bytes_max_for(basis.memory_max);
+    }
     Workspace items{store, basis, Workspace::Place::door};
-    run_once(job, items, clock_.reserve(1, loop_.utc(), basis.now_ms, {}));
+    run_once(job, items, clock_.reserve(1, loop_.utc(), basis.time().utc_ms(), {}));
     changes = items.take_changes();
     if (job.failure && reason_in(job.failure->why) == FailureReason::store_is_full) {
       job.failure->status = Status::unavailable;
@@ -321,14 +324,16 @@ Duration Runner::time_of_run(Group& group, const Basis& basis) {
   if (basis.now_ms != Stamp::time_unknown && (service_.gives_views() || group.utc == Duration{})) {
     const std::size_t jobs = std::min(with_followers(group.jobs).size(), jobs_together_max);
     const Duration age = loop_.now() - group.jobs.front()->began;
-    group.utc = clock_.reserve(jobs, loop_.utc(), basis.now_ms, age);
+    group.utc = clock_.reserve(jobs, loop_.utc(), basis.time().utc_ms(), age);
   }
   return group.utc;
 }
 
 /// Nothing if the run does not count.
 std::optional<Changes> Runner::run_jobs(Group& group) {
-  Workspace items{*group.items, group.items->begin_run(), Workspace::Place::door};
+  Basis basis = group.items->begin_run();
+  basis.script_bytes_max = script_bytes_max_;
+  Workspace items{*group.items, basis, Workspace::Place::door};
   group.recording.clear();
   if (service_.gives_views() && service_.store_level() >= third_feature_level) {
     items.record_in(&group.recording);
@@ -413,7 +418,8 @@ bool Runner::plan(Group& group) {
                        .is_guarded = true,
                        .questions = std::move(guards),
                        .changes = std::move(*changes),
-                       .run_ms = group.items->run_ms()});
+                       .run_ms = group.items->run_ms(),
+                       .run_ahead_ms = group.items->run_ahead_ms()});
   return true;
 }
 
@@ -476,6 +482,9 @@ bool Runner::hear(Group& group, const ReplyView& reply, const std::shared_ptr<St
     if (group.is_optional && service_.gives_views()) {
       return false;
     }
+  }
+  if (view) {
+    script_bytes_max_ = script_bytes_max_for(view->facts().basis.memory_max);
   }
   group.items->learn(group.asked, answer, view);
   group.has_news = true;

@@ -134,7 +134,8 @@ class Runner {
   std::list<Group> groups_;
   /// These groups have their views, and wait for a later turn of the loop.
   std::deque<std::pair<Place, Reply>> queued_;
-  std::uint64_t work_ = 0;  // of all runs since the last such turn began
+  std::uint64_t work_ = 0;              // of all runs since the last such turn began
+  std::uint64_t script_bytes_max_ = 0;  // by the memory limit in the latest view
   JobLines lines_;
   JobClock clock_;
   /// Scripts that wrote in their last run. They enter their line at once, which saves a run.

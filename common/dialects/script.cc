@@ -3,15 +3,103 @@
 #include <openssl/evp.h>
 #include <openssl/sha.h>
 
+#include <algorithm>
 #include <array>
-#include <deque>
 #include <utility>
+#include <vector>
 
 #include "common/core/check.h"
 #include "common/core/hash.h"
 #include "common/core/varint.h"
 
 namespace kv::commands {
+namespace {
+
+constexpr unsigned lists = 256;
+/// What the store counts for a script besides its text, with its place in a list. Rounded down.
+constexpr std::uint64_t entry_bytes = 120;
+
+/// A list of scripts. Its stored form has the name and the size of each one, oldest first.
+class ScriptList {
+ public:
+  ScriptList(Workspace& items, ScriptSource source, std::uint8_t number)
+      : items_(items), key_(script_list_key(source, number)) {
+    for (ByteView rest = items.find(key_).stored.value_or("");
+         const std::optional<ByteView> name = read_string(rest);) {
+      add(*name, read_varint(rest).value_or(0));
+    }
+  }
+
+  std::size_t size() const { return scripts_.size(); }
+  std::uint64_t bytes() const { return bytes_; }
+  bool has(ByteView name) const {
+    return std::ranges::find(scripts_, name, &Listed::name) != scripts_.end();
+  }
+
+  void add(ByteView name, std::uint64_t bytes) {
+    scripts_.push_back({name, bytes});
+    bytes_ += bytes;
+  }
+  /// The list must have the script. Its text stays in the store.
+  void take_out(ByteView name) {
+    const auto found = std::ranges::find(scripts_, name, &Listed::name);
+    bytes_ -= found->bytes;
+    scripts_.erase(found);
+  }
+  /// Erases the text too. Returns its size.
+  std::uint64_t drop_oldest() {
+    const Listed oldest = scripts_.front();
+    items_.write(script_key(oldest.name), std::nullopt);
+    take_out(oldest.name);
+    return oldest.bytes;
+  }
+  /// This must be the last use of the object, because its names point into the old list.
+  void save() {
+    Bytes list;
+    for (const Listed& each : scripts_) {
+      write_string(list, each.name);
+      write_varint(list, each.bytes);
+    }
+    items_.write(key_, list.empty() ? std::nullopt : std::optional{std::move(list)});
+  }
+
+ private:
+  struct Listed {
+    ByteView name;
+    std::uint64_t bytes;
+  };
+
+  Workspace& items_;
+  const Bytes key_;
+  std::vector<Listed> scripts_;
+  std::uint64_t bytes_ = 0;
+};
+
+/// Drops scripts until a new one of `bytes` fits, and begins at the list `first`.
+///
+/// The total is a little old, because other requests add scripts meanwhile. Old data or a lowered
+/// limit can also leave far too much. So each new script frees up to twice its size.
+void make_space(Workspace& items, std::uint8_t first, std::uint64_t bytes) {
+  const std::uint64_t limit = items.basis().script_bytes_max;
+  const std::uint64_t total = limit == 0 ? 0 : items.totals().script_bytes + bytes;
+  std::uint64_t excess = std::min(total - std::min(total, limit), 2 * bytes);
+  for (const ScriptSource source : {ScriptSource::eval, ScriptSource::load}) {
+    // The texts of EVAL keep up to an eighth of the limit, so loaded scripts can't displace all.
+    const std::uint64_t kept_bytes = source == ScriptSource::eval ? limit / 8 / lists : 0;
+    for (unsigned step = 0; step < lists && excess > 0; ++step) {
+      ScriptList list{items, source, static_cast<std::uint8_t>(first + step)};
+      const std::size_t size = list.size();
+      while (excess > 0 && list.bytes() > kept_bytes) {
+        excess -= std::min(excess, entry_bytes + list.drop_oldest());
+      }
+      if (list.size() < size) {
+        list.save();
+      }
+    }
+  }
+}
+
+}  // namespace
 
 std::string sha1_of(ByteView text) {
   // SHA1() would look the method up again at each call. It stays, also while the program exits.
@@ -35,30 +123,34 @@ std::optional<ByteView> find_script(Workspace& items, ByteView name) {
   return found ? std::optional{item_of(*found).value} : std::nullopt;
 }
 
-/// A list has the name and the size of each of its scripts, oldest first.
-void keep_script(Workspace& items, ByteView name, ByteView text) {
+void keep_script(Workspace& items, ScriptSource source, ByteView name, ByteView text) {
   if (text.size() > value_bytes_max) {
     return;
   }
-  const Bytes list_key = script_list_key(static_cast<char>(hash_of(name)));
-  std::deque<std::pair<ByteView, std::uint64_t>> scripts;
-  std::uint64_t bytes = text.size();
-  for (ByteView rest = items.find(list_key).stored.value_or("");
-       const std::optional<ByteView> other = read_string(rest);) {
-    bytes += scripts.emplace_back(*other, read_varint(rest).value_or(0)).second;
+  const auto number = static_cast<std::uint8_t>(hash_of(name));
+  const bool is_loaded = ScriptList{items, ScriptSource::load, number}.has(name);
+  const bool is_stored = find_script(items, name).has_value();
+  if (is_loaded && is_stored) {
+    return;
   }
-  while (!scripts.empty() && (scripts.size() >= list_scripts_max || bytes > list_bytes_max)) {
-    items.write(script_key(scripts.front().first), std::nullopt);
-    bytes -= scripts.front().second;
-    scripts.pop_front();
+  if (!is_stored) {
+    make_space(items, number, entry_bytes + text.size());
   }
-  scripts.emplace_back(name, text.size());
-  Bytes list;
-  for (const auto& [each, size] : scripts) {
-    write_string(list, each);
-    write_varint(list, size);
+  // It reads both lists, so an EVAL and a SCRIPT LOAD of one text conflict in a cluster.
+  for (const ScriptSource each : {ScriptSource::eval, ScriptSource::load}) {
+    if (ScriptList old{items, each, number}; old.has(name)) {
+      old.take_out(name);
+      old.save();
+    }
   }
-  items.write(list_key, std::move(list));
+  ScriptList list{items, is_loaded ? ScriptSource::load : source, number};
+  while (list.size() > 0 &&
+         (list.size() >= list_scripts_max || list.bytes() + text.size() > list_bytes_max)) {
+    list.drop_oldest();
+  }
+  list.add(name, text.size());
+  list.save();
+  // Also if it seems stored: a text has no guard, so another replica may have dropped it.
   items.write(script_key(name), stored({.value = text}));
 }
 

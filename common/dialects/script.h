@@ -21,14 +21,16 @@ inline constexpr std::size_t script_bytes_max = 32 * 1024 * 1024;
 /// 40 digits, in small letters.
 std::string sha1_of(ByteView text);
 
-// The store keeps scripts by their SHA-1, so every replica knows them. Each is in one of 256 lists,
-// which drops its oldest ones beyond these limits. A script of more than value_bytes_max is not
-// kept.
+// The store keeps scripts by their SHA-1, so every replica knows them. Each is in one of 256 lists
+// of its ScriptSource, which drops its oldest ones beyond these limits. A script of more than
+// value_bytes_max is not kept.
 inline constexpr std::size_t list_scripts_max = 32;
 inline constexpr std::size_t list_bytes_max = 256 * 1024;
 
 /// Valid during this run of the request.
 std::optional<ByteView> find_script(Workspace& items, ByteView name);
-void keep_script(Workspace& items, ByteView name, ByteView text);
+/// Drops other scripts to stay within Basis::script_bytes_max, the texts of EVAL first. A text of
+/// EVAL that is loaded later becomes a loaded script.
+void keep_script(Workspace& items, ScriptSource source, ByteView name, ByteView text);
 
 }  // namespace kv::commands

@@ -74,15 +74,16 @@ std::optional<Script> script_of(DoorCall& call, ByteView name, ByteView text) {
 
 /// Only a script that compiles gets a name. False: it has answered with an error, or this run does
 /// not count.
-bool learn_script(DoorCall& call, const std::string& name, ByteView text) {
-  if (find_script(call.items, name)) {
+bool learn_script(DoorCall& call, ScriptSource source, const std::string& name, ByteView text) {
+  if (!find_script(call.items, name)) {
+    const std::optional<Script> script = script_of(call, name, text);
+    if (!script || call.items.misses() || !machine_of_this_thread().compiles(call, *script)) {
+      return false;
+    }
+  } else if (source == ScriptSource::eval) {
     return true;
   }
-  const std::optional<Script> script = script_of(call, name, text);
-  if (!script || call.items.misses() || !machine_of_this_thread().compiles(call, *script)) {
-    return false;
-  }
-  keep_script(call.items, name, text);
+  keep_script(call.items, source, name, text);
   return true;
 }
 
@@ -125,7 +126,7 @@ void evaluate(DoorCall& call, ByteView name, ByteView text, std::size_t key_coun
 void eval(DoorCall& call) {
   const std::optional<std::size_t> key_count = read_key_count(call);
   const std::string name = sha1_of(call[1]);
-  if (key_count && learn_script(call, name, call[1])) {
+  if (key_count && learn_script(call, ScriptSource::eval, name, call[1])) {
     evaluate(call, name, call[1], *key_count);
   }
 }
@@ -147,7 +148,8 @@ void script_load(DoorCall& call) {
   if (call[2].size() > value_bytes_max) {
     return call.out.error("ERR a script of more than 1048576 bytes is not kept: use EVAL");
   }
-  if (const std::string name = sha1_of(call[2]); learn_script(call, name, call[2])) {
+  if (const std::string name = sha1_of(call[2]);
+      learn_script(call, ScriptSource::load, name, call[2])) {
     call.out.bulk(name);
   }
 }

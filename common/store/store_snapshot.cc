@@ -39,8 +39,9 @@ std::uint64_t Store::snapshot_bytes() const {
   // One byte precedes each revision: a 0 for an entry, a distance for an erasure.
   const std::uint64_t revision_bytes =
       1 + (static_cast<std::uint64_t>(std::bit_width(revision_)) + 6) / 7;
-  const std::uint64_t keys_and_values =
-      totals_.used_bytes - entries_ * entry_overhead_bytes - expiry_.size() * expiry_bytes;
+  const std::uint64_t keys_and_values = totals_.used_bytes + totals_.script_bytes -
+                                        entries_ * entry_overhead_bytes -
+                                        expiry_.size() * expiry_bytes;
   return states_bytes + keys_and_values + entries_ * (lengths_bytes + revision_bytes) +
          erasures_.raised_cells() * revision_bytes;
 }

@@ -23,6 +23,7 @@ void Store::read(const Command& command, Reply& reply) {
     undo_log_ = std::make_shared<UndoLog>(*this);
   }
   StoreView::Facts facts{.basis = now, .totals = totals(), .settled_ms = time_ms_};
+  facts.totals.used_bytes = now.used_bytes;  // INFO shows what counts at this feature level
   for (unsigned database = 0; database < databases; ++database) {
     facts.first_end_ms[database] = expiry_.first_after(database, 0);
     facts.first_unsettled_end_ms[database] = expiry_.first_after(database, time_ms_);

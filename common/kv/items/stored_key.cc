@@ -50,8 +50,7 @@ ByteView owner_of(ByteView key) {
 
 bool is_flushed(ByteView key, std::uint32_t spaces) {
   const KeyParts parts = parts_of(key);
-  const bool is_script = parts.space == KeySpace::script || parts.space == KeySpace::script_list;
-  return (spaces & (is_script ? all_scripts : 1U << parts.database)) != 0;
+  return (spaces & (is_of_scripts(parts.space) ? all_scripts : 1U << parts.database)) != 0;
 }
 
 bool is_valid_entry(ByteView key, ByteView stored) {
@@ -99,8 +98,14 @@ Bytes script_key(ByteView name) {
   return marked('s', name);
 }
 
-Bytes script_list_key(char number) {
-  return marked('l', {&number, 1});
+std::uint64_t script_bytes_max_for(std::uint64_t memory_max) {
+  constexpr std::uint64_t least = 8 * 1024 * 1024;
+  constexpr std::uint64_t most = 64 * 1024 * 1024;
+  return memory_max == 0 ? most : std::clamp(memory_max / 8, least, most);
+}
+
+Bytes script_list_key(ScriptSource source, std::uint8_t number) {
+  return marked('l', Bytes{static_cast<char>(number)} + (source == ScriptSource::eval ? "e" : ""));
 }
 
 }  // namespace kv

@@ -8,7 +8,8 @@
 //   without
 //                                                               a key: for all items
 //   head_mark, 's', a script's name                             its text
-//   head_mark, 'l', one byte                                    a list of scripts
+//   head_mark, 'l', one byte                                    a list of loaded scripts
+//   head_mark, 'l', one byte, 'e'                               a list of texts of EVAL
 #pragma once
 
 #include <cstddef>
@@ -53,6 +54,13 @@ inline constexpr unsigned key_spaces = databases + 1;
   return parts.space <= KeySpace::page ? parts.database : databases;
 }
 
+inline bool is_of_scripts(KeySpace space) {
+  return space == KeySpace::script || space == KeySpace::script_list;
+}
+[[gnu::always_inline]] inline bool is_of_scripts(ByteView key) {
+  return is_of_scripts(parts_of(key).space);
+}
+
 /// The stored key of the item that an entry belongs to; else the key itself. Its lock covers the
 /// entry.
 ByteView owner_of(ByteView key);
@@ -72,6 +80,10 @@ ByteView page_key(ByteView owner, std::uint32_t page, Bytes& buffer);
 Bytes page_key(ByteView owner, std::uint32_t page);
 Bytes turn_key(ByteView owner);
 Bytes script_key(ByteView name);
-Bytes script_list_key(char number);
+/// What all scripts may take beside a store with this limit. 0 is no limit of the store.
+std::uint64_t script_bytes_max_for(std::uint64_t memory_max);
+/// The command that has brought a script.
+enum class ScriptSource : bool { eval, load };
+Bytes script_list_key(ScriptSource source, std::uint8_t number);
 
 }  // namespace kv
