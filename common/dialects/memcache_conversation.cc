@@ -110,7 +110,7 @@ void stats(MemcacheCall& call) {
   if (call.size() == 1) {
     const Totals totals = call.items.totals();
     call.line("STAT version " + std::string{memcached_version});
-    call.line("STAT time " + std::to_string(call.items.now_ms() / 1000));
+    call.line("STAT time " + std::to_string(call.items.utc_ms() / 1000));
     call.line("STAT curr_items " + std::to_string(totals.keys[0]));
     call.line("STAT bytes " + std::to_string(totals.memory_bytes));
   }

@@ -13,6 +13,7 @@ enum class FailureReason : std::uint8_t {
   other,  // the sentence is only for people, or empty
   // Replies of a store or a replica:
   store_is_full,
+  etcd_is_full,
   time_is_needed,
   other_kind,
   answer_is_long,
@@ -53,6 +54,8 @@ struct FailureWording {
 inline constexpr FailureWording failure_wordings[] = {
     {FailureReason::store_is_full, FailureWording::whole,
      "the store is full (--memory-max): this write would make it larger"},
+    {FailureReason::etcd_is_full, FailureWording::whole,
+     "etcd's quota is full: compact and defragment it, then run `etcdctl alarm disarm`"},
     {FailureReason::time_is_needed, FailureWording::whole, "too few replicas have told their time"},
     {FailureReason::other_kind, FailureWording::whole,
      "the key holds a hash or a set: only Redis's commands for those read it"},

@@ -76,6 +76,16 @@ def test_cas_stops_at_the_quota_and_deletes_go_on(box):
     becomes_healthy(gateway)
 
 
+def test_at_the_quota_a_silent_set_of_memcached_erases_the_old_value(box):
+    etcd = Etcd(box, quota_backend_bytes=2 << 20, backend_batch_limit=1)
+    gateway = start_gateway(box, etcd.addresses)
+    assert gateway.redis.mset(dict.fromkeys("abcde", 9))
+    gateway.comes_to_answer(f"PUT k {'v' * 200_000}", ".*quota is full", meanwhile="OK$")
+    becomes_unhealthy(gateway, "quota is full")
+    writes = [line for key in ("a", "absent", "b", "c") for line in (f"set {key} 0 0 2 noreply", "10")]
+    assert gateway.memcache(*writes, "delete d noreply", "get a b c d e") == ["VALUE e 0 1", "9", "END"]
+
+
 def test_it_is_unhealthy_and_only_reads_while_etcd_is_corrupt(box):
     etcd = Etcd(box)
     gateway = start_gateway(box, etcd.addresses)

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <array>
+#include <span>
 
 #include "common/core/number_text.h"
 
@@ -236,8 +237,9 @@ std::uint64_t ends_ms_of(std::int64_t seconds, Workspace& items) {
   if (seconds <= 0) {
     return seconds == 0 ? 0 : 1;
   }
-  return static_cast<std::uint64_t>(std::min(seconds, latest)) * 1000 +
-         (seconds <= from_now_max ? items.now_ms() : 0);
+  return items.basis().time().from_utc(static_cast<std::uint64_t>(std::min(seconds, latest)) *
+                                           1000 +
+                                       (seconds <= from_now_max ? items.utc_ms() : 0));
 }
 
 std::optional<std::uint64_t> add_to(const Item& item, std::uint64_t delta, bool up) {
@@ -273,6 +275,23 @@ bool is_silent(const std::vector<ByteView>& words) {
   const bool is_key = words.size() == 2 && words[0] == "delete";
   return !is_key && !names_many_keys(words[0]) &&
          (classic_command(words[0]) != nullptr || words[0] == "verbosity");
+}
+
+std::optional<Bytes> silently_replaced_key(const std::vector<ByteView>& words) {
+  if (words.size() < 4 || !is_memcache_key(words[1])) {
+    return std::nullopt;
+  }
+  if (words[0] == "set" || words[0] == "replace") {
+    return is_silent(words) ? std::optional{Bytes{words[1]}} : std::nullopt;
+  }
+  const auto flags = std::span{words}.subspan(3);
+  const auto is_quiet = [](ByteView flag) { return flag.starts_with('q'); };
+  const auto needs_old_value = [](ByteView flag) {
+    return flag.starts_with('C') || (flag.starts_with('M') && flag.find_first_of("AEPaep") == 1);
+  };
+  const bool replaces = words[0] == "ms" && std::ranges::any_of(flags, is_quiet) &&
+                        std::ranges::none_of(flags, needs_old_value);
+  return replaces ? meta_key_of(words) : std::nullopt;
 }
 
 void add_memcache_keys(const std::vector<ByteView>& words, std::vector<std::string>& keys) {

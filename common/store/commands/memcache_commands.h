@@ -47,6 +47,9 @@ bool names_many_keys(ByteView name);
 bool is_memcache_write(const std::vector<ByteView>& words);
 /// Whether it ends with `noreply`.
 bool is_silent(const std::vector<ByteView>& words);
+/// The key, if the command replaces a whole value whatever it was, and its client does not wait for
+/// the answer: `set` or `replace` with `noreply`, or the same as `ms` with `q`.
+std::optional<Bytes> silently_replaced_key(const std::vector<ByteView>& words);
 /// Adds the stored keys that the command may use; the empty key for all.
 void add_memcache_keys(const std::vector<ByteView>& words, std::vector<std::string>& keys);
 /// Runs such a command. Its words are without `noreply`.

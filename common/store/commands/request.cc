@@ -1,7 +1,9 @@
 #include "common/store/commands/request.h"
 
 #include <algorithm>
+#include <array>
 
+#include "common/core/varint.h"
 #include "common/kv/failure_reason.h"
 #include "common/store/commands/call.h"
 #include "common/store/commands/memcache_commands.h"
@@ -20,6 +22,22 @@ std::optional<ByteView> read_memcache(const Request& request, std::vector<ByteVi
   return data;
 }
 
+/// A client that does not wait for the answer takes the value as replaced. So a full store erases
+/// the old value instead, and no reader gets it.
+void erase_if_silent(const Request& request, Workspace& items, std::vector<ByteView>& words,
+                     Bytes& answer) {
+  read_memcache(request, words);
+  if (const std::optional<Bytes> key = silently_replaced_key(words)) {
+    items.take_back();
+    if (items.get(*key)) {
+      items.erase(*key);
+    }
+    answer.clear();
+    append_failure(request, {.status = Status::unavailable, .value = {}, .why = why_store_is_full},
+                   answer);
+  }
+}
+
 void run_memcache(const Request& request, Workspace& items, std::vector<ByteView>& words,
                   Bytes& answer) {
   const std::optional<ByteView> data = read_memcache(request, words);
@@ -32,6 +50,9 @@ void run_memcache(const Request& request, Workspace& items, std::vector<ByteView
   call_memcache(call);
   if (has_noreply) {
     answer.clear();
+  }
+  if (items.basis().feature_level >= fifth_feature_level && items.overfills()) [[unlikely]] {
+    erase_if_silent(request, items, words, answer);
   }
   items.budget().spend_from_level_2(answer.size() * work_of_an_answer_byte);
 }
@@ -142,6 +163,28 @@ void append_failure(const Request& request, const ReplyView& reply, Bytes& out) 
   if (std::vector<ByteView> words; !read_memcache(request, words) || !is_silent(words)) {
     append_memcache_error(reply, out);
   }
+}
+
+bool append_erasure_after(const Request& request, const ReplyView& reply, bool was_alone,
+                          Bytes& requests) {
+  const FailureReason reason = reason_in(reply.why);
+  std::vector<ByteView> words;
+  if ((reason != FailureReason::store_is_full && reason != FailureReason::etcd_is_full) ||
+      request.dialect != Dialect::memcache || !read_memcache(request, words)) {
+    return false;
+  }
+  std::optional<Bytes> key = silently_replaced_key(words);
+  // A deletion needs no space, so it has failed for the other requests of its program.
+  if (!was_alone && words[0] == "delete" && words.size() == 3 && is_silent(words)) {
+    key = words[1];
+  }
+  if (key) {
+    Bytes erasure;
+    begin_request(erasure, {.dialect = Dialect::memcache});
+    append_words(erasure, std::array<ByteView, 3>{"delete", *key, "noreply"}, {});
+    write_string(requests, erasure);
+  }
+  return key.has_value();
 }
 
 void append_resp_error(const ReplyView& reply, Bytes& out) {

@@ -26,6 +26,12 @@ void visit_keys(const Request& request, std::vector<ByteView>& words,
 
 /// The error for a request that failed, as its client expects it.
 void append_failure(const Request& request, const ReplyView& reply, Bytes& out);
+/// For a request whose whole program has failed. If the service lacked space, and memcached's
+/// client could now read a value that it has silently replaced or deleted, this appends a request
+/// that erases the key, with its length. That request has no answer. Returns whether it has
+/// appended one.
+bool append_erasure_after(const Request& request, const ReplyView& reply, bool was_alone,
+                          Bytes& requests);
 void append_resp_error(const ReplyView& reply, Bytes& out);
 void append_memcache_error(const ReplyView& reply, Bytes& out);
 

@@ -99,8 +99,7 @@ void Workspace::begin(Budget& budget, unsigned database, std::uint64_t seed) {
 bool Workspace::end() {
   if (basis_.memory_max != 0 && !has_failed()) {
     const std::int64_t more = growth();
-    const auto room = static_cast<std::int64_t>(basis_.memory_max - basis_.used_bytes);
-    if (more > 0 && grown_bytes_ >= room) {
+    if (more > 0 && is_full()) {
       budget_->refuse(why_store_is_full);
     } else {
       grown_bytes_ += more;

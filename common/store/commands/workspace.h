@@ -69,6 +69,8 @@ class Workspace {
   void reseed(std::uint64_t seed) { random_ = seed; }
   /// False if the budget has refused the request. It also does if a full store would grow.
   bool end();
+  /// Before end(): whether the request's changes so far would make a full store grow.
+  bool overfills() { return is_full() && !has_failed() && growth() > 0; }
   /// After end(): passes the request's changes to `commit`, which must commit them to the items at
   /// once, and forgets them. If the request has changed several items, or has too many notices, it
   /// keeps them for take_changes(), and those of all later requests too.
@@ -153,10 +155,11 @@ class Workspace {
     database_ = database;
     unpin();
   }
-  /// UTC in milliseconds.
+  /// The store's time: see kv/items/store_time.h.
   std::uint64_t now_ms();
+  std::uint64_t utc_ms() { return StoreTime{now_ms(), basis_.ahead_ms}.utc_ms(); }
   /// The same in microseconds. It can be a little later.
-  Duration utc() { return std::max<Duration>(std::chrono::milliseconds{now_ms()}, fine_utc_); }
+  Duration utc() { return std::max<Duration>(std::chrono::milliseconds{utc_ms()}, fine_utc_); }
   /// Another one at each call, but the same sequence in each run of a request.
   std::uint64_t random();
   /// What this request's changes get.
@@ -238,6 +241,10 @@ class Workspace {
   bool defers_edit_of(const Item& item) const;
   void complete(Content& content) const;
   void check_commit_size();
+  bool is_full() const {
+    return basis_.memory_max != 0 &&
+           grown_bytes_ >= static_cast<std::int64_t>(basis_.memory_max - basis_.used_bytes);
+  }
   std::int64_t growth();
   void add_event(ChangeView event);
   void shorten_notices();
