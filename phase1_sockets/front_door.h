@@ -65,6 +65,8 @@ struct FrontDoorOptions {
   /// different numbers. The names have no other effect.
   std::uint64_t names_from = 0;
   ExpirySweeper::Pace sweeps;
+  /// How far the time of a replicated store is ahead of the clocks. Any thread may call it.
+  std::function<std::uint64_t()> time_ahead_ms{};
   /// Adds the service's numbers to /metrics and /status. Loop 0's thread calls it.
   std::function<void(std::vector<host::Metric>&)> more_figures;
   /// The password and the certificates. If they have no TLS, that of `security` applies. If both

@@ -1,6 +1,7 @@
 #include "replica_server/clock_watch.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "common/core/quorum.h"
 #include "common/os/clock.h"
@@ -8,8 +9,21 @@
 
 namespace kv::rpc {
 
-ClockReport ClockWatch::report() const {
-  return {.utc = host::wall_now().time_since_epoch(), .memory_max = memory_max_};
+/// A pause between the two readings makes the time of day too early, which is the safe side. But
+/// the report would then show that the kept time is ahead. So read both again.
+ClockReport ClockWatch::read_own_clock() {
+  for (Instant before = host::run_now();;) {
+    const Duration utc = host::wall_now().time_since_epoch();
+    const Instant after = host::run_now();
+    if (after - std::exchange(before, after) < StoreTime::ahead_least / 2) {
+      return clock_.report(self_, {.utc = utc, .memory_max = memory_max_}, after);
+    }
+  }
+}
+
+ClockReport ClockWatch::report() {
+  const MutexLock lock{mutex_};
+  return read_own_clock();
 }
 
 void ClockWatch::hear(NodeId node, const ClockReport& report) {
@@ -62,13 +76,19 @@ void ClockWatch::set_members(const MemberList& list) {
   }
 }
 
-Stamp ClockWatch::stamp() {
+Stamp ClockWatch::stamp(FeatureLevel level, std::optional<std::uint64_t> store_ms) {
   const MutexLock lock{mutex_};
-  const ClockReport own = report();
-  const Instant now = host::run_now();
-  clock_.forget(self_);
-  clock_.hear(self_, own, now);
-  return clock_.stamp(now);
+  if (store_ms) {
+    clock_.set_store_time(*store_ms);
+  }
+  read_own_clock();
+  return clock_.stamp(host::run_now(), level);
+}
+
+std::uint64_t ClockWatch::time_ahead_ms() {
+  const MutexLock lock{mutex_};
+  read_own_clock();
+  return clock_.time(host::run_now()).value_or(0).ahead_ms();
 }
 
 /// Returns an upper bound of the cluster's time. The clock of a member without a recent answer
@@ -94,10 +114,8 @@ std::optional<Duration> ClockWatch::latest_utc(Instant now) const {
 Duration ClockWatch::skew() {
   const MutexLock lock{mutex_};
   const Instant before = host::run_now();
-  const ClockReport own = report();
+  const ClockReport own = read_own_clock();
   const Instant after = host::run_now();
-  clock_.forget(self_);
-  clock_.hear(self_, own, after);
   answers_[self_] = {.utc = own.utc, .asked_at = before};
   if (const auto earliest = clock_.utc(before); earliest && own.utc < *earliest) {
     return own.utc - *earliest;

@@ -6,6 +6,7 @@
 // needs the answer to a poll, because the peer read its clock after the poll was sent.
 #pragma once
 
+#include <atomic>
 #include <chrono>
 #include <cstdint>
 #include <map>
@@ -28,7 +29,9 @@ class ClockWatch {
   ClockWatch(NodeId self, std::uint64_t memory_max, PeerNotice notice)
       : self_(self), memory_max_(memory_max), notice_(std::move(notice)) {}
 
-  ClockReport report() const;
+  /// Replaces the limit in this replica's reports and stamps.
+  void set_memory_max(std::uint64_t bytes) { memory_max_ = bytes; }
+  ClockReport report();
   void hear(NodeId node, const ClockReport& report);
   /// Records a report that answers a poll. The poll was sent at `asked_at` or later.
   void hear_answer(NodeId node, const ClockReport& report, Instant asked_at);
@@ -36,7 +39,10 @@ class ClockWatch {
   /// Makes the voters of `list` the members. A list without voters changes nothing.
   void set_members(const MemberList& list);
 
-  Stamp stamp();
+  /// See HostDriver::stamp().
+  Stamp stamp(FeatureLevel level, std::optional<std::uint64_t> store_ms);
+  /// Returns how far the store's time is ahead of the members' clocks; 0 if that is unknown.
+  std::uint64_t time_ahead_ms();
   /// Returns the proven difference between this machine's clock and the cluster's: positive if this
   /// clock is ahead, negative if it is behind. Returns 0 if the reports prove neither.
   Duration skew();
@@ -47,10 +53,11 @@ class ClockWatch {
     Instant asked_at{};
   };
 
+  ClockReport read_own_clock() QUINTET_REQUIRES(mutex_);
   std::optional<Duration> latest_utc(Instant now) const QUINTET_REQUIRES(mutex_);
 
   const NodeId self_;
-  const std::uint64_t memory_max_;
+  std::atomic<std::uint64_t> memory_max_;
   const PeerNotice notice_;
   Mutex mutex_;
   ClusterClock clock_ QUINTET_GUARDED_BY(mutex_);  // a lower bound of the cluster's time

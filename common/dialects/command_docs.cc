@@ -229,7 +229,7 @@ constexpr auto server_docs = std::to_array<CommandDoc>({
     {"module", "", "Tells about modules."},
     {"module|list", "", "Gives an empty list."},
     {"role", "", "Tells whether this server takes writes."},
-    {"time", "", "Gives the time by which keys expire."},
+    {"time", "", "Gives the time of day by which keys expire."},
 });
 
 constexpr auto sentinel_docs = std::to_array<CommandDoc>({

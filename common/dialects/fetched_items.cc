@@ -84,7 +84,7 @@ Basis FetchedItems::begin_run() {
       known.is_used = false;
     }
   }
-  return {.now_ms = now_ms_};
+  return {.now_ms = time_.now_ms(), .ahead_ms = time_.ahead_ms()};
 }
 
 Program FetchedItems::wanted() const {
@@ -136,7 +136,9 @@ void FetchedItems::learn(const std::vector<Question>& asked, const ProgramReply&
                          const std::shared_ptr<StoreView>& /*view*/) {
   // Further fetches keep the time, because a script may name a key after it.
   const bool are_guards = !asked.empty() && asked.front().version != 0;
-  now_ms_ = ++moment_ == 1 || are_guards ? reply.now_ms : now_ms_;
+  if (++moment_ == 1 || are_guards) {
+    time_ = {reply.now_ms, reply.ahead_ms};
+  }
   ByteView answers = reply.answers;
   for (const Question& question : asked) {
     Known& known = table_of(question.kind).find(question.text)->second;

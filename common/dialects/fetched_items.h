@@ -57,7 +57,7 @@ class FetchedItems final : public DoorItems {
   Service& service_;
   Table keys_;
   Table lists_;  // the empty text stands for the totals
-  std::uint64_t now_ms_ = Stamp::time_unknown;
+  StoreTime time_ = Stamp::time_unknown;
   std::uint64_t moment_ = 0;
   std::size_t bytes_ = 0;
   bool misses_ = false;

@@ -195,9 +195,10 @@ struct Write {
 struct Stamp {
   static constexpr std::uint64_t time_unknown = 1;
 
-  std::uint64_t now_ms = 0;      // UTC since 1970; 0: there is no stamp
+  std::uint64_t now_ms = 0;      // see items/store_time.h; 0: there is no stamp
   std::uint64_t memory_max = 0;  // from this size of the store on, it must not grow; 0: no limit
   FeatureLevel feature_level = first_feature_level;  // the command follows this level's rules
+  std::uint64_t ahead_ms = 0;  // how far `now_ms` is ahead of UTC; 0 below level 5
 
   bool operator==(const Stamp&) const = default;
 };
@@ -233,6 +234,9 @@ struct Command {
       visit("wants_revision", self.wants_revision);
       if (!ends_here(self, self.stamp.feature_level == first_feature_level)) {
         visit("feature_level", self.stamp.feature_level);
+        if (!ends_here(self, self.stamp.ahead_ms == 0)) {
+          visit("ahead_ms", self.stamp.ahead_ms);
+        }
       }
     }
   }

@@ -24,6 +24,9 @@ constexpr std::uint64_t replay_bit = 128;
 /// release 0.3.0 stops reading here.
 constexpr char steps_mark = '\xff';
 
+/// In ProgramReply::done: `ahead_ms` follows.
+constexpr std::uint64_t ahead_bit = std::uint64_t{1} << 32;
+
 constexpr std::uint64_t dialect_mask = 3;
 constexpr std::uint64_t multi_bit = 4;
 constexpr std::uint64_t seed_bit = 8;
@@ -116,6 +119,7 @@ void read_questions(ProgramReader& reader, Program& program) {
   if (!program.questions.empty() && program.questions.back().kind == Question::Kind::totals &&
       program.questions.back().version != 0) {
     program.run_ms = program.questions.back().version;
+    program.run_ahead_ms = read_varint(program.questions.back().text).value_or(0);
     program.questions.pop_back();
   }
 }
@@ -240,7 +244,11 @@ void append_program(Bytes& out, const Program& program) {
   write_varint(out, program.questions.size() + (program.run_ms != 0 ? 1 : 0));
   std::ranges::for_each(program.questions, append_question);
   if (program.run_ms != 0) {
-    append_question({Question::Kind::totals, {}, program.run_ms});
+    Bytes ahead;
+    if (program.run_ahead_ms != 0) {
+      write_varint(ahead, program.run_ahead_ms);
+    }
+    append_question({Question::Kind::totals, ahead, program.run_ms});
   }
   if (replays) {
     write_string(out, program.requests);
@@ -290,7 +298,7 @@ bool asks_for_view(const Command& command) {
   return command.verb == Verb::view && (ProgramReader{command.value}.number() & view_bit) != 0;
 }
 
-Stamp stamp_for_execution(const Command& command) {
+Stamp stamp_for_execution(const Command& command, std::uint64_t store_ms) {
   Stamp stamp = command.stamp;
   if (command.verb != Verb::update || stamp.feature_level == first_feature_level ||
       (ProgramReader{command.value}.number() & guarded_bit) == 0) {
@@ -301,7 +309,7 @@ Stamp stamp_for_execution(const Command& command) {
   read_attempt(reader, program.attempt);
   read_questions(reader, program);
   if (program.run_ms > Stamp::time_unknown) {
-    stamp.now_ms = std::min(stamp.now_ms, program.run_ms);
+    stamp.now_ms = std::min(stamp.now_ms, std::max(program.run_ms, store_ms));
   }
   return stamp;
 }
@@ -309,14 +317,22 @@ Stamp stamp_for_execution(const Command& command) {
 void append_reply(Bytes& out, const ProgramReply& reply) {
   BufferedAppend to{out};
   to.varint(reply.now_ms);
-  to.varint(reply.done);
+  to.varint(reply.done | (reply.ahead_ms != 0 ? ahead_bit : 0));
+  if (reply.ahead_ms != 0) {
+    to.varint(reply.ahead_ms);
+  }
   to.bytes(reply.answers);
   to.finish();
 }
 
 std::optional<ProgramReply> program_reply_of(ByteView bytes) {
   ProgramReader reader{bytes};
-  const ProgramReply reply{reader.number(), reader.number(), reader.rest()};
+  ProgramReply reply{.now_ms = reader.number(), .done = reader.number(), .answers = {}};
+  if ((reply.done & ahead_bit) != 0) {
+    reply.done -= ahead_bit;
+    reply.ahead_ms = reader.number();
+  }
+  reply.answers = reader.rest();
   return reader.is_good() ? std::optional{reply} : std::nullopt;
 }
 

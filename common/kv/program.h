@@ -97,6 +97,8 @@ struct Program {
   bool wants_view = false;
   /// The time that its run has seen; 0: none. See stamp_for_execution().
   std::uint64_t run_ms = 0;
+  /// How far `run_ms` was ahead of UTC. The `requests` need it, from feature level 5 on.
+  std::uint64_t run_ahead_ms = 0;
   /// Of the writes that the `requests` of a guarded program must give.
   std::uint64_t writes_hash = 0;
 };
@@ -111,6 +113,7 @@ struct ProgramReply {
   /// answer; none at all if the guards held and there were writes. From feature level 2 on, one
   /// more string follows if it has failed although it had its turn.
   ByteView answers;
+  std::uint64_t ahead_ms = 0;  // how far `now_ms` is ahead of UTC
 };
 
 void append_words(Bytes& out, std::span<const ByteView> words);
@@ -135,8 +138,8 @@ ByteView first_attempt_requests(const Command& command);
 bool asks_for_view(const Command& command);
 /// From feature level 2 on, a guarded program is executed at the time of its run, unless the
 /// store's own time is later. So an item that has expired meanwhile, and that nobody has seen
-/// expired, does not make it fail.
-Stamp stamp_for_execution(const Command& command);
+/// expired, does not make it fail. `store_ms` is Store::time_ms().
+Stamp stamp_for_execution(const Command& command, std::uint64_t store_ms);
 
 void append_reply(Bytes& out, const ProgramReply& reply);
 std::optional<ProgramReply> program_reply_of(ByteView bytes);

@@ -110,6 +110,7 @@ struct Footprint {
   /// Counts the work of applying records, also in recover(), in units of about 3 ns. It may begin
   /// anew when the state is replaced.
   std::uint64_t work = 0;
+  std::uint64_t time_ms = 0;  // Store::time_ms(), from which the host's stamps must go on
 };
 
 /// One copy of the store with its protocol. Use it from one thread at a time.
@@ -152,7 +153,7 @@ class Replica {
   /// Returns the snapshot's next chunk, of at most about snapshot_piece_bytes_max. The result is
   /// empty after the last chunk. Other calls may come in between, and don't change the snapshot.
   virtual Bytes next_snapshot_piece() = 0;
-  /// For host::SnapshotRule, which calls it in each turn. Nothing means unknown: then the last
+  /// The host calls this in each turn. Nothing means unknown: then the last
   /// result counts, or else the size of the last snapshot.
   virtual std::optional<Footprint> footprint() const { return std::nullopt; }
   /// Returns a record that changes nothing if it is appended now, or an empty result. With it, an

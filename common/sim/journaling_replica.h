@@ -24,7 +24,9 @@ class JournalingReplica final : public Replica {
   }
   Bytes next_snapshot_piece() override { return machine_.next_snapshot_piece(); }
   std::optional<Footprint> footprint() const override {
-    return Footprint{.state_bytes = machine_.snapshot_bytes(), .work = machine_.work()};
+    return Footprint{.state_bytes = machine_.snapshot_bytes(),
+                     .work = machine_.work(),
+                     .time_ms = machine_.store().time_ms()};
   }
   /// Returns a record that changes nothing. recover() can't mistake it for an encoded Entry, which
   /// is always longer than one byte.

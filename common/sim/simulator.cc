@@ -144,7 +144,7 @@ void Simulator::prepare_ailments() {
   // Replicas notice damaged memory by comparing their stores' checksums. Only the results of
   // commands with a timestamp enter that checksum. So these runs give each command a timestamp.
   if (std::ranges::count(scenario_.faults, FaultKind::damage, &Fault::kind) > 0) {
-    world_.stamp = [] { return Stamp{.now_ms = 1'000'000}; };
+    world_.stamp = [](auto&&...) { return Stamp{.now_ms = 1'000'000}; };
   }
 }
 

@@ -260,7 +260,8 @@ class World {
   bool hosts_drop_messages = true;  // if false, the hosts' message queues have a server's size
   /// Returns the timestamp that a host adds to a command. The default function returns an empty
   /// Stamp. The Redis clients of common/sim/dialects set a function that supplies a time.
-  std::function<Stamp()> stamp = [] { return Stamp{}; };
+  std::function<Stamp(NodeId, FeatureLevel, std::optional<std::uint64_t> store_ms)> stamp =
+      [](auto&&...) { return Stamp{}; };
   /// Receives the changes of a node's store, as HostDriver::publish() does. `is_first` is true for
   /// the node's first call after each start.
   std::function<void(NodeId, bool is_first, std::vector<ChangeBatch>&)> publish = [](auto&&...) {};

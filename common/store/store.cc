@@ -99,18 +99,28 @@ Store::~Store() {
 // --- commits -------------------------------------------------------------------------------------
 
 Basis Store::basis(const Stamp& stamp) const {
-  return basis_at(clock_ ? clock_() : stamp.now_ms, stamp);
+  if (clock_) {
+    return basis_at(clock_(), stamp);
+  }
+  if (stamp.feature_level < fifth_feature_level || stamp.now_ms == 0) {
+    return basis_at(stamp.now_ms, stamp);
+  }
+  const bool is_too_old = stamp.now_ms + stamp_age_ms_max < time_ms_;
+  return basis_at(is_too_old ? Stamp::time_unknown : StoreTime{stamp.now_ms, stamp.ahead_ms},
+                  stamp);
 }
 
-Basis Store::basis_at(std::uint64_t now_ms, const Stamp& stamp) const {
+Basis Store::basis_at(StoreTime time, const Stamp& stamp) const {
+  const std::uint64_t now_ms = time.now_ms();
   return {.now_ms = now_ms == Stamp::time_unknown ? now_ms : std::max(now_ms, time_ms_),
           .revision = revision_,
-          .used_bytes = totals_.used_bytes + used_elsewhere_,
+          .used_bytes = clock_ ? used_bytes() + used_elsewhere_ : used_bytes(stamp.feature_level),
           .memory_max = clock_ ? memory_max_ : stamp.memory_max,
           .has_turns = totals_.turns > 0,
           .has_turn_for_all = has_turn_for_all_,
           .feature_level = clock_ ? newest_feature_level : stamp.feature_level,
-          .skipped = skipped_};
+          .skipped = skipped_,
+          .ahead_ms = time.ahead_ms()};
 }
 
 void Store::carry_out(const Changes& changes) {
@@ -250,8 +260,9 @@ void Store::write(const HashedKey& key, ByteView value, Revision revision) {
     old_pages = item_of(old).pages;
     count_removed(key, old);
     count_added(key, value);
-  } else {
-    totals_.used_bytes += std::uint64_t{value.size()} - old.size();
+  } else if (value.size() != old.size()) {
+    (is_of_scripts(key.key) ? totals_.script_bytes : totals_.used_bytes) +=
+        std::uint64_t{value.size()} - old.size();
   }
   table_.overwrite(entry, value, revision);
   if (old_pages > 0) [[unlikely]] {
@@ -323,7 +334,7 @@ void Store::digest_edit(const HashedKey& key, ByteView head, const Splice& splic
   const KeyParts parts = parts_of(key);
   entries_ += static_cast<std::size_t>(step);
   entries_of_space_[space_of(key)] += static_cast<std::size_t>(step);
-  totals_.used_bytes +=
+  (is_of_scripts(parts.space) ? totals_.script_bytes : totals_.used_bytes) +=
       step * (entry_overhead_bytes + key.size() + value.size() + (expires ? expiry_bytes : 0));
   if (parts.space == KeySpace::item) {
     totals_.keys[parts.database] += step;

@@ -46,8 +46,7 @@ const char* refusal_of(const Command& command);
 
 class Store : public Items {
  public:
-  /// UTC in milliseconds since 1970.
-  using Clock = std::function<std::uint64_t()>;
+  using Clock = std::function<StoreTime()>;
   /// The store calls it for each entry that it adds or removes.
   using Observer = std::function<void(ByteView key, ByteView value, bool is_added)>;
 
@@ -63,12 +62,17 @@ class Store : public Items {
   /// Call this for a store without replicas. The store then stamps commands itself, and a read
   /// erases the expired items that it meets.
   void set_clock(Clock clock) { clock_ = std::move(clock); }
+  /// Call this before the first command of such a store, so that its revisions are above those of
+  /// an earlier start. Absent keys have the epoch as their revision.
+  void begin_at(const LocalEpoch& epoch);
   /// Sets Stamp::memory_max for such a store. Other stores that share the limit use
   /// `used_elsewhere` bytes.
   void set_memory_max(std::uint64_t bytes, std::uint64_t used_elsewhere = 0) {
     memory_max_ = bytes;
     used_elsewhere_ = used_elsewhere;
   }
+  /// Whether such a store has reached its limit. put() never refuses, so ask this first.
+  bool is_full() const { return memory_max_ != 0 && used_bytes() + used_elsewhere_ >= memory_max_; }
 
   /// Executes `command`. The reply's value is valid until the next call that is not const. A batch
   /// is all or nothing: if a guard fails, the reply is conflict. If a key is empty, or something is
@@ -83,8 +87,8 @@ class Store : public Items {
   /// out the bytes that stay.
   std::uint64_t apply_with_digest(const Command& command, Reply& reply);
   /// As apply() for a program of this one request, but it only appends the answer, and counts no
-  /// work. If it returns false, nothing has happened: the store has no clock, or a memory limit, or
-  /// a program's turn.
+  /// work. If it returns false, nothing has happened: the store has no clock, is full, or has a
+  /// program's turn.
   bool try_request(const Request& request, Bytes& answers);
   /// As apply(), for a command that changes nothing. It may ask for a view.
   void read(const Command& command, Reply& reply);
@@ -93,9 +97,12 @@ class Store : public Items {
 
   // The steps of apply(), for callers that execute() a command themselves.
 
+  /// From level 5 on, a stamp that is far behind the store's time counts as Stamp::time_unknown.
   Basis basis(const Stamp& stamp = {}) const;
   /// The same without a look at the clock.
-  Basis basis_at(std::uint64_t now_ms, const Stamp& stamp) const;
+  Basis basis_at(StoreTime time, const Stamp& stamp) const;
+  /// The time of the latest change. No command is executed at an earlier one.
+  std::uint64_t time_ms() const { return time_ms_; }
   Found find(ByteView key) override;
   Found find_hashed(const HashedKey& key) const;
   void list(const Scan& scan, commands::Budget& budget, Listing& listing) override {
@@ -122,7 +129,12 @@ class Store : public Items {
   /// Call it only where all replicas commit in the same order.
   void sweep_after(const Changes& changes) { sweep(swept_for_a_write * changes.writes.size()); }
   /// Later revisions will be higher than this one.
-  void see_revision(Revision revision) { revision_ = std::max(revision_, revision); }
+  void see_revision(Revision revision) {
+    revision_ = std::max(revision_, revision);
+    if (revision_ > revision_due_) [[unlikely]] {
+      await_revision();
+    }
+  }
   /// Call it before a write is executed. The first write of a history raises the revision to the
   /// stamp's time (items/epoch.h). False if the stamp lacks the time for that.
   bool enter_epoch(const Stamp& stamp);
@@ -183,7 +195,10 @@ class Store : public Items {
   std::size_t size() const;
   /// The number of all entries, not only items. A snapshot has this many.
   std::size_t entries() const { return entries_; }
-  std::uint64_t used_bytes() const { return totals_.used_bytes; }
+  /// What counts against the memory limit. Before level 5, scripts did too.
+  std::uint64_t used_bytes(FeatureLevel level = newest_feature_level) const {
+    return totals_.used_bytes + (level < fifth_feature_level ? totals_.script_bytes : 0);
+  }
   /// Bytes requested from the allocator, an open snapshot included. The allocator's own overhead is
   /// not counted (8 to 16 bytes for each 4 KiB).
   std::size_t memory_bytes() const;
@@ -219,6 +234,9 @@ class Store : public Items {
   bool restore_piece(ByteView piece);
 
  private:
+  /// No request waits that long. So an older stamp probably comes from a replica that had not yet
+  /// learned that the store's time is ahead, and it would translate absolute times wrongly.
+  static constexpr std::uint64_t stamp_age_ms_max = 10'000;
   static constexpr std::size_t swept_for_a_write = 2;
   /// A write that finds the store full erases this many expired items, and so does a list.
   static constexpr std::size_t swept_at_once_max = 1024;
@@ -266,13 +284,20 @@ class Store : public Items {
   std::size_t apply_in_place(const Request& request, std::uint64_t now_ms, Bytes& answers);
   void put_in_place(const HashedKey& key, ByteView value, Notice notice, std::uint64_t now_ms);
 
-  /// A local store's revisions jump with its first watch instead.
+  /// A local store has begin_at() instead.
   bool lacks_epoch(const Stamp& stamp) const {
     return awaits_epoch_ ||
            (revision_ < epoch_least && stamp.feature_level > first_feature_level && !clock_);
   }
   void jump_to(Revision epoch);
-  Revision next_revision() { return clock_ ? ++revision_ : oldest_revision; }
+  void await_revision();
+  Revision raise_revision() {
+    if (++revision_ > revision_due_) [[unlikely]] {
+      await_revision();
+    }
+    return revision_;
+  }
+  Revision next_revision() { return clock_ ? raise_revision() : oldest_revision; }
   void write_alone(const HashedKey& key, ByteView value, Revision revision);
   void write(const HashedKey& key, ByteView value, Revision revision);
   ByteView edit(const HashedKey& key, ByteView head, const Splice& splice, Revision revision);
@@ -293,8 +318,8 @@ class Store : public Items {
 
   using Spaces = std::vector<unsigned>;
   Spaces spaces_for(FeatureLevel level, const Scan& scan) const;
-  std::uint64_t list_page(const Spaces& spaces, const Scan& scan, commands::Budget& budget,
-                          Bytes& page) const;
+  void list_page(const Spaces& spaces, const Scan& scan, commands::Budget& budget,
+                 Listing& listing) const;
   void list_all(const Spaces& spaces, const Scan& scan, commands::Budget& budget,
                 Bytes& page) const;
   void list_expired(const Scan& scan, Bytes& page) const;
@@ -321,6 +346,8 @@ class Store : public Items {
   std::uint64_t used_elsewhere_ = 0;
   std::uint64_t time_ms_ = 0;  // of the latest change
   Revision revision_ = oldest_revision;
+  Revision revision_due_ = UINT64_MAX;  // the last result of await_due_
+  LocalEpoch::Await await_due_;
   bool awaits_epoch_ = false;  // it was restored
   SkippedRevisions skipped_;
   Totals totals_;

@@ -3,19 +3,43 @@
 #include "common/core/varint.h"
 #include "common/kv/replica.h"
 #include "common/store/backup/backup_source.h"
+#include "common/store/backup/snapshot_piece.h"
 #include "common/store/store.h"
 
 namespace kv {
+namespace {
+
+Bytes with_ends_in_utc(ByteView piece, StoreTime time) {
+  Bytes out;
+  const auto add_entry = [&](ByteView key, ByteView value, Revision revision) {
+    out += '\0';
+    write_varint(out, revision);
+    write_string(out, key);
+    if (ends_ms_of(value) == 0) {
+      return write_string(out, value);
+    }
+    Item item = item_of(value);
+    item.ends_ms = std::max<std::uint64_t>(time.to_utc(item.ends_ms), 1);  // 0 would be never
+    write_string(out, stored(item));
+  };
+  check(read_snapshot_piece(piece, add_entry, [&out](ByteView state) {
+    append_store_state(out, state);
+    return true;
+  }));
+  return out;
+}
+
+}  // namespace
 
 Reply BackupSource::serve(Store& store, const Command& command) {
   const BackupStep step = backup_step_of(command).value_or(BackupStep{});
   check(step.id != 0);
   const std::uint64_t now_ms = command.stamp.now_ms;
-  if (now_ms <= Stamp::time_unknown) {
+  if (now_ms <= Stamp::time_unknown || store.basis(command.stamp).now_ms == Stamp::time_unknown) {
     return {.status = Status::unavailable, .why = why_time_is_needed};
   }
   if (step.number == 0) {
-    return begin(store, step.id, now_ms);
+    return begin(store, step.id, {now_ms, command.stamp.ahead_ms});
   }
   if (step.id != latest_.id) {
     return {.status = Status::not_found,
@@ -25,6 +49,9 @@ Reply BackupSource::serve(Store& store, const Command& command) {
   }
   if (step.number == latest_.number + 1 && !is_complete_) {
     is_complete_ = !store.next_snapshot_piece(entries_, snapshot_piece_bytes_max, place);
+    if (ahead_ms_ != 0) {
+      entries_ = with_ends_in_utc(entries_, {moment_.time_ms + ahead_ms_, ahead_ms_});
+    }
     latest_ = step;
     latest_ms_ = now_ms;
   }
@@ -34,7 +61,8 @@ Reply BackupSource::serve(Store& store, const Command& command) {
   return latest_piece();
 }
 
-Reply BackupSource::begin(Store& store, std::uint64_t id, std::uint64_t now_ms) {
+Reply BackupSource::begin(Store& store, std::uint64_t id, StoreTime time) {
+  const std::uint64_t now_ms = time.now_ms();
   if (id == latest_.id) {
     return {.status = Status::bad_request, .why = "this backup has begun already"};
   }
@@ -45,7 +73,8 @@ Reply BackupSource::begin(Store& store, std::uint64_t id, std::uint64_t now_ms) 
   *this = {};
   latest_.id = id;
   latest_ms_ = now_ms;
-  moment_ = {.time_ms = now_ms,
+  ahead_ms_ = time.ahead_ms();
+  moment_ = {.time_ms = time.utc_ms(),
              .revision = store.basis().revision,
              .items = store.size(),
              .entries = store.entries()};

@@ -93,7 +93,8 @@ CommittedState::Plan CommittedState::plan(const Command& command) {
     return plan;
   }
   Executor executor{store_};
-  auto [reply, changes] = executor.execute(command, store_.basis(stamp_for_execution(command)));
+  auto [reply, changes] =
+      executor.execute(command, store_.basis(stamp_for_execution(command, store_.time_ms())));
   plan_work_ += executor.work();
   plan.reply = std::move(reply);
   plan.outcome = plan.reply.status;

@@ -107,7 +107,9 @@ std::optional<Footprint> TwoPhaseReplica::footprint() const {
     return std::nullopt;
   }
   const CommittedState& state = participant_.state();
-  return Footprint{.state_bytes = state.snapshot_bytes(), .work = state.work()};
+  return Footprint{.state_bytes = state.snapshot_bytes(),
+                   .work = state.work(),
+                   .time_ms = state.store().time_ms()};
 }
 
 /// An empty list of disks.

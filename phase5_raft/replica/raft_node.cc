@@ -171,7 +171,8 @@ Footprint RaftNode::footprint() const {
   return {.state_bytes = machine_->snapshot_bytes(),
           .unapplied_bytes = raft_.log().bytes_behind(applied_),
           .waiting_bytes = forwarded_.bytes(),
-          .work = machine_->work()};
+          .work = machine_->work(),
+          .time_ms = machine_->store().time_ms()};
 }
 
 /// It repeats the term and the vote. A halted node may not have read the latest ones.

@@ -12,6 +12,7 @@
 #include <utility>
 #include <vector>
 
+#include "common/kv/program.h"
 #include "common/os/clock.h"
 #include "common/os/disk/directory_owner.h"
 #include "common/os/disk/file_system_errors.h"
@@ -204,15 +205,27 @@ std::vector<std::string> remarks_on(const Owner& owner, const Recovered& replica
   return remarks;
 }
 
+/// Returns the time at which the store would go on if it started on this machine now.
+StoreTime time_of(const Recovered& replica) {
+  const std::uint64_t utc_ms = host::wall_ms();
+  Command question{.verb = Verb::view, .stamp = {.now_ms = utc_ms}};
+  append_program(question.value, {.is_guarded = true});
+  Reply reply;
+  replica.read(question, reply);
+  const std::uint64_t store_ms =
+      std::max(program_reply_of(reply.value).value_or(ProgramReply{}).now_ms, utc_ms);
+  return {std::chrono::milliseconds{store_ms}, std::chrono::milliseconds{store_ms - utc_ms}};
+}
+
 Result<FrozenStore> freeze_recovered(const std::string& directory, const Owner& owner,
                                      const Recovered& replica) {
   if (replica.feature_level > newest_feature_level) {
     return Error{directory + ": " + why_too_old(replica.feature_level, newest_feature_level)};
   }
-  const auto take = [read = replica.read,
-                     now_ms = host::wall_ms()](std::uint64_t number) -> Result<Bytes> {
+  const StoreTime time = time_of(replica);
+  const auto take = [read = replica.read, time](std::uint64_t number) -> Result<Bytes> {
     Command step = command_of(BackupStep{.id = 1, .number = number});
-    step.stamp.now_ms = now_ms;
+    step.stamp = {.now_ms = time.now_ms(), .ahead_ms = time.ahead_ms()};
     Reply reply;
     read(step, reply);
     return reply.status == Status::ok ? Result<Bytes>{std::move(reply.value)} : Error{reply.why};
@@ -227,6 +240,14 @@ Result<FrozenStore> freeze_recovered(const std::string& directory, const Owner& 
     return Error{directory +
                  " never got the cluster's store: take the backup from another replica"};
   }
+  std::vector<std::string> remarks = remarks_on(owner, replica, *replica.undecided);
+  if (time.ahead_ms() != 0) {
+    remarks.push_back(
+        fmt::format("The store's time is {:.1f} s ahead of this machine's clock, so keys keep the "
+                    "time that they "
+                    "had left. If this clock is wrong, correct it and take the backup again",
+                    static_cast<double>(time.ahead_ms()) / 1000));
+  }
   return FrozenStore{.head = {.phase = owner.phase,
                               .cluster = owner.cluster,
                               .node = owner.node.value,
@@ -234,7 +255,7 @@ Result<FrozenStore> freeze_recovered(const std::string& directory, const Owner& 
                               .of_stopped_replica = true,
                               .moment = moment},
                      .take = take,
-                     .remarks = remarks_on(owner, replica, *replica.undecided)};
+                     .remarks = std::move(remarks)};
 }
 
 }  // namespace

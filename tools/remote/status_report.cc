@@ -149,6 +149,12 @@ std::string remarks_on(const MemberView& member, const ClusterView& view) {
                     node, static_cast<double>(std::abs(member.clock_skew_ms)) / 1000,
                     member.clock_skew_ms > 0 ? "ahead of" : "behind");
   }
+  const double ahead_s = metric_of(*member.probe.status, "time_ahead_seconds").value_or(0);
+  if (ahead_s * 1000 >= skew_remarked_ms) {
+    text +=
+        fmt::format("the store's time at {} is {:.1f} s ahead of the clocks, which were set back\n",
+                    node, ahead_s);
+  }
   return text;
 }
 

@@ -27,6 +27,7 @@ class DoorItems : public Items {
   virtual std::vector<Question> guards() const = 0;
   /// See Program::run_ms.
   virtual std::uint64_t run_ms() const { return 0; }
+  virtual std::uint64_t run_ahead_ms() const { return 0; }
   /// Whether all that the run has read was true at one moment.
   virtual bool is_of_one_moment() const = 0;
   /// Takes the answers to wanted() or guards().

@@ -45,7 +45,7 @@ inline constexpr const char* why_other_kind = wording_of<FailureReason::other_ki
 
 struct Item {
   ByteView value;             // the bytes of another object
-  std::uint64_t ends_ms = 0;  // UTC since 1970; 0: never
+  std::uint64_t ends_ms = 0;  // in the store's time (store_time.h); 0: never
   std::uint32_t flags = 0;
   ItemKind kind = ItemKind::string;
   /// Not 0: its content is in so many entries of its own (stored_key.h), which go when it goes.

@@ -13,6 +13,7 @@
 #include "common/kv/command.h"
 #include "common/kv/items/budget.h"
 #include "common/kv/items/epoch.h"
+#include "common/kv/items/store_time.h"
 #include "common/kv/items/stored_key.h"
 #include "common/kv/scan.h"
 
@@ -36,6 +37,7 @@ struct Listing {
   std::uint64_t next = 0;   // see ScanPage
   std::uint64_t items = 0;  // of the database; only if the scan asks for no keys
   Bytes keys;               // each with its length
+  PageSize page_size{};     // only for a store that fills one page
 };
 
 struct Totals {
@@ -43,8 +45,10 @@ struct Totals {
   std::array<std::uint64_t, databases> expiring{};
   std::uint64_t scripts = 0;
   std::uint64_t turns = 0;
-  /// Keys, values and a fixed amount for each entry. Replicas with the same entries agree on it.
+  /// Keys, values and a fixed amount for each entry, without scripts. Replicas with the same
+  /// entries agree on it.
   std::uint64_t used_bytes = 0;
+  std::uint64_t script_bytes = 0;  // the same for the texts and lists of scripts
   std::uint64_t memory_bytes = 0;  // see Store::memory_bytes()
 
   std::uint64_t items() const {
@@ -60,6 +64,7 @@ struct Totals {
     visit(all.turns...);
     visit(all.used_bytes...);
     visit(all.memory_bytes...);
+    visit(all.script_bytes...);
   }
 };
 
@@ -103,7 +108,10 @@ struct Basis {
   bool has_turn_for_all = false;  // see program.h
   FeatureLevel feature_level = first_feature_level;
   SkippedRevisions skipped{};
+  std::uint64_t script_bytes_max = 0;  // only a front door sets it: see script.h. 0: no limit
+  std::uint64_t ahead_ms = 0;
 
+  StoreTime time() const { return {now_ms, ahead_ms}; }
   bool is_full() const { return memory_max != 0 && used_bytes >= memory_max; }
 };
 

@@ -69,7 +69,10 @@ class HostDriver {
   virtual Instant now() const = 0;
   /// Returns the stamp (the cluster's time and memory limit) that the host adds to this turn's
   /// commands. If its `now_ms` is 0, the commands are not stamped.
-  virtual Stamp stamp() { return {}; }
+  /// `store_ms` is Footprint::time_ms, if the replica knows that.
+  virtual Stamp stamp(FeatureLevel /*level*/, std::optional<std::uint64_t> /*store_ms*/) {
+    return {};
+  }
   /// Logs a line. `fields` are in logfmt.
   virtual void note(Level level, std::string_view fields) = 0;
   /// Sends messages to peers, without a guarantee that they arrive. The driver may move them out of

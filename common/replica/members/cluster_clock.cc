@@ -5,34 +5,61 @@
 #include <boost/container/small_vector.hpp>
 
 namespace kv {
+namespace {
+
+using Times = boost::container::small_vector<Duration, 8>;
+
+}  // namespace
+
+void ClusterClock::Reading::take(Duration newer, Instant now) {
+  if (newer >= offset || now - best_at > best_for) {
+    *this = {newer, now};
+  }
+}
 
 void ClusterClock::hear(NodeId node, const ClockReport& report, Instant now) {
   if (report.utc <= Duration{}) {
     return;
   }
-  const Duration offset = report.utc - now.time_since_epoch();
-  const auto [entry, is_new] = clocks_.try_emplace(node);
-  Clock& clock = entry->second;
-  if (is_new || offset >= clock.offset || now - clock.best_at > best_for) {
-    clock.offset = offset;
-    clock.best_at = now;
+  const Reading utc{report.utc - now.time_since_epoch(), now};
+  Clock& clock = clocks_.try_emplace(node, Clock{.utc = utc, .kept = {}}).first->second;
+  clock.utc.take(utc.offset, now);
+  if (report.kept > Duration{}) {
+    const Reading kept{report.kept - slowed(now), now};
+    clock.kept = clock.kept.value_or(kept);
+    clock.kept->take(kept.offset, now);
+    clock.kept_ahead = report.kept - report.utc;
+  } else {
+    clock.kept.reset();
   }
   clock.heard_at = now;
   clock.memory_max = report.memory_max;
 }
 
-/// The result is the median of the members' clocks. A silent member still counts with its last
-/// report, so that it can break a tie between the other clocks. But an old report may be wrong, and
-/// too late a time would expire items early. So the result is never later than what a majority of
-/// the members have reported recently.
-std::optional<Duration> ClusterClock::utc(Instant now) const {
-  boost::container::small_vector<Duration, 8> all;
-  boost::container::small_vector<Duration, 8> fresh;
+ClockReport ClusterClock::report(NodeId self, ClockReport own, Instant now) {
+  const auto hear_own = [&] {
+    own.kept = kept_offset_ ? *kept_offset_ + slowed(now) : Duration{};
+    clocks_.erase(self);  // so the report counts even if it shows an earlier time
+    hear(self, own, now);
+  };
+  own_utc_ = own.utc;
+  hear_own();
+  keep_time(now);
+  hear_own();
+  return own;
+}
+
+/// A silent member still counts with its last report, so that it can break a tie between the other
+/// clocks. But an old report may be wrong, and too late a time would expire items early. So the
+/// result is never later than what a majority of the members have reported recently.
+std::optional<Duration> ClusterClock::median(Instant now, auto value_of) const {
+  Times all;
+  Times fresh;
   for (const NodeId member : members_) {
     if (const auto found = clocks_.find(member); found != clocks_.end()) {
-      all.push_back(found->second.offset);
-      if (now - found->second.heard_at <= fresh_for) {
-        fresh.push_back(found->second.offset);
+      all.push_back(value_of(found->second));
+      if (found->second.is_fresh(now)) {
+        fresh.push_back(all.back());
       }
     }
   }
@@ -42,13 +69,85 @@ std::optional<Duration> ClusterClock::utc(Instant now) const {
   }
   std::sort(all.begin(), all.end());
   std::sort(fresh.begin(), fresh.end());
-  return now.time_since_epoch() + std::min(all[all.size() - majority], fresh[majority - 1]);
+  return std::min(all[all.size() - majority], fresh[majority - 1]);
 }
 
-Stamp ClusterClock::stamp(Instant now) const {
-  const auto ms =
-      std::chrono::duration_cast<std::chrono::milliseconds>(utc(now).value_or(Duration{}));
-  Stamp stamp{.now_ms = std::max(static_cast<std::uint64_t>(ms.count()), Stamp::time_unknown)};
+std::optional<Duration> ClusterClock::utc(Instant now) const {
+  return median(now,
+                [now](const Clock& clock) { return now.time_since_epoch() + clock.utc.offset; });
+}
+
+/// Returns the median of the kept times that members have reported recently, if there is any.
+std::optional<Duration> ClusterClock::shared_time(Instant now) const {
+  Times offsets;
+  for (const NodeId member : members_) {
+    const auto found = clocks_.find(member);
+    if (found != clocks_.end() && found->second.kept && found->second.is_fresh(now)) {
+      offsets.push_back(found->second.kept->offset);
+    }
+  }
+  if (offsets.empty()) {
+    return std::nullopt;
+  }
+  std::sort(offsets.begin(), offsets.end());
+  return offsets[(offsets.size() - 1) / 2] + slowed(now);
+}
+
+/// No member that this replica hears has a kept time, so it would begin one at its store's time. If
+/// that is ahead, a silent member may have kept a later one. So wait until that member has either
+/// reported it, or dropped it for lack of a majority.
+bool ClusterClock::may_begin_keeping(Duration utc, Instant now) const {
+  const auto is_heard = [this, now](NodeId member) {
+    const auto found = clocks_.find(member);
+    return found != clocks_.end() && found->second.is_fresh(now);
+  };
+  return store_time_ && (*store_time_ <= utc + delay_max || now - utc_known_since_ > fresh_for ||
+                         std::ranges::all_of(members_, is_heard));
+}
+
+void ClusterClock::keep_time(Instant now) {
+  const std::optional<Duration> utc = this->utc(now);
+  if (!utc) {
+    kept_offset_.reset();
+    utc_known_since_ = never;
+    return;
+  }
+  utc_known_since_ = std::min(utc_known_since_, now);
+  const std::optional<Duration> shared = shared_time(now);
+  if (!kept_offset_ && !shared && !may_begin_keeping(*utc, now)) {
+    return;
+  }
+  const Duration least =
+      std::max({*utc, shared.value_or(*utc), store_time_.value_or(*utc)}) - slowed(now);
+  // The others outvote a kept time that has jumped. It must also go, or the next such jump could
+  // make a majority with it.
+  const bool stays = kept_offset_ && *kept_offset_ <= least + delay_max;
+  kept_offset_ = stays ? std::max(*kept_offset_, least) : least;
+}
+
+std::optional<StoreTime> ClusterClock::time(Instant now) const {
+  const std::optional<Duration> utc = this->utc(now);
+  if (!utc) {
+    return std::nullopt;
+  }
+  const Duration time = std::max(*utc, shared_time(now).value_or(*utc));
+  // If the own clock agrees with the store, the reports are only late.
+  if (store_time_ > std::max(time, own_utc_) + delay_max) {
+    return std::nullopt;
+  }
+  const std::optional<Duration> clocks_lead = median(now, [time, now](const Clock& clock) {
+    return clock.kept ? -clock.kept_ahead : now.time_since_epoch() + clock.utc.offset - time;
+  });
+  return StoreTime{time, -clocks_lead.value_or(Duration{})};
+}
+
+Stamp ClusterClock::stamp(Instant now, FeatureLevel level) const {
+  const StoreTime time = level >= fifth_feature_level
+                             ? this->time(now).value_or(0)
+                             : StoreTime{utc(now).value_or(Duration{}), Duration{}};
+  Stamp stamp{.now_ms = std::max(time.now_ms(), Stamp::time_unknown),
+              .feature_level = level,
+              .ahead_ms = time.ahead_ms()};
   for (const NodeId member : members_) {
     const auto found = clocks_.find(member);
     const std::uint64_t limit = found == clocks_.end() ? 0 : found->second.memory_max;

@@ -5,6 +5,11 @@
 // Members report their clocks a few times a second. Each report is stored as an offset from this
 // replica's monotonic clock, which nobody can set. When in doubt, the class chooses the earlier
 // time, because an item that has expired is gone for good. Use it from one thread at a time.
+//
+// If most clocks are set back, the store's time must go on (kv/items/store_time.h). So each replica
+// also has a *kept time*, which rises with the median and with its store's time, and otherwise runs
+// on by the monotonic clock. Replicas report that too, and stamp with its median. They must agree
+// on it: a lock ends early if one replica stamps its start, and another has a later time.
 #pragma once
 
 #include <chrono>
@@ -16,16 +21,19 @@
 #include "common/core/ids.h"
 #include "common/core/time.h"
 #include "common/kv/command.h"
+#include "common/kv/items/store_time.h"
 
 namespace kv {
 
 struct ClockReport {
   Duration utc{};  // the time since 1970; 0 means that there is no report
   std::uint64_t memory_max = 0;
+  Duration kept{};  // the kept time at that moment; 0: the sender has none yet
 
   static void fields(auto& self, auto& visit) {
     visit("utc", self.utc);
     visit("memory_max", self.memory_max);
+    visit("kept", self.kept);
   }
 };
 
@@ -37,29 +45,55 @@ class ClusterClock {
   /// A delayed report shows too early a time. So among a node's reports within this period, the
   /// clock uses the one that was delayed least.
   static constexpr Duration best_for = std::chrono::seconds{1};
+  /// A time that is so much later than the members' reports is not explained by their delay.
+  static constexpr Duration delay_max = std::chrono::seconds{1};
 
-  /// Records a node's report. Also call it with this replica's own clock, right before stamp().
+  /// Records a peer's report.
   void hear(NodeId node, const ClockReport& report, Instant now);
+  /// Records this replica's own clock and limit, and returns them with its kept time. Call it for
+  /// each report to a peer, and right before stamp().
+  ClockReport report(NodeId self, ClockReport own, Instant now);
   /// Sets the nodes whose reports count.
   void set_members(std::vector<NodeId> members) { members_ = std::move(members); }
-  /// Forgets a node's clock reports, so that its next report is used even if it shows an earlier
-  /// time.
-  void forget(NodeId node) { clocks_.erase(node); }
+  /// Sets the time of the latest change in this replica's store.
+  void set_store_time(std::uint64_t ms) { store_time_ = std::chrono::milliseconds{ms}; }
 
-  /// Returns the cluster's time, or nothing if too few members have reported recently.
+  /// Returns the cluster's time of day, or nothing if too few members have reported recently.
   std::optional<Duration> utc(Instant now) const;
-  Stamp stamp(Instant now) const;
+  /// Returns the time for the store. It is also unknown while the members don't report a time that
+  /// this replica's store has reached, as after a restart of all.
+  std::optional<StoreTime> time(Instant now) const;
+  /// Below level 5 it has utc(), so a store that is ahead stands still.
+  Stamp stamp(Instant now, FeatureLevel level) const;
 
  private:
-  struct Clock {
-    Duration offset{};  // UTC minus the monotonic time
+  struct Reading {
+    Duration offset{};
     Instant best_at{};
+
+    void take(Duration newer, Instant now);
+  };
+  struct Clock {
+    Reading utc;                  // from the monotonic time
+    std::optional<Reading> kept;  // from slowed()
+    Duration kept_ahead{};        // within the last report, so no delay changes it
     Instant heard_at{};
     std::uint64_t memory_max = 0;
+
+    bool is_fresh(Instant now) const { return now - heard_at <= fresh_for; }
   };
+
+  std::optional<Duration> median(Instant now, auto value_of) const;
+  std::optional<Duration> shared_time(Instant now) const;
+  bool may_begin_keeping(Duration utc, Instant now) const;
+  void keep_time(Instant now);
 
   std::vector<NodeId> members_;
   std::map<NodeId, Clock> clocks_;
+  Duration own_utc_{};  // in the last report()
+  std::optional<Duration> store_time_;
+  std::optional<Duration> kept_offset_;  // from slowed()
+  Instant utc_known_since_ = never;
 };
 
 }  // namespace kv

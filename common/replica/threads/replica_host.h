@@ -108,8 +108,8 @@ class ReplicaHost : public Service {
     Duration outage_ask_again = std::chrono::milliseconds{50};
     /// Returns the stamp (the cluster's time and memory limit) that the host adds to commands. The
     /// host calls this in each turn, before it delivers the commands. If the function is empty,
-    /// commands get this machine's time and no memory limit.
-    std::function<Stamp()> stamp{};
+    /// commands get this machine's time and no memory limit. See HostDriver::stamp().
+    std::function<Stamp(FeatureLevel, std::optional<std::uint64_t> store_ms)> stamp{};
     /// The host calls this at the start, and during a turn in which the members have changed.
     std::function<void(const MemberList&)> on_members{};
     /// For this long after the start, the function `outage` may not have noticed yet that too many

@@ -217,10 +217,10 @@ Outage ReplicaHost::Driver::outage() {
   return outage;
 }
 
-Stamp ReplicaHost::Driver::stamp() {
+Stamp ReplicaHost::Driver::stamp(FeatureLevel level, std::optional<std::uint64_t> store_ms) {
   std::optional<Stamp> stamp;
   if (options_.stamp) {
-    call_hook([&] { stamp = options_.stamp(); });
+    call_hook([&] { stamp = options_.stamp(level, store_ms); });
   }
   return stamp ? *stamp : Stamp{.now_ms = wall_ms()};
 }

@@ -75,7 +75,7 @@ class ReplicaHost::Driver final : public ReplicaHost, private HostDriver {
  private:
   // The implementation of the HostDriver interface.
   Instant now() const override { return run_now(); }
-  Stamp stamp() override;
+  Stamp stamp(FeatureLevel level, std::optional<std::uint64_t> store_ms) override;
   void note(Level level, std::string_view fields) override { metrics_.note(level, fields); }
   void send(std::vector<Send>& sends) override;
   void answer(RequestId id, const Reply& reply, const Done& done) override;

@@ -12,8 +12,6 @@
 namespace kv::commands_sim {
 namespace {
 
-constexpr Duration utc_least = std::chrono::hours{24 * 365 * 50};
-constexpr Duration wrong_max = std::chrono::hours{48};
 constexpr std::uint64_t short_history_bytes = 4096;
 
 }  // namespace
@@ -145,27 +143,24 @@ class Doors::Connection final : private commands::Owner {
   Instant wakes_at_ = never;
 };
 
-Doors::Doors(sim::World& world, std::uint32_t nodes)
+Doors::Doors(sim::World& world, std::uint32_t nodes, Instant faults_end)
     : world_(world),
       random_(world.random_for("doors", 0)),
-      utc_at_start_(std::max<Duration>(utc_least, std::chrono::milliseconds{world.stamp().now_ms})),
-      wrong_clocks_((nodes - 1) / 2) {
-  std::vector<NodeId> members;
+      nodes_(nodes),
+      clocks_(world, nodes, faults_end) {
   for (std::uint32_t node = 1; node <= nodes; ++node) {
-    members.push_back({node});
-    skews_.push_back(random_.between(Duration{}, skew_max));
     doors_.push_back(std::make_unique<Door>(*this, NodeId{node}));
     doors_.back()->restart();
   }
-  clock_.set_members(std::move(members));
-  world.stamp = [this] { return stamp(); };
+  world.stamp = std::bind_front(&Clocks::stamp, &clocks_);
   world.see_host = [this](NodeId node, const host::HostCore* host) {
     processes_[node] = {host, processes_[node].number + 1};
+    clocks_.set_running(node, host != nullptr);
   };
   // Only the scenario's first nodes have a Door (simulated client ports). The changes of nodes that
   // an operator adds later are not published.
   world.publish = [this](NodeId node, bool is_first, std::vector<ChangeBatch>& changes) {
-    if (node.value <= skews_.size()) {
+    if (node.value <= nodes_) {
       Door& door = *doors_[node.value - 1];
       if (is_first) {
         door.restart();
@@ -174,7 +169,7 @@ Doors::Doors(sim::World& world, std::uint32_t nodes)
     }
   };
   world.is_watched = [this](NodeId node) {
-    return node.value <= skews_.size() && doors_[node.value - 1]->feed()->take_interest();
+    return node.value <= nodes_ && doors_[node.value - 1]->feed()->take_interest();
   };
 }
 
@@ -236,24 +231,6 @@ void Doors::handle(const sim::Event& event) {
   const sim::Told told = std::move(world_.tells[event.item]);
   world_.tells.give(event.item);
   finish(told.id.value, told.reply);
-}
-
-/// Returns the timestamp for a command. The stamp is computed from the clocks of all nodes, each
-/// read with a little jitter. Sometimes the stamp has no time, as if too few nodes had reported
-/// their clocks.
-Stamp Doors::stamp() {
-  if (random_.chance(0.02)) {
-    return {.now_ms = Stamp::time_unknown};
-  }
-  for (std::uint32_t i = 0; i < skews_.size(); ++i) {
-    if (random_.chance(0.05)) {
-      skews_[i] = i < wrong_clocks_ ? random_.between(Duration{}, 2 * wrong_max) - wrong_max
-                                    : random_.between(Duration{}, skew_max);
-    }
-    clock_.hear({i + 1}, {.utc = utc_at_start_ + world_.now().time_since_epoch() + skews_[i]},
-                world_.now());
-  }
-  return clock_.stamp(world_.now());
 }
 
 void Doors::submit(NodeId node, const Command& command, Service::Done done, std::uint64_t id_bits) {

@@ -12,7 +12,7 @@
 #include <vector>
 
 #include "common/dialects/resp_conversation.h"
-#include "common/replica/members/cluster_clock.h"
+#include "common/sim/dialects/clocks.h"
 #include "common/sim/guests.h"
 
 namespace kv::commands_sim {
@@ -32,9 +32,6 @@ Bytes requests_of(const std::vector<Words>& commands);
 
 class Doors {
  public:
-  /// Correct clocks differ by at most this much. A minority of the clocks may be wrong by up to two
-  /// days.
-  static constexpr Duration skew_max = std::chrono::milliseconds{4};
   /// If a command has no reply after this time, it ends with Status::unknown.
   static constexpr Duration timeout = std::chrono::seconds{2};
 
@@ -42,7 +39,8 @@ class Doors {
   using Then = std::function<void(const std::vector<Answer>&)>;
   using Observer = std::function<void(const Command&, const Reply&)>;
 
-  Doors(sim::World& world, std::uint32_t nodes);
+  /// See Clocks for `faults_end`.
+  Doors(sim::World& world, std::uint32_t nodes, Instant faults_end);
   Doors(const Doors&) = delete;
   Doors& operator=(const Doors&) = delete;
   ~Doors();
@@ -66,6 +64,7 @@ class Doors {
     std::uint64_t number = 0;              // changes whenever a process of the node starts or ends
   };
   const Process& process_of(NodeId node) { return processes_[node]; }
+  const Clocks& clocks() const { return clocks_; }
   void after(Duration delay, std::function<void()> task);
   /// These two functions implement sim::Guests, the simulator's interface to additional clients.
   void handle(const sim::Event& event);
@@ -77,17 +76,13 @@ class Doors {
  private:
   class Door;
 
-  Stamp stamp();
   void finish(std::uint64_t request, const Reply& reply);
 
   sim::World& world_;
   Random random_;
-  /// The UTC at the start of the run. A restored cluster continues from the time in its backup.
-  Duration utc_at_start_;
+  const std::uint32_t nodes_;
+  Clocks clocks_;
   commands::Server server_;
-  ClusterClock clock_;
-  std::vector<Duration> skews_;  // the error of each node's clock
-  std::size_t wrong_clocks_;     // the clocks of nodes 1 to this number jump now and then
   std::vector<std::unique_ptr<Door>> doors_;  // one for each node, then those of connect_alone()
   std::vector<std::unique_ptr<Connection>> connections_;
   std::map<std::uint32_t, std::function<void()>> tasks_;

@@ -90,10 +90,8 @@ Doors::Connection& PositionTrials::any_of(const Connections& connections) {
 // --- positions from earlier clusters -------------------------------------------------------------
 
 void PositionTrials::draw_past(std::uint32_t nodes) {
-  Stamp stamp;
-  while (stamp.now_ms <= Stamp::time_unknown) {
-    stamp = world_.stamp();
-  }
+  Stamp stamp{.now_ms = static_cast<std::uint64_t>(doors_.clocks().utc_at(world_.now()) /
+                                                   std::chrono::milliseconds{1})};
   const std::uint64_t step_ms = random_.chance(0.5) ? 50 : 3'600'000;
   stamp.now_ms -= 3 * step_ms;
   stamp.feature_level = random_.chance(0.3) ? first_feature_level : newest_feature_level;

@@ -8,6 +8,7 @@
 #include "common/core/number_text.h"
 #include "common/sim/dialects/counters.h"
 #include "common/sim/dialects/doors.h"
+#include "common/sim/dialects/lifetime_trials.h"
 #include "common/sim/dialects/line_pipelines.h"
 #include "common/sim/dialects/position_trials.h"
 #include "common/sim/dialects/script_trials.h"
@@ -25,7 +26,7 @@ using Result = Observed::Result;
 constexpr int clients = 5;
 constexpr int rounds = 24;  // for each client
 constexpr milliseconds lock_life{150};
-constexpr Duration lock_slack = Doors::skew_max + milliseconds{2};
+constexpr Duration lock_slack = Clocks::skew_max + milliseconds{2};
 constexpr std::size_t field_bytes = 300;  // so long that hashes and sets are split into pages
 
 /// Reads KEYS[1] and the undeclared key ARGV[2], and then appends ARGV[1] to KEYS[1] by SET.
@@ -135,6 +136,7 @@ class RespClients final : public sim::Guests {
   std::unique_ptr<Subscribers> subscribers_;
   std::unique_ptr<LinePipelines> lines_;
   std::unique_ptr<Counters> counters_;
+  std::unique_ptr<LifetimeTrials> lifetimes_;
   Duration pause_max_{};
   bool is_light_ = false;
   std::array<Client, clients> clients_;
@@ -146,16 +148,17 @@ class RespClients final : public sim::Guests {
 void RespClients::start(sim::World& world, const sim::Scenario& scenario) {
   world_ = &world;
   random_.emplace(world.random_for("resp", 0));
-  doors_ = std::make_unique<Doors>(world, scenario.nodes);
   const Duration faults_last = calm_after(scenario) - world.now().time_since_epoch();
-  pause_max_ = 8 * std::max<Duration>(faults_last, std::chrono::seconds{1}) / rounds;
-  watchers_ = std::make_unique<Watchers>(world, *doors_, scenario.nodes, pause_max_ * rounds / 6);
-  trials_ = std::make_unique<ScriptTrials>(world, *doors_, scenario.nodes, pause_max_ * rounds / 8);
-  counters_ = std::make_unique<Counters>(world, *doors_, scenario);
   // If the scenario expects every request to succeed, the load stays light. A heavy load would
   // overrun the few KiB of log that a simulated leader keeps, and a follower behind a slow link
   // would then need a snapshot.
   is_light_ = scenario.expect.successes_after.has_value();
+  doors_ = std::make_unique<Doors>(world, scenario.nodes, world.now() + faults_last);
+  pause_max_ = 8 * std::max<Duration>(faults_last, std::chrono::seconds{1}) / rounds;
+  watchers_ = std::make_unique<Watchers>(world, *doors_, scenario.nodes, pause_max_ * rounds / 6);
+  trials_ = std::make_unique<ScriptTrials>(world, *doors_, scenario.nodes, pause_max_ * rounds / 8);
+  counters_ = std::make_unique<Counters>(world, *doors_, scenario);
+  lifetimes_ = std::make_unique<LifetimeTrials>(world, *doors_, scenario.nodes);
   // PositionTrials invent earlier clusters, which would contradict a real restore.
   if (!is_light_ && !scenario.follows_restore) {
     positions_ =
@@ -470,11 +473,16 @@ std::optional<std::string> RespClients::find_wrong_lock() const {
         world_->marks.emplace("a lock has expired;");
       }
     }
-    const Instant over = std::min(gone, taken.returned + lock_life + lock_slack);
+    // LifetimeTrials judges how long lifetimes last after the clocks were ahead.
+    const Clocks& clocks = doors_->clocks();
+    const Instant due = taken.returned + lock_life + lock_slack;
+    const Instant over = clocks.may_be_ahead(due) ? gone : std::min(gone, due);
+    const bool is_early =
+        gone < taken.call + lock_life - lock_slack && !clocks.may_jump(taken.call, gone);
     const auto is_late = [&, taker = taker](const LockSeen& seen) {
       return seen.holder == taker && history_[seen.number].call > over;
     };
-    if (gone < taken.call + lock_life - lock_slack || std::ranges::any_of(locks_, is_late)) {
+    if (is_early || std::ranges::any_of(locks_, is_late)) {
       return "the lock that transaction " + std::to_string(taker) +
              " took has expired too early, or was still seen after its expiry";
     }
@@ -517,21 +525,24 @@ std::unique_ptr<sim::Protocol> with_resp_clients(std::unique_ptr<sim::Protocol> 
 std::vector<sim::RareBranch> with_resp_branches(std::vector<sim::RareBranch> branches,
                                                 bool wanted) {
   if (wanted) {
-    branches.insert(branches.end(), {{"most_done", "most transactions were done"},
-                                     {"conflict", "a conflict"},
-                                     {"line_pipeline", "a line client has pipelined"},
-                                     {"replayed_script", "a script's commands are replayed"},
-                                     {"turn", "a turn"},
-                                     {"turn_for_all", "a turn for all keys"},
-                                     {"script_passed_puts", "a script has passed plain puts"},
-                                     {"watch_failed", "a watched key has changed"},
-                                     {"lock_expired", "a lock has expired"},
-                                     {"watched_write", "a watcher saw a write"},
-                                     {"watched_expiry", "a watcher saw an expiry"},
-                                     {"past_gone", "a position of the past is gone"},
-                                     {"counted_elsewhere", "a count had to include another"},
-                                     {"message_on_leaving", "a message came before an UNSUBSCRIBE"},
-                                     {"watcher_behind", "a watcher fell behind"}});
+    branches.insert(branches.end(),
+                    {{"most_done", "most transactions were done"},
+                     {"conflict", "a conflict"},
+                     {"line_pipeline", "a line client has pipelined"},
+                     {"replayed_script", "a script's commands are replayed"},
+                     {"turn", "a turn"},
+                     {"turn_for_all", "a turn for all keys"},
+                     {"script_passed_puts", "a script has passed plain puts"},
+                     {"watch_failed", "a watched key has changed"},
+                     {"lock_expired", "a lock has expired"},
+                     {"time_ahead", "the store's time is ahead"},
+                     {"expired_ahead", "a key has expired after the clocks were corrected"},
+                     {"watched_write", "a watcher saw a write"},
+                     {"watched_expiry", "a watcher saw an expiry"},
+                     {"past_gone", "a position of the past is gone"},
+                     {"counted_elsewhere", "a count had to include another"},
+                     {"message_on_leaving", "a message came before an UNSUBSCRIBE"},
+                     {"watcher_behind", "a watcher fell behind"}});
   }
   return branches;
 }

@@ -199,7 +199,9 @@ class Node final : private host::HostDriver, private storage::DiskDriver {
   void publish(std::vector<ChangeBatch>& changes) override;
   bool is_watched() override { return world_.is_watched(self_); }
   void meet(const MemberList& members) override;
-  Stamp stamp() override { return world_.stamp(); }
+  Stamp stamp(FeatureLevel level, std::optional<std::uint64_t> store_ms) override {
+    return world_.stamp(self_, level, store_ms);
+  }
   bool may_be_in_outage() const override { return scenario_.host.outages != Share{}; }
   host::Outage outage() override;
   void fail(const std::string& why) override;

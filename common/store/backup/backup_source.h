@@ -5,6 +5,8 @@
 // it. A store that was replaced meanwhile, by a restart or by a peer's snapshot, does not know the
 // backup, and says so.
 //
+// The pieces have the ends of items in UTC, also if the store's time is ahead of that.
+//
 // A store serves one backup at a time. Deterministic: its time comes from the commands' stamps.
 #pragma once
 
@@ -14,6 +16,7 @@
 
 #include "common/core/bytes.h"
 #include "common/kv/command.h"
+#include "common/kv/items/store_time.h"
 
 namespace kv {
 
@@ -77,14 +80,15 @@ class BackupSource {
   void drop_if_idle(Store& store, std::uint64_t now_ms);
 
  private:
-  Reply begin(Store& store, std::uint64_t id, std::uint64_t now_ms);
+  Reply begin(Store& store, std::uint64_t id, StoreTime time);
   Reply latest_piece() const;
   bool is_idle_for(std::uint64_t span_ms, std::uint64_t now_ms) const;
 
   BackupStep latest_;  // its ID is 0 while there is no backup
   std::uint64_t latest_ms_ = 0;
   BackupMoment moment_;
-  Bytes entries_;  // of the latest step
+  std::uint64_t ahead_ms_ = 0;  // at that moment
+  Bytes entries_;               // of the latest step
   bool is_complete_ = false;
 };
 

@@ -121,7 +121,8 @@ void expire(Call& call, TimeUnit unit, std::uint64_t from_ms) {
     return call.out.error("ERR invalid expire time in '" + in_small_letters(call[0]) + "' command");
   }
   std::optional<Item> item = call.items.get(call[1]);
-  const std::uint64_t ends_ms = ends > 0 ? static_cast<std::uint64_t>(ends) : 0;
+  const std::uint64_t ends_ms =
+      ends > 0 ? call.items.basis().time().from_utc(static_cast<std::uint64_t>(ends)) : 0;
   const bool does = item && may_end(call.options, *item, ends_ms);
   if (does) {
     item->ends_ms = std::max<std::uint64_t>(ends_ms, 1);  // 0 would be never
@@ -131,10 +132,10 @@ void expire(Call& call, TimeUnit unit, std::uint64_t from_ms) {
 }
 
 void expire_seconds(Call& call) {
-  expire(call, TimeUnit::seconds, call.items.now_ms());
+  expire(call, TimeUnit::seconds, call.items.utc_ms());
 }
 void expire_milliseconds(Call& call) {
-  expire(call, TimeUnit::milliseconds, call.items.now_ms());
+  expire(call, TimeUnit::milliseconds, call.items.utc_ms());
 }
 void expire_at_seconds(Call& call) {
   expire(call, TimeUnit::seconds, 0);
@@ -149,16 +150,16 @@ void answer_end(Call& call, TimeUnit unit, std::uint64_t from_ms) {
   if (!item || item->ends_ms == 0) {
     return call.out.integer(item ? -1 : -2);
   }
-  const std::uint64_t left = item->ends_ms - from_ms;
+  const std::uint64_t left = call.items.basis().time().to_utc(item->ends_ms) - from_ms;
   call.out.integer(
       static_cast<std::int64_t>(unit == TimeUnit::seconds ? (left + 500) / 1000 : left));
 }
 
 void ttl(Call& call) {
-  answer_end(call, TimeUnit::seconds, call.items.now_ms());
+  answer_end(call, TimeUnit::seconds, call.items.utc_ms());
 }
 void pttl(Call& call) {
-  answer_end(call, TimeUnit::milliseconds, call.items.now_ms());
+  answer_end(call, TimeUnit::milliseconds, call.items.utc_ms());
 }
 void expiretime(Call& call) {
   answer_end(call, TimeUnit::seconds, 0);
@@ -187,10 +188,11 @@ void scan(Call& call) {
   }
   // Each page hashes a whole subtable, of up to a thousand keys. Ten keys are not worth that.
   constexpr std::uint64_t keys_without_count = 256;
-  const bool chooses_count =
-      !call.options.has("count") && call.items.basis().feature_level >= fourth_feature_level;
+  const FeatureLevel level = call.items.basis().feature_level;
+  const bool chooses_count = !call.options.has("count") && level >= fourth_feature_level;
   Scan wanted{.from = request->cursor,
-              .keys_most = chooses_count ? keys_without_count : request->count};
+              .keys_most = chooses_count ? keys_without_count : request->count,
+              .limits_values = chooses_count && level >= fifth_feature_level};
   const std::optional<ByteView> type = call.options["type"];
   for (std::size_t kind = 0; type && kind < item_kind_names.size(); ++kind) {
     if (in_small_letters(*type) == item_kind_names[kind]) {

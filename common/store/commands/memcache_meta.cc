@@ -119,8 +119,8 @@ void append_flags(MemcacheCall& call, const Meta& meta, const Item& item) {
         if (item.ends_ms == 0) {
           out += " t-1";
         } else {
-          add_number('t',
-                     (item.ends_ms - std::min(item.ends_ms, call.items.now_ms()) + 500) / 1000);
+          const std::uint64_t ends_ms = call.items.basis().time().to_utc(item.ends_ms);
+          add_number('t', (ends_ms - std::min(ends_ms, call.items.utc_ms()) + 500) / 1000);
         }
         break;
       default:

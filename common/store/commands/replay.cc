@@ -121,7 +121,10 @@ void replace_writes(Program& program, ByteView recording) {
 void replay_writes(Program& program, Workspace& items) {
   const FeatureLevel level = items.basis().feature_level;
   UnexpiredItems store{items};
-  Workspace run{store, {.now_ms = program.run_ms, .feature_level = level}, Workspace::Place::door};
+  const Basis basis{.now_ms = program.run_ms,
+                    .feature_level = level,
+                    .ahead_ms = level >= fifth_feature_level ? program.run_ahead_ms : 0};
+  Workspace run{store, basis, Workspace::Place::door};
   Budget budget{level};
   std::optional<Changes> changes = run_jobs(program.requests, run, budget);
   items.budget().count_nested(budget);

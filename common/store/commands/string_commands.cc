@@ -29,7 +29,7 @@ constexpr std::array<Option, 8> set_options{{{"nx"},
 constexpr std::array<Option, 5> getex_options{
     {{"persist"}, {"ex", true}, {"px", true}, {"exat", true}, {"pxat", true}}};
 
-/// Nothing: it has answered with an error.
+/// The number counts from `from_ms` in UTC. Nothing: it has answered with an error.
 std::optional<std::uint64_t> read_end(Call& call, ByteView text, TimeUnit unit,
                                       std::uint64_t from_ms) {
   const std::optional<std::int64_t> number = wire::integer_of(text);
@@ -37,8 +37,9 @@ std::optional<std::uint64_t> read_end(Call& call, ByteView text, TimeUnit unit,
   if (!ends_ms) {
     call.out.error(number ? "ERR invalid expire time in '" + in_small_letters(call[0]) + "' command"
                           : integer_error);
+    return std::nullopt;
   }
-  return ends_ms;
+  return call.items.basis().time().from_utc(*ends_ms);
 }
 
 /// The end that EX, PX, EXAT or PXAT gives; 0 without them. They exclude each other, and the option
@@ -57,7 +58,7 @@ std::optional<std::uint64_t> end_in_options(Call& call, std::string_view rival) 
   const std::string_view name = *std::ranges::find_if(names, is_given);
   return read_end(call, call.options[name].value_or(""),
                   name.starts_with('p') ? TimeUnit::milliseconds : TimeUnit::seconds,
-                  name.ends_with("at") ? 0 : call.items.now_ms());
+                  name.ends_with("at") ? 0 : call.items.utc_ms());
 }
 
 void set(Call& call) {
@@ -107,7 +108,7 @@ void setnx(Call& call) {
 }
 
 void set_until(Call& call, TimeUnit unit) {
-  if (const auto ends_ms = read_end(call, call[2], unit, call.items.now_ms())) {
+  if (const auto ends_ms = read_end(call, call[2], unit, call.items.utc_ms())) {
     call.items.put(call[1], {.value = call[3], .ends_ms = *ends_ms});
     call.items.notify(Notice::expire, call[1]);
     call.out.ok();

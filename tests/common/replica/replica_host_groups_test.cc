@@ -59,7 +59,7 @@ struct GroupingHost {
     replica = made.get();
     auto options = running.options();
     options.requests_max = 10;
-    options.stamp = [this] { return Stamp{.now_ms = now_ms}; };
+    options.stamp = [this](auto&&...) { return Stamp{.now_ms = now_ms}; };
     BOOST_REQUIRE(running.start(std::move(made), std::move(options)));
     running.ask({.verb = Verb::ping});  // after its first turn, the host knows the feature level
   }

@@ -84,7 +84,7 @@ EventRows events_of_all_servers() {
           "connection_refused rpc_dropped rpc_unreachable peer_connected peer_lost "
           "peer_unreachable peer_refused message_too_large waits removed divergence "
           "contradicted second_cluster clock_skew advice start crash resume disk_rot disk_wiped "
-          "disk_older "
+          "disk_older time_ahead "
           "no_successor clients_dismissed dialect_write dialect_done read_ahead_full");
   declare(
       rows, local,

@@ -46,7 +46,7 @@ BOOST_AUTO_TEST_CASE(without_recent_clock_reports_from_a_majority_the_cluster_ti
   world.hear(2, {});
   world.now += 11s;
   world.hear(1, {});
-  BOOST_TEST(world.clock.stamp(world.now).now_ms == Stamp::time_unknown);
+  BOOST_TEST(world.clock.stamp(world.now, newest_feature_level).now_ms == Stamp::time_unknown);
 }
 
 BOOST_AUTO_TEST_CASE(the_last_report_of_a_silent_member_breaks_the_tie_between_two_clocks) {
@@ -73,7 +73,7 @@ BOOST_AUTO_TEST_CASE(the_stamp_has_the_lowest_memory_limit_that_any_member_has_s
   world.hear(1, {}, 0);
   world.hear(2, {}, 100);
   world.hear(3, {}, 200);
-  BOOST_TEST(world.clock.stamp(world.now).memory_max == 100U);
+  BOOST_TEST(world.clock.stamp(world.now, newest_feature_level).memory_max == 100U);
 }
 
 BOOST_AUTO_TEST_SUITE_END()
