@@ -2,6 +2,7 @@
 #include <jemalloc/jemalloc.h>
 #include <link.h>
 #include <sys/mman.h>
+#include <sys/resource.h>
 
 #include <cstddef>
 #include <cstdlib>
@@ -94,6 +95,16 @@ void keep_mappings_whole() {
   }
 }
 
+/// jemalloc maps ever larger blocks ahead of their use. Under `ulimit -v`, those would take the
+/// addresses that a replica needs for its threads after it has read its data. Smaller blocks than
+/// these would waste much at their ends, where no long value fits.
+void map_little_ahead() {
+  if (rlimit limit{}; ::getrlimit(RLIMIT_AS, &limit) == 0 && limit.rlim_cur != RLIM_INFINITY) {
+    std::size_t bytes = 8 * 1024 * 1024;
+    mallctl("arena.0.retain_grow_limit", nullptr, nullptr, &bytes, sizeof bytes);
+  }
+}
+
 /// Starts the thread that returns free pages while the server is idle. If the system refuses it, it
 /// also refuses the server's first own thread, and the server says in one line what to do. So
 /// jemalloc stays silent here.
@@ -109,6 +120,7 @@ void start_background_thread() {
   is_under_valgrind = has_valgrinds_library();
   if (!is_under_valgrind) {
     keep_mappings_whole();
+    map_little_ahead();
     start_background_thread();
   }
 }

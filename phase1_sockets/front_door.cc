@@ -14,6 +14,7 @@
 #include "phase1_sockets/admin/http_server.h"
 #include "phase1_sockets/admin/redis_info.h"
 #include "phase1_sockets/admin/status_pages.h"
+#include "phase1_sockets/admin/time_watch.h"
 #include "phase1_sockets/dialects/memcache_udp.h"
 
 namespace kv::sockets {
@@ -57,6 +58,7 @@ struct FrontDoor::Worker {
         connections(context, door.options_.tcp_limits, door.occupancy_, door.server_,
                     door.access_.line_password()),
         certificate_check(*context.loop, [this, &door] { watch_certificate(door.access_); }),
+        time_watch(*context.loop, door.log_, door.service_, door.options_.time_ahead_ms),
         stop_executing_alarm(*context.loop, [this] { connections.stop_executing(); }),
         drain_deadline(*context.loop, [this] {
           context.log.write(Level::warn, "event=drain_deadline");
@@ -104,6 +106,7 @@ struct FrontDoor::Worker {
   std::vector<std::unique_ptr<MemcacheUdp>> memcache_udp;  // only on the first loop
   std::unique_ptr<HttpServer> http;                        // only on the first loop
   Alarm certificate_check;                                 // only on the first loop
+  TimeWatch time_watch;                                    // only on the first loop
   Alarm stop_executing_alarm;
   Alarm drain_deadline;
   std::size_t parts_draining = 0;
@@ -323,6 +326,7 @@ std::vector<Metric> FrontDoor::metrics() const {
                      .value = static_cast<double>(log_.lines_dropped())});
   metrics.push_back(access_.certificate_metric());
   metrics.push_back(access_.reload_metric());
+  metrics.push_back(workers_.front()->time_watch.metric());
   if (options_.more_figures) {
     options_.more_figures(metrics);
   }
@@ -388,11 +392,13 @@ std::string FrontDoor::ready_line() const {
 void FrontDoor::start() {
   check(threads_.empty());
   sweeper_->start();
+  workers_.front()->time_watch.start();
   wire::LogFields line;
   line.add("event", "listening").add("tcp", text_of(tcp_)).add("udp", text_of(udp_));
   line.add("http", text_of(http_address_)).add("resp", text_of(resp_));
   line.add("memcache", text_of(memcache_)).add("threads", workers_.size());
   line.add("read_ahead_max", options_.tcp_limits.read_ahead_bytes_max);
+  line.add("memory_max", options_.memory_max);
   workers_.front()->context.log.write(Level::info, line.text());
   workers_.front()->watch_certificate(access_);
   for (const auto& worker : workers_) {

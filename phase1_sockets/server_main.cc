@@ -37,6 +37,7 @@ void declare(host::Flags& flags, Settings& settings) {
   settings.connections_max = door.connections_max;
   settings.output_bytes_max.value = door.tcp_limits.output_bytes_max;
   host::add_server_flags(flags, host::Phase::sockets, settings.server);
+  host::fit_memory_max(flags, host::Phase::sockets, settings.server);
   host::add_port_argument(flags, host::Phase::sockets, settings.server);
   flags.add_switch("--legacy", door.udp_legacy,
                    "UDP requests without an @ID are the original course's bare text");
@@ -108,9 +109,12 @@ int run(Settings& settings) {
   }
   const std::uint64_t seed = host::seed_or_drawn(settings.server.seed);
   const std::size_t shards = settings.server.threads == 1 ? 1 : ShardedStore::shards_default;
-  const Backend backend{shards, seed, settings.server.memory_max.value,
+  const Backend backend{shards,
+                        seed,
+                        settings.server.memory_max.value,
                         settings.when_full == "evict" ? WhenFull::evict : WhenFull::refuse,
-                        settings.server.history_max.value};
+                        settings.server.history_max.value,
+                        settings.server.resident_bytes_max};
   if (log.wants(Level::debug)) {
     backend.once->observe_repetitions([&log](const Origin& origin) {
       host::LogWriter{log}.write(Level::debug, wire::repetition_fields(origin));

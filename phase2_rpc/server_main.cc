@@ -16,6 +16,7 @@ int main(int argc, char** argv) {
   rpc::ServiceSettings settings;
   host::Flags flags{"phase2_server", "A key-value store over RPC, TCP and UDP, multi-threaded."};
   rpc::add_service_flags(flags, settings);
+  host::fit_memory_max(flags, host::Phase::rpc, settings.server);
   host::add_port_argument(flags, host::Phase::rpc, settings.server);
   if (const auto exit_code = flags.parse(argc, argv)) {
     return *exit_code;
@@ -23,7 +24,7 @@ int main(int argc, char** argv) {
   const auto open = [&server = settings.server](host::Log& log, std::uint64_t seed) {
     const auto backend = std::make_shared<sockets::Backend>(
         ShardedStore::shards_default, seed, server.memory_max.value, sockets::WhenFull::refuse,
-        server.history_max.value);
+        server.history_max.value, server.resident_bytes_max);
     if (log.wants(Level::debug)) {
       backend->once->observe_repetitions([&log](const Origin& origin) {
         host::LogWriter{log}.write(Level::debug, wire::repetition_fields(origin));

@@ -70,6 +70,7 @@ int run_replica_server(const ReplicaProgram& program, int argc, char** argv) {
   ReplayFlags replay;
   host::Flags flags{program.name, program.purpose};
   declare(flags, program, settings);
+  host::fit_memory_max(flags, program.phase, settings.server);
   flags.topic("Cluster and disk");
   flags.add_switch("--found", settings.founds,
                    "run once for each founder of a new cluster: prepares the --data directory and "

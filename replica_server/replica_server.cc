@@ -14,6 +14,7 @@
 #include "common/os/disk/disk.h"
 #include "common/os/guest/anchored_path.h"
 #include "common/os/log.h"
+#include "common/os/process/limits/memory_limit.h"
 #include "common/os/process/server_process.h"
 #include "common/os/process/start_failure.h"
 #include "common/os/process/version.h"
@@ -168,8 +169,13 @@ ReplicaServer::Parts::Parts(const ReplicaProgram& its_program, const ReplicaFlag
     : program(with_roles(its_program)),
       flags(its_flags),
       guard(flags.server.node, disk, flags.server.data),
-      clock(flags.server.node, flags.server.memory_max.value, notice()),
-      dispatcher([] { return host::run_now(); }, [](auto&&) { return false; }) {}
+      clock(flags.server.node,
+            flags.server.resident_bytes_max == 0 ? flags.server.memory_max.value : 0, notice()),
+      dispatcher([] { return host::run_now(); }, [](auto&&) { return false; }) {
+  if (const host::ServerFlags& server = flags.server; server.resident_bytes_max != 0) {
+    memory_guard.emplace(server.memory_max.value, server.resident_bytes_max, host::resident_bytes);
+  }
+}
 
 /// A leader first hands leadership to another voter. Then the server answers its last clients,
 /// while it is still connected to its peers.
@@ -337,8 +343,31 @@ Result<> ReplicaServer::Parts::read_restore() {
   return check_restored_for(disk, flags.server.data, owner());
 }
 
+/// The program's gauges. The one with the store's size also feeds the guard, after each turn.
+std::vector<host::ReplicaGauge> ReplicaServer::Parts::guarded_gauges() {
+  std::vector<host::ReplicaGauge> gauges = program.gauges;
+  const auto size = std::ranges::find(gauges, "store_used_bytes", &host::ReplicaGauge::name);
+  if (memory_guard && size != gauges.end()) {
+    size->always_fresh = true;
+    size->read = [this, &limits = *memory_guard, read = size->read](const Replica& own) {
+      const double bytes = read(own);
+      if (default_limit_binds) {
+        clock.set_memory_max(limits.limit_at(static_cast<std::uint64_t>(bytes)));
+      }
+      return bytes;
+    };
+  }
+  return gauges;
+}
+
 void ReplicaServer::Parts::on_members(const MemberList& members) {
   clock.set_members(members);
+  // The lowest limit binds all members. So a default waits until an operator has raised the level,
+  // and `ctl upgrade` has checked that the data fits.
+  if (memory_guard && members.feature_level >= fifth_feature_level &&
+      !default_limit_binds.exchange(true)) {
+    clock.set_memory_max(flags.server.memory_max.value);
+  }
   if (members.introduction.list.members.size() > 1 && is_restored_alone.exchange(false)) {
     const std::string path = flags.server.data + "/" + restored_alone_file;
     if (const std::error_code error = disk.remove(path)) {
@@ -507,7 +536,7 @@ host::ReplicaHost::Options ReplicaServer::Parts::host_options(Random& chance) {
       .patience = flags.answer_patience,
       .drain_patience = flags.drain_patience,
       .snapshot_every_bytes = flags.snapshot_every.value,
-      .gauges = program.gauges,
+      .gauges = guarded_gauges(),
       .serving =
           [this](const Replica& own) {
             return !guard.has_stopped() && (!program.serving || program.serving(own));
@@ -577,9 +606,16 @@ sockets::FrontDoorOptions ReplicaServer::Parts::door_options() {
     append_replica_metrics(*replica, program.gauges, *transport, peers_now(), metrics);
     append_metrics(dispatcher, *rpc, metrics);
     append_store_metrics(door->is_store_full(), clock.skew(), metrics);
+    metrics.push_back(
+        {.kind = host::Metric::Kind::gauge,
+         .name = "memory_max_default_bytes",
+         .help = "The default of --memory-max, which binds from feature level 5; 0: none",
+         .label = {},
+         .value = static_cast<double>(memory_guard ? flags.server.memory_max.value : 0)});
     disk_usage.append_to(metrics);
   };
   options.health = [this] { return health->health(); };
+  options.time_ahead_ms = [this] { return clock.time_ahead_ms(); };
   options.service_name = flags.cluster;
   return options;
 }

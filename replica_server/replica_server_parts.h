@@ -11,6 +11,7 @@
 #include "common/core/random.h"
 #include "common/os/disk/disk.h"
 #include "common/os/log.h"
+#include "common/os/process/limits/memory_guard.h"
 #include "common/wire/logfmt.h"
 #include "phase1_sockets/front_door.h"
 #include "phase2_rpc/server/access_log.h"
@@ -56,6 +57,7 @@ struct ReplicaServer::Parts final : ReplicaServer {
   Result<> find_founders();
   Result<> read_restore();
   void on_members(const MemberList& members);
+  std::vector<host::ReplicaGauge> guarded_gauges();
   Result<> accept_peers();
   std::string owner() const {
     return owner_line(static_cast<std::uint32_t>(program.phase), flags.server.node, flags.cluster);
@@ -103,6 +105,8 @@ struct ReplicaServer::Parts final : ReplicaServer {
   std::atomic<bool> is_restored_alone{false};
   SecondClusterGuard guard;
   ClockWatch clock;
+  std::optional<host::MemoryGuard> memory_guard;  // only for the default of --memory-max
+  std::atomic<bool> default_limit_binds{false};
   /// The problem that keeps this replica from writing, which its polls report to the peers.
   std::atomic<PeerTrouble> trouble{PeerTrouble::other};
   DiskUsage disk_usage;

@@ -273,7 +273,7 @@ bool Conversation::serve_short(const wire::ShortRequest& request, const HashedKe
     return false;
   }
   const std::optional<ByteView> found = request.gets ? store.get(key) : std::nullopt;
-  if ((found && has_head(*found)) || !owner.may_go_on()) {
+  if ((request.gets ? found && has_head(*found) : store.is_full()) || !owner.may_go_on()) {
     return false;
   }
   if (!request.gets) {
@@ -290,12 +290,12 @@ bool Conversation::serve_short(const wire::ShortRequest& request, const HashedKe
                                Shards& shards, Bytes& out, Owner& owner) {
   bool is_served = false;
   const auto work = [&](Store& store) { is_served = serve_short(request, key, store, out, owner); };
-  shards.with_store_of(key.key, std::cref(work));
+  shards.with_store_of(key.key, !request.gets, std::cref(work));
   return is_served;
 }
 
-/// The same for a local store with a memory limit. A request that it refuses takes the usual
-/// way after that.
+/// The same for a cache, which must see each use. A request that it refuses takes the usual way
+/// after that.
 void Conversation::serve_plain(Service& service, Bytes& out, Owner& owner) {
   static thread_local Command command;
   for (wire::ShortRequest request;
@@ -422,9 +422,24 @@ void Conversation::resize_programs(std::size_t sent, std::size_t done) {
   }
 }
 
+/// The erasures go alone at first, because a service without space refuses a whole program.
 void Conversation::refuse(std::size_t count, const ReplyView& reply, Bytes& out) {
   ByteView rest = requests_;
-  answer_queued(count, out, [&] { append_failure(take_request(rest), reply, out); });
+  Bytes erasures;
+  std::vector<Queued> added;
+  answer_queued(count, out, [&] {
+    const Request request = take_request(rest);
+    append_failure(request, reply, out);
+    if (const std::size_t before = erasures.size();
+        append_erasure_after(request, reply, count == 1, erasures)) {
+      added.push_back({erasures.size() - before, true, false});
+    }
+  });
+  if (!added.empty()) {
+    requests_.insert(0, erasures);
+    queued_.insert(queued_.begin(), added.begin(), added.end());
+    sent_max_ = 1;
+  }
 }
 
 void Conversation::drop(std::size_t count) {

@@ -81,14 +81,6 @@ bool read_single_request(const Command& command, Request& request) {
   return read_request(read_string(rest).value_or(""), request) && rest.empty();
 }
 
-std::uint64_t count_keys(ByteView keys) {
-  std::uint64_t count = 0;
-  while (read_string(keys)) {
-    ++count;
-  }
-  return count;
-}
-
 }  // namespace
 
 /// All shards hash a key alike, so one hash chooses both the shard and the entry.
@@ -225,11 +217,14 @@ class ShardedStore::Locked final : public Items {
   }
 
   Basis basis(const Stamp& stamp) const {
-    return basis_at(stores_.front()->basis(stamp).now_ms, stamp);
+    return basis_at(stores_.front()->basis(stamp).time(), stamp);
   }
   /// The same without a look at the clock.
-  Basis basis_at(std::uint64_t now_ms, const Stamp& stamp) const {
-    Basis all{.now_ms = now_ms, .used_bytes = home_.used_bytes_, .memory_max = home_.memory_max_};
+  Basis basis_at(StoreTime time, const Stamp& stamp) const {
+    Basis all{.now_ms = time.now_ms(),
+              .used_bytes = home_.used_bytes_,
+              .memory_max = home_.memory_max_,
+              .ahead_ms = time.ahead_ms()};
     for (const Store* store : stores_) {
       const Basis one = store->basis_at(all.now_ms, stamp);
       all.now_ms = std::max(all.now_ms, one.now_ms);
@@ -351,15 +346,16 @@ class ShardedStore::Locked final : public Items {
     // Such a scan has no count for the next shard. So all keys of a further shard must fit.
     const bool is_matching = scan.keys_most == Scan::matching_keys;
     const std::uint64_t first = scan.from >> scan_place_bits;
-    std::uint64_t keys_left = std::min<std::uint64_t>(scan.keys_most, scan_keys_max);
+    const std::uint64_t keys_max = std::min<std::uint64_t>(scan.keys_most, scan_keys_max);
     for (std::uint64_t number = first; number < stores_.size(); ++number, scan.from = 0) {
       Store& store = *stores_[number];
-      const std::size_t bytes = listing.keys.size();
+      const std::uint64_t keys_left = keys_max - std::min(keys_max, listing.page_size.keys);
       if (store.entries() == 0) {
         continue;
       }
       if (number != first &&
-          (keys_left < (is_matching ? store.entries() : 1) || bytes >= scan_page_bytes_max)) {
+          (keys_left < (is_matching ? store.entries() : 1) ||
+           listing.keys.size() >= scan_page_bytes_max || listing.page_size.has_enough_values())) {
         listing.next = number << scan_place_bits;
         return;
       }
@@ -369,7 +365,6 @@ class ShardedStore::Locked final : public Items {
         listing.next |= number << scan_place_bits;
         return;
       }
-      keys_left -= std::min(keys_left, count_keys(ByteView{listing.keys}.substr(bytes)));
     }
   }
 
@@ -415,6 +410,38 @@ inline void ShardedStore::follow_demand() {
   if (ChangeFeed* const feed = demand_; feed != nullptr && feed->wants_switch()) [[unlikely]] {
     switch_publishing(*feed);
   }
+}
+
+/// Calls `work` with a locked shard's store, which meanwhile knows the size of the other shards.
+template <typename Work>
+[[gnu::always_inline]] inline void ShardedStore::count_bytes_of(const Work& work, Store& store) {
+  const std::uint64_t limit = memory_max_;
+  if (limit == 0) {
+    return work(store);
+  }
+  const std::uint64_t before = store.used_bytes();
+  store.set_memory_max(limit, used_bytes_ - before);
+  work(store);
+  if (store.used_bytes() != before) {
+    used_bytes_ += store.used_bytes() - before;
+  }
+}
+
+template <typename Work>
+[[gnu::always_inline]] inline void ShardedStore::apply_in(std::size_t number, const Work& work,
+                                                          bool may_write) {
+  Shard& shard = *shards_[number];
+  const bool has_waited = lock_or_wait(shard.mutex);
+  const MutexLock lock{shard.mutex, std::adopt_lock};
+  if (lock_observer_) [[unlikely]] {
+    report_lock(number, has_waited);
+  }
+  if (feed_ == nullptr) [[likely]] {
+    return may_write ? count_bytes_of(work, shard.store) : work(shard.store);
+  }
+  Store* const store = &shard.store;
+  const InOrder order{*this, {&store, 1}};
+  count_bytes_of(work, shard.store);
 }
 
 void ShardedStore::apply(const Command& command, Reply& reply) {
@@ -472,9 +499,10 @@ ShardedStore::ShardSet ShardedStore::shards_of(const Command& command) const {
   return wanted;
 }
 
-void ShardedStore::with_store_of(ByteView key, const std::function<void(Store&)>& work) {
+void ShardedStore::with_store_of(ByteView key, bool writes,
+                                 const std::function<void(Store&)>& work) {
   follow_demand();
-  apply_in(number_of(key), work);
+  apply_in(number_of(key), work, writes);
 }
 
 std::size_t ShardedStore::try_requests(ByteView requests, Bytes& answers) {
@@ -517,11 +545,11 @@ std::size_t ShardedStore::try_requests_on_several_keys(ByteView requests, Bytes&
   Executor executor{locked};
   Request request;
   std::vector<ByteView> words;
-  std::uint64_t now_ms = 0;  // the requests have all arrived, so one look at the clock will do
+  StoreTime time = 0;  // the requests have all arrived, so one look at the clock will do
   std::size_t done = 0;
-  for (ByteView bytes; memory_max_ == 0 && done < at_once_max && answers.size() < bytes_enough &&
-                       take_string(requests, bytes) && bytes.size() < program_bytes_max &&
-                       read_request(bytes, request);
+  for (ByteView bytes;
+       done < at_once_max && answers.size() < bytes_enough && take_string(requests, bytes) &&
+       bytes.size() < program_bytes_max && read_request(bytes, request);
        ++done, locked.unlock()) {
     const std::optional<ShardSet> wanted = locked.shards_of(request, words);
     if (!wanted || (done > 0 && wanted->size() == 1)) {  // one shard's own routes are faster
@@ -529,11 +557,12 @@ std::size_t ShardedStore::try_requests_on_several_keys(ByteView requests, Bytes&
     }
     locked.lock(*wanted);
     InOrder order{*this, locked.stores()};
-    const Basis basis = done == 0 ? locked.basis({}) : locked.basis_at(now_ms, {});
-    now_ms = basis.now_ms;
+    Basis basis = done == 0 ? locked.basis({}) : locked.basis_at(time, {});
+    time = basis.time();
     if (basis.now_ms <= Stamp::time_unknown || basis.has_turns) {
       break;
     }
+    basis.memory_max = basis.is_full() ? basis.memory_max : 0;  // as in Store::try_request()
     locked.report_locks();
     executor.want_notices(feed_ != nullptr);
     if (Changes changes = executor.execute_request(request, basis, {}, answers); !changes.empty()) {
@@ -637,36 +666,17 @@ void ShardedStore::report_lock(std::size_t number, bool has_waited) const {
                   .has_waited = has_waited});
 }
 
-template <typename Work>
-void ShardedStore::apply_in(std::size_t number, const Work& work) {
-  Shard& shard = *shards_[number];
-  const bool has_waited = lock_or_wait(shard.mutex);
-  const MutexLock lock{shard.mutex, std::adopt_lock};
-  if (lock_observer_) [[unlikely]] {
-    report_lock(number, has_waited);
+void ShardedStore::begin_at(const LocalEpoch& epoch, ChangeFeed& feed) {
+  const Locked locked{*this, all_shards()};
+  for (Store* store : locked.stores()) {
+    store->begin_at(epoch);
   }
-  if (feed_ == nullptr && memory_max_ == 0) [[likely]] {
-    return work(shard.store);
-  }
-  Store* const store = &shard.store;
-  const InOrder order{*this, {&store, 1}};
-  if (memory_max_ == 0) {
-    return work(shard.store);
-  }
-  const std::uint64_t before = shard.store.used_bytes();
-  shard.store.set_memory_max(memory_max_, used_bytes_ - before);
-  work(shard.store);
-  used_bytes_ += shard.store.used_bytes() - before;
+  revision_ = epoch.revision;
+  feed.skip(oldest_revision, epoch.revision);
 }
 
-void ShardedStore::publish_to(ChangeFeed& feed, Revision revision) {
-  first_revision_ = [revision] { return revision; };
-  begin_publishing(feed, Locked{*this, all_shards()});
-}
-
-void ShardedStore::publish_on_demand(ChangeFeed& feed, std::function<std::uint64_t()> monotonic_ms,
-                                     std::function<Revision()> first_revision) {
-  first_revision_ = std::move(first_revision);
+void ShardedStore::publish_on_demand(ChangeFeed& feed,
+                                     std::function<std::uint64_t()> monotonic_ms) {
   feed.run_on_demand({std::move(monotonic_ms), [this, &feed] { switch_publishing(feed); }});
   demand_ = &feed;
 }
@@ -689,16 +699,14 @@ void ShardedStore::begin_publishing(ChangeFeed& feed, const Locked& locked) {
   const Revision published = revision_;
   feed_ = &feed;
   const InOrder order{*this, locked.stores()};
-  const bool has_gap = !recorder_ || revision_ != published;
-  if (!recorder_) {
-    const Revision first = first_revision_();
-    feed.skip(revision_, first);
-    revision_ = std::max(revision_, first);
-    recorder_ = std::make_shared<ChangeRecorder>(ChangeOrder::of_all_keys, revision_);
-  } else if (has_gap) {
+  const bool has_gap = revision_ != published;
+  if (has_gap) {
     ++revision_;  // each shard has counted alone, so none of their revisions is a position
   }
-  feed.resume(has_gap ? revision_ : 0);
+  feed.resume(has_gap || !recorder_ ? revision_ : 0);
+  if (!recorder_) {
+    recorder_ = std::make_shared<ChangeRecorder>(ChangeOrder::of_all_keys, revision_);
+  }
   for (Store* store : locked.stores()) {
     store->record_in(recorder_);
   }

@@ -33,9 +33,14 @@ class ShardedStore : public Shards {
   explicit ShardedStore(std::size_t shards = shards_default,
                         std::uint64_t hash_seed = Store::default_hash_seed);
 
-  // As in Store. Call them before the first command.
+  // As in Store. Call it before the first command.
   void set_clock(const Store::Clock& clock);
-  void set_memory_max(std::uint64_t bytes) { memory_max_ = bytes; }
+  /// One limit may also replace another one later.
+  void set_memory_max(std::uint64_t bytes) {
+    if (memory_max_ != bytes) {  // a write would take the cache line from all other threads
+      memory_max_ = bytes;
+    }
+  }
 
   struct LockTaken {
     std::size_t shard = 0;  // from 0
@@ -51,23 +56,23 @@ class ShardedStore : public Shards {
   /// As Store::apply. A command locks all shards that it needs, so it is atomic too.
   void apply(const Command& command, Reply& reply);
   void expect(std::span<HashedKey> keys) override;
-  void with_store_of(ByteView key, const std::function<void(Store&)>& work) override;
+  void with_store_of(ByteView key, bool writes, const std::function<void(Store&)>& work) override;
   std::size_t try_requests(ByteView requests, Bytes& answers) override;
   /// See Service::run_alone(). It locks all shards, so that `work` sees one moment.
   void run_alone(const std::function<void(Items&, const Basis&, Changes&)>& work);
 
-  /// From now on `feed` gets all changes. Their revisions are above `revision`. Call it once.
-  void publish_to(ChangeFeed& feed, Revision revision);
-  /// Instead of that, `feed` gets the changes while it needs them (ChangeFeed::run_on_demand()).
-  /// The revisions jump to `first_revision()` when it first does. This call locks no shard.
-  void publish_on_demand(ChangeFeed& feed, std::function<std::uint64_t()> monotonic_ms,
-                         std::function<Revision()> first_revision);
+  /// As Store::begin_at(). `feed` learns that the lower revisions are another store's.
+  void begin_at(const LocalEpoch& epoch, ChangeFeed& feed);
+  /// From now on `feed` gets the changes while it needs them (ChangeFeed::run_on_demand()). Call it
+  /// once. It locks no shard.
+  void publish_on_demand(ChangeFeed& feed, std::function<std::uint64_t()> monotonic_ms);
 
   // Totals over all shards. The shards are read one after another.
   std::size_t size() const;
   std::size_t memory_bytes() const;
   /// Counted only if there is a limit.
   std::uint64_t used_bytes() const { return used_bytes_; }
+  bool is_full() const { return memory_max_ != 0 && used_bytes_ >= memory_max_; }
 
  private:
   static constexpr std::size_t cache_line_bytes = 64;
@@ -101,26 +106,29 @@ class ShardedStore : public Shards {
   bool lock_or_wait(Mutex& mutex) const QUINTET_ACQUIRES(mutex);
   void report_lock(std::size_t number, bool has_waited) const;
   template <typename Work>
-  void apply_in(std::size_t number, const Work& work);
+  void apply_in(std::size_t number, const Work& work, bool may_write = true);
+  template <typename Work>
+  void count_bytes_of(const Work& work, Store& store);
   std::size_t own_bytes() const;
   void follow_demand();
   void switch_publishing(ChangeFeed& feed);
   void begin_publishing(ChangeFeed& feed, const Locked& locked);
 
   std::uint64_t hash_seed_;
-  std::uint64_t memory_max_ = 0;
-  std::atomic<std::uint64_t> used_bytes_{0};
+  std::atomic<std::uint64_t> memory_max_{0};
   std::vector<std::unique_ptr<Shard>> shards_;
   LockObserver lock_observer_;
 
   std::atomic<ChangeFeed*> demand_{nullptr};
-  std::function<Revision()> first_revision_;
 
   ChangeFeed* feed_ = nullptr;  // set under the locks of all shards
   Mutex order_;                 // taken after those; it guards the rest
   std::shared_ptr<ChangeRecorder> recorder_;
   Revision revision_ = oldest_revision;
   std::vector<ChangeBatch> batches_;
+
+  /// All writers change it, so it shares no cache line with the members that readers need.
+  alignas(cache_line_bytes) std::atomic<std::uint64_t> used_bytes_{0};
 };
 
 }  // namespace kv

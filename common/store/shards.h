@@ -26,8 +26,9 @@ class Shards {
   /// As Store::expect(). It waits for no lock.
   virtual void expect(std::span<HashedKey> keys) = 0;
   /// Calls `work` with the store that has this stored key, under its lock. `work` may use no other
-  /// key.
-  virtual void with_store_of(ByteView key, const std::function<void(Store&)>& work) = 0;
+  /// key, and may change the store only if `writes`. Then Store::is_full() counts all shards.
+  virtual void with_store_of(ByteView key, bool writes,
+                             const std::function<void(Store&)>& work) = 0;
   /// Executes the first of these requests (Program::requests) one by one, appends their answers,
   /// and returns their number. It stops after long answers, and before a request that needs a
   /// program, such as one about all keys. It may also stop earlier.

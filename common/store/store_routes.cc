@@ -68,11 +68,12 @@ std::uint64_t Store::apply_with_digest(const Command& command, Reply& reply) {
   }
   const std::uint64_t limit = clock_ ? memory_max_ : command.stamp.memory_max;
   if (command.verb != Verb::put || command.lives_ms != 0 || has_head(command.value) ||
-      (limit != 0 && totals_.used_bytes + used_elsewhere_ >= limit)) {
+      (limit != 0 && (clock_ ? used_bytes() + used_elsewhere_
+                             : used_bytes(command.stamp.feature_level)) >= limit)) {
     return false;
   }
   time_ms_ = std::max(time_ms_, command.stamp.now_ms);
-  write_alone(table_.hashed(command.key), command.value, ++revision_);
+  write_alone(table_.hashed(command.key), command.value, raise_revision());
   return true;
 }
 
@@ -123,7 +124,8 @@ ReplyView Store::apply_planned(const Command& command) {
     reply_ = backup_.serve(*this, command);
     return reply_;
   }
-  const Basis now = writes ? basis_of_write(stamp_for_execution(command)) : basis(command.stamp);
+  const Basis now =
+      writes ? basis_of_write(stamp_for_execution(command, time_ms_)) : basis(command.stamp);
   // Without the time, a later request can abort the whole command. At the first level, what a
   // request costs depends on the changes that its workspace holds.
   const bool commits_early =
@@ -153,10 +155,11 @@ ReplyView Store::apply_planned(const Command& command) {
 
 /// Takes route 4, 5 or 6, as the request would in a program.
 bool Store::try_request(const Request& request, Bytes& answers) {
-  const Basis now = basis();
-  if (now.now_ms <= Stamp::time_unknown || now.memory_max != 0 || now.has_turns || !clock_) {
+  Basis now = basis();
+  if (now.now_ms <= Stamp::time_unknown || now.is_full() || now.has_turns || !clock_) {
     return false;
   }
+  now.memory_max = 0;  // the request that reaches the limit completes, so nothing need be weighed
   early_writes_ = 0;
   if (apply_in_place(request, now.now_ms, answers) == 0) {
     prepare_executor();

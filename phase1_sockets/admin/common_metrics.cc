@@ -28,11 +28,13 @@ std::vector<host::Metric> with_common_metrics(std::vector<host::Metric> metrics)
                                       "in_doubt",
                                       "in_doubt_oldest_seconds",
                                       "lag_entries",
+                                      "memory_max_default_bytes",
                                       "paxos_round",
                                       "plays_leader",
                                       "raft_term",
                                       "silent_replicas",
                                       "slow_sync_seconds",
+                                      "store_used_bytes",
                                       "writes_overloaded_total"}) {
     if (lacks(name)) {
       metrics.push_back(

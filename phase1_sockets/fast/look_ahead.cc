@@ -22,7 +22,8 @@ bool LookAhead::find_lines(const LineBuffer& input) {
   return !lines_.empty();
 }
 
-/// It stops at a value with a head (item.h), which only the service can interpret.
+/// It stops at a value with a head (item.h), which only the service can interpret, and at a PUT
+/// that the service may have to refuse.
 LookAhead::Served LookAhead::serve(const Shortcut& shortcut, LineBuffer& input, Bytes& out) {
   using Kind = wire::LineAhead::Kind;
   if (!shortcut.open) {
@@ -38,6 +39,9 @@ LookAhead::Served LookAhead::serve(const Shortcut& shortcut, LineBuffer& input, 
   do {
     const wire::LineAhead& line = lines_.lines[next];
     if (line.kind == Kind::put) {
+      if (store.is_full()) [[unlikely]] {
+        break;
+      }
       store.put(keys_[next], line.value);
       answers.add_ok();
       ++served.puts;

@@ -84,6 +84,7 @@ void ReadAheadBudget::remove(ReadAheadClaim& claim) {
   }
   if (used_bytes_ == 0 && queue_.empty()) {
     usable_bytes_ = limit_bytes_;
+    checked_bytes_ = check_step_bytes;  // the store may grow until the next pipeline
   }
 }
 
@@ -111,11 +112,12 @@ void ReadAheadBudget::check_memory() {
   if (goal <= checked_bytes_ || goal <= used_bytes_) {
     return;
   }
-  const std::size_t wanted = goal - used_bytes_ + check_step_bytes + host::spare_memory_bytes;
-  const std::size_t found = host::mappable_bytes(wanted);
-  const std::size_t affordable = found - std::min(found, host::spare_memory_bytes);
+  const std::size_t wanted = goal - used_bytes_ + check_step_bytes;
+  const std::size_t found = host::mappable_bytes(wanted + host::spare_memory_bytes);
+  const std::size_t affordable = std::min<std::uint64_t>(
+      found - std::min(found, host::spare_memory_bytes), host::unused_cgroup_bytes());
   checked_bytes_ = std::max(checked_bytes_, used_bytes_ + affordable);
-  if (found < wanted) {
+  if (affordable < wanted) {
     usable_bytes_ = std::min(usable_bytes_, checked_bytes_);
   }
 }

@@ -74,6 +74,7 @@ rpc::ReplicaProgress progress_of(const Replica& replica) {
   const two_phase::CommittedState& state = the(replica).participant().state();
   return {.applied_entries = state.applied(),
           .store_bytes = state.memory_bytes(),
+          .store_used_bytes = state.store().used_bytes(),
           .store_items = state.size()};
 }
 

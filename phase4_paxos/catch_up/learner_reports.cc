@@ -52,10 +52,12 @@ void LearnerReports::send(const SlotLog& log, const AppliedState& state,
         .members = configurations.known() ? configurations.latest().number : 0,
         .feature_level = divergence.feature_level(),
         .store_bytes = state.machine->memory_bytes(),
+        .store_used_bytes = state.machine->store().used_bytes(),
         .store_items = state.machine->size(),
         .snapshot_bytes = state.machine->snapshot_bytes(),
         .unapplied_bytes = log.unapplied_bytes(),
         .work = state.machine->work(),
+        .store_ms = state.machine->store().time_ms(),
         .passed = std::exchange(passed_, {})};
     output.send_before_sync(self_, pack(progress));
     untold_bytes_ = 0;

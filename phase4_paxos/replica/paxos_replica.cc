@@ -155,10 +155,12 @@ void PaxosReplica::on_progress(const Progress& progress) {
     }
     applied_ = progress.applied;
     gauges_.store_bytes = progress.store_bytes;
+    gauges_.store_used_bytes = progress.store_used_bytes;
     gauges_.store_items = progress.store_items;
     footprint_ = {.state_bytes = progress.snapshot_bytes,
                   .unapplied_bytes = progress.unapplied_bytes,
-                  .work = progress.work};
+                  .work = progress.work,
+                  .time_ms = progress.store_ms};
     for (const DataDigest& passed : progress.passed) {
       digests_.add(passed);
     }

@@ -91,6 +91,7 @@ class PaxosReplica : public Replica, public Roles, public Members, public Audite
   struct Gauges {
     Slot chosen;  // the highest slot that a leader has called chosen
     std::uint64_t store_bytes = 0;
+    std::uint64_t store_used_bytes = 0;
     std::uint64_t store_items = 0;
   };
   const Gauges& gauges() const { return gauges_; }

@@ -38,10 +38,12 @@ struct Progress {
       0;  // the number of the last configuration; VotersChanged were sent before
   FeatureLevel feature_level = first_feature_level;  // the highest that the learner has met
   std::uint64_t store_bytes = 0;                     // for metrics
+  std::uint64_t store_used_bytes = 0;
   std::uint64_t store_items = 0;
   std::uint64_t snapshot_bytes = 0;  // for the Footprint
   std::uint64_t unapplied_bytes = 0;
   std::uint64_t work = 0;
+  std::uint64_t store_ms = 0;
   std::vector<DataDigest> passed{};  // since the last report, for a DigestLadder
 
   static void fields(auto& self, auto& visit) {
@@ -54,10 +56,12 @@ struct Progress {
     visit("members", self.members);
     visit("feature_level", self.feature_level);
     visit("store_bytes", self.store_bytes);
+    visit("store_used_bytes", self.store_used_bytes);
     visit("store_items", self.store_items);
     visit("snapshot_bytes", self.snapshot_bytes);
     visit("unapplied_bytes", self.unapplied_bytes);
     visit("work", self.work);
+    visit("store_ms", self.store_ms);
     if (!ends_here(self, self.passed.empty())) {
       visit("passed", self.passed);
     }

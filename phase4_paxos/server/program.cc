@@ -40,6 +40,7 @@ rpc::ReplicaProgress progress_of(const Replica& replica) {
   return {.applied_entries = applied,
           .lag_entries = std::max(gauges.chosen.value, applied) - applied,
           .store_bytes = gauges.store_bytes,
+          .store_used_bytes = gauges.store_used_bytes,
           .store_items = gauges.store_items};
 }
 

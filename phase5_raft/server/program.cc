@@ -84,6 +84,7 @@ rpc::ReplicaProgress progress_of(const Replica& replica) {
   return {.applied_entries = applied,
           .lag_entries = std::max(raft_node->raft().commit_heard().value, applied) - applied,
           .store_bytes = raft_node->machine().memory_bytes(),
+          .store_used_bytes = raft_node->machine().store().used_bytes(),
           .store_items = raft_node->machine().size()};
 }
 

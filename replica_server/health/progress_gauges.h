@@ -13,6 +13,7 @@ struct ReplicaProgress {
   std::uint64_t applied_entries = 0;
   std::uint64_t lag_entries = 0;  // entries known to be decided, but not yet applied here
   std::uint64_t store_bytes = 0;
+  std::uint64_t store_used_bytes = 0;
   std::uint64_t store_items = 0;
 };
 
@@ -31,6 +32,8 @@ inline std::vector<host::ReplicaGauge> with_progress(ReplicaProgress (*read)(con
       "applied yet",
       &ReplicaProgress::lag_entries);
   add("store_bytes", "Memory of the store", &ReplicaProgress::store_bytes);
+  add("store_used_bytes", "Size of the data, as --memory-max counts it",
+      &ReplicaProgress::store_used_bytes);
   add("store_items", "Keys in the store", &ReplicaProgress::store_items);
   return gauges;
 }

@@ -113,6 +113,46 @@ std::optional<Objection> objection_to_replace(const ChangeRequest& request,
                              "you have already replaced it, nothing is left to do");
 }
 
+/// From level 5 on, each member's default of --memory-max binds the whole cluster.
+std::optional<Objection> objection_to_default_limits(const ClusterView& view) {
+  const auto bytes_at = [](const MemberView& member, const char* name) {
+    return member.is_member && member.answers() ? metric_of(*member.probe.status, name).value_or(0)
+                                                : 0;
+  };
+  double used = 0;
+  for (const MemberView& member : view.members) {
+    used = std::max(used, bytes_at(member, "store_used_bytes"));
+  }
+  for (const MemberView& member : view.members) {
+    if (const double limit = bytes_at(member, "memory_max_default_bytes");
+        limit > 0 && used >= limit) {
+      constexpr double mib = 1024 * 1024;
+      return permanent_objection(fmt::format(
+          "the store has {:.1f} MiB, and the default --memory-max of {} is {:.1f} MiB. From "
+          "feature "
+          "level 5 on, the cluster would refuse writes. First delete keys, or restart that node "
+          "with more memory, or with --memory-max (0 is no limit)",
+          used / mib, node_text(member.node), limit / mib));
+    }
+  }
+  return std::nullopt;
+}
+
+std::optional<Objection> objection_to_upgrade(const ChangeRequest& request,
+                                              const ClusterView& view) {
+  const FeatureLevel level = request.level != 0 ? request.level : supported_level(view).by_all;
+  const bool brings_limits =
+      view.feature_level < fifth_feature_level && level >= fifth_feature_level;
+  for (const MemberView& member : view.members) {
+    if ((request.level == 0 || brings_limits) && member.is_member && level_max_of(member) == 0) {
+      return temporary_objection(member.why_missing() +
+                                 ". An upgrade must learn which feature level each member "
+                                 "supports: start that node, or remove it");
+    }
+  }
+  return brings_limits ? objection_to_default_limits(view) : std::nullopt;
+}
+
 }  // namespace
 
 Objection until_it_answers(const Probe& silent, std::string why) {
@@ -135,16 +175,7 @@ std::optional<Objection> objection_of_cluster(const ChangeRequest& request,
   if (request.verb == ChangeVerb::replace) {
     return objection_to_replace(request, view);
   }
-  if (request.verb == ChangeVerb::upgrade && request.level == 0) {
-    for (const MemberView& member : view.members) {
-      if (member.is_member && level_max_of(member) == 0) {
-        return temporary_objection(member.why_missing() +
-                                   ". An upgrade must learn which feature level each member "
-                                   "supports: start that node, or remove it");
-      }
-    }
-  }
-  return std::nullopt;
+  return request.verb == ChangeVerb::upgrade ? objection_to_upgrade(request, view) : std::nullopt;
 }
 
 std::optional<Objection> objection_to_stranger(const ChangeRequest& request,

@@ -10,12 +10,14 @@
 #include "common/os/process/descriptor.h"
 #include "common/os/process/limits/memory_limit.h"
 #include "common/os/process/limits/processors.h"
+#include "common/os/process/start_failure.h"
 #include "common/os/sockets/announced_address.h"
 
 namespace kv::host {
 namespace {
 
 constexpr std::uint32_t threads_max = 1024;
+constexpr std::uint64_t mib = 1024 * 1024;
 
 /// The threads may take a quarter of the descriptors. An event loop has 6, and an RPC thread 3.
 std::uint32_t default_threads(Phase phase) {
@@ -34,13 +36,53 @@ std::size_t expected_threads(Phase phase, const ServerFlags& flags) {
 }
 
 /// Read-ahead may take a third of the memory that a full store leaves. The rest is for the program,
-/// its answers and the kernel's buffers.
+/// its answers and the kernel's buffers. Only a given --memory-max counts: few stores reach the
+/// default, and the budget shrinks by itself when memory is short.
 std::uint64_t affordable_read_ahead_bytes(Phase phase, const ServerFlags& flags) {
   constexpr std::uint64_t least_share = 32;  // a store need not ever reach --memory-max
   const std::uint64_t memory = usable_memory_bytes(expected_threads(phase, flags));
   const std::uint64_t store = std::min(flags.memory_max.value, memory);
   const std::uint64_t rounding = std::min(store / 5 * 2, memory - store);  // by the allocator
   return std::max((memory - store - rounding) / 3, memory / least_share);
+}
+
+/// The threads that the server starts after it has read its flags.
+std::size_t threads_to_come(Phase phase, const ServerFlags& flags) {
+  if (phase >= Phase::two_phase) {
+    return expected_threads(phase, flags) + (phase == Phase::paxos ? 3 : 0);
+  }
+  return expected_threads(phase, flags) + (phase == Phase::rpc ? 3 : 2);
+}
+
+/// The part of `memory` that is left for the store. A replica also holds its latest log entries,
+/// and reads its journal at a start. Both grow with a small store, and then reach their limits.
+std::uint64_t memory_for_store(Phase phase, std::uint64_t memory) {
+  const auto without = [memory](std::uint64_t bytes) { return memory - std::min(memory, bytes); };
+  if (phase <= Phase::rpc) {
+    return memory;
+  }
+  return phase == Phase::two_phase ? std::max(without(48 * mib), without(14 * mib) / 100 * 62)
+                                   : std::max(without(72 * mib), without(14 * mib) / 100 * 44);
+}
+
+/// The allocator rounds most values up by less than a quarter, and a MemoryGuard catches the rest.
+/// The store gets less of the address space, since the guard sees only the pages in use.
+void set_default_memory_max(Phase phase, ServerFlags& target) {
+  constexpr std::uint64_t program_bytes = 14 * mib;
+  const std::uint64_t cgroup = cgroup_memory_bytes();
+  const std::uint64_t addresses = unused_address_bytes(threads_to_come(phase, target));
+  if (cgroup == no_memory_limit && addresses == no_memory_limit) {
+    return;
+  }
+  // The addresses of a recovery's buffers stay taken, and ensure_memory() comes after it.
+  const std::uint64_t for_start = phase >= Phase::two_phase ? 32 * mib + spare_memory_bytes : 0;
+  const std::uint64_t after_start = addresses - std::min(addresses, for_start);
+  const std::uint64_t pages = cgroup - std::min(cgroup, program_bytes);
+  const std::uint64_t bytes = std::min(memory_for_store(phase, pages) / 100 * 80,
+                                       memory_for_store(phase, after_start) / 100 * 76);
+  constexpr std::uint64_t unit = 64 * 1024;
+  target.memory_max.value = std::max(bytes / unit * unit, 2 * mib);
+  target.resident_bytes_max = std::max(std::min(pages / 8 * 7, after_start / 4 * 3), mib);
 }
 
 void add_log_flags(Flags& flags, Phase phase, ServerFlags& target) {
@@ -181,7 +223,8 @@ void add_announce_flag(Flags& flags, ServerFlags& target) {
 void add_limit_flags(Flags& flags, Phase phase, ServerFlags& target) {
   flags.topic("Limits and timeouts");
   flags.add("--memory-max", target.memory_max,
-            "of the store: beyond it writes are refused, and deletes go on; 0: no limit");
+            "of the store: beyond it writes are refused, and deletes go on; 0: no limit; under "
+            "a limit of memory, the default is up to four fifths of that limit");
   flags.add("--history-max", target.history_max,
             "of the latest changes, for watchers and subscribers that are behind");
   flags.add("--read-ahead-max", target.read_ahead_max,
@@ -344,6 +387,15 @@ void add_server_flags(Flags& flags, Phase phase, ServerFlags& target,
   }
   flags.topic({});
   show_common_server_flags(flags, phase);
+}
+
+void fit_memory_max(Flags& flags, Phase phase, ServerFlags& target) {
+  flags.finally([&flags, phase, &target] {
+    if (!flags.was_given("--memory-max")) {
+      set_default_memory_max(phase, target);
+    }
+    return std::string{};
+  });
 }
 
 CredentialFiles credential_files_of(const ServerFlags& flags) {

@@ -41,6 +41,17 @@ ProgramLimits limits_of(FeatureLevel level, Verb verb) {
   return {};
 }
 
+/// A command stops before it has written this much, except in its last request, and the request
+/// that reaches the memory limit completes. So with this much space the limit refuses nothing.
+constexpr std::uint64_t ample_bytes = 4 * 1024 * 1024;
+
+/// Without a limit, requests are not weighed, and may write in place. That changes where a program
+/// stops, so it begins with level 5.
+bool may_ignore_memory_max(const Basis& basis) {
+  return basis.used_bytes + ample_bytes <= basis.memory_max &&
+         basis.feature_level >= fifth_feature_level;
+}
+
 Reply refusal_for(std::string_view why) {
   return {.status = reason_in(why) == FailureReason::store_is_full ? Status::unavailable
                                                                    : Status::bad_request,
@@ -73,7 +84,8 @@ Reply read_value(Workspace& items, ByteView key) {
 Item new_item(Workspace& items, const Command& command, ByteView value) {
   Item item = item_for(items, value);
   if (command.lives_ms != 0 && items.basis().now_ms != 0) {
-    item.ends_ms = items.now_ms() + std::min(command.lives_ms, lives_ms_max);
+    item.ends_ms =
+        items.basis().time().from_utc(items.utc_ms() + std::min(command.lives_ms, lives_ms_max));
   }
   return item;
 }
@@ -372,7 +384,9 @@ Reply Executor::run_program(const Command& command, const Shortcuts* shortcuts) 
     return refusal_for(budget.refusal());
   }
   Reply reply;
-  append_reply(reply.value, {.now_ms = now_ms, .done = done, .answers = answers_});
+  append_reply(
+      reply.value,
+      {.now_ms = now_ms, .done = done, .answers = answers_, .ahead_ms = items.basis().ahead_ms});
   return reply;
 }
 
@@ -382,7 +396,13 @@ Plan Executor::execute(const Command& command, const Basis& basis, const Shortcu
     return {.reply = command.verb == Verb::scan ? run_scan(command, items_, basis, work_) : Reply{},
             .changes = {}};
   }
-  workspace_.restart(basis, wants_notices_);
+  if (may_ignore_memory_max(basis)) {
+    Basis unlimited = basis;
+    unlimited.memory_max = 0;
+    workspace_.restart(unlimited, wants_notices_);
+  } else {
+    workspace_.restart(basis, wants_notices_);
+  }
   const bool is_program = command.verb == Verb::view || command.verb == Verb::update;
   Plan plan{.reply = is_program ? run_program(command, shortcuts)
                                 : run_plain(workspace_, command, shortcuts),

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "common/os/metric.h"
+#include "common/os/process/limits/memory_limit.h"
 #include "common/store/service/deduplicator.h"
 #include "common/store/service/evictor.h"
 #include "common/store/service/store_service.h"
@@ -16,18 +17,24 @@ namespace kv::sockets {
 enum class WhenFull : std::uint8_t { refuse, evict };
 
 struct Backend {
-  /// With one shard, only one thread may use it.
+  /// With one shard, only one thread may use it. If `resident_bytes_max` is not 0, a store that
+  /// refuses writes gets a MemoryGuard.
   Backend(std::size_t shards, std::uint64_t seed, std::uint64_t memory_max,
           WhenFull when_full = WhenFull::refuse,
-          std::uint64_t history_bytes = history_bytes_default) {
+          std::uint64_t history_bytes = history_bytes_default,
+          std::uint64_t resident_bytes_max = 0) {
+    if (resident_bytes_max != 0 && when_full == WhenFull::refuse) {
+      guard =
+          std::make_unique<host::MemoryGuard>(memory_max, resident_bytes_max, host::resident_bytes);
+    }
     // A cache has no limit that could refuse a write, but its store must count its size.
     const std::uint64_t limit = when_full == WhenFull::evict ? INT64_MAX : memory_max;
     if (shards == 1) {
       single = std::make_unique<Store>(seed);
-      service = std::make_unique<StoreService>(*single, limit, history_bytes);
+      service = std::make_unique<StoreService>(*single, limit, history_bytes, guard.get());
     } else {
       sharded = std::make_unique<ShardedStore>(std::min(shards, ShardedStore::shards_max), seed);
-      service = std::make_unique<ShardedStoreService>(*sharded, limit, history_bytes);
+      service = std::make_unique<ShardedStoreService>(*sharded, limit, history_bytes, guard.get());
     }
     if (when_full == WhenFull::evict) {
       evictor = std::make_unique<Evictor>(*service, memory_max, [this] {
@@ -49,12 +56,13 @@ struct Backend {
     add("store_items", "Keys in the store", single ? single->size() : sharded->size());
     add("store_bytes", "Memory of the store",
         single ? single->memory_bytes() : sharded->memory_bytes());
-    add("remembered_ids", "Operations whose ID and answer are kept", once->entries());
+    add("remembered_ids", "Writes whose ID and result are kept", once->entries());
     add("store_full", "Whether --memory-max refuses writes", once->healthy() ? 0 : 1);
   }
   /// Its name in release 0.2.0.
   void add_figures(std::vector<host::Metric>& metrics) const { add_metrics(metrics); }
 
+  std::unique_ptr<host::MemoryGuard> guard;
   std::unique_ptr<Store> single;
   std::unique_ptr<ShardedStore> sharded;
   std::unique_ptr<Service> service;

@@ -1,26 +1,44 @@
 #include "common/store/service/store_service.h"
 
-#include "common/store/backup/restored_state.h"
+#include <chrono>
+#include <thread>
 
 namespace kv::sockets {
 
-// A store without replicas begins again at each start. So with its history, its revisions jump to
-// the time of day. The positions of an earlier start are among those that it skips.
+/// The wait follows the monotonic clock, so a wall clock that is set back holds up no write.
+LocalEpoch epoch_of_now() {
+  const std::uint64_t start_ms = host::wall_ms();
+  const auto await_due = [start_ms, start = host::run_now()](Revision revision) {
+    constexpr std::chrono::milliseconds tick{1};
+    const Revision ticks = (revision - epoch_at(start_ms) + epoch_at(1) - 1) / epoch_at(1);
+    const Duration passed = host::run_now() - start;
+    std::this_thread::sleep_for(static_cast<std::int64_t>(ticks) * tick - passed);
+    return epoch_at(start_ms + std::max(ticks, static_cast<std::uint64_t>(passed / tick)));
+  };
+  return {epoch_at(start_ms), await_due};
+}
 
 ChangeFeed* StoreService::feed() {
   if (!feed_) {
-    const Revision epoch = epoch_at(host::wall_ms());
-    feed_.emplace(history_bytes_).skip(store_.revision(), epoch);
-    store_.see_revision(epoch);
+    feed_.emplace(history_bytes_);
   }
   begin();
   return &*feed_;
 }
 
 void StoreService::begin() {
+  if (guard_ != nullptr) {
+    store_.set_memory_max(guard_->limit_at(store_.used_bytes()));
+  }
   if (feed_) {
     store_.take_changes(batches_);
     feed_->add(batches_);
+  }
+}
+
+void ShardedStoreService::follow_guard() {
+  if (guard_ != nullptr) {
+    store_.set_memory_max(guard_->limit_at(store_.used_bytes()));
   }
 }
 
@@ -30,7 +48,7 @@ ChangeFeed* ShardedStoreService::feed() {
       return static_cast<std::uint64_t>((host::run_now() - Instant{}) /
                                         std::chrono::milliseconds{1});
     };
-    store_.publish_on_demand(feed_, monotonic_ms, [] { return epoch_at(host::wall_ms()); });
+    store_.publish_on_demand(feed_, monotonic_ms);
   });
   return &feed_;
 }

@@ -8,20 +8,28 @@
 
 #include "common/kv/service.h"
 #include "common/os/clock.h"
+#include "common/os/process/limits/memory_guard.h"
 #include "common/store/changes/change_feed.h"
+#include "common/store/service/local_time.h"
 #include "common/store/sharded_store.h"
 #include "common/store/store.h"
 
 namespace kv::sockets {
 
+/// The epoch of a store that starts now.
+LocalEpoch epoch_of_now();
+
 /// Serves one event loop. It needs no lock, and reuses one Reply.
 class StoreService final : public Service {
  public:
-  /// Gives the store its clock and its memory limit. 0 means no limit.
+  /// Gives the store its clock and its memory limit. 0 means no limit. A `guard` adjusts that
+  /// limit in begin(), and must outlive this.
   explicit StoreService(Store& store, std::uint64_t memory_max = 0,
-                        std::uint64_t history_bytes = history_bytes_default)
-      : store_(store), memory_max_(memory_max), history_bytes_(history_bytes) {
-    store.set_clock(host::wall_ms);
+                        std::uint64_t history_bytes = history_bytes_default,
+                        host::MemoryGuard* guard = nullptr)
+      : store_(store), guard_(guard), history_bytes_(history_bytes) {
+    store.set_clock(local_time);
+    store.begin_at(epoch_of_now());
     store.set_memory_max(memory_max);
   }
 
@@ -41,14 +49,13 @@ class StoreService final : public Service {
   /// Passes the changes of this iteration of the event loop to the feed.
   void begin() override;
   ChangeFeed* feed() override;
-  /// Returns null if there is a memory limit, because the store does not refuse direct writes.
-  Store* near_store() override { return memory_max_ == 0 ? &store_ : nullptr; }
+  Store* near_store() override { return &store_; }
   /// If there is a memory limit, call this only on the loop's thread.
-  bool healthy() const override { return memory_max_ == 0 || store_.used_bytes() < memory_max_; }
+  bool healthy() const override { return !store_.is_full(); }
 
  private:
   Store& store_;
-  const std::uint64_t memory_max_;
+  host::MemoryGuard* const guard_;
   const std::uint64_t history_bytes_;
   Reply reply_;
   std::optional<ChangeFeed> feed_;
@@ -59,9 +66,11 @@ class StoreService final : public Service {
 class ShardedStoreService final : public Service {
  public:
   explicit ShardedStoreService(ShardedStore& store, std::uint64_t memory_max = 0,
-                               std::uint64_t history_bytes = history_bytes_default)
-      : store_(store), memory_max_(memory_max), feed_(history_bytes) {
-    store.set_clock(host::wall_ms);
+                               std::uint64_t history_bytes = history_bytes_default,
+                               host::MemoryGuard* guard = nullptr)
+      : store_(store), guard_(guard), feed_(history_bytes) {
+    store.set_clock(local_time);
+    store.begin_at(epoch_of_now(), feed_);
     store.set_memory_max(memory_max);
   }
 
@@ -78,15 +87,18 @@ class ShardedStoreService final : public Service {
     store_.run_alone(work);
     return Alone::done;
   }
-  void begin() override { free_long_reply(); }
+  void begin() override {
+    free_long_reply();
+    follow_guard();
+  }
   ChangeFeed* feed() override;
-  /// As StoreService::near_store().
-  Shards* near_shards() override { return memory_max_ == 0 ? &store_ : nullptr; }
-  bool healthy() const override { return memory_max_ == 0 || store_.used_bytes() < memory_max_; }
+  Shards* near_shards() override { return &store_; }
+  bool healthy() const override { return !store_.is_full(); }
 
  private:
   /// What an idle thread keeps of its last reply.
   static constexpr std::size_t kept_bytes_max = 16 * 1024;
+  static constexpr std::size_t long_value_bytes = 256;
 
   static Reply& reply_of_thread() {
     static thread_local Reply reply;  // its strings keep their capacity
@@ -97,14 +109,20 @@ class ShardedStoreService final : public Service {
       free_bytes(value);
     }
   }
+  void follow_guard();
   const Reply& apply(const Command& command) {
+    // The threads of RPC rarely call begin(). Short values without IDs take no more than they
+    // count.
+    if (command.value.size() >= long_value_bytes || !command.origin.client.empty()) {
+      follow_guard();
+    }
     Reply& reply = reply_of_thread();
     store_.apply(command, reply);
     return reply;
   }
 
   ShardedStore& store_;
-  const std::uint64_t memory_max_;
+  host::MemoryGuard* const guard_;
   ChangeFeed feed_;
   std::once_flag has_feed_;
 };

@@ -93,5 +93,20 @@ BOOST_AUTO_TEST_CASE(in_version_1_memory_has_a_hierarchy_of_its_own) {
   BOOST_TEST(limit_with(cgroup_memory_bytes, mounts, "4:cpu:/c\n3:memory:/a/b\n", files) == 8192U);
 }
 
+BOOST_AUTO_TEST_CASE(a_container_of_version_1_sees_the_memory_limit_of_a_hidden_parent) {
+  const std::string mount = "38 36 0:34 /task/x /m ro - cgroup cgroup rw,memory\n";
+  FileTexts files{{"/m/memory.limit_in_bytes", "9223372036854771712\n"}};
+  BOOST_TEST(limit_with(cgroup_memory_bytes, mount, "3:memory:/task/x\n", files) ==
+             no_memory_limit);
+  files["/m/memory.stat"] = "cache 12\nhierarchical_memory_limit 8192\ntotal_rss 16\n";
+  BOOST_TEST(limit_with(cgroup_memory_bytes, mount, "3:memory:/task/x\n", files) == 8192U);
+}
+
+BOOST_AUTO_TEST_CASE(the_paths_of_a_mount_may_have_escaped_bytes) {
+  const std::string mount = "38 36 0:34 /a\\134x2db /m\\040n ro - cgroup cgroup rw,memory\n";
+  const FileTexts files{{"/m n/c/memory.limit_in_bytes", "8192\n"}};
+  BOOST_TEST(limit_with(cgroup_memory_bytes, mount, "3:memory:/a\\x2db/c\n", files) == 8192U);
+}
+
 BOOST_AUTO_TEST_SUITE_END()
 }  // namespace kv::host

@@ -242,7 +242,7 @@ BOOST_AUTO_TEST_CASE(threads_may_prefetch_keys_while_others_make_the_shards_grow
       HashedKey keys[] = {{.key = names[0]}, {.key = names[1]}};
       store.expect(keys);
       for (const HashedKey& key : keys) {
-        store.with_store_of(key.key, [&](Store& shard) { shard.put(key, value); });
+        store.with_store_of(key.key, true, [&](Store& shard) { shard.put(key, value); });
       }
     }
   });

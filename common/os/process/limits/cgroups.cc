@@ -1,5 +1,6 @@
 #include "common/os/process/limits/cgroups.h"
 
+#include <charconv>
 #include <fstream>
 #include <iterator>
 #include <sstream>
@@ -27,6 +28,18 @@ std::filesystem::path own_cgroup(const std::string& controller, const std::files
   return {};
 }
 
+/// mountinfo writes a blank, a tab, a line end or a backslash as three octal digits: `\134`.
+std::string unescaped(std::string path) {
+  for (std::size_t at = path.find('\\'); at != path.npos; at = path.find('\\', at + 1)) {
+    unsigned byte = 0;
+    const char* const digits = path.data() + at + 1;
+    if (at + 3 < path.size() && std::from_chars(digits, digits + 3, byte, 8).ptr == digits + 3) {
+      path.replace(at, 4, 1, static_cast<char>(byte));
+    }
+  }
+  return path;
+}
+
 /// The line is ID PARENT DEVICE TOP FOLDER … TYPE SOURCE OPTIONS. FOLDER shows the cgroups from TOP
 /// down. In a container, TOP is often the container's own cgroup.
 std::vector<std::filesystem::path> folders_in_mount(const std::string& controller,
@@ -38,9 +51,9 @@ std::vector<std::filesystem::path> folders_in_mount(const std::string& controlle
   if (type != "cgroup2" && (type != "cgroup" || !has_controller(words.back(), controller))) {
     return {};
   }
-  std::vector<std::filesystem::path> folders{root / words[4].substr(1)};
+  std::vector<std::filesystem::path> folders{root / unescaped(words[4]).substr(1)};
   const std::filesystem::path own = own_cgroup(controller, root, type == "cgroup2");
-  for (const auto& name : own.lexically_relative(words[3])) {
+  for (const auto& name : own.lexically_relative(unescaped(words[3]))) {
     if (name == "..") {
       return {};  // this mount shows the cgroups of others
     }

@@ -3,21 +3,49 @@
 #include <pthread.h>
 #include <sys/mman.h>
 #include <sys/resource.h>
+#include <unistd.h>
 
 #include <algorithm>
 #include <fstream>
+#include <string>
 
 #include "common/os/process/limits/cgroups.h"
 
 namespace kv::host {
+namespace {
+
+struct Sizes {
+  std::uint64_t mapped = 0;
+  std::uint64_t resident = 0;
+  std::uint64_t of_files = 0;  // among the resident bytes
+};
+
+/// All are 0 if the file can't be read.
+Sizes own_sizes() {
+  Sizes pages;
+  if (!(std::ifstream{"/proc/self/statm"} >> pages.mapped >> pages.resident >> pages.of_files)) {
+    return {};
+  }
+  const auto bytes = static_cast<std::uint64_t>(::sysconf(_SC_PAGESIZE));
+  return {pages.mapped * bytes, pages.resident * bytes, pages.of_files * bytes};
+}
+
+std::uint64_t address_limit() {
+  rlimit addresses{};
+  const bool has_one =
+      ::getrlimit(RLIMIT_AS, &addresses) == 0 && addresses.rlim_cur != RLIM_INFINITY;
+  return has_one ? addresses.rlim_cur : no_memory_limit;
+}
+
+}  // namespace
 
 std::uint64_t usable_memory_bytes(std::size_t threads) {
-  rlimit addresses{};
-  if (::getrlimit(RLIMIT_AS, &addresses) != 0 || addresses.rlim_cur == RLIM_INFINITY) {
+  const std::uint64_t addresses = address_limit();
+  if (addresses == no_memory_limit) {
     return cgroup_memory_bytes();
   }
-  const auto stacks = std::min<std::uint64_t>(threads * thread_stack_bytes(), addresses.rlim_cur);
-  return std::min(cgroup_memory_bytes(), addresses.rlim_cur - stacks);
+  const auto stacks = std::min<std::uint64_t>(threads * thread_stack_bytes(), addresses);
+  return std::min(cgroup_memory_bytes(), addresses - stacks);
 }
 
 std::uint64_t cgroup_memory_bytes(const std::filesystem::path& root) {
@@ -30,8 +58,35 @@ std::uint64_t cgroup_memory_bytes(const std::filesystem::path& root) {
         lowest = std::min(lowest, bytes);
       }
     }
+    // In version 1, only this line shows the limit of a parent outside the container.
+    std::ifstream statistics{folder / "memory.stat"};
+    std::string name;
+    for (std::uint64_t bytes = 0; statistics >> name >> bytes;) {
+      lowest = name == "hierarchical_memory_limit" ? std::min(lowest, bytes) : lowest;
+    }
   }
-  return lowest;
+  constexpr std::uint64_t huge_bytes = std::uint64_t{1} << 62;
+  return lowest < huge_bytes ? lowest : no_memory_limit;
+}
+
+std::uint64_t unused_cgroup_bytes() {
+  static const std::uint64_t limit = cgroup_memory_bytes();
+  if (limit == no_memory_limit) {
+    return no_memory_limit;
+  }
+  const std::uint64_t usable = limit - limit / 16;
+  return usable - std::min(usable, resident_bytes());
+}
+
+std::uint64_t unused_address_bytes(std::size_t threads_to_come) {
+  const std::uint64_t limit = address_limit();
+  const std::uint64_t taken = own_sizes().mapped + threads_to_come * thread_stack_bytes();
+  return limit == no_memory_limit ? limit : limit - std::min(limit, taken);
+}
+
+std::uint64_t resident_bytes() {
+  const Sizes sizes = own_sizes();
+  return sizes.resident - sizes.of_files;
 }
 
 std::size_t mappable_bytes(std::size_t wanted) {

@@ -16,6 +16,17 @@ std::uint64_t usable_memory_bytes(std::size_t threads);
 /// the folders proc and sys.
 std::uint64_t cgroup_memory_bytes(const std::filesystem::path& root = "/");
 
+/// How much more this process may take under its cgroup's limit, as that was at the first call. A
+/// sixteenth of the limit stays for the kernel. Without a limit it is no_memory_limit.
+std::uint64_t unused_cgroup_bytes();
+
+/// How much more this process may map under `ulimit -v`, once it has started so many more threads.
+/// Without a limit it is no_memory_limit.
+std::uint64_t unused_address_bytes(std::size_t threads_to_come);
+
+/// The memory that this process holds, without the pages of files, which the kernel can drop.
+std::uint64_t resident_bytes();
+
 /// Returns `wanted` if the system would map so many more bytes now, or else about as many as it
 /// would. `ulimit -v` and strict overcommit show here, but a cgroup's limit does not.
 std::size_t mappable_bytes(std::size_t wanted);
