@@ -65,6 +65,11 @@ std::uint64_t memory_for_store(Phase phase, std::uint64_t memory) {
                                    : std::max(without(72 * mib), without(14 * mib) / 100 * 44);
 }
 
+/// The buffers of a recovery take many more addresses than pages, and ensure_memory() follows it.
+std::uint64_t addresses_for_start(Phase phase, std::uint64_t addresses) {
+  return phase <= Phase::rpc ? 0 : std::min(addresses / (phase == Phase::paxos ? 3 : 2), 104 * mib);
+}
+
 /// The allocator rounds most values up by less than a quarter, and a MemoryGuard catches the rest.
 /// The store gets less of the address space, since the guard sees only the pages in use.
 void set_default_memory_max(Phase phase, ServerFlags& target) {
@@ -74,15 +79,14 @@ void set_default_memory_max(Phase phase, ServerFlags& target) {
   if (cgroup == no_memory_limit && addresses == no_memory_limit) {
     return;
   }
-  // The addresses of a recovery's buffers stay taken, and ensure_memory() comes after it.
-  const std::uint64_t for_start = phase >= Phase::two_phase ? 32 * mib + spare_memory_bytes : 0;
-  const std::uint64_t after_start = addresses - std::min(addresses, for_start);
+  const std::uint64_t for_start = addresses_for_start(phase, addresses);
   const std::uint64_t pages = cgroup - std::min(cgroup, program_bytes);
   const std::uint64_t bytes = std::min(memory_for_store(phase, pages) / 100 * 80,
-                                       memory_for_store(phase, after_start) / 100 * 76);
+                                       memory_for_store(phase, addresses - for_start) / 100 * 76);
   constexpr std::uint64_t unit = 64 * 1024;
   target.memory_max.value = std::max(bytes / unit * unit, 2 * mib);
-  target.resident_bytes_max = std::max(std::min(pages / 8 * 7, after_start / 4 * 3), mib);
+  target.resident_bytes_max =
+      std::max(std::min(pages / 8 * 7, (addresses - for_start / 2) / 4 * 3), mib);
 }
 
 void add_log_flags(Flags& flags, Phase phase, ServerFlags& target) {
