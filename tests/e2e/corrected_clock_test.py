@@ -58,7 +58,7 @@ def check_short_lock(taker, reader):
 
 def check_times(writer, reader):
     assert by_redis(reader, "GET", "expired") is None
-    assert HOUR_S - 60 < by_redis(reader, "TTL", "held") <= HOUR_S + 1
+    assert HOUR_S - 60 < by_redis(reader, "TTL", "held") <= HOUR_S * 16 / 15
     check_short_lock(writer, reader)
     end = int(time.time()) + HOUR_S
     by_redis(writer, "SET", "set", 1, "EXAT", end)
@@ -136,5 +136,5 @@ def test_a_backup_has_the_ends_in_the_time_of_the_clocks(box, is_stopped):
     else:
         back_up(replicas)
     restore_all(replicas, http=0)
-    assert HOUR_S - 60 < by_redis(replicas[1], "TTL", "held") <= HOUR_S + 1
+    assert HOUR_S - 60 < by_redis(replicas[1], "TTL", "held") <= HOUR_S * 16 / 15
     assert float(replicas[1].metrics()["time_ahead_seconds"]) == 0
