@@ -67,7 +67,7 @@ std::uint64_t memory_for_store(Phase phase, std::uint64_t memory) {
 
 /// The buffers of a recovery take many more addresses than pages, and ensure_memory() follows it.
 std::uint64_t addresses_for_start(Phase phase, std::uint64_t addresses) {
-  return phase <= Phase::rpc ? 0 : std::min(addresses / (phase == Phase::paxos ? 3 : 2), 104 * mib);
+  return phase <= Phase::rpc ? 0 : std::min(addresses / 2, 104 * mib);
 }
 
 /// The allocator rounds most values up by less than a quarter, and a MemoryGuard catches the rest.
