@@ -1,6 +1,7 @@
 // Sets up jemalloc in a server, before main(). allocator.cmake says which programs link this file.
 #include <jemalloc/jemalloc.h>
 #include <link.h>
+#include <pthread.h>
 #include <sys/mman.h>
 #include <sys/resource.h>
 
@@ -105,13 +106,27 @@ void map_little_ahead() {
   }
 }
 
+/// Returns the size that new threads' stacks had so far.
+std::size_t exchange_stack_bytes(std::size_t fresh) {
+  std::size_t old = 0;
+  if (pthread_attr_t usual; ::pthread_getattr_default_np(&usual) == 0) {
+    ::pthread_attr_getstacksize(&usual, &old);
+    ::pthread_attr_setstacksize(&usual, fresh);
+    ::pthread_setattr_default_np(&usual);
+    ::pthread_attr_destroy(&usual);
+  }
+  return old;
+}
+
 /// Starts the thread that returns free pages while the server is idle. If the system refuses it, it
 /// also refuses the server's first own thread, and the server says in one line what to do. So
-/// jemalloc stays silent here.
+/// jemalloc stays silent here. The thread needs little stack, and `ulimit -v` counts all of it.
 void start_background_thread() {
   const auto print = std::exchange(malloc_message, [](void*, const char*) {});
+  const std::size_t stack_bytes = exchange_stack_bytes(512 * 1024);
   bool is_on = true;
   mallctl("background_thread", nullptr, nullptr, &is_on, sizeof is_on);
+  exchange_stack_bytes(stack_bytes);
   malloc_message = print;
 }
 

@@ -68,6 +68,33 @@ def test_under_a_limit_a_server_refuses_writes_takes_deletes_and_restarts(box, p
     assert client.call("GET", "first") == "1"
 
 
+@pytest.mark.parametrize("phase, least_mib", [(1, 40), pytest.param(2, 20, marks=pytest.mark.ci)])
+def test_128_mib_of_addresses_hold_much_data_and_deletes_make_space(box, phase, least_mib):
+    client = client_of(box, start_server(box, phase, wrapper=under_address_limit(128), resp=0, threads=2))
+    keys = fill(client, 5000)
+    assert keys * 5000 >= least_mib * MIB
+    assert client.call("DEL", *range(keys)) == keys
+    eventually(lambda: fill(client, 5000) >= keys * 3 // 4)
+
+
+@pytest.mark.ci
+@pytest.mark.parametrize("phase, least_mib", [(3, 24), (4, 11), (5, 12)])
+def test_a_full_replica_in_256_mib_of_addresses_survives_overwrites_and_restarts(box, phase, least_mib):
+    flags = {"wrapper": under_address_limit(256), "resp": 0}
+    server = start_server(box, phase, **flags)
+    client = client_of(box, server)
+    keys = fill(client, 500_000)
+    assert keys * 500_000 >= least_mib * MIB
+    assert client.call("DEL", 0, 1) == 2
+    for _ in range(3):
+        for number in range(120):
+            assert client.call("SET", 2 + number % (keys - 2), b"y" * 500_000) == "OK"
+        server.kill()
+        server = start_server(box, phase, **flags)
+        client = client_of(box, server)
+    assert client.call("DBSIZE") == keys - 1
+
+
 @pytest.mark.parametrize("phase, least_mib", [(1, 80), *(
     pytest.param(*each, marks=pytest.mark.ci) for each in [(2, 80), (3, 50), (4, 22), (5, 32)])])
 def test_a_container_of_128_mib_holds_much_data_and_is_not_exceeded(box, phase, least_mib):

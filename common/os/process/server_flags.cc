@@ -1,5 +1,7 @@
 #include "common/os/process/server_flags.h"
 
+#include <pthread.h>
+
 #include <algorithm>
 #include <memory>
 #include <utility>
@@ -54,24 +56,50 @@ std::size_t threads_to_come(Phase phase, const ServerFlags& flags) {
   return expected_threads(phase, flags) + (phase == Phase::rpc ? 3 : 2);
 }
 
-/// The part of `memory` that is left for the store. A replica also holds its latest log entries,
-/// and reads its journal at a start. Both grow with a small store, and then reach their limits.
-std::uint64_t memory_for_store(Phase phase, std::uint64_t memory) {
-  const auto without = [memory](std::uint64_t bytes) { return memory - std::min(memory, bytes); };
-  if (phase <= Phase::rpc) {
-    return memory;
+std::uint64_t without(std::uint64_t memory, std::uint64_t bytes) {
+  return memory - std::min(memory, bytes);
+}
+
+/// The part of a cgroup's `pages` that the store may take. The allocator rounds most values up by
+/// less than a quarter, and a MemoryGuard catches the rest. A replica also holds its latest log
+/// entries, and reads its journal at a start. Both grow with a small store, up to their limits.
+std::uint64_t pages_for_store(Phase phase, std::uint64_t pages) {
+  if (phase == Phase::two_phase) {
+    pages = std::max(without(pages, 48 * mib), without(pages, 14 * mib) / 100 * 62);
+  } else if (phase > Phase::two_phase) {
+    pages = std::max(without(pages, 72 * mib), without(pages, 14 * mib) / 100 * 44);
   }
-  return phase == Phase::two_phase ? std::max(without(48 * mib), without(14 * mib) / 100 * 62)
-                                   : std::max(without(72 * mib), without(14 * mib) / 100 * 44);
+  return pages / 100 * 80;
 }
 
-/// The buffers of a recovery take many more addresses than pages, and ensure_memory() follows it.
-std::uint64_t addresses_for_start(Phase phase, std::uint64_t addresses) {
-  return phase <= Phase::rpc ? 0 : std::min(addresses / 2, 104 * mib);
+/// The store gets less of an address space, since the guard sees only the pages in use. A replica's
+/// log, snapshots and recovery take many more addresses than pages. And all values of a small store
+/// can change during one snapshot, which keeps the old ones.
+std::uint64_t addresses_for_store(Phase phase, std::uint64_t addresses) {
+  if (phase <= Phase::rpc) {
+    return without(addresses, spare_memory_bytes) / 100 * 76;
+  }
+  const std::uint64_t if_all_changes = phase == Phase::two_phase
+                                           ? without(addresses, 120 * mib) / 2
+                                           : without(addresses, 168 * mib) / 100 * 45;
+  return std::max({addresses / 13, if_all_changes, without(addresses, 280 * mib) / 100 * 76});
 }
 
-/// The allocator rounds most values up by less than a quarter, and a MemoryGuard catches the rest.
-/// The store gets less of the address space, since the guard sees only the pages in use.
+/// Under `ulimit -v`, unused stack takes the addresses that a full server needs. A limit that is
+/// too low even for a start with the usual stacks is left to fail there, and not under load.
+void shrink_stacks(std::size_t threads) {
+  constexpr std::size_t stack_bytes = 4 * mib;  // twice what `ulimit -s unlimited` gives
+  const std::uint64_t addresses = unused_address_bytes(threads);
+  if (addresses == no_memory_limit || addresses < spare_memory_bytes) {
+    return;
+  }
+  if (pthread_attr_t usual; ::pthread_getattr_default_np(&usual) == 0) {
+    ::pthread_attr_setstacksize(&usual, std::min(thread_stack_bytes(), stack_bytes));
+    ::pthread_setattr_default_np(&usual);
+    ::pthread_attr_destroy(&usual);
+  }
+}
+
 void set_default_memory_max(Phase phase, ServerFlags& target) {
   constexpr std::uint64_t program_bytes = 14 * mib;
   const std::uint64_t cgroup = cgroup_memory_bytes();
@@ -79,14 +107,13 @@ void set_default_memory_max(Phase phase, ServerFlags& target) {
   if (cgroup == no_memory_limit && addresses == no_memory_limit) {
     return;
   }
-  const std::uint64_t for_start = addresses_for_start(phase, addresses);
-  const std::uint64_t pages = cgroup - std::min(cgroup, program_bytes);
-  const std::uint64_t bytes = std::min(memory_for_store(phase, pages) / 100 * 80,
-                                       memory_for_store(phase, addresses - for_start) / 100 * 76);
+  const std::uint64_t pages = without(cgroup, program_bytes);
+  const std::uint64_t bytes =
+      std::min(pages_for_store(phase, pages), addresses_for_store(phase, addresses));
   constexpr std::uint64_t unit = 64 * 1024;
   target.memory_max.value = std::max(bytes / unit * unit, 2 * mib);
-  target.resident_bytes_max =
-      std::max(std::min(pages / 8 * 7, (addresses - for_start / 2) / 4 * 3), mib);
+  const std::uint64_t for_pages = without(addresses, phase <= Phase::rpc ? 0 : 52 * mib);
+  target.resident_bytes_max = std::max(std::min(pages / 8 * 7, for_pages / 4 * 3), mib);
 }
 
 void add_log_flags(Flags& flags, Phase phase, ServerFlags& target) {
@@ -395,6 +422,7 @@ void add_server_flags(Flags& flags, Phase phase, ServerFlags& target,
 
 void fit_memory_max(Flags& flags, Phase phase, ServerFlags& target) {
   flags.finally([&flags, phase, &target] {
+    shrink_stacks(threads_to_come(phase, target));
     if (!flags.was_given("--memory-max")) {
       set_default_memory_max(phase, target);
     }

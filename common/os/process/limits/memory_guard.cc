@@ -25,9 +25,10 @@ std::uint64_t MemoryGuard::measure(std::uint64_t used_bytes) {
   measured_step_ = used_bytes / step_bytes;
   measured_at_ = now;
   // A store below half of its limit is not the cause, and refusing its writes would not help.
-  const std::uint64_t least = memory_max_ / 2;
-  if (const std::uint64_t bytes = used_bytes < least ? 0 : resident_();
-      bytes < resident_bytes_max_) {
+  // The peak stays, because the pages that deletes have freed are resident for a while.
+  if (used_bytes < memory_max_ / 2) {
+    limit_ = memory_max_;
+  } else if (const std::uint64_t bytes = resident_(); bytes < resident_bytes_max_) {
     peak_bytes_ = 0;
     limit_ = memory_max_;
   } else if (bytes > peak_bytes_ + step_bytes) {
