@@ -79,7 +79,7 @@ void ClockWatch::set_members(const MemberList& list) {
 Stamp ClockWatch::stamp(FeatureLevel level, std::optional<std::uint64_t> store_ms) {
   const MutexLock lock{mutex_};
   if (store_ms) {
-    clock_.set_store_time(*store_ms);
+    clock_.set_store_time(*store_ms, level);
   }
   read_own_clock();
   return clock_.stamp(host::run_now(), level);
@@ -88,7 +88,7 @@ Stamp ClockWatch::stamp(FeatureLevel level, std::optional<std::uint64_t> store_m
 std::uint64_t ClockWatch::time_ahead_ms() {
   const MutexLock lock{mutex_};
   read_own_clock();
-  return clock_.time(host::run_now()).value_or(0).ahead_ms();
+  return clock_.ahead_ms(host::run_now());
 }
 
 /// Returns an upper bound of the cluster's time. The clock of a member without a recent answer

@@ -428,8 +428,7 @@ template <typename Work>
 }
 
 template <typename Work>
-[[gnu::always_inline]] inline void ShardedStore::apply_in(std::size_t number, const Work& work,
-                                                          bool may_write) {
+void ShardedStore::apply_in(std::size_t number, const Work& work, bool may_write) {
   Shard& shard = *shards_[number];
   const bool has_waited = lock_or_wait(shard.mutex);
   const MutexLock lock{shard.mutex, std::adopt_lock};

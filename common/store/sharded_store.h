@@ -106,7 +106,8 @@ class ShardedStore : public Shards {
   bool lock_or_wait(Mutex& mutex) const QUINTET_ACQUIRES(mutex);
   void report_lock(std::size_t number, bool has_waited) const;
   template <typename Work>
-  void apply_in(std::size_t number, const Work& work, bool may_write = true);
+  [[gnu::always_inline]] inline void apply_in(std::size_t number, const Work& work,
+                                              bool may_write = true);
   template <typename Work>
   void count_bytes_of(const Work& work, Store& store);
   std::size_t own_bytes() const;

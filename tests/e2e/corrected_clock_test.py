@@ -58,7 +58,7 @@ def check_short_lock(taker, reader):
 
 def check_times(writer, reader):
     assert by_redis(reader, "GET", "expired") is None
-    assert HOUR_S - 60 < by_redis(reader, "TTL", "held") <= HOUR_S * 16 / 15
+    assert HOUR_S - 60 < by_redis(reader, "TTL", "held") <= HOUR_S
     check_short_lock(writer, reader)
     end = int(time.time()) + HOUR_S
     by_redis(writer, "SET", "set", 1, "EXAT", end)
@@ -67,7 +67,7 @@ def check_times(writer, reader):
     assert writer.memcache(f"set cached 0 {end} 1", "1") == ["STORED"]
     assert writer.ask(f"PUTFOR {1000 * HOUR_S} line 1") == "OK"
     for key in "set", "scripted", "cached":
-        assert by_redis(reader, "EXPIRETIME", key) == end, key
+        assert end <= by_redis(reader, "EXPIRETIME", key) <= end + 1, key
     for key in "set", "relative", "line":
         assert HOUR_S - 10 < by_redis(reader, "TTL", key) <= HOUR_S, key
     stated = next(line for line in writer.memcache("stats") if line.startswith("STAT time "))
@@ -82,6 +82,17 @@ def test_a_single_server_keeps_lifetimes_and_says_that_it_is_ahead(box, phase, t
     check_times(server, server)
     assert DAY_S - 60 < float(server.metrics()["time_ahead_seconds"]) <= DAY_S
     server.log.shows("event=time_ahead")
+
+
+def test_a_lifetime_keeps_its_length_if_a_clock_that_was_set_back_is_corrected(box):
+    clock = Clock(box)
+    server = start_server(box, 1, env=clock.env, resp=0)
+    by_redis(server, "SET", "earlier", 1, "EX", DAY_S)
+    clock.set(-HOUR_S)
+    by_redis(server, "SET", "held", 1, "EX", DAY_S)
+    clock.set(0)
+    for key in "earlier", "held":
+        assert DAY_S - 60 < by_redis(server, "TTL", key) <= DAY_S
 
 
 def started_replicas(box, phase, clock):
@@ -106,7 +117,7 @@ def test_replicas_share_the_time_across_restarts(box, phase):
     replicas.start_all()
     end = int(time.time()) + HOUR_S
     by_redis(replicas[2], "SET", "first", 1, "EXAT", end)
-    assert by_redis(replicas[1], "EXPIRETIME", "first") == end
+    assert end <= by_redis(replicas[1], "EXPIRETIME", "first") <= end + 1
     replicas.works()
     check_times(replicas[2], replicas[3])
 
@@ -136,5 +147,5 @@ def test_a_backup_has_the_ends_in_the_time_of_the_clocks(box, is_stopped):
     else:
         back_up(replicas)
     restore_all(replicas, http=0)
-    assert HOUR_S - 60 < by_redis(replicas[1], "TTL", "held") <= HOUR_S * 16 / 15
+    assert HOUR_S - 60 < by_redis(replicas[1], "TTL", "held") <= HOUR_S
     assert float(replicas[1].metrics()["time_ahead_seconds"]) == 0

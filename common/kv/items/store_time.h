@@ -32,25 +32,12 @@ class StoreTime {
   std::uint64_t ahead_ms() const { return ahead_ms_; }
   std::uint64_t utc_ms() const { return now_ms_ - ahead_ms_; }
 
-  /// Returns the end for an item that must live until `end_utc_ms`.
-  std::uint64_t from_utc(std::uint64_t end_utc_ms) const {
-    const std::uint64_t lost_ms = excess(end_utc_ms, utc_ms() + margin_span_ms) / slowdown;
-    return end_utc_ms + excess(ahead_ms_, lost_ms);
-  }
-  /// The inverse. It may be 1 ms too early.
-  std::uint64_t to_utc(std::uint64_t end_ms) const {
-    const std::uint64_t lost_ms = excess(end_ms, now_ms_ + margin_span_ms + 1) / (slowdown - 1);
-    return excess(end_ms, excess(ahead_ms_, lost_ms));
-  }
+  /// Translates an item's end by the present lead. The lead shrinks, so the item lives up to a
+  /// fifteenth longer. To allow for that would end it early if the clocks come forward again.
+  std::uint64_t from_utc(std::uint64_t end_utc_ms) const { return end_utc_ms + ahead_ms_; }
+  std::uint64_t to_utc(std::uint64_t end_ms) const { return end_ms - std::min(end_ms, ahead_ms_); }
 
  private:
-  /// The translation allows for the slower rate only after this span. So an item lives up to 1 s
-  /// longer, and does not end early while a replica still follows the clocks at their full rate.
-  static constexpr std::uint64_t margin_span_ms = 16'000;
-
-  static std::uint64_t excess(std::uint64_t value, std::uint64_t over) {
-    return value - std::min(value, over);
-  }
   static std::uint64_t ms_of(Duration time) {
     return static_cast<std::uint64_t>(time / std::chrono::milliseconds{1});
   }

@@ -1,6 +1,7 @@
 #include "common/replica/members/cluster_clock.h"
 
 #include <algorithm>
+#include <utility>
 
 #include <boost/container/small_vector.hpp>
 
@@ -11,28 +12,37 @@ using Times = boost::container::small_vector<Duration, 8>;
 
 }  // namespace
 
-void ClusterClock::Reading::take(Duration newer, Instant now) {
-  if (newer >= offset || now - best_at > best_for) {
-    *this = {newer, now};
+bool ClusterClock::Reading::take(Duration newer, Instant now) {
+  const bool is_far = offset - newer > StoreTime::ahead_least;
+  // The time for which reports were a little earlier says nothing about one that is far earlier.
+  if (is_far != std::exchange(was_far, is_far) || earlier_since == never) {
+    earlier_since = now;
   }
+  if (newer >= offset || now - earlier_since > best_for) {
+    *this = {newer};
+  }
+  return !was_far;
 }
 
 void ClusterClock::hear(NodeId node, const ClockReport& report, Instant now) {
   if (report.utc <= Duration{}) {
     return;
   }
-  const Reading utc{report.utc - now.time_since_epoch(), now};
+  const Reading utc{report.utc - now.time_since_epoch()};
   Clock& clock = clocks_.try_emplace(node, Clock{.utc = utc, .kept = {}}).first->second;
-  clock.utc.take(utc.offset, now);
+  const bool is_timely = clock.utc.take(utc.offset, now);
+  if (is_timely) {
+    clock.heard_at = now;
+  }
   if (report.kept > Duration{}) {
-    const Reading kept{report.kept - slowed(now), now};
-    clock.kept = clock.kept.value_or(kept);
-    clock.kept->take(kept.offset, now);
+    const Reading kept{report.kept - slowed(now)};
+    if (!clock.kept || (!clock.kept->take(kept.offset, now) && is_timely)) {
+      clock.kept = kept;
+    }
     clock.kept_ahead = report.kept - report.utc;
   } else {
     clock.kept.reset();
   }
-  clock.heard_at = now;
   clock.memory_max = report.memory_max;
 }
 
@@ -42,7 +52,6 @@ ClockReport ClusterClock::report(NodeId self, ClockReport own, Instant now) {
     clocks_.erase(self);  // so the report counts even if it shows an earlier time
     hear(self, own, now);
   };
-  own_utc_ = own.utc;
   hear_own();
   keep_time(now);
   hear_own();
@@ -77,13 +86,17 @@ std::optional<Duration> ClusterClock::utc(Instant now) const {
                 [now](const Clock& clock) { return now.time_since_epoch() + clock.utc.offset; });
 }
 
+const ClusterClock::Clock* ClusterClock::fresh_clock(NodeId member, Instant now) const {
+  const auto found = clocks_.find(member);
+  return found != clocks_.end() && found->second.is_fresh(now) ? &found->second : nullptr;
+}
+
 /// Returns the median of the kept times that members have reported recently, if there is any.
 std::optional<Duration> ClusterClock::shared_time(Instant now) const {
   Times offsets;
   for (const NodeId member : members_) {
-    const auto found = clocks_.find(member);
-    if (found != clocks_.end() && found->second.kept && found->second.is_fresh(now)) {
-      offsets.push_back(found->second.kept->offset);
+    if (const Clock* const clock = fresh_clock(member, now); clock != nullptr && clock->kept) {
+      offsets.push_back(clock->kept->offset);
     }
   }
   if (offsets.empty()) {
@@ -97,12 +110,9 @@ std::optional<Duration> ClusterClock::shared_time(Instant now) const {
 /// that is ahead, a silent member may have kept a later one. So wait until that member has either
 /// reported it, or dropped it for lack of a majority.
 bool ClusterClock::may_begin_keeping(Duration utc, Instant now) const {
-  const auto is_heard = [this, now](NodeId member) {
-    const auto found = clocks_.find(member);
-    return found != clocks_.end() && found->second.is_fresh(now);
-  };
-  return store_time_ && (*store_time_ <= utc + delay_max || now - utc_known_since_ > fresh_for ||
-                         std::ranges::all_of(members_, is_heard));
+  const auto is_heard = [this, now](NodeId member) { return fresh_clock(member, now) != nullptr; };
+  return may_keep_time_ && (store_time_ <= utc + delay_max || now - utc_known_since_ > fresh_for ||
+                            std::ranges::all_of(members_, is_heard));
 }
 
 void ClusterClock::keep_time(Instant now) {
@@ -119,10 +129,16 @@ void ClusterClock::keep_time(Instant now) {
   }
   const Duration least =
       std::max({*utc, shared.value_or(*utc), store_time_.value_or(*utc)}) - slowed(now);
-  // The others outvote a kept time that has jumped. It must also go, or the next such jump could
-  // make a majority with it.
-  const bool stays = kept_offset_ && *kept_offset_ <= least + delay_max;
-  kept_offset_ = stays ? std::max(*kept_offset_, least) : least;
+  // The others outvote a kept time that is too late. It must also go, or it would count again when
+  // one of them is silent.
+  if (kept_offset_ && std::chrono::abs(*kept_offset_ - least) <= StoreTime::ahead_least) {
+    kept_offset_ = std::max(*kept_offset_, least);
+    return;
+  }
+  kept_offset_ = least;
+  if (least + slowed(now) == store_time_ && members_.size() > 1) {
+    settles_at_ = now + best_for;
+  }
 }
 
 std::optional<StoreTime> ClusterClock::time(Instant now) const {
@@ -131,14 +147,25 @@ std::optional<StoreTime> ClusterClock::time(Instant now) const {
     return std::nullopt;
   }
   const Duration time = std::max(*utc, shared_time(now).value_or(*utc));
-  // If the own clock agrees with the store, the reports are only late.
-  if (store_time_ > std::max(time, own_utc_) + delay_max) {
+  if (store_time_ > time + delay_max || (time > *utc + delay_max && now < settles_at_)) {
     return std::nullopt;
   }
-  const std::optional<Duration> clocks_lead = median(now, [time, now](const Clock& clock) {
+  // Late reports can make `time` look ahead of `utc`, so only the lead within the reports proves
+  // that. They also show a correction at once, while `utc` still keeps the best earlier reports.
+  const auto clocks_lead = [time, now](const Clock& clock) {
     return clock.kept ? -clock.kept_ahead : now.time_since_epoch() + clock.utc.offset - time;
-  });
-  return StoreTime{time, -clocks_lead.value_or(Duration{})};
+  };
+  const Duration reported = -median(now, clocks_lead).value_or(Duration{});
+  const bool is_exact = reported >= StoreTime::ahead_least && reported <= time - *utc + delay_max;
+  return StoreTime{time, is_exact ? time - *utc : reported};
+}
+
+std::uint64_t ClusterClock::ahead_ms(Instant now) const {
+  if (const std::optional<StoreTime> time = this->time(now)) {
+    return time->ahead_ms();
+  }
+  const Duration store = store_time_.value_or(Duration{});
+  return StoreTime{store, store - utc(now).value_or(store)}.ahead_ms();
 }
 
 Stamp ClusterClock::stamp(Instant now, FeatureLevel level) const {

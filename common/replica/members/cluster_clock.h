@@ -42,8 +42,8 @@ class ClusterClock {
   /// The cluster's time is known only while a majority of the members have reported their clocks
   /// within this period.
   static constexpr Duration fresh_for = std::chrono::seconds{10};
-  /// A delayed report shows too early a time. So among a node's reports within this period, the
-  /// clock uses the one that was delayed least.
+  /// A delayed report shows too early a time. So the clock follows a node back only after its
+  /// reports have been earlier for this long. The backlog after a pause arrives much faster.
   static constexpr Duration best_for = std::chrono::seconds{1};
   /// A time that is so much later than the members' reports is not explained by their delay.
   static constexpr Duration delay_max = std::chrono::seconds{1};
@@ -55,23 +55,30 @@ class ClusterClock {
   ClockReport report(NodeId self, ClockReport own, Instant now);
   /// Sets the nodes whose reports count.
   void set_members(std::vector<NodeId> members) { members_ = std::move(members); }
-  /// Sets the time of the latest change in this replica's store.
-  void set_store_time(std::uint64_t ms) { store_time_ = std::chrono::milliseconds{ms}; }
+  /// Sets the time of the latest change in this replica's store, and the cluster's level.
+  void set_store_time(std::uint64_t ms, FeatureLevel level) {
+    store_time_ = std::chrono::milliseconds{ms};
+    may_keep_time_ = level >= fifth_feature_level;
+  }
 
   /// Returns the cluster's time of day, or nothing if too few members have reported recently.
   std::optional<Duration> utc(Instant now) const;
-  /// Returns the time for the store. It is also unknown while the members don't report a time that
-  /// this replica's store has reached, as after a restart of all.
+  /// Returns the time for the store. While that is ahead, it is also unknown until the kept
+  /// time has settled, and has reached the time of this replica's store.
   std::optional<StoreTime> time(Instant now) const;
   /// Below level 5 it has utc(), so a store that is ahead stands still.
   Stamp stamp(Instant now, FeatureLevel level) const;
+  /// Returns how far the store's time is ahead of the clocks, also while it stands still.
+  std::uint64_t ahead_ms(Instant now) const;
 
  private:
   struct Reading {
     Duration offset{};
-    Instant best_at{};
+    Instant earlier_since = never;
+    bool was_far = false;  // the last report was much earlier
 
-    void take(Duration newer, Instant now);
+    /// Returns false if the report may be much delayed.
+    bool take(Duration newer, Instant now);
   };
   struct Clock {
     Reading utc;                  // from the monotonic time
@@ -84,16 +91,21 @@ class ClusterClock {
   };
 
   std::optional<Duration> median(Instant now, auto value_of) const;
+  const Clock* fresh_clock(NodeId member, Instant now) const;
   std::optional<Duration> shared_time(Instant now) const;
   bool may_begin_keeping(Duration utc, Instant now) const;
   void keep_time(Instant now);
 
   std::vector<NodeId> members_;
   std::map<NodeId, Clock> clocks_;
-  Duration own_utc_{};  // in the last report()
   std::optional<Duration> store_time_;
+  /// Below level 5 the store's time stands still. A time that ran on would jump at the upgrade.
+  bool may_keep_time_ = false;
   std::optional<Duration> kept_offset_;  // from slowed()
   Instant utc_known_since_ = never;
+  /// Replicas that begin to keep time each begin at their own store's, and need a few reports to
+  /// meet at the median. So a time that is ahead waits until then.
+  Instant settles_at_{};
 };
 
 }  // namespace kv

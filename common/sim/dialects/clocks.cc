@@ -117,7 +117,7 @@ Stamp Clocks::stamp(NodeId id, FeatureLevel level, std::optional<std::uint64_t> 
     return {.now_ms = Stamp::time_unknown};
   }
   if (store_ms) {
-    clock.set_store_time(*store_ms);
+    clock.set_store_time(*store_ms, level);
   }
   read(id, now);
   const Stamp stamp = clock.stamp(now, level);

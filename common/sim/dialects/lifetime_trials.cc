@@ -11,8 +11,7 @@ using std::chrono::milliseconds;
 using Answers = std::vector<Answer>;
 
 constexpr Duration slack = Clocks::skew_max + milliseconds{2};
-/// While the store's time is ahead, a report of how far is older than the stamp, and a long
-/// lifetime has a margin.
+/// While the store's time is ahead, a report of how far can be older than the stamp.
 constexpr Duration slack_when_ahead = milliseconds{50};
 constexpr int looks = 3;
 constexpr const char* set_script = "return redis.call('set', KEYS[1], 1, ARGV[1], ARGV[2])";

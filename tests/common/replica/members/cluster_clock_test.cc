@@ -68,6 +68,23 @@ BOOST_AUTO_TEST_CASE(a_delayed_report_does_not_set_the_cluster_time_back) {
   BOOST_TEST(world.is_right());
 }
 
+BOOST_AUTO_TEST_CASE(the_backlog_of_reports_after_a_pause_does_not_set_the_cluster_time_back) {
+  for (const Duration pause : {Duration{6s}, Duration{12s}}) {
+    World world{3};
+    world.hear(2, {});
+    world.hear(3, {});
+    world.hear(2, -1ms);
+    world.hear(3, -1ms);
+    world.now += pause;
+    world.hear(1, {});
+    world.hear(2, -pause);
+    world.hear(3, -pause);
+    BOOST_TEST((world.is_right() || !world.clock.utc(world.now)));
+    world.hear(2, {});
+    BOOST_TEST(world.is_right());
+  }
+}
+
 BOOST_AUTO_TEST_CASE(the_stamp_has_the_lowest_memory_limit_that_any_member_has_set) {
   World world{3};
   world.hear(1, {}, 0);

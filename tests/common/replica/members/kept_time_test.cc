@@ -70,7 +70,8 @@ class Cluster {
         if (node.runs && (now / step + id) % 5 == 0) {
           report(id);
         }
-        if (node.runs && now >= node.disturbed_until && random.chance(0.1)) {
+        if (node.runs && now >= node.disturbed_until &&
+            ((now / step + id) % 20 == 0 || random.chance(0.1))) {
           stamp(id);
         }
       }
@@ -85,9 +86,9 @@ class Cluster {
     };
     const bool has_majority =
         !node.is_cut_off && 2 * std::ranges::count_if(nodes, serves) > std::ssize(nodes);
-    node.clock.set_store_time(node.store_ms);
+    node.clock.set_store_time(node.store_ms, level);
     own_report(id);
-    const Stamp stamp = node.clock.stamp(monotonic(node), newest_feature_level);
+    const Stamp stamp = node.clock.stamp(monotonic(node), level);
     if (has_majority && writes && stamp.now_ms != Stamp::time_unknown) {
       store_ms_ = std::max(store_ms_, stamp.now_ms);
       const Duration offset = std::chrono::milliseconds{store_ms_} - now;
@@ -102,6 +103,7 @@ class Cluster {
   std::map<std::uint32_t, Node> nodes;
   Duration now{};
   bool writes = true;
+  FeatureLevel level = newest_feature_level;
   Duration lowest_offset = Duration::max();  // of the store's time from the true one
   Duration early_by{};                       // the most by which a lifetime has ended early
 
@@ -127,8 +129,9 @@ class Cluster {
 };
 
 /// All clocks are a day ahead for a while, and are then corrected.
-Cluster corrected_cluster(std::uint64_t seed) {
+Cluster corrected_cluster(std::uint64_t seed, FeatureLevel level = newest_feature_level) {
   Cluster cluster{seed, seed % 2 == 0 ? 3U : 5U};
+  cluster.level = level;
   cluster.set_clocks(24h);
   cluster.run_for(3s);
   cluster.lowest_offset = Duration::max();
@@ -184,7 +187,7 @@ BOOST_AUTO_TEST_CASE(no_lifetime_ends_early_under_restarts_partitions_and_one_wr
                                                  : cluster.random.between(step, Duration{1s}));
     }
     cluster.heal();
-    cluster.run_for(settles_in);
+    cluster.run_for(2 * settles_in);
     BOOST_REQUIRE_LT(cluster.early_by / 1ms, 150);
     check_time_is_right(cluster);
   }
@@ -214,13 +217,16 @@ BOOST_AUTO_TEST_CASE(the_clocks_catch_up_with_a_time_that_is_ahead) {
   BOOST_TEST(cluster.stamp(1).ahead_ms == 0U);
 }
 
-BOOST_AUTO_TEST_CASE(below_level_5_a_stamp_has_the_time_of_the_clocks) {
-  Cluster cluster = corrected_cluster(2);
-  const Node& node = cluster.nodes.at(1);
-  const Stamp stamp =
-      node.clock.stamp(Instant{cluster.now + node.monotonic_ahead}, fourth_feature_level);
+BOOST_AUTO_TEST_CASE(a_time_that_stands_still_below_level_5_goes_on_from_there_after_the_upgrade) {
+  Cluster cluster = corrected_cluster(2, fourth_feature_level);
+  cluster.run_for(1min);
+  const Stamp stamp = cluster.stamp(1);
   BOOST_TEST(stamp.ahead_ms == 0U);
   BOOST_TEST(stamp.now_ms <= static_cast<std::uint64_t>((utc_at_start + cluster.now) / 1ms));
+  cluster.level = fifth_feature_level;
+  cluster.run_for(2 * settles_in);
+  BOOST_TEST(cluster.early_by / 1ms < 150);
+  check_time_is_right(cluster);
 }
 
 BOOST_AUTO_TEST_SUITE_END()
