@@ -232,7 +232,8 @@ struct Command {
       visit("memory_max", self.stamp.memory_max);
       visit("lives_ms", self.lives_ms);
       visit("wants_revision", self.wants_revision);
-      if (!ends_here(self, self.stamp.feature_level == first_feature_level)) {
+      if (!ends_here(self,
+                     self.stamp.feature_level == first_feature_level && self.stamp.ahead_ms == 0)) {
         visit("feature_level", self.stamp.feature_level);
         if (!ends_here(self, self.stamp.ahead_ms == 0)) {
           visit("ahead_ms", self.stamp.ahead_ms);
