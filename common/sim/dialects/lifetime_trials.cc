@@ -22,11 +22,12 @@ std::int64_t number_in(const Answer& answer) {
 
 }  // namespace
 
-LifetimeTrials::LifetimeTrials(sim::World& world, Doors& doors, std::uint32_t nodes)
+LifetimeTrials::LifetimeTrials(sim::World& world, Doors& doors, std::uint32_t nodes, Instant until)
     : world_(world),
       doors_(doors),
       clocks_(doors.clocks()),
-      random_(world.random_for("lifetimes", 0)) {
+      random_(world.random_for("lifetimes", 0)),
+      until_(until) {
   for (std::uint32_t node = 1; node <= nodes; ++node) {
     connections_.push_back(&doors.connect({node}));
   }
@@ -38,6 +39,9 @@ Doors::Connection& LifetimeTrials::any_connection() {
 }
 
 void LifetimeTrials::begin() {
+  if (world_.now() > until_) {
+    return;
+  }
   const milliseconds length{random_.chance(0.2) ? 3'600'000 : random_.between(20, 200)};
   Lifetime& lifetime =
       lifetimes_.emplace_back(Lifetime{.key = "lifetime" + std::to_string(lifetimes_.size()),

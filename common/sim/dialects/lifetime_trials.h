@@ -17,8 +17,9 @@ namespace kv::commands_sim {
 
 class LifetimeTrials {
  public:
-  /// The client begins lifetimes until the run winds down. A broken rule fails the run.
-  LifetimeTrials(sim::World& world, Doors& doors, std::uint32_t nodes);
+  /// A broken rule fails the run. The client begins no lifetime after `until`: Paxos without a
+  /// leader can starve a long write for as long as short ones keep coming.
+  LifetimeTrials(sim::World& world, Doors& doors, std::uint32_t nodes, Instant until);
 
  private:
   struct Lifetime {
@@ -41,6 +42,7 @@ class LifetimeTrials {
   Doors& doors_;
   const Clocks& clocks_;
   Random random_;
+  const Instant until_;
   std::vector<Doors::Connection*> connections_;
   std::deque<Lifetime> lifetimes_;
 };

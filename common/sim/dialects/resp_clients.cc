@@ -158,7 +158,8 @@ void RespClients::start(sim::World& world, const sim::Scenario& scenario) {
   watchers_ = std::make_unique<Watchers>(world, *doors_, scenario.nodes, pause_max_ * rounds / 6);
   trials_ = std::make_unique<ScriptTrials>(world, *doors_, scenario.nodes, pause_max_ * rounds / 8);
   counters_ = std::make_unique<Counters>(world, *doors_, scenario);
-  lifetimes_ = std::make_unique<LifetimeTrials>(world, *doors_, scenario.nodes);
+  lifetimes_ = std::make_unique<LifetimeTrials>(world, *doors_, scenario.nodes,
+                                                world.now() + faults_last + 3 * Clocks::settles_in);
   // PositionTrials invent earlier clusters, which would contradict a real restore.
   if (!is_light_ && !scenario.follows_restore) {
     positions_ =
