@@ -15,6 +15,10 @@ pytestmark = pytest.mark.ci
 
 DAY_S = 86400
 HOUR_S = 3600
+# Its commands are shorter than its writes, so Paxos and Raft replay them.
+REPLAYED_SCRIPT = """redis.call('del', 'scripted')
+redis.call('setrange', 'scripted', 900000, 'end')
+redis.call('expireat', 'scripted', ARGV[1])"""
 
 
 class Clock:
@@ -63,7 +67,7 @@ def check_times(writer, reader):
     end = int(time.time()) + HOUR_S
     by_redis(writer, "SET", "set", 1, "EXAT", end)
     by_redis(writer, "SET", "relative", 1, "EX", HOUR_S)
-    by_redis(writer, "EVAL", "redis.call('set', 'scripted', 1) redis.call('expireat', 'scripted', ARGV[1])", 0, end)
+    by_redis(writer, "EVAL", REPLAYED_SCRIPT, 0, end)
     assert writer.memcache(f"set cached 0 {end} 1", "1") == ["STORED"]
     assert writer.ask(f"PUTFOR {1000 * HOUR_S} line 1") == "OK"
     for key in "set", "scripted", "cached":
