@@ -9,8 +9,8 @@
 
 namespace kv::rpc {
 
-/// A pause between the two readings makes the time of day too early, which is the safe side. But
-/// the report would then show that the kept time is ahead. So read both again.
+/// If the process is paused between its readings of the two clocks, the report would wrongly show
+/// that the kept time is ahead. So this function then reads both again.
 ClockReport ClockWatch::read_own_clock() {
   for (Instant before = host::run_now();;) {
     const Duration utc = host::wall_now().time_since_epoch();

@@ -244,8 +244,8 @@ Result<FrozenStore> freeze_recovered(const std::string& directory, const Owner& 
   if (time.ahead_ms() != 0) {
     remarks.push_back(
         fmt::format("The store's time is {:.1f} s ahead of this machine's clock, so keys keep the "
-                    "time that they "
-                    "had left. If this clock is wrong, correct it and take the backup again",
+                    "lifetime that they had left. If this clock is wrong, correct it and take the "
+                    "backup again",
                     static_cast<double>(time.ahead_ms()) / 1000));
   }
   return FrozenStore{.head = {.phase = owner.phase,

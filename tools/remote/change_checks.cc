@@ -129,9 +129,8 @@ std::optional<Objection> objection_to_default_limits(const ClusterView& view) {
       constexpr double mib = 1024 * 1024;
       return permanent_objection(fmt::format(
           "the store has {:.1f} MiB, and the default --memory-max of {} is {:.1f} MiB. From "
-          "feature "
-          "level 5 on, the cluster would refuse writes. First delete keys, or restart that node "
-          "with more memory, or with --memory-max (0 is no limit)",
+          "feature level 5 on, the cluster would refuse writes. First delete keys, or restart that "
+          "node with more memory, or with --memory-max (0 is no limit)",
           used / mib, node_text(member.node), limit / mib));
     }
   }

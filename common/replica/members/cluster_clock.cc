@@ -14,14 +14,14 @@ using Times = boost::container::small_vector<Duration, 8>;
 
 bool ClusterClock::Reading::take(Duration newer, Instant now) {
   const bool is_far = offset - newer > StoreTime::ahead_least;
-  // The time for which reports were a little earlier says nothing about one that is far earlier.
+  // Slightly early reports are usual. So the wait begins anew with the first one that is far off.
   if (is_far != std::exchange(was_far, is_far) || earlier_since == never) {
     earlier_since = now;
   }
   if (newer >= offset || now - earlier_since > best_for) {
     *this = {newer};
   }
-  return !was_far;
+  return !is_far;
 }
 
 void ClusterClock::hear(NodeId node, const ClockReport& report, Instant now) {

@@ -45,7 +45,7 @@ class ClusterClock {
   /// A delayed report shows too early a time. So the clock follows a node back only after its
   /// reports have been earlier for this long. The backlog after a pause arrives much faster.
   static constexpr Duration best_for = std::chrono::seconds{1};
-  /// A time that is so much later than the members' reports is not explained by their delay.
+  /// Delays explain a difference of up to this much between two times of the cluster.
   static constexpr Duration delay_max = std::chrono::seconds{1};
 
   /// Records a peer's report.
@@ -66,7 +66,7 @@ class ClusterClock {
   /// Returns the time for the store. While that is ahead, it is also unknown until the kept
   /// time has settled, and has reached the time of this replica's store.
   std::optional<StoreTime> time(Instant now) const;
-  /// Below level 5 it has utc(), so a store that is ahead stands still.
+  /// The stamp has time(). Below level 5 it has utc(), so a store that is ahead stands still.
   Stamp stamp(Instant now, FeatureLevel level) const;
   /// Returns how far the store's time is ahead of the clocks, also while it stands still.
   std::uint64_t ahead_ms(Instant now) const;
@@ -103,8 +103,8 @@ class ClusterClock {
   bool may_keep_time_ = false;
   std::optional<Duration> kept_offset_;  // from slowed()
   Instant utc_known_since_ = never;
-  /// Replicas that begin to keep time each begin at their own store's, and need a few reports to
-  /// meet at the median. So a time that is ahead waits until then.
+  /// After a restart of all, each replica begins at its own store's time. They need a few reports
+  /// to agree. Until this moment, time() therefore returns no time that is ahead.
   Instant settles_at_{};
 };
 

@@ -17,8 +17,8 @@ namespace kv::commands_sim {
 
 class LifetimeTrials {
  public:
-  /// A broken rule fails the run. The client begins no lifetime after `until`: Paxos without a
-  /// leader can starve a long write for as long as short ones keep coming.
+  /// A broken rule fails the run. The client begins no lifetime after `until`, because the
+  /// scenarios' time limits assume that the load ends.
   LifetimeTrials(sim::World& world, Doors& doors, std::uint32_t nodes, Instant until);
 
  private:

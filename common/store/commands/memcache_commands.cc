@@ -237,9 +237,8 @@ std::uint64_t ends_ms_of(std::int64_t seconds, Workspace& items) {
   if (seconds <= 0) {
     return seconds == 0 ? 0 : 1;
   }
-  return items.basis().time().from_utc(static_cast<std::uint64_t>(std::min(seconds, latest)) *
-                                           1000 +
-                                       (seconds <= from_now_max ? items.utc_ms() : 0));
+  const std::uint64_t ms = static_cast<std::uint64_t>(std::min(seconds, latest)) * 1000;
+  return items.basis().time().from_utc(seconds <= from_now_max ? items.utc_ms() + ms : ms);
 }
 
 std::optional<std::uint64_t> add_to(const Item& item, std::uint64_t delta, bool up) {
