@@ -99,7 +99,6 @@ void OpenRequests::refuse_for_overload(const WaitingRequest& write) {
   // Don't count this refusal as a failure: other writes succeed, so the replica is healthy.
   failed_writes_ = failed_before;
   writes_overloaded_ += commands_in(write.command);
-  window_.begin_short_waits();
 }
 
 void OpenRequests::refuse(const WaitingRequest& request, const std::string& why) {

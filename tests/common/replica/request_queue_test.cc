@@ -225,9 +225,10 @@ BOOST_AUTO_TEST_CASE(overload_answers_a_new_write_with_unavailable_and_a_retry_w
   BOOST_TEST(world.open.writes_overloaded() == 2U);
   BOOST_TEST(world.open.failed_writes() == 0U);
 
+  // The refusals don't shorten the next write's wait, or they would cause further refusals.
   const Instant submitted = world.time;
   BOOST_TEST(world.holds(long_put("b")));
-  BOOST_TEST((world.due() == submitted + WriteWindow::short_wait));
+  BOOST_TEST((world.due() == submitted + timeout));
 }
 
 BOOST_AUTO_TEST_CASE(the_first_write_of_a_new_client_is_rarely_mistaken_for_a_retry) {

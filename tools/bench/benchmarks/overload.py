@@ -19,7 +19,7 @@ LOAD_S = 14
 LOADS = (0.5, 1, 2, 5, 10)  # in multiples of the capacity
 JUDGED_LOADS = (2, 10)
 # For each phase: the share of its capacity that it keeps, its percent of UNKNOWN, and its seconds until a new write.
-GOALS = {4: (0.8, 1, 3), 5: (0.8, 1, 3), 3: (0.6, 2, 4)}
+GOALS = {4: (0.8, 1, 8), 5: (0.8, 1, 8), 3: (0.6, 2, 10)}
 CELL = "{unknown_percent:.1f} / {refused_percent:.1f} / {recovery_s:.1f}"
 GRPC = Peer("python3-grpcio", (PYTHON, "/usr/lib/python3/dist-packages/grpc"))
 

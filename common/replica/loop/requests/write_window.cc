@@ -60,7 +60,7 @@ void WriteWindow::leave(const Entry& entry, bool has_succeeded) {
   succeeded_at_ = now_;
 }
 
-/// Returns how many bytes a successful write adds to the window. Unless a write was refused
+/// Returns how many bytes a successful write adds to the window. Unless the input queue was full
 /// recently, a write that took less than the horizon counts up to twice its size. So the window
 /// grows to fit a sudden load within a few rounds.
 std::size_t WriteWindow::weight_of_success(const Entry& entry) const {

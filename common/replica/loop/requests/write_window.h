@@ -26,8 +26,9 @@ class WriteWindow {
   /// The horizon's upper limit. The protocols abandon a write after about 4 s, and creating a new
   /// segment can take half of that time.
   static constexpr Duration horizon_max = std::chrono::seconds{2};
-  /// After a write was refused for overload, writes wait only this long. The queue then drains, so
-  /// the cluster accepts new writes soon after the load has ended.
+  /// After the host's input queue was full, writes wait only this long. The queue then drains, so
+  /// reads get in. A refusal that this short wait causes must not renew it, or one burst would make
+  /// the replica refuse a steady load for ever.
   static constexpr Duration short_wait = std::chrono::milliseconds{500};
   static constexpr Duration short_waits_last = std::chrono::seconds{5};
 
