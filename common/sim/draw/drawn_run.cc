@@ -110,6 +110,15 @@ Scenario draw_load_and_faults(const ProtocolTraits& traits, Features features, s
   return scenario;
 }
 
+/// Gives all messages the same delay, so that they keep their order, as over TCP. A protocol
+/// repeats a message that was overtaken, and on slow disks a few such repeats can make a request
+/// time out.
+void keep_messages_in_order(NetworkConfig& network, std::uint64_t seed) {
+  const Duration delay =
+      Random{wire::checksum("delay", seed)}.between(network.delay.low, network.delay.high);
+  network.delay = {delay, delay};
+}
+
 VolumeLoad volume_load_of(Features features) {
   return features.has(Feature::ailing)                          ? VolumeLoad::kept
          : (features & workloads) == Features{Feature::volumes} ? VolumeLoad::alone
@@ -154,6 +163,9 @@ DrawnRun draw_run(const DrawOptions& options, std::uint64_t seed) {
   }
   if (features.has(Feature::commands)) {
     scenario = beside_guests(std::move(scenario), traits);
+  }
+  if (scenario.expect.successes_after) {
+    keep_messages_in_order(scenario.weather, seed);
   }
   scenario.follows_restore = continues_after_restore(features);
 

@@ -68,6 +68,17 @@ BOOST_AUTO_TEST_CASE(most_random_runs_use_the_default_settings_of_a_real_server)
   BOOST_TEST(std::ranges::count_if(runs, has_defaults) > std::ssize(runs) / 2);
 }
 
+BOOST_AUTO_TEST_CASE(messages_keep_their_order_in_runs_that_demand_successes) {
+  int runs = 0;
+  for (const sim::DrawnRun& run : runs_of(naming({}))) {
+    if (run.scenario.expect.successes_after) {
+      ++runs;
+      BOOST_TEST((run.scenario.weather.delay.low == run.scenario.weather.delay.high));
+    }
+  }
+  BOOST_TEST(runs > 0);
+}
+
 BOOST_AUTO_TEST_CASE(feature_flags_give_each_run_exactly_the_named_workloads) {
   for (const Features named :
        {Features{Feature::apart}, Features{Feature::commands, Feature::volumes}}) {
