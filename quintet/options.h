@@ -58,6 +58,10 @@ struct Options {
 
   std::string password_file{};  // callers of every port with keys must give this password
   std::string secret_file{};    // the cluster's secret, which the nodes prove to each other
+
+  /// As --disk-max: the quota of `data`, in bytes. The node treats that folder as a volume of this
+  /// size. 0: no quota.
+  std::uint64_t disk_max = 0;
 };
 
 }  // namespace quintet

@@ -101,6 +101,7 @@ std::vector<std::string> arguments_of(const Options& options) {
   Arguments arguments;
   arguments.add("--node", std::to_string(options.number));
   arguments.add("--data", options.data);
+  arguments.add("--disk-max", std::to_string(options.disk_max));
   arguments.add("--log", "/dev/null");
   arguments.add_switch("--join", options.join);
   add_addresses(arguments, options);

@@ -48,6 +48,18 @@ void declare_snapshots(host::Flags& flags, ReplicaFlags& target) {
   });
 }
 
+void declare_disk_max(host::Flags& flags, ReplicaFlags& target) {
+  flags.add("--disk-max", target.disk_max,
+            "the quota of --data: the replica treats that directory as a volume of this size; 0: "
+            "no quota");
+  flags.finally([&]() -> std::string {
+    constexpr std::uint64_t bytes_least = std::uint64_t{2} * 1024 * 1024;
+    return target.disk_max.value > 0 && target.disk_max.value < bytes_least
+               ? "--disk-max: even an empty replica needs 2MiB; give a size such as 10GiB, or 0"
+               : "";
+  });
+}
+
 }  // namespace
 
 std::optional<host::SnapshotRule> snapshot_rule_of(const ReplicaFlags& flags) {
@@ -80,6 +92,7 @@ void declare(host::Flags& flags, const ReplicaProgram& program, ReplicaFlags& ta
             "connections at once, of TCP and of RPC; more are refused");
   flags.topic("Cluster and disk");
   declare_snapshots(flags, target);
+  declare_disk_max(flags, target);
   flags.topic("Limits and timeouts");
   flags.add("--answer-timeout", target.answer_patience,
             "how long a request may take before it is answered with UNKNOWN or UNAVAILABLE. Under "

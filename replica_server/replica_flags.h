@@ -36,6 +36,7 @@ struct ReplicaFlags {
   /// True for `--snapshot-every auto`, which declare() makes the default. The field is ignored if
   /// `snapshot_every` differs from its default.
   bool uses_snapshot_rule = false;
+  host::ByteCount disk_max{};  // the declared quota of the data directory; 0: none
 };
 
 /// Returns nothing if the flags ask for a fixed interval.

@@ -331,7 +331,7 @@ void ReplicaServer::Parts::make_health_watch() {
       .trouble = trouble,
       .notice = notice(),
       .tell_peers = [this](const RespReport& resp) { transport->set_own_resp(resp); }});
-  disk_usage.start(flags.server.data);
+  disk_usage.start(flags.server.data, flags.disk_max.value);
 }
 
 Result<> ReplicaServer::Parts::read_restore() {
@@ -475,6 +475,7 @@ Result<> ReplicaServer::Parts::open_replica() {
   make_watch();
   clock.set_members(founders);
   const StartupPages pages{server, *credentials};
+  host::Disk& volume = flags.disk_max.value > 0 ? static_cast<host::Disk&>(capped_disk) : disk;
   auto started = host::ReplicaHost::start(
       program.make({.self = server.node,
                     .nodes = founders,
@@ -483,7 +484,7 @@ Result<> ReplicaServer::Parts::open_replica() {
                     .syncs = server.sync != "never",
                     .address = address_of(server, *rpc),
                     .feature_level_max = static_cast<FeatureLevel>(flags.feature_level_max)}),
-      disk, *transport, *log, host_options(chance));
+      volume, *transport, *log, host_options(chance));
   if (!started) {
     return started.error();
   }

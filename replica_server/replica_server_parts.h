@@ -12,6 +12,7 @@
 #include "common/os/disk/disk.h"
 #include "common/os/log.h"
 #include "common/os/process/limits/memory_guard.h"
+#include "common/replica/threads/shared_capped_disk.h"
 #include "common/wire/logfmt.h"
 #include "phase1_sockets/front_door.h"
 #include "phase2_rpc/server/access_log.h"
@@ -93,6 +94,7 @@ struct ReplicaServer::Parts final : ReplicaServer {
   std::unique_ptr<host::Log> log;
   std::unique_ptr<AccessLog> access;
   host::SystemDisk disk;
+  host::SharedCappedDisk capped_disk{disk, flags.server.data, flags.disk_max.value};
   std::vector<NodeId> founders;  // for a replica that joins: the nodes to contact
   bool founded_by_step = false;
   bool founded_by_flags = false;

@@ -94,6 +94,12 @@ class Disk {
   virtual std::optional<std::uint64_t> free_bytes(const std::string& /*directory*/) {
     return std::nullopt;
   }
+  /// The length of a file; nothing if it is unknown.
+  virtual std::optional<std::uint64_t> file_bytes(const std::string& path) {
+    std::unique_ptr<File> file;
+    std::uint64_t bytes = 0;
+    return open(path, Open::read, file) || file->size(bytes) ? std::nullopt : std::optional{bytes};
+  }
 };
 
 /// True if the error only means that the disk is full.

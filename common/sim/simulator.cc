@@ -460,6 +460,9 @@ std::uint32_t Simulator::nodes_up() const {
 /// Called when the last fault has ended. From now on the clients must get answers, if enough nodes
 /// remain. With an operator, that requirement begins only when the repair is over.
 void Simulator::become_calm() {
+  for (const auto& each : nodes_) {
+    each->lift_hidden_quota();
+  }
   if (operated_ && now() < began_ + operated_least) {
     return world_.after(began_ + operated_least - now(), {.kind = EventKind::calm});
   }
@@ -521,7 +524,7 @@ void Simulator::judge_volumes() {
   }
   // Check that idle nodes take no more space. Once all disks are idle, assume that another program
   // needs the rest of the shared quota. The run fails if the nodes' files grow after that.
-  if (scenario_.disk.limit == SpaceLimit::quota && !rest(volumes_rest / 2)) {
+  if (scenario_.disk.limit != SpaceLimit::volume && !rest(volumes_rest / 2)) {
     for (const auto& each : nodes_) {
       each->leave_rest_to_neighbour();
     }

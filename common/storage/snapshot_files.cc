@@ -131,10 +131,12 @@ std::string SnapshotFiles::path_of(std::uint64_t record) const {
 }
 
 /// Returns 0 for a file that can't be opened. read() reports that if the file is needed.
-std::uint64_t SnapshotFiles::length_of(const std::string& path) const {
-  std::unique_ptr<File> file;
+std::uint64_t SnapshotFiles::kept_bytes() const {
   std::uint64_t bytes = 0;
-  return disk_.open(path, Disk::Open::read, file) || file->size(bytes) ? 0 : bytes;
+  for (const Kept& kept : kept_) {
+    bytes += kept.bytes;
+  }
+  return bytes;
 }
 
 Result<> SnapshotFiles::find() {
@@ -153,7 +155,7 @@ Result<> SnapshotFiles::find() {
     const char* const end = name.data() + name.size();
     const auto parsed = std::from_chars(name.data() + prefix.size(), end, record, 16);
     if (parsed.ec == std::errc{} && parsed.ptr == end && path_of(record) == path) {
-      kept_.insert(kept_.begin(), {record, path, length_of(path)});
+      kept_.insert(kept_.begin(), {record, path, disk_.file_bytes(path).value_or(0)});
     }
   }
   return {};

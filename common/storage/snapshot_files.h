@@ -62,6 +62,10 @@ class SnapshotFiles {
 
   /// The newest comes first.
   const std::vector<Kept>& kept() const { return kept_; }
+  /// Without a snapshot, the record and the size are 0.
+  Kept newest() const { return kept_.empty() ? Kept{} : kept_.front(); }
+  /// The size of all kept() files.
+  std::uint64_t kept_bytes() const;
 
   /// The journal is needed from this record on; 0 if there are fewer than kept_max snapshots.
   std::uint64_t needed_from() const;
@@ -113,7 +117,6 @@ class SnapshotFiles {
   std::string unfinished_path() const { return directory_ + "/" + std::string{unfinished_name}; }
   std::string path_of(std::uint64_t record) const;
   std::error_code end_unless_good(std::error_code error);
-  std::uint64_t length_of(const std::string& path) const;
 
   Disk& disk_;
   std::string directory_;

@@ -43,8 +43,8 @@ void SnapshotWriter::finish() {
   enqueue({.kind = Task::Kind::finish});
 }
 
-void SnapshotWriter::abandon(std::error_code why) {
-  enqueue({.kind = Task::Kind::abandon, .why = why});
+void SnapshotWriter::abandon() {
+  enqueue({.kind = Task::Kind::abandon});
 }
 
 void SnapshotWriter::enqueue(Task task) {
@@ -134,7 +134,7 @@ Result<> SnapshotWriter::execute(const Task& task) {
       return outcome_of(files_.finish());
     case Task::Kind::abandon:
       files_.abandon();
-      return outcome_of(task.why);
+      return outcome_of(std::make_error_code(std::errc::no_space_on_device));
     case Task::Kind::drop:
       return drop_spare_copy();
   }

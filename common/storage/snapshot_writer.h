@@ -33,8 +33,8 @@ class SnapshotWriter {
   void add(Bytes chunk);
   /// Call it when all chunks are added, and all records before the snapshot are durable.
   void finish();
-  /// Removes the unfinished snapshot, and makes `why` the outcome.
-  void abandon(std::error_code why);
+  /// Removes the unfinished snapshot, which then counts as failed for lack of space.
+  void abandon();
   /// Frees space, instead of writing a snapshot. It reads the newest snapshot back. If that is
   /// whole, all older files go. A damaged one goes if the older snapshot and the journal after it
   /// are whole. After a read error, nothing goes.
@@ -65,7 +65,6 @@ class SnapshotWriter {
     std::uint64_t record = 0;
     std::uint64_t expected_bytes = 0;
     Bytes chunk;
-    std::error_code why;  // of `abandon`
   };
 
   void start(Task first);

@@ -88,6 +88,40 @@ def test_a_replica_churns_on_the_smallest_volume_that_does_not_fill(box, phase):
 
 
 @pytest.mark.parametrize("phase", PHASES)
+def test_a_replica_treats_disk_max_as_the_size_of_its_volume(box, phase):
+    planned = formula("4 × D + 88 MiB", D=20 * MIB)
+    server = start_alone(box, phase, disk_max=planned)
+    assert write(server, sets(200, 20)) == 200
+    assert not server.log.count("event=(disk_full|no_snapshot|disk_too_small)")
+
+    written = write(server, sets(200, 200))
+    assert 20 < written < 200
+    eventually(lambda: "the disk is full: this replica needs" in str(server.call("SET", written, VALUES[written % 3])))
+    assert server.log.count("event=disk_too_small .*--disk-max")
+    assert server.metrics()["disk_free_bytes"] < planned
+    assert server.stop() == 0
+    assert bytes_in(box / "data") <= planned
+
+    server = start_alone(box, phase, disk_max="1GiB")
+    assert server.ask(f"GET {written - 1}") == f"VALUE {VALUES[(written - 1) % 3]}"
+
+
+@pytest.mark.parametrize("phase", PHASES)
+def test_a_directory_that_exceeds_a_new_disk_max_opens_and_shrinks(box, phase):
+    """Release 0.7.0 tested for a quota with a file of zeros, which a crash could leave behind."""
+    server = start_alone(box, phase)
+    assert write(server, sets(100, 10)) == 100
+    server.kill()
+    with (zeros := box / "data/unfinished-snapshot").open("wb") as file:
+        file.truncate(200 * MIB)
+
+    server = start_alone(box, phase, disk_max="64MiB")
+    eventually(lambda: not zeros.exists() and bytes_in(box / "data") <= 64 * MIB, despite=FileNotFoundError)
+    assert server.ask("GET 9") == f"VALUE {VALUES[0]}"
+    assert write(server, sets(60, 10)) == 60
+
+
+@pytest.mark.parametrize("phase", PHASES)
 def test_with_ample_space_a_busy_replica_keeps_its_spare_copy_and_its_formula(box, phase):
     server = start_alone(box, phase)
     for _ in range(10):

@@ -57,6 +57,7 @@ def test_a_program_refuses_an_unknown_flag(box, name):
     (2, "--rpc 0 {address}", "given twice: leave out this argument, or --rpc"),
     (1, "--peers 1=a:1", "--peers"),
     (5, "--election-timeout 0ms", "20ms is the least"),
+    (5, "--disk-max 100", "--disk-max: even an empty replica needs 2MiB"),
     (5, "--snapshot-every 0", "--snapshot-every: 0"),
     (5, "--snapshot-every off", "2GiB, or auto"),
     (5, "--peers 1={address},2={address}", "--peers: address {address} is there twice"),

@@ -17,6 +17,14 @@ BOOST_AUTO_TEST_CASE(the_peers_in_flags_are_joined_and_replace_those_of_the_opti
   BOOST_TEST(settings->flags.server.peers.back().node.value == 4U);
 }
 
+BOOST_AUTO_TEST_CASE(disk_max_becomes_the_flag_and_is_checked_like_it) {
+  const auto settings = settings_of({.data = "data", .disk_max = 1 << 30}, Purpose::serve);
+  BOOST_REQUIRE(settings.has_value());
+  BOOST_TEST(settings->flags.disk_max.value == 1U << 30);
+  const auto tiny = settings_of({.data = "data", .disk_max = 100}, Purpose::serve);
+  BOOST_TEST((!tiny && tiny.error().message.find("--disk-max") != std::string::npos));
+}
+
 BOOST_AUTO_TEST_SUITE_END()
 
 }  // namespace quintet

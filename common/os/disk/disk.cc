@@ -292,6 +292,13 @@ std::optional<std::uint64_t> SystemDisk::free_bytes(const std::string& directory
   return std::uint64_t{volume.f_bavail} * volume.f_frsize;
 }
 
+/// It opens nothing, so it needs no descriptor, and does not wait at a named pipe.
+std::optional<std::uint64_t> SystemDisk::file_bytes(const std::string& path) {
+  std::error_code error;
+  const std::uint64_t bytes = std::filesystem::file_size(path, error);
+  return error ? std::nullopt : std::optional{bytes};
+}
+
 void die_of_disk(const std::string& what) {
   print_error({"fatal: ", what});
   std::_Exit(EXIT_FAILURE);

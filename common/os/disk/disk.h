@@ -28,6 +28,7 @@ class SystemDisk final : public Disk {
   std::error_code sync_directory(const std::string& path) override;
   std::unique_ptr<DirectoryLock> lock(const std::string& path) override;
   std::optional<std::uint64_t> free_bytes(const std::string& directory) override;
+  std::optional<std::uint64_t> file_bytes(const std::string& path) override;
 };
 
 /// Called when the disk fails: prints the reason and ends the process. To continue could

@@ -6,13 +6,6 @@
 namespace kv::host {
 namespace {
 
-/// The free space is measured this many times per SnapshotRule::idle_after, which is twice a second
-/// in a server. Other programs fill and free the volume too.
-constexpr int measurements_until_idle = 20;
-/// After a write has hit a disk quota, the replica keeps its files within that quota for this many
-/// snapshots. Then it tries again to keep the older snapshot and journal as a spare copy, because
-/// the quota may have been raised.
-constexpr int snapshots_after_refusal = 16;
 /// The disk counts as full when all writes have waited this long for space.
 constexpr Duration space_awaited_max = std::chrono::seconds{5};
 
@@ -33,9 +26,10 @@ Bytes DiskKeeper::advance(Instant now, Host host) {
   if (!taker_.idle()) {
     follow_taker();
     pace_journal();
-    end_task_if_in_the_way(host);
+    end_task_if_in_the_way();
   } else if (taker_was_busy_) {
-    end_task();
+    idle_snapshots_ += takes_snapshot_ && !taker_.owes_snapshot() ? 1 : 0;
+    journal_.pause_after(UINT64_MAX);
   }
   watch_space(now);
   if (!taker_.idle()) {
@@ -52,7 +46,7 @@ Bytes DiskKeeper::advance(Instant now, Host host) {
     taker_.want(false);
   }
   if (!has_new_files && (usage_version_ != version || host_ != host || is_outdated)) {
-    if (const auto usage = journal_.usage(newest_snapshot().record)) {
+    if (const auto usage = journal_.usage(files_.newest().record)) {
       is_measuring_ = false;
       host_ = host;
       record = make_decision(now, *usage);
@@ -62,7 +56,7 @@ Bytes DiskKeeper::advance(Instant now, Host host) {
   if (has_new_files || (now >= measures_at_ && !is_measuring_)) {
     journal_.measure();
     is_measuring_ = true;
-    measures_at_ = now + measure_interval();
+    measures_at_ = now + measure_interval_;
   }
   return record;
 }
@@ -88,57 +82,32 @@ void DiskKeeper::suspend() {
   send_plan_to_journal();
 }
 
-/// The file system does not report a disk quota. So the replica assumes that a quota is too small
-/// only if writes keep failing for lack of space. The present size of its files then serves as the
-/// quota's size.
+/// If the disk keeps refusing space although its volume is large enough, a hidden quota is the
+/// likely cause. The present size of the files then serves as the quota's size.
 VolumeNeed DiskKeeper::need() const {
   // Ignore a small shortfall: the file system and small files take a little of any volume.
   const auto missing_in = [this](std::uint64_t bytes) {
     const std::uint64_t missing = minus(decision_.needed_bytes, bytes);
     return missing > rule_.journal_bytes_least ? missing : 0;
   };
-  const bool lasts = taker_.refusals() > 1 || (quota_.refuses && has_given_up_);
-  const bool is_quota = lasts && missing_in(volume_bytes_) == 0;
-  return {decision_.needed_bytes, missing_in(is_quota ? held_bytes_ : volume_bytes_)};
-}
-
-Duration DiskKeeper::measure_interval() const {
-  return rule_.idle_after / measurements_until_idle;
+  const bool lasts = has_given_up_ || !decision_.journal.space_comes;
+  const bool is_quota = lasts && missing_in(volume_bytes_) == 0 &&
+                        (taker_.refusals() > 0 || journal_.is_refused_space());
+  return {decision_.needed_bytes, missing_in(is_quota ? held_bytes_ : volume_bytes_), is_quota};
 }
 
 bool DiskKeeper::admit(Instant now, ByteView message) {
   const auto is_write = [&] { return replica_.label_of(message).purpose == MessagePurpose::write; };
   const std::uint64_t bytes = std::max(footprint_.unapplied_bytes, deferred_write_bytes_);
   if (!exceeds_quota_ && bytes <= decision_.unapplied_bytes_max) {
-    drop_interval_ = {};
+    trickle_.end();
     if (taker_.is_deferred() && is_write()) {
       // The journal pads each batch of records, so count one unit of padding for each message.
       deferred_write_bytes_ += wire::journal_unit_bytes + message.size();
     }
     return true;
   }
-  if (!is_write()) {
-    return true;
-  }
-  // Accept the write if the size of the stored but unapplied entries has not grown. A new leader
-  // resends entries that this replica already holds, and such entries don't make the next snapshot
-  // larger.
-  const bool begins = drop_interval_ == Duration{};
-  const bool has_journal_space = !exceeds_quota_ && deferred_write_bytes_ == 0;
-  if (!begins && has_journal_space && bytes <= bytes_at_last_pass_) {
-    return true;
-  }
-  // Don't drop all writes: a new leader may need to store a new entry here before it can commit
-  // anything. So let single writes through, at growing intervals. Only a write that is let through
-  // takes space, so only such a write doubles the interval. The interval starts again if the
-  // unapplied bytes have shrunk.
-  const bool passes = !begins && now >= admits_one_at_;
-  if (passes || begins) {
-    const bool has_shrunk = bytes < std::exchange(bytes_at_last_pass_, bytes);
-    drop_interval_ = 2 * (begins || has_shrunk ? measure_interval() : drop_interval_);
-    admits_one_at_ = now + drop_interval_;
-  }
-  return passes;
+  return !is_write() || trickle_.passes(now, bytes, !exceeds_quota_ && deferred_write_bytes_ == 0);
 }
 
 void DiskKeeper::watch_replica(Instant now) {
@@ -148,7 +117,6 @@ void DiskKeeper::watch_replica(Instant now) {
     idle_snapshots_ = footprint->work == footprint_.work ? idle_snapshots_ : 0;
     footprint_ = *footprint;
     has_footprint_ = true;
-    written_at_footprint_ = journal_.bytes_written();
   }
   // value_or() avoids a false alarm: for != on an empty optional, GCC's code reads the
   // uninitialized value, and Valgrind reports that.
@@ -180,7 +148,7 @@ void DiskKeeper::follow_taker() {
   if (std::exchange(taker_was_busy_, true)) {
     return;
   }
-  exceeds_quota_ = exceeds_quota_ && quota_.refuses_again;
+  exceeds_quota_ = exceeds_quota_ && taker_.refusals() > 1;
   written_before_ = journal_.bytes_written();
   takes_snapshot_ = taker_.takes_snapshot();
   if (takes_snapshot_) {
@@ -192,15 +160,6 @@ void DiskKeeper::follow_taker() {
   decision_.holds_writes = false;
   plan.urgent_records = takes_snapshot_ ? taker_.record() : 0;
   send_plan_to_journal();
-}
-
-void DiskKeeper::end_task() {
-  if (takes_snapshot_ && !taker_.owes_snapshot()) {
-    ++idle_snapshots_;
-    quota_.cautious_snapshots = std::max(quota_.cautious_snapshots - 1, 0);
-  }
-  quota_.proven_bytes = std::max(quota_.proven_bytes, held_bytes_ + taker_.completed_bytes());
-  journal_.pause_after(UINT64_MAX);
 }
 
 /// While the SnapshotTaker works, the journal may write only `paced_bytes`. This function spreads
@@ -223,36 +182,21 @@ void DiskKeeper::pace_journal() {
   journal_.pause_after(even + decision_.paced_bytes / 4);
 }
 
-/// Abandons the running snapshot if the journal can't write, because under a disk quota the
+/// Abandons the running snapshot if the journal can't write, because the
 /// snapshot may be using the space that the journal needs. The snapshot is taken again after the
 /// spare copy is removed, or after the records that it waited for are durable.
-void DiskKeeper::end_task_if_in_the_way(Host host) {
+void DiskKeeper::end_task_if_in_the_way() {
   if ((decision_.gives_way && journal_.is_refused_space()) ||
       (taker_.awaits_records() && journal_.is_stalled())) {
     taker_.abandon();
-  }
-  if (host != Host::lacks_role) {
-    // The test for free space (the trial) is only needed while a role is down. Stop it now, because
-    // a running trial keeps that role from restarting.
-    taker_.end_trial();
   }
 }
 
 Bytes DiskKeeper::make_decision(Instant now, const storage::JournalUsage& usage) {
   state_bytes_ = footprint_.state_bytes;
-  volume_bytes_ = snapshot_bytes() + usage.capacity_bytes;
-  held_bytes_ = snapshot_bytes() + usage.segment_bytes;
-  quota_.refuses = usage.is_refused_space || taker_.refusals() > 0;
-  quota_.refuses_again = taker_.refusals() > 1;
-  quota_.proven_bytes = std::max(quota_.proven_bytes, held_bytes_);
+  volume_bytes_ = files_.kept_bytes() + usage.capacity_bytes;
+  held_bytes_ = files_.kept_bytes() + usage.segment_bytes;
   decision_ = decide(rule_, facts(now, usage));
-  if (quota_.refuses && decision_.step == DiskDecision::Step::drop_snapshot) {
-    // The disk has refused a write. Rely only on the space that the replica's files occupy now,
-    // because other programs may have taken the space that was available earlier.
-    quota_.proven_bytes = held_bytes_;
-    const bool is_quota = volume_bytes_ > held_bytes_ + decision_.needed_bytes;
-    quota_.cautious_snapshots = is_quota ? snapshots_after_refusal : 0;
-  }
   return carry_out(now, usage);
 }
 
@@ -260,9 +204,6 @@ Bytes DiskKeeper::carry_out(Instant now, const storage::JournalUsage& usage) {
   using Step = DiskDecision::Step;
   storage::JournalPlan& plan = decision_.journal;
   const bool drops = decision_.step == Step::drop_snapshot;
-  const bool is_trial_due = decision_.step == Step::try_space;
-  const bool tries =
-      is_trial_due && !taker_.backs_off(now) && (!is_idle(now) || journal_.lacks_space());
   // If no snapshot can begin for a while, the quota also applies to the peers' writes. Otherwise
   // they would take the snapshot's space, and the disk would stay full.
   if (host_ == Host::lacks_role ||
@@ -270,16 +211,15 @@ Bytes DiskKeeper::carry_out(Instant now, const storage::JournalUsage& usage) {
     plan.urgent_records = 0;
     plan.trims = false;
   }
-  if (drops || tries || (host_ == Host::ready && !taker_.backs_off(now) && !taker_.is_deferred())) {
-    // The decided step (a snapshot, a removal or a space test) begins in this turn, so the journal
+  if (drops || (host_ == Host::ready && !taker_.backs_off(now) && !taker_.is_deferred())) {
+    // The decided step (a snapshot or a removal) begins in this turn, so the journal
     // gets that step's quota now.
     plan.quota_bytes = std::max(plan.quota_bytes, decision_.step_quota_bytes);
     if (decision_.step == Step::snapshot && decision_.begins_segment) {
       journal_.end_segment();
     }
   }
-  plan.space_comes =
-      plan.space_comes && (drops || (is_trial_due && !quota_.refuses) || host_ != Host::lacks_role);
+  plan.space_comes = plan.space_comes && (drops || host_ != Host::lacks_role);
   send_plan_to_journal();
   exceeds_quota_ = usage.segment_bytes > plan.quota_bytes;
 
@@ -290,27 +230,23 @@ Bytes DiskKeeper::carry_out(Instant now, const storage::JournalUsage& usage) {
   const bool wants = decision_.step == Step::snapshot || (taker_.is_deferred() && !frees_space);
   taker_.want(wants && host_ == Host::ready);
   taker_.expect(footprint_.state_bytes);
-  task_bytes_ = drops || !has_footprint_ ? newest_snapshot().bytes
+  task_bytes_ = drops || !has_footprint_ ? files_.newest().bytes
                                          : footprint_.state_bytes + footprint_.unapplied_bytes;
   if (drops) {
     taker_.drop();
-    follow_taker();
-  } else if (tries) {
-    taker_.begin_trial(decision_.trial_bytes);
     follow_taker();
   }
   if (host_ != Host::ready) {
     return {};
   }
   idle_snapshots_ = usage.awaits_record ? std::min(idle_snapshots_, 1) : idle_snapshots_;
-  return usage.awaits_record || (wants && next_record_ == newest_snapshot().record)
-             ? neutral_record()
-             : Bytes{};
+  return usage.awaits_record || (wants && next_record_ == files_.newest().record) ? neutral_record()
+                                                                                  : Bytes{};
 }
 
 DiskFacts DiskKeeper::facts(Instant now, const storage::JournalUsage& usage) const {
   const JournalGrowth growth = taker_.growth();
-  const storage::SnapshotFiles::Kept last = newest_snapshot();
+  const storage::SnapshotFiles::Kept last = files_.newest();
   const bool has_record = next_record_ > last.record || !replica_.neutral_record().empty();
   DiskFacts facts{.node = self_,
                   .state_bytes = has_footprint_ ? footprint_.state_bytes
@@ -318,12 +254,11 @@ DiskFacts DiskKeeper::facts(Instant now, const storage::JournalUsage& usage) con
                   .unapplied_bytes = footprint_.unapplied_bytes,
                   .replay_bytes = growth.disk_bytes * (1 + replays_),
                   .replay_work = work_ * (1 + replays_),
-                  .snapshot_bytes = snapshot_bytes(),
+                  .snapshot_bytes = files_.kept_bytes(),
                   .newest_snapshot_bytes = last.bytes,
                   .journal = usage,
-                  .quota = quota_,
+                  .refused_snapshots = taker_.refusals(),
                   .is_deferred = taker_.is_deferred() && host_ != Host::lacks_role,
-                  .lacks_role = host_ == Host::lacks_role,
                   .is_idle = is_idle(now),
                   .owes_snapshot = taker_.owes_snapshot(),
                   .can_snapshot = has_record && idle_snapshots_ < idle_snapshots_max,
@@ -333,24 +268,11 @@ DiskFacts DiskKeeper::facts(Instant now, const storage::JournalUsage& usage) con
   // may be stuck behind a gap in the log, so count them all as unapplied.
   if (host_ == Host::lacks_role && has_footprint_ && !replica_.footprint()) {
     facts.unapplied_bytes = growth.disk_bytes;
-    facts.missed_bytes = journal_.bytes_written() - written_at_footprint_;
   }
   if (has_footprint_ && state_bytes_before_) {
     facts.surplus_bytes = minus(growth.snapshot_bytes, *state_bytes_before_);
   }
   return facts;
-}
-
-std::uint64_t DiskKeeper::snapshot_bytes() const {
-  std::uint64_t bytes = 0;
-  for (const storage::SnapshotFiles::Kept& kept : files_.kept()) {
-    bytes += kept.bytes;
-  }
-  return bytes;
-}
-
-storage::SnapshotFiles::Kept DiskKeeper::newest_snapshot() const {
-  return files_.kept().empty() ? storage::SnapshotFiles::Kept{} : files_.kept().front();
 }
 
 /// Returns a record that changes no state (Replica::neutral_record()), for the caller to append.

@@ -11,6 +11,7 @@
 #include "common/kv/replica.h"
 #include "common/replica/loop/snapshot_rule.h"
 #include "common/replica/loop/snapshot_taker.h"
+#include "common/replica/loop/write_trickle.h"
 #include "common/storage/journal.h"
 #include "common/storage/snapshot_files.h"
 
@@ -68,25 +69,24 @@ class DiskKeeper {
   /// segment was still being written.
   static constexpr int idle_snapshots_max = 3;
 
-  Duration measure_interval() const;
   void watch_replica(Instant now);
   void watch_space(Instant now);
   void follow_taker();
-  void end_task();
   void pace_journal();
   void send_plan_to_journal();
-  void end_task_if_in_the_way(Host host);
+  void end_task_if_in_the_way();
   Bytes make_decision(Instant now, const storage::JournalUsage& usage);
   Bytes carry_out(Instant now, const storage::JournalUsage& usage);
   DiskFacts facts(Instant now, const storage::JournalUsage& usage) const;
-  storage::SnapshotFiles::Kept newest_snapshot() const;
-  std::uint64_t snapshot_bytes() const;
   bool is_idle(Instant now) const {
     return now - written_at_ >= staggered(rule_.idle_after, self_);
   }
   Bytes neutral_record();
 
   const SnapshotRule rule_;
+  /// The time between two measurements of the free space, which is 0.5 s in a server. Other
+  /// programs fill and free the volume too.
+  const Duration measure_interval_ = rule_.idle_after / 20;
   const NodeId self_;
   const Replica& replica_;
   storage::Journal& journal_;
@@ -95,13 +95,11 @@ class DiskKeeper {
 
   Footprint footprint_;  // the sizes that Replica::footprint() last reported
   bool has_footprint_ = false;
-  /// The journal's bytes_written() when `footprint_` was last updated.
-  std::uint64_t written_at_footprint_ = 0;
   DiskDecision decision_;
   Host host_ = Host::ready;                     // the host's state at the last decision
   std::optional<std::uint64_t> usage_version_;  // the journal's usage_version() after the last turn
   bool taker_was_busy_ = false;
-  /// True if the SnapshotTaker's last task was a snapshot, and not drop() or begin_trial().
+  /// True if the SnapshotTaker's last task was a snapshot, and not drop().
   bool takes_snapshot_ = false;
   bool is_measuring_ = false;  // a Journal::measure() has begun, and no decision has used it yet
   Instant measures_at_{};
@@ -109,7 +107,6 @@ class DiskKeeper {
   std::uint64_t state_bytes_ = 0;
   std::uint64_t volume_bytes_ = 0;  // the size of all the replica's files, plus the free space
   std::uint64_t held_bytes_ = 0;    // the size of the snapshots and journal segments
-  QuotaFacts quota_;
 
   /// The time at which writes stop waiting for disk space and are refused. It is `never` while no
   /// space is lacking.
@@ -122,11 +119,7 @@ class DiskKeeper {
 
   // For admit():
   bool exceeds_quota_ = false;  // the journal is over its quota, and no snapshot has begun
-  /// While admit() drops peers' writes, it still lets one write through after each such interval.
-  /// The interval is 0 while no writes are dropped.
-  Duration drop_interval_{};
-  std::uint64_t bytes_at_last_pass_ = 0;
-  Instant admits_one_at_{};
+  WriteTrickle trickle_{2 * measure_interval_};
 
   std::optional<std::uint64_t> next_record_;  // the journal's next_record() after the last turn
   Instant written_at_{};                      // when the Replica last made a record

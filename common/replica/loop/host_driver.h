@@ -32,8 +32,11 @@ struct Outage {
 struct VolumeNeed {
   std::uint64_t bytes = 0;  // 0 without a SnapshotRule
   std::uint64_t missing_bytes = 0;
+  /// The disk keeps refusing space that it reports as free, as it does under an undeclared quota.
+  bool is_hidden = false;
 
-  /// Returns `why`, followed by the needed and the available size if space is missing.
+  /// Returns `why`, followed by the needed and the available size if space is missing, and by
+  /// advice if the limit is hidden.
   std::string added_to(std::string why) const;
   bool operator==(const VolumeNeed&) const = default;
 };

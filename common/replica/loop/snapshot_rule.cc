@@ -25,9 +25,6 @@ class DiskDecider {
     if (free_ < applied_ + short_segment_ || needed_ + free_ < 2 * applied_ + least_) {
       return without_snapshots();
     }
-    if (facts_.lacks_role && fills_sure_share() && trial_may_help()) {
-      return trial();
-    }
     if (!facts_.can_snapshot || !(is_due() || files_are_too_large() || fills_its_share())) {
       return decision_for(Step::none);
     }
@@ -45,19 +42,13 @@ class DiskDecider {
 
   /// True if the free space may be too small for two more snapshots: one that a peer may send at
   /// any time, and this replica's next one.
-  bool is_space_short() const {
-    const std::uint64_t sure_free = minus(proven_, needed_ + spare_copy_);
-    const std::uint64_t free = quota_.cautious_snapshots > 0 ? std::min(free_, sure_free) : free_;
-    return quota_.refuses || free < 2 * (next_ + least_);
-  }
+  bool is_space_short() const { return is_refused_ || free_ < 2 * (next_ + least_); }
 
-  /// True if a snapshot of this size fits on the disk now. Once the disk has refused space, the
-  /// journal's spare files must also be small. If the journal itself is being refused space, the
-  /// snapshot fits only when those files are gone.
+  /// True if a snapshot of this size fits on the disk now. If the disk refuses space to the
+  /// journal, the snapshot fits only when the journal's spare files are gone.
   bool fits(std::uint64_t snapshot_bytes) const {
-    const std::uint64_t spares_max = journal_.is_refused_space ? 0 : sure_rest_ / 2;
     return free_ >= snapshot_bytes + journal_.spare_bytes &&
-           (!quota_.refuses || journal_.spare_bytes <= spares_max);
+           (!journal_.is_refused_space || journal_.spare_bytes == 0);
   }
 
   std::uint64_t usual_interval() const { return std::max(least_, 2 * state_); }
@@ -90,13 +81,8 @@ class DiskDecider {
   /// the newest and the next snapshot leave. The rest is for a snapshot from a peer, and for the
   /// writes that arrive meanwhile.
   bool fills_its_share() const {
-    const bool is_cramped = quota_.refuses && tail_ > journal_.last_segment_bytes;
-    return tail_ > usable_ / 3 || fills_sure_share() || is_cramped;
+    return tail_ > usable_ / 3 || (is_refused_ && tail_ > journal_.last_segment_bytes);
   }
-  /// True if the journal is close to `sure_share_`, the size that is safe even under an unknown
-  /// disk quota. The safety margin does not grow with that size, so on an ample disk the snapshots
-  /// soon reach their usual interval.
-  bool fills_sure_share() const { return tail_ + (sure_next_ + 5 * least_) / 4 > sure_share_; }
 
   /// True while the store is only being filled. Almost nothing in the journal has been overwritten
   /// then, so a snapshot would free little space. From 256 MiB of journal on, the result is false.
@@ -108,16 +94,14 @@ class DiskDecider {
   /// True if the Replica is probably storing a snapshot from a peer, which is the usual reason to
   /// defer a local one. The peer's snapshot may be far larger than the local state, so the state's
   /// size says nothing about the space that will be needed.
-  bool stores_peer_snapshot() const { return facts_.is_deferred && !quota_.refuses_again; }
+  bool stores_peer_snapshot() const { return facts_.is_deferred && !is_refused_again_; }
 
   /// True if the journal must stay strictly within its quota until the next snapshot has begun.
   /// That is needed on a volume that is smaller than the recommended size (volume_bytes_enough()),
   /// once the files have grown too large. With more records, the next snapshot might not fit even
   /// after the operator has enlarged the volume to that size.
   bool must_await_planned_size() const {
-    const std::uint64_t planned = rule_.volume_bytes_enough(state_, 0);
-    return needed_ + spare_copy_ + free_ + least_ / 8 < planned &&
-           needed_ + next_ + 7 * least_ > planned;
+    return volume_ + least_ / 8 < planned_ && needed_ + next_ + 7 * least_ > planned_;
   }
 
   // --- how the space is shared ---
@@ -126,72 +110,36 @@ class DiskDecider {
   /// segments waste less space at their ends, and need fewer syncs.
   std::uint64_t segment_bytes() const {
     const std::uint64_t ample =
-        is_only_filling() ? 4 * least_
-                          : std::clamp(std::min(state_ / 4, sure_share_ / 8), least_, 2 * least_);
+        is_only_filling() ? 4 * least_ : std::clamp(state_ / 4, least_, 2 * least_);
     return std::bit_floor(std::clamp(usable_ / 8, least_ / 8, ample));
   }
 
   DiskDecision decision_for(Step step) const {
     const std::uint64_t segment = segment_bytes();
-    const std::uint64_t reusable = quota_.refuses ? segment : interval() + 2 * segment;
-    const std::uint64_t sure_usable = minus(proven_, facts_.newest_snapshot_bytes + next_);
-    const std::uint64_t quota =
-        journal_.bytes_before +
-        (stores_peer_snapshot() ? usable_ / 2 : std::min(usable_ / 2, sure_share_));
-    return {
-        .step = step,
-        .journal = {.segment_bytes = segment,
-                    .reserve_bytes = least_,
-                    .reusable_bytes_max = facts_.is_idle ? 0 : reusable - reusable % segment,
-                    .quota_bytes = std::min(quota, minus(journal_.capacity_bytes, next_)),
-                    .space_comes = !quota_.refuses_again},
-        .unapplied_bytes_max = std::max(least_, minus(std::min(usable_, sure_usable), state_) / 8),
-        .holds_writes = stores_peer_snapshot() && tail_ > sure_share_,
-        .needed_bytes =
-            std::max(rule_.volume_bytes_enough(state_, 0), needed_ + next_ + 2 * least_)};
+    const std::uint64_t reusable = is_refused_ ? segment : interval() + 2 * segment;
+    const std::uint64_t quota = journal_.bytes_before + tail_max_;
+    return {.step = step,
+            .journal = {.segment_bytes = segment,
+                        .reserve_bytes = least_,
+                        .reusable_bytes_max = facts_.is_idle ? 0 : reusable - reusable % segment,
+                        .quota_bytes = std::min(quota, minus(journal_.capacity_bytes, next_)),
+                        .space_comes = !is_refused_again_},
+            .unapplied_bytes_max = std::max(least_, minus(relied_usable_, state_) / 8),
+            .holds_writes = stores_peer_snapshot() && tail_ > relied_usable_ / 2,
+            .needed_bytes = std::max(planned_, needed_ + next_ + 2 * least_)};
   }
 
   /// Plans a step that needs `bytes` of the free space. While the step runs, the journal may take
   /// half of the remaining space.
   DiskDecision task(Step step, std::uint64_t bytes) const {
     DiskDecision decision = decision_for(step);
-    // After two snapshots in a row have failed for lack of space, the journal must stay within
-    // `sure_share_`, the size that is safe under a disk quota. Otherwise each failed snapshot would
-    // leave less space for the next attempt.
-    const std::uint64_t sure_rest =
-        quota_.refuses_again ? std::min(sure_rest_, minus(sure_share_, tail_)) : sure_rest_;
-    const std::uint64_t rest = std::min(minus(free_, bytes), sure_rest);
+    const std::uint64_t rest =
+        std::min(minus(free_, bytes), is_refused_again_ ? minus(tail_max_, tail_) : free_);
     decision.step_quota_bytes = journal_.segment_bytes + rest / 2;
-    const std::uint64_t rest_before = stores_peer_snapshot() ? minus(free_, bytes) : rest;
     decision.journal.quota_bytes =
-        std::min(decision.journal.quota_bytes, journal_.segment_bytes + rest_before / 2);
+        std::min(decision.journal.quota_bytes, decision.step_quota_bytes);
     decision.paced_bytes = (rest + journal_.last_unused_bytes) / 3;
     return decision;
-  }
-
-  /// Plans a trial, which writes a file of zeros to test how much space there really is. While a
-  /// role is dead, no snapshot frees the journal or proves that there is more space. Without a
-  /// trial, the replica would have to guess. Its journal would either stop although the disk has
-  /// ample space, or fill a disk quota so that no snapshot ever fits again.
-  DiskDecision trial() const {
-    DiskDecision decision = decision_for(Step::try_space);
-    decision.trial_bytes = trial_bytes();
-    decision.gives_way = true;
-    if (!quota_.refuses) {  // let writes continue, unless space was refused before
-      decision.step_quota_bytes = std::min(journal_.segment_bytes + applied_ / 4 + 2 * least_,
-                                           journal_.bytes_before + usable_ / 2);
-    }
-    return decision;
-  }
-
-  /// Returns the size of the file of zeros that a trial writes to test for free space. A trial that
-  /// succeeds doubles `sure_share_`, the size to which the journal may safely grow. A trial leaves
-  /// at least half of the free space to other programs.
-  std::uint64_t trial_bytes() const {
-    return std::min(minus(sure_reserve_ + tail_, spare_copy_), free_ / 2);
-  }
-  bool trial_may_help() const {
-    return sure_share_ < usable_ / 2 && needed_ + spare_copy_ + trial_bytes() > proven_;
   }
 
   /// Decides for a volume on which no snapshot fits. The journal may keep growing, but only up to a
@@ -220,7 +168,8 @@ class DiskDecider {
   const SnapshotRule& rule_;
   const DiskFacts& facts_;
   const storage::JournalUsage& journal_ = facts_.journal;
-  const QuotaFacts& quota_ = facts_.quota;
+  const bool is_refused_ = journal_.is_refused_space || facts_.refused_snapshots > 0;
+  const bool is_refused_again_ = facts_.refused_snapshots > 1;
   const std::uint64_t least_ = rule_.journal_bytes_least;  // 8 MiB
   const std::uint64_t short_segment_ = least_ / 16;
   const std::uint64_t state_ = facts_.state_bytes;
@@ -235,31 +184,18 @@ class DiskDecider {
   const std::uint64_t needed_ = facts_.newest_snapshot_bytes + tail_;
   const std::uint64_t spare_copy_ = facts_.snapshot_bytes + journal_.segment_bytes - needed_;
   const std::uint64_t free_ = minus(journal_.capacity_bytes, journal_.segment_bytes);
+  const std::uint64_t volume_ = needed_ + spare_copy_ + free_;
+  const std::uint64_t planned_ = rule_.volume_bytes_enough(state_, 0);
   /// The part of the volume that is left beside the newest snapshot and the next one.
-  const std::uint64_t usable_ = minus(tail_ + spare_copy_ + free_, next_);
-
-  // The sizes above are derived from the reported free space. The following sizes are called
-  // *sure*, because they are safe even under a disk quota that the reported free space does not
-  // show.
-
-  const std::uint64_t sure_next_ = applied_ + facts_.missed_bytes.value_or(facts_.unapplied_bytes);
-  /// The space for a snapshot from a peer and the next local one, including the unused ends of
-  /// their segments.
-  const std::uint64_t sure_reserve_ = 2 * sure_next_ + 6 * least_;
-  const std::uint64_t proven_ = std::max(rule_.volume_bytes_enough(state_, 0), quota_.proven_bytes);
-  /// True if the spare copy (the older snapshot and journal) is large enough to replace
-  /// `sure_reserve_`. The replica can remove that copy when the disk runs out of space, so the
-  /// journal needs no limit that guards against a quota.
-  const bool spare_copy_is_reserve_ = spare_copy_ > 5 * sure_next_ / 2 + 2 * least_ &&
-                                      !quota_.refuses && quota_.cautious_snapshots == 0;
-  const std::uint64_t sure_ = spare_copy_is_reserve_ ? storage::unlimited_bytes : proven_;
-  const std::uint64_t sure_left_ = minus(sure_, facts_.newest_snapshot_bytes);
-  /// The size limit of the journal after the newest snapshot. Under a disk quota, the journal may
-  /// grow at least as far as it could on a volume of the quota's size.
-  const std::uint64_t sure_share_ =
-      std::max(minus(sure_left_, sure_reserve_), minus(sure_left_, sure_next_) / 2);
-  /// The space that is free while the next snapshot is written, after the spare copy is removed.
-  const std::uint64_t sure_rest_ = minus(sure_, needed_ + next_);
+  const std::uint64_t usable_ = minus(volume_, facts_.newest_snapshot_bytes + next_);
+  /// The size that the replica relies on: see rule 4 in the header. If the disk keeps refusing
+  /// snapshots, the size that it reports is wrong.
+  const std::uint64_t relied_ = is_refused_again_ ? planned_ : std::max(planned_, volume_ / 2);
+  const std::uint64_t relied_usable_ =
+      std::min(usable_, minus(relied_, facts_.newest_snapshot_bytes + next_));
+  /// The limit of `tail_`. While the disk refuses snapshots, the limit is lower. Otherwise the
+  /// journal would take the space that the operator adds for the next attempt.
+  const std::uint64_t tail_max_ = (is_refused_again_ ? relied_usable_ : usable_) / 2;
 };
 
 }  // namespace

@@ -5,15 +5,15 @@
 // 1. A replica needs its newest snapshot, and the journal after it. Older files are a *spare copy*.
 // 2. When space runs short, the replica removes the spare copy: see SnapshotWriter::drop().
 // 3. The journal leaves space for the next snapshot, if the volume can hold two snapshots.
-// 4. A quota may be smaller than the free space that the file system reports. So for rule 3, a
-//    replica relies only on the *planned size* (volume_bytes_enough()), or on the most that its
-//    files have ever taken. It uses any further space until the disk refuses a write.
+// 4. A replica believes the size that its disk reports. But the state can grow at once, when a
+//    snapshot arrives from a peer or waiting entries are applied. So for writes that it can't apply
+//    yet, the replica relies only on the *planned size* (volume_bytes_enough()) or on half of the
+//    volume, whichever is larger.
 #pragma once
 
 #include <algorithm>
 #include <chrono>
 #include <cstdint>
-#include <optional>
 
 #include "common/core/ids.h"
 #include "common/core/time.h"
@@ -70,17 +70,6 @@ Amount staggered(Amount threshold, NodeId node) {
   return threshold + threshold / 20 * (1 + node.value % 5);
 }
 
-/// The file system does not report a disk quota, so a replica learns about it from which of its
-/// writes succeed. This struct holds what the replica has learned.
-struct QuotaFacts {
-  std::uint64_t proven_bytes = 0;  // the most space that the files have taken at one time
-  bool refuses = false;            // the disk had no space for the journal or the last snapshot
-  bool refuses_again = false;      // the disk had no space for the last two snapshots
-  /// For this many more snapshots, the files must stay within `proven_bytes`. The count is set when
-  /// a write has failed for lack of space.
-  int cautious_snapshots = 0;
-};
-
 /// The input of decide(). The facts are gathered while no snapshot is being written.
 struct DiskFacts {
   NodeId node;
@@ -94,12 +83,8 @@ struct DiskFacts {
   std::uint64_t newest_snapshot_bytes = 0;
   /// The journal's sizes; its `bytes_before` is the part before the newest snapshot.
   storage::JournalUsage journal;
-  QuotaFacts quota{};
-  /// How much the journal has grown since the role that applies log entries crashed. Empty while
-  /// that role runs.
-  std::optional<std::uint64_t> missed_bytes{};
-  bool is_deferred = false;  // the Replica has declined to begin a snapshot for now
-  bool lacks_role = false;   // no snapshot can begin until a dead role returns
+  std::uint64_t refused_snapshots = 0;  // how many in a row have failed for lack of space
+  bool is_deferred = false;             // the Replica has declined to begin a snapshot for now
   bool is_idle = false;
   bool owes_snapshot = false;  // the last snapshot failed, was deferred, or is damaged
   bool can_snapshot = true;    // a new snapshot would cover more records than the newest
@@ -113,7 +98,6 @@ struct DiskDecision {
     await_space,  // a snapshot is due, but fits only after the journal has freed space
     snapshot,
     drop_snapshot,  // remove the spare copy: the older snapshot and its part of the journal
-    try_space,      // write a file of zeros to test how much space there really is
   };
 
   Step step = Step::none;
@@ -130,7 +114,6 @@ struct DiskDecision {
   /// before it.
   bool begins_segment = false;
   bool gives_way = false;          // abandon the step if the disk refuses space to the journal
-  std::uint64_t trial_bytes = 0;   // the size of the test file that Step::try_space writes
   std::uint64_t needed_bytes = 0;  // the volume size that is enough to accept writes indefinitely
 };
 

@@ -19,10 +19,8 @@ void SnapshotTaker::advance(Instant now, bool may_begin) {
   if (stage_ == Stage::idle && may_begin && now >= not_before_ && wanted()) {
     return begin(now);
   }
-  if (adds_chunk() && stage_ == Stage::pulling) {
+  if (adds_chunk()) {
     pull_chunk();
-  } else if (adds_chunk()) {
-    advance_trial();
   }
   // The snapshot waits for the records that it covers. Otherwise a crash could leave a journal that
   // ends before the snapshot.
@@ -35,10 +33,8 @@ void SnapshotTaker::advance(Instant now, bool may_begin) {
   const auto outcome = idle() || stage_ == Stage::pulling ? std::nullopt : writer_.outcome();
   if (outcome && takes_snapshot()) {
     end(now, *outcome);
-  } else if (outcome && stage_ == Stage::dropping) {
-    end_drop(now, *outcome);
   } else if (outcome) {
-    count_outcome(now, *outcome);
+    end_drop(now, *outcome);
   }
 }
 
@@ -99,25 +95,17 @@ void SnapshotTaker::pull_chunk() {
   writer_.add(std::move(chunk));
 }
 
-void SnapshotTaker::count_outcome(Instant now, const Result<>& outcome) {
+void SnapshotTaker::end(Instant now, const Result<>& outcome) {
   stage_ = Stage::idle;
   failed_ = !outcome;
   refusals_ = failed_ && storage::is_full(outcome.error().code) ? refusals_ + 1 : 0;
   if (failed_) {
-    completed_bytes_ = 0;
     not_before_ = now + (options_.is_due ? options_.retry : double_pause(snapshot_pause_));
   } else {
     snapshot_pause_ = {};
-  }
-}
-
-void SnapshotTaker::end(Instant now, const Result<>& outcome) {
-  completed_bytes_ = snapshot_bytes_;
-  count_outcome(now, outcome);
-  if (!failed_) {
     driver_.see_snapshot(SnapshotEvent::taken);
   }
-  // Under a disk quota, it is normal that one snapshot fails for lack of space: the DiskKeeper then
+  // One snapshot may fail for lack of space that the disk had reported as free. The DiskKeeper then
   // frees space, and tries again. So that failure is not logged as an error.
   const bool is_usual = refusals_ == 1 && !options_.is_due;
   driver_.note(failed_ && !is_usual ? Level::error : Level::info,
@@ -128,30 +116,8 @@ void SnapshotTaker::end(Instant now, const Result<>& outcome) {
                    .text());
 }
 
-void SnapshotTaker::begin_trial(std::uint64_t bytes) {
-  check(idle());
-  stage_ = Stage::trying;
-  trial_bytes_ = bytes;
-  completed_bytes_ = 0;
-  writer_.begin(0, bytes);
-}
-
-/// Writes the next chunk of the file of zeros that tests for free space. The zeros are really
-/// written, because some file systems reserve no space when only a file's length is set.
-void SnapshotTaker::advance_trial() {
-  if (completed_bytes_ >= trial_bytes_) {
-    stage_ = Stage::ending_trial;
-    return writer_.abandon({});
-  }
-  const std::uint64_t bytes =
-      std::min(trial_bytes_ - completed_bytes_, storage::SnapshotFiles::sync_bytes);
-  writer_.add(Bytes(static_cast<std::size_t>(bytes), '\0'));
-  completed_bytes_ += bytes;
-}
-
 void SnapshotTaker::drop() {
   check(idle());
-  completed_bytes_ = 0;
   stage_ = Stage::dropping;
   writer_.drop();
 }

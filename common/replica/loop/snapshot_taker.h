@@ -61,17 +61,10 @@ class SnapshotTaker {
   /// Frees space by removing the older snapshot and its part of the journal: see
   /// SnapshotWriter::drop(). Call it only while idle().
   void drop();
-  /// Tests whether the disk has space for `bytes`: writes a file of zeros instead of a snapshot,
-  /// and removes the file again. Call it only while idle(). end_trial() stops the trial early.
-  void begin_trial(std::uint64_t bytes);
-  void end_trial() { trial_bytes_ = 0; }
   /// Abandons the open snapshot and frees its space, because the journal needs that space.
-  void abandon() { writer_.abandon(std::make_error_code(std::errc::no_space_on_device)); }
+  void abandon() { writer_.abandon(); }
   bool takes_snapshot() const { return stage_ >= Stage::pulling && stage_ <= Stage::finishing; }
   bool awaits_records() const { return stage_ == Stage::awaiting_records; }
-  /// The length of the file that the last snapshot or trial wrote. It is 0 after a failure, and
-  /// after drop().
-  std::uint64_t completed_bytes() const { return completed_bytes_; }
   bool may_drop(Instant now) const { return now >= drops_from_; }
   /// The first record that the open snapshot does not cover.
   std::uint64_t record() const { return record_; }
@@ -79,7 +72,7 @@ class SnapshotTaker {
   bool is_deferred() const { return deferred_since_.has_value(); }
   bool backs_off(Instant now) const { return failed_ && !is_deferred() && now < not_before_; }
   bool owes_snapshot() const { return failed_ || is_in_doubt_ || is_deferred(); }
-  /// The number of snapshots and trials in a row that have failed for lack of space.
+  /// The number of snapshots in a row that have failed for lack of space.
   std::uint64_t refusals() const { return refusals_; }
 
   // Names of release 0.3.0.
@@ -87,19 +80,9 @@ class SnapshotTaker {
   void go_on(Instant now, bool may_begin) { advance(now, may_begin); }
 
  private:
-  enum class Stage : std::uint8_t {
-    idle,
-    pulling,
-    awaiting_records,
-    finishing,
-    dropping,
-    trying,
-    ending_trial
-  };
+  enum class Stage : std::uint8_t { idle, pulling, awaiting_records, finishing, dropping };
 
-  bool adds_chunk() const {
-    return (stage_ == Stage::pulling || stage_ == Stage::trying) && writer_.wants_chunk();
-  }
+  bool adds_chunk() const { return stage_ == Stage::pulling && writer_.wants_chunk(); }
   bool wanted() const {
     return options_.is_due ? failed_ || options_.is_due(growth()) : is_wanted_;
   }
@@ -107,8 +90,6 @@ class SnapshotTaker {
   void defer(Instant now);
   void pull_chunk();
   void end(Instant now, const Result<>& outcome);
-  void advance_trial();
-  void count_outcome(Instant now, const Result<>& outcome);
   void end_drop(Instant now, const Result<>& outcome);
   Duration double_pause(Duration& pause) const;
 
@@ -128,8 +109,6 @@ class SnapshotTaker {
   std::uint64_t refusals_ = 0;
   bool is_in_doubt_ = false;  // the last drop() found a snapshot damaged or unreadable
   std::uint64_t expected_bytes_ = 0;
-  std::uint64_t completed_bytes_ = 0;
-  std::uint64_t trial_bytes_ = 0;
   Duration snapshot_pause_{};  // the pause that followed the last failure
   Duration drop_pause_{};
   Instant drops_from_{};

@@ -38,6 +38,18 @@ DiskSpace::DiskSpace(const DiskSpec& spec, PeakSizes& peaks, Disk& disk, Mounted
   apply_limit();
 }
 
+storage::Disk& DiskSpace::volume() {
+  if (spec_.limit == SpaceLimit::quota) {
+    return capped_;
+  }
+  return mounted_;
+}
+
+void DiskSpace::lift_hidden_quota() {
+  is_lifted_ = spec_.limit == SpaceLimit::hidden_quota;
+  apply_limit();
+}
+
 void DiskSpace::see_request(const Command& command) {
   peaks_.write_bytes = std::max(peaks_.write_bytes, bytes_written_by(command));
   apply_limit();
@@ -102,9 +114,8 @@ std::optional<Violation> DiskSpace::judge_files(bool is_new) {
       spec_.segment_bytes};
   const std::uint64_t busy = rule->busy_bytes_max(peaks_.state_bytes + unapplied_bytes_max_,
                                                   peaks_.write_bytes, late_bytes_max_);
-  const std::uint64_t trial = had_dead_role_ ? 6 * rule->journal_bytes_least : 0;
   const std::uint64_t allowed =
-      is_new ? sizes.first_bytes() + sizes.bytes_after(sizes.first_bytes()) : busy + trial;
+      is_new ? sizes.first_bytes() + sizes.bytes_after(sizes.first_bytes()) : busy;
   if (peak > allowed) {
     return Violation{
         "the_files_stay_within_the_manual",
@@ -135,9 +146,10 @@ void DiskSpace::apply_limit() {
     return;
   }
   const std::uint64_t bytes = std::max<std::uint64_t>(limit_bytes(), 1);  // 0 would mean no limit
-  const bool is_quota = spec_.limit == SpaceLimit::quota;
+  const bool is_quota = spec_.limit != SpaceLimit::volume;
   mounted_.set_volume_bytes(is_quota ? ample_volume_bytes : bytes);
-  mounted_.set_quota_bytes(is_quota ? bytes : 0);
+  mounted_.set_quota_bytes(is_quota && !is_lifted_ ? bytes : 0);
+  capped_.set_bytes_max(bytes);
 }
 
 }  // namespace kv::sim

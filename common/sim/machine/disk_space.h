@@ -15,13 +15,21 @@
 #include "common/sim/machine/mounted_disk.h"
 #include "common/sim/scenario/scenario.h"
 #include "common/sim/world.h"
+#include "common/storage/capped_disk.h"
 
 namespace kv::sim {
+
+inline constexpr const char* data_directory = "data";
 
 class DiskSpace {
  public:
   /// The object keeps the limit of `mounted` up to date. All nodes share `peaks`.
   DiskSpace(const DiskSpec& spec, PeakSizes& peaks, Disk& disk, MountedDisk& mounted);
+
+  /// Returns the disk for the node's journal and snapshots, which shows a declared quota.
+  storage::Disk& volume();
+  /// Ends a SpaceLimit::hidden_quota. Other limits stay.
+  void lift_hidden_quota();
 
   void see_request(const Command& command);
   void see_replica(const Replica& replica);
@@ -32,7 +40,6 @@ class DiskSpace {
   /// for a snapshot until see_snapshot() is called.
   void see_journal(std::uint64_t written_bytes, bool awaits_snapshot);
   void see_snapshot();
-  void see_dead_role() { had_dead_role_ = true; }
 
   /// From now on, another program that shares the quota needs all remaining space. So the node's
   /// files must not grow any more.
@@ -56,6 +63,8 @@ class DiskSpace {
   PeakSizes& peaks_;
   const Disk& disk_;
   MountedDisk& mounted_;
+  storage::CappedDisk capped_{mounted_, data_directory, 0};
+  bool is_lifted_ = false;
   /// For each active fault that shrinks the volume, by its number: the share of the volume that is
   /// left.
   std::map<std::uint32_t, Share> small_sizes_;
@@ -67,7 +76,6 @@ class DiskSpace {
   bool awaits_snapshot_ = false;
   std::uint64_t late_bytes_ = 0;  // how much the journal has grown while awaits_snapshot_ was true
   std::uint64_t late_bytes_max_ = 0;
-  bool had_dead_role_ = false;
   bool has_neighbour_ = false;
 };
 

@@ -75,6 +75,7 @@ class Node final : private host::HostDriver, private storage::DiskDriver {
   /// may overlap.
   void take_space(std::uint32_t number, const Fault& fault) { space_.take_space(number, fault); }
   void return_space(std::uint32_t number);
+  void lift_hidden_quota();
   bool kill_role(const std::string& role);
   void start_role(const std::string& role);
   // The next two functions begin the faults `burst` and `damage`. Both need a value under
@@ -97,7 +98,8 @@ class Node final : private host::HostDriver, private storage::DiskDriver {
   const Replica* replica() const { return up() ? process_->replica.get() : nullptr; }
   bool plays(std::string_view role) const;
   /// Checks the node's free space and the size of its files. Call it only after the node has been
-  /// idle for `volumes_rest`, so that it has had time to free space.
+  /// idle for `volumes_rest`, so that it has had time to free space. A node that distrusts its
+  /// data is not checked, because it keeps all its files on purpose.
   std::optional<Violation> judge_volume() const;
   void leave_rest_to_neighbour() { space_.leave_rest_to_neighbour(); }
   std::uint64_t disk_syncs() const { return mounted_.syncs(); }

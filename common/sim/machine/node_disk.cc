@@ -40,8 +40,16 @@ void Node::return_space(std::uint32_t number) {
   }
 }
 
+void Node::lift_hidden_quota() {
+  space_.lift_hidden_quota();
+  if (scenario_.disk.limit == SpaceLimit::hidden_quota && awaits_disk_ && !held_down()) {
+    start();
+  }
+}
+
 std::optional<Violation> Node::judge_volume() const {
-  if (!up() || paused() || busy() || disk_state_ != DiskState::healthy || space_.has_faults()) {
+  if (!up() || paused() || busy() || disk_state_ != DiskState::healthy || space_.has_faults() ||
+      verdict() >= DataVerdict::disputed) {
     return std::nullopt;
   }
   const std::optional<Footprint> footprint = process_->replica->footprint();

@@ -18,7 +18,6 @@ using std::chrono::hours;
 using std::chrono::milliseconds;
 
 constexpr std::int64_t million = 1'000'000;
-constexpr const char* data_directory = "data";
 /// Only one chunk of a snapshot may wait to be written. That makes snapshots slow, so that more
 /// happens while one is unfinished.
 constexpr std::size_t chunks_waiting_max = 1;
@@ -142,7 +141,7 @@ Result<storage::JournalFiles> Node::open_journal(std::uint64_t first_record) {
   const std::uint64_t segment_bytes = in_whole_units(spec.segment_bytes);
   const std::uint64_t first_bytes =
       spec.first_segment_bytes == 0 ? segment_bytes : in_whole_units(spec.first_segment_bytes);
-  return storage::JournalFiles::open({mounted_, data_directory, storage::Sync::always},
+  return storage::JournalFiles::open({space_.volume(), data_directory, storage::Sync::always},
                                      {.segment_bytes = segment_bytes,
                                       .companions = {std::string{storage::SnapshotFiles::prefix}},
                                       .first_record = first_record,
@@ -161,8 +160,8 @@ Result<host::HostCore::Recovery> Node::recover() {
   process.journal = std::make_unique<TimedJournal>(
       std::move(*files), storage::Journal::Limits{segment_bytes, scenario_.host.journal_bytes},
       disk_driver, owed_syncs(storage::DiskJob::records));
-  process.snapshot_files =
-      std::make_unique<storage::SnapshotFiles>(mounted_, data_directory, process.journal->id());
+  process.snapshot_files = std::make_unique<storage::SnapshotFiles>(space_.volume(), data_directory,
+                                                                    process.journal->id());
   process.snapshot_writer = std::make_unique<storage::SnapshotWriter>(
       *process.snapshot_files, *process.journal, disk_driver, chunks_waiting_max);
   process.core = std::make_unique<host::HostCore>(
@@ -380,7 +379,6 @@ bool Node::kill_role(const std::string& role) {
     return false;
   }
   process_->core->kill_role(role);
-  space_.see_dead_role();
   plan_wake();
   return true;
 }

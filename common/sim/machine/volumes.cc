@@ -61,7 +61,10 @@ class VolumeDraws {
     // No disk may fill up during a restore, which needs working disks. Disks also keep free space
     // if the scenario forbids a change of leader, because a leader with a full disk steps down.
     const bool may_fill = !protocol_.restores && !scenario_.expect.same_leader_after;
-    const bool grows = may_fill && random_.chance(0.25);
+    // A quota that nobody has declared may fill up at any time.
+    const bool is_hidden = may_fill && disk.limit == SpaceLimit::quota && random_.chance(0.3);
+    disk.limit = is_hidden ? SpaceLimit::hidden_quota : disk.limit;
+    const bool grows = may_fill && random_.chance(is_hidden ? 0.6 : 0.25);
     if (grows) {
       enlarge_in_steps();
     }
@@ -69,7 +72,7 @@ class VolumeDraws {
       add_neighbours();
     }
     std::ranges::stable_sort(scenario_.faults, {}, &Fault::at);
-    draw_load(random_.chance(grows ? 0.5 : disk.limit == SpaceLimit::quota ? 0.3 : 0.05));
+    draw_load(random_.chance(grows ? 0.5 : disk.limit != SpaceLimit::volume ? 0.3 : 0.05));
   }
 
  private:

@@ -86,7 +86,7 @@ std::string_view name_of(Shape shape) {
 }
 
 std::string_view name_of(SpaceLimit limit) {
-  static constexpr std::array<std::string_view, 2> names{"volume", "quota"};
+  static constexpr std::array<std::string_view, 3> names{"volume", "quota", "hidden_quota"};
   return pick(names, limit);
 }
 

@@ -116,11 +116,12 @@ struct NetworkConfig {
   }
 };
 
-/// The kind of limit on a node's files. A quota does not show in the free space that a node can
-/// query.
-enum class SpaceLimit : std::uint8_t { volume, quota };
+/// The kind of limit on a node's files. A quota does not show in the file system's free space. The
+/// node is told the size of a `quota`, as by --disk-max. It knows nothing of a `hidden_quota`,
+/// which is lifted when the last fault has ended.
+enum class SpaceLimit : std::uint8_t { volume, quota, hidden_quota };
 constexpr SpaceLimit last_of(SpaceLimit) {
-  return SpaceLimit::quota;
+  return SpaceLimit::hidden_quota;
 }
 
 /// Says which syncs take time: only those of records, or also those of snapshots, segments and

@@ -173,8 +173,8 @@ void Parser::parse_disk() {
     fail(
         "the disk setting 'planned' needs 'snapshot_least' too, and can't be combined with "
         "'volume_bytes'");
-  } else if (disk.limit == SpaceLimit::quota && !has_volumes(disk)) {
-    fail("limit=quota needs a size: set planned or volume_bytes too");
+  } else if (disk.limit != SpaceLimit::volume && !has_volumes(disk)) {
+    fail("a quota needs a size: set planned or volume_bytes too");
   }
 }
 

@@ -16,6 +16,7 @@
 #include "common/replica/loop/host_core.h"
 #include "common/sim/journaling_replica.h"
 #include "common/sim/machine/mounted_disk.h"
+#include "common/storage/capped_disk.h"
 
 namespace kv::small_volume {
 
@@ -33,7 +34,7 @@ struct Host final : host::HostDriver, storage::DiskDriver {
   struct Process {
     Process(Host& host, storage::JournalFiles opened, const host::HostCore::Options& options)
         : journal(std::move(opened), {32 * scaled_mib, 16 * scaled_mib}, host),
-          files(host.mounted, "d", journal.id()),
+          files(host.capped, "d", journal.id()),
           writer(files, journal, host, 1),
           core(replica, journal, writer, host, options) {}
 
@@ -74,7 +75,7 @@ struct Host final : host::HostDriver, storage::DiskDriver {
     mounted.restore_power();
     disk.crash(random);
     auto files =
-        storage::JournalFiles::open({mounted, "d", storage::Sync::always},
+        storage::JournalFiles::open({capped, "d", storage::Sync::always},
                                     {.segment_bytes = 32 * scaled_mib, .first_segment_bytes = 0});
     BOOST_REQUIRE(files.has_value());
     host::HostCore::Options options{.self = {1},
@@ -156,12 +157,18 @@ struct Host final : host::HostDriver, storage::DiskDriver {
     mounted.set_volume_bytes(by_quota ? 0 : bytes);
     mounted.set_quota_bytes(by_quota ? bytes : 0);
   }
+  /// Sets a quota, and tells the replica its size.
+  void declare_quota(std::uint64_t bytes) {
+    limit(bytes, true);
+    capped.set_bytes_max(bytes);
+  }
   bool logged(const char* text) const { return log.find(text) != std::string::npos; }
 
   std::optional<host::SnapshotRule> rule;
   Random random{1};
   sim::Disk disk;
   sim::MountedDisk mounted{disk};
+  storage::CappedDisk capped{mounted, "d", storage::unlimited_bytes};
   Instant time = Instant{} + std::chrono::hours{1};
   host::TurnInput input;
   std::uint64_t requests = 0;

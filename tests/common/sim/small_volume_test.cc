@@ -56,12 +56,12 @@ BOOST_AUTO_TEST_CASE(no_write_is_refused_on_the_smallest_volume_that_the_manual_
   }
 }
 
-BOOST_AUTO_TEST_CASE(a_quota_of_the_recommended_size_accepts_all_writes_across_restarts) {
+BOOST_AUTO_TEST_CASE(a_declared_quota_of_the_planned_size_accepts_all_writes_across_restarts) {
   for (const bool allocates : {true, false}) {
     for (const int keys : {1, 20, 80, 400}) {
       Host host{0};
       host.mounted.set_allocates(allocates);
-      host.limit(planned_bytes(keys), true);
+      host.declare_quota(planned_bytes(keys));
       for (int starts = 0; starts < 8; ++starts) {
         const int count = keys + 40 + keys * starts / 4;
         BOOST_REQUIRE_MESSAGE(host.write(count, keys) == count, keys << " keys: " << host.refusal);
@@ -72,17 +72,11 @@ BOOST_AUTO_TEST_CASE(a_quota_of_the_recommended_size_accepts_all_writes_across_r
   }
 }
 
-// The free space does not show a quota, so the replica finds the limit only by running into it.
-// That may happen once under this load, and never while the replica is idle.
-BOOST_AUTO_TEST_CASE(a_replica_rarely_runs_into_its_disk_quota) {
+BOOST_AUTO_TEST_CASE(a_replica_never_runs_into_a_declared_quota) {
   Host host{0};
-  host.limit(planned_bytes(100), true);
-  int refused_rounds = 0;
-  for (int round = 0; round < 10; ++round) {
-    BOOST_REQUIRE(host.write(100, 100) == 100);
-    refused_rounds += host.mounted.take_peak_bytes() > planned_bytes(100) ? 1 : 0;
-  }
-  BOOST_TEST(refused_rounds == 1);
+  host.declare_quota(planned_bytes(100));
+  BOOST_REQUIRE(host.write(1000, 100) == 1000);
+  BOOST_TEST(host.mounted.take_peak_bytes() <= planned_bytes(100));
   host.restart();
   host.rest();
   host.mounted.take_peak_bytes();
@@ -90,15 +84,25 @@ BOOST_AUTO_TEST_CASE(a_replica_rarely_runs_into_its_disk_quota) {
   BOOST_TEST(host.mounted.take_peak_bytes() == 0U);
 }
 
-// Under the small quota, the replica deletes its older snapshot to save space
+BOOST_AUTO_TEST_CASE(a_declared_quota_that_is_too_small_behaves_like_a_volume_of_that_size) {
+  for (const std::uint64_t mib : {20U, 50U, 110U, 220U}) {
+    Host on_volume{mib};
+    Host declared{0};
+    declared.declare_quota(mib * scaled_mib);
+    BOOST_TEST(declared.write(300, 300) == on_volume.write(300, 300));
+    BOOST_TEST(declared.refusal == on_volume.refusal);
+    BOOST_TEST(declared.log == on_volume.log);
+  }
+}
+
+// The quota is hidden, so the replica deletes its older snapshot only when the disk refuses space
 // (`spare_copy_dropped`).
-BOOST_AUTO_TEST_CASE(a_replica_keeps_two_snapshots_again_after_its_quota_grows) {
+BOOST_AUTO_TEST_CASE(a_replica_drops_its_spare_copy_only_while_a_hidden_quota_refuses_space) {
   Host host{0};
   host.limit(planned_bytes(60), true);
   BOOST_REQUIRE(host.write(400, 60) == 400);
   BOOST_REQUIRE(host.logged("event=spare_copy_dropped"));
   host.limit(10 * planned_bytes(60), true);
-  BOOST_REQUIRE(host.write(1800, 60) == 1800);
   host.log.clear();
   BOOST_REQUIRE(host.write(400, 60) == 400);
   BOOST_TEST(!host.logged("event=spare_copy_dropped"));
@@ -120,18 +124,20 @@ BOOST_AUTO_TEST_CASE(a_large_store_with_ample_disk_space_takes_few_snapshots) {
   BOOST_TEST(host.snapshots <= 9);
 }
 
-BOOST_AUTO_TEST_CASE(writes_succeed_again_once_a_volume_or_quota_has_the_recommended_size) {
+BOOST_AUTO_TEST_CASE(writes_succeed_again_once_a_volume_or_declared_quota_has_the_planned_size) {
   for (const bool by_quota : {false, true}) {
     Host host{0};
-    for (std::uint64_t mib = 80; mib * scaled_mib < planned_bytes(60); mib += 20) {
-      host.limit(mib * scaled_mib, by_quota);
+    const auto enlarge = [&](std::uint64_t bytes) {
+      by_quota ? host.declare_quota(bytes) : host.limit(bytes, false);
       host.rest();
+    };
+    for (std::uint64_t mib = 80; mib * scaled_mib < planned_bytes(60); mib += 20) {
+      enlarge(mib * scaled_mib);
       host.write(100, 60);
     }
     BOOST_TEST(host.refusal.starts_with("the disk is full: this replica needs 5 MiB"),
                host.refusal);
-    host.limit(planned_bytes(60), by_quota);
-    host.rest();
+    enlarge(planned_bytes(60));
     BOOST_TEST(host.write(300, 60) == 300);
     BOOST_TEST(host.process->core.ailments().volume.missing_bytes == 0U);
   }
@@ -146,12 +152,39 @@ BOOST_AUTO_TEST_CASE(the_log_reports_a_volume_as_too_small_long_before_it_is_ful
   BOOST_TEST((host.logged("event=disk_too_small") && !host.logged("event=disk_full")));
 }
 
-BOOST_AUTO_TEST_CASE(the_log_reports_a_quota_as_too_small_when_it_refuses_writes) {
-  Host host{0};
-  host.limit(planned_bytes(30), true);
-  BOOST_REQUIRE(host.write(300, 300) < 300);
-  BOOST_TEST(host.logged("event=disk_too_small"));
-  BOOST_TEST(host.refusal.starts_with("the disk is full: this replica needs"), host.refusal);
+BOOST_AUTO_TEST_CASE(a_full_hidden_quota_names_the_flag_and_the_size_that_ends_the_refusals) {
+  for (const bool allocates : {true, false}) {
+    for (const std::uint64_t mib : {10U, 30U, 70U, 120U, 210U, 400U}) {
+      BOOST_TEST_INFO_SCOPE(mib << " MiB, allocates: " << allocates);
+      Host host{0};
+      host.mounted.set_allocates(allocates);
+      host.limit(mib * scaled_mib, true);
+      const int keys = static_cast<int>(mib) * 2 / 3 + 5;
+      BOOST_REQUIRE(host.write(10 * keys, keys) < 10 * keys);
+      host.rest();
+      BOOST_REQUIRE(host.write(10 * keys, keys) < 10 * keys);
+      BOOST_TEST(host.logged("event=disk_too_small"));
+      BOOST_TEST(host.refusal.starts_with("the disk is full: this replica needs"), host.refusal);
+      BOOST_TEST(host.refusal.ends_with("--disk-max"), host.refusal);
+
+      host.limit(host.process->core.ailments().volume.bytes, true);
+      host.rest();
+      BOOST_TEST(host.write(keys, keys) == keys, host.refusal);
+      host.restart();
+      BOOST_TEST(host.has_all());
+    }
+  }
+}
+
+// Clients' writes wait, and peers' writes are dropped, while the unapplied entries are too large.
+BOOST_AUTO_TEST_CASE(the_limit_of_unapplied_entries_grows_with_the_volume) {
+  constexpr std::uint64_t mib = 1 << 20;
+  const auto limit_on = [](std::uint64_t volume) {
+    return host::decide({}, {.journal = {.capacity_bytes = volume}}).unapplied_bytes_max / mib;
+  };
+  BOOST_TEST(limit_on(88 * mib) == 10U);
+  BOOST_TEST(limit_on(176 * mib) == 10U);
+  BOOST_TEST(limit_on(100'000 * mib) > 6000U);
 }
 
 BOOST_AUTO_TEST_CASE(no_write_is_refused_during_a_slow_snapshot) {

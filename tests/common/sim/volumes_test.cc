@@ -72,6 +72,18 @@ BOOST_AUTO_TEST_CASE(a_quota_limits_a_file_without_showing_in_the_free_space) {
   BOOST_TEST(node.free_bytes() > 1'000'000'000U);
 }
 
+BOOST_AUTO_TEST_CASE(a_node_sees_a_declared_quota_and_only_a_hidden_one_is_lifted) {
+  LimitedDisk declared{{.volume_bytes = 1000, .limit = SpaceLimit::quota}};
+  LimitedDisk hidden{{.volume_bytes = 1000, .limit = SpaceLimit::hidden_quota}};
+  BOOST_TEST(declared.space.volume().free_bytes("data").value_or(0) == 1000U);
+  BOOST_TEST(hidden.space.volume().free_bytes("data").value_or(0) > 1'000'000'000U);
+  BOOST_TEST(hidden.file->reserve(1001).value() == EDQUOT);
+  declared.space.lift_hidden_quota();
+  hidden.space.lift_hidden_quota();
+  BOOST_TEST(declared.file->reserve(1001).value() == EDQUOT);
+  BOOST_TEST(!hidden.file->reserve(1001));
+}
+
 BOOST_AUTO_TEST_CASE(without_fallocate_a_file_takes_its_space_when_it_is_written) {
   LimitedDisk node{{.volume_bytes = 1000, .reserves = Reserves::length}};
   BOOST_TEST(!node.file->reserve(2000));
@@ -164,8 +176,8 @@ BOOST_AUTO_TEST_CASE(a_scaled_down_snapshot_takes_as_many_syncs_as_a_full_size_s
 BOOST_AUTO_TEST_CASE(random_scenarios_cover_every_kind_of_disk_limit) {
   ProtocolTraits traits = JournalingProtocol::traits();
   traits.survives_delays = true;
-  std::set<std::string> missing{"limit=quota", "reserves=length", " small ", " crowded ",
-                                "expect successes"};
+  std::set<std::string> missing{"limit=quota", "limit=hidden_quota", "reserves=length",
+                                " small ",     " crowded ",          "expect successes"};
   for (std::uint64_t seed = 1; seed <= 100; ++seed) {
     const Scenario drawn = draw_scenario(traits, seed);
     const Scenario scenario = on_volumes(drawn, traits, seed);

@@ -15,6 +15,9 @@ std::string VolumeNeed::added_to(std::string why) const {
     why += fmt::format(": this replica needs {} MiB, and has {} MiB", (bytes + mib - 1) / mib,
                        (bytes - missing_bytes) / mib);
   }
+  if (is_hidden) {
+    why += ". Its volume shows more free space, so if it has a quota, declare that with --disk-max";
+  }
   return why;
 }
 
@@ -51,7 +54,7 @@ void DiskWatch::warn_of_small_volume(const VolumeNeed& need) {
           .add("why",
                need.added_to(
                    "the disk may become full, because it is too small for the amount of data") +
-                   ". Enlarge the volume or quota, or delete keys")
+                   ". Enlarge the volume, or the quota and --disk-max, or delete keys")
           .text());
 }
 
