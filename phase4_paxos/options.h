@@ -63,6 +63,7 @@ struct PaxosOptions {
   /// sent.
   Duration command_patience = std::chrono::seconds{4};
   /// How often a node that wants to become a member sends its request, and asks for chosen values.
+  /// A learner that waits for a snapshot to begin asks as often.
   Duration knock_every = std::chrono::milliseconds{250};
   /// A snapshot transfer ends if its receiver asks for nothing for so long.
   Duration image_patience = std::chrono::seconds{5};
@@ -122,8 +123,5 @@ inline constexpr std::size_t reply_bytes_max = 1024 * 1024;
 inline constexpr std::uint64_t chunk_window = 8;
 /// In one configuration. Two may be in use, in a set of 64 bits.
 inline constexpr std::size_t voters_max = 32;
-
-// Its name in release 0.2.0.
-inline constexpr std::uint64_t image_window = chunk_window;
 
 }  // namespace kv::paxos

@@ -6,17 +6,27 @@ namespace kv::paxos {
 namespace {
 
 constexpr std::size_t snapshot_asks_max = 6;  // without an answer: about three seconds
-/// A peer sends one snapshot at a time, and is silent to other requests meanwhile.
-constexpr std::size_t first_chunk_asks_max = 2;
+/// A peer gets this many requests for a snapshot before another peer is asked. Each peer sends one
+/// snapshot at a time, so a learner should not occupy two.
+constexpr int source_asks_min = 3;
 
 }  // namespace
 
 // --- when and whom to ask ------------------------------------------------------------------------
 
+/// A new leader has all chosen slots, or soon will. So it is asked next.
+void CatchUpClient::on_leader(NodeId leader) {
+  const bool is_new = std::exchange(leader_, leader) != leader;
+  if (is_new && !snapshot_ && options_.leadership == Leadership::one) {
+    attempts_ = 0;
+  }
+}
+
 /// Chosen values may still be on their way, so the learner waits a moment before it asks.
 void CatchUpClient::schedule(Instant now, Slot applied) {
   if (applied >= chosen_) {
     attempts_ = 0;
+    source_.reset();
     if (!snapshot_) {
       ask_at_ = never;
       retry_.done();
@@ -30,22 +40,28 @@ void CatchUpClient::schedule(Instant now, Slot applied) {
 
 void CatchUpClient::tick(Instant now, Slot applied, const Configurations& configurations,
                          wire::LinkMonitor& links, Random& random, RoleOutput& output) {
+  if (source_ && now >= source_->ask_at) {
+    if (may_still_arrive(now, source_->node, source_->asked_at, links, output)) {
+      source_->ask_at = now + options_.learn_after;
+      ask_at_ = std::max(ask_at_, source_->ask_at);
+    } else {
+      ask_source(now, output);
+    }
+  }
   if (now < ask_at_) {
     return;
   }
-  if (links.transfers(now, awaited_, options_.election_max) &&
-      !links.has_passed(now, awaited_, awaited_since_, output.sends())) {
-    ask_at_ = now + options_.learn_after;  // the answer may be among those bytes, or behind them
+  if (may_still_arrive(now, awaited_, awaited_since_, links, output)) {
+    ask_at_ = now + options_.learn_after;
     return;
   }
   if (snapshot_) {
-    const bool has_begun = snapshot_->id != 0;
-    if (!is_snapshot_needless(applied) &&
-        attempts_++ < (has_begun ? snapshot_asks_max : first_chunk_asks_max)) {
+    const bool is_needless = applied >= snapshot_->applied;  // values have come meanwhile
+    if (!is_needless && attempts_++ < snapshot_asks_max) {
       snapshot_->asked = snapshot_->next;
       return ask_for_chunks(now, snapshot_->next + 1, Leaves::at_once, output);
     }
-    attempts_ = is_snapshot_needless(applied) ? 0 : 1;  // after a silent peer, it asks the next
+    attempts_ = is_needless ? 0 : 1;  // after a silent peer, it asks the next
     snapshot_.reset();
   }
   if (applied >= chosen_) {
@@ -56,6 +72,13 @@ void CatchUpClient::tick(Instant now, Slot applied, const Configurations& config
   if (const NodeId whom = whom_to_ask(configurations, random); whom != self_) {
     ask(now, whom, pack(Learn{applied + 1}), Leaves::at_once, output);
   }
+}
+
+/// Whether the peer's answer may be among the bytes that move on the link, or behind them.
+bool CatchUpClient::may_still_arrive(Instant now, NodeId peer, Instant asked_at,
+                                     wire::LinkMonitor& links, RoleOutput& output) const {
+  return links.transfers(now, peer, options_.election_max) &&
+         !links.has_passed(now, peer, asked_at, output.sends());
 }
 
 /// The learner asks the leader first, and then each peer in turn. Perhaps only one has the values.
@@ -92,28 +115,42 @@ bool CatchUpClient::on_learned(Instant now, NodeId from, const Learned& learned,
   if (learned.applied <= applied || learned.first > applied + 1) {
     return false;  // or an earlier boot asked, which knew more
   }
-  if (snapshot_ && learned.first + learned.values.size() <= applied + 1) {
-    return false;
-  }
-  snapshot_.reset();           // a slower learner still had the values, so no snapshot is needed
   on_chosen(learned.applied);  // perhaps no leader tells this replica how far it is
-  if (!learned.values.empty()) {
+  if (learned.first + learned.values.size() > applied + 1) {
+    drop_snapshot();  // a slower learner still had the values, so no snapshot is needed
     return true;
   }
+  // Values that another peer has already sent are not recorded twice.
+  schedule(now, applied);
   if (learned.first == applied + 1 && learned.kept_from > learned.first && may_begin_snapshot) {
-    snapshot_ = IncomingSnapshot{.id = 0, .from = from};
-    attempts_ = 0;
-    ask_for_chunks(now, 1, Leaves::at_once, output);
+    on_values_gone(now, from, output);
   }
   return false;
 }
 
 void CatchUpClient::ask_for_more(Instant now, NodeId whom, Slot applied, RoleOutput& output) {
   ask_at_ = retry_.asked(now);
-  ask(now, whom, pack(Learn{applied + 1}), Leaves::after_records, output);
+  ask(now, whom, pack(Learn{applied + 1}), Leaves::at_once, output);
 }
 
 // --- a snapshot ----------------------------------------------------------------------------------
+
+void CatchUpClient::on_values_gone(Instant now, NodeId from, RoleOutput& output) {
+  if (snapshot_ || (source_ && (source_->node == from || now < source_->stays_until))) {
+    return;
+  }
+  source_ = Source{.node = from, .stays_until = now + source_asks_min * options_.knock_every};
+  ask_at_ = std::max(retry_.asked(now), source_->stays_until);
+  ask_source(now, output);
+}
+
+/// The request and its answer are short, so the interval does not grow. The transfer then begins
+/// soon after the peer can send it.
+void CatchUpClient::ask_source(Instant now, RoleOutput& output) {
+  source_->asked_at = now;
+  source_->ask_at = now + options_.knock_every;
+  output.send_before_sync(source_->node, pack(SnapshotAsk{.snapshot = 0, .chunk = 0, .end = 1}));
+}
 
 /// Asks for the chunks before `end` that were not requested yet.
 void CatchUpClient::ask_for_chunks(Instant now, std::uint64_t end, Leaves leaves,
@@ -126,10 +163,12 @@ void CatchUpClient::ask_for_chunks(Instant now, std::uint64_t end, Leaves leaves
 
 bool CatchUpClient::on_chunk(Instant now, const SnapshotChunk& chunk, ByteView body, Slot applied,
                              DivergenceCheck& divergence, RoleOutput& output) {
-  if (!snapshot_ || snapshot_->from.value != chunk.from ||
-      !take_chunk(chunk, body, applied, divergence)) {
+  // The first chunk may come from an earlier source, whose link is slow.
+  const bool is_awaited = snapshot_ ? snapshot_->from.value == chunk.from : source_.has_value();
+  if (!is_awaited || !take_chunk(chunk, body, applied, divergence)) {
     return false;
   }
+  source_.reset();
   attempts_ = 0;
   ask_at_ = retry_.answered(now);
   if (!snapshot_->is_complete && snapshot_->asked <= snapshot_->next + chunk_window / 2) {
@@ -140,8 +179,13 @@ bool CatchUpClient::on_chunk(Instant now, const SnapshotChunk& chunk, ByteView b
   return true;
 }
 
+void CatchUpClient::drop_snapshot() {
+  source_.reset();
+  snapshot_.reset();
+}
+
 void CatchUpClient::drop_if_restarted(const SnapshotChunk& chunk) {
-  if (snapshot_ && snapshot_->id != 0 && snapshot_->from.value == chunk.from && chunk.chunk == 0 &&
+  if (snapshot_ && snapshot_->from.value == chunk.from && chunk.chunk == 0 &&
       chunk.snapshot != snapshot_->id) {
     snapshot_.reset();
   }
@@ -149,19 +193,13 @@ void CatchUpClient::drop_if_restarted(const SnapshotChunk& chunk) {
 
 void CatchUpClient::recover(const SnapshotChunk& chunk, ByteView body, Slot applied,
                             DivergenceCheck& divergence) {
-  if (!snapshot_) {
-    snapshot_ = IncomingSnapshot{.id = 0, .from = {chunk.from}};
-  }
   take_chunk(chunk, body, applied, divergence);
-  if (snapshot_->id == 0) {
-    snapshot_.reset();  // the snapshot's first chunks are missing
-  }
 }
 
 /// Returns whether the chunk is valid and the next one.
 bool CatchUpClient::take_chunk(const SnapshotChunk& chunk, ByteView body, Slot applied,
                                DivergenceCheck& divergence) {
-  if (chunk.chunk == 0 && chunk.snapshot != snapshot_->id) {
+  if (chunk.chunk == 0 && (!snapshot_ || chunk.snapshot != snapshot_->id)) {
     const auto head = unpack_with_body<Head>(body);
     AppliedState state;
     if (!head || head->first.applied <= applied ||
@@ -177,13 +215,12 @@ bool CatchUpClient::take_chunk(const SnapshotChunk& chunk, ByteView body, Slot a
                                  .state = std::move(state)};
     return true;
   }
-  if (chunk.snapshot != snapshot_->id || chunk.chunk != snapshot_->next ||
-      !snapshot_->state.machine) {
+  if (!snapshot_ || chunk.snapshot != snapshot_->id || chunk.chunk != snapshot_->next) {
     return false;
   }
   const StateMachine::Restored restored = snapshot_->state.machine->restore(body);
   if (restored == StateMachine::Restored::damaged) {
-    snapshot_ = IncomingSnapshot{.id = 0, .from = snapshot_->from};  // start again
+    snapshot_.reset();  // the next request starts again
     return false;
   }
   ++snapshot_->next;
@@ -196,11 +233,6 @@ std::optional<IncomingSnapshot> CatchUpClient::take_complete_snapshot() {
     return std::nullopt;
   }
   return std::exchange(snapshot_, std::nullopt);
-}
-
-/// Values have brought the learner as far as the snapshot would.
-bool CatchUpClient::is_snapshot_needless(Slot applied) const {
-  return applied >= (snapshot_->id == 0 ? chosen_ : snapshot_->applied);
 }
 
 }  // namespace kv::paxos

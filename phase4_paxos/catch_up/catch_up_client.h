@@ -1,6 +1,10 @@
 // Fetches the slots that a learner has missed from other learners: as values, or as a snapshot if
 // the values are gone. It decides whom to ask and when to ask again. The learner records and
 // applies what arrives. `applied` is always the learner's last applied slot.
+//
+// A peer is silent if it lacks the slots, or can't send a snapshot yet. So the client asks the
+// peers for values in turn, less and less often. Once a peer has said that its values are gone, the
+// client also asks that peer for a snapshot at a fixed interval, until a transfer begins.
 #pragma once
 
 #include <algorithm>
@@ -37,7 +41,7 @@ class CatchUpClient {
   CatchUpClient(NodeId, std::vector<NodeId>, const PaxosOptions&&) = delete;
 
   // What the learner hears:
-  void on_leader(NodeId leader) { leader_ = leader; }
+  void on_leader(NodeId leader);
   void on_value(std::size_t bytes) { value_bytes_ = bytes; }
   /// All slots up to this one are chosen.
   void on_chosen(Slot slot) { chosen_ = std::max(chosen_, slot); }
@@ -50,7 +54,7 @@ class CatchUpClient {
   void schedule(Instant now, Slot applied);
   void tick(Instant now, Slot applied, const Configurations& configurations,
             wire::LinkMonitor& links, Random& random, RoleOutput& output);
-  Instant wake_at() const { return ask_at_; }
+  Instant wake_at() const { return std::min(ask_at_, source_ ? source_->ask_at : never); }
 
   // Values:
   /// Whether the learner should take these values. If the sender no longer has them, it asks for a
@@ -59,14 +63,15 @@ class CatchUpClient {
                   bool may_begin_snapshot, RoleOutput& output);
   /// The values of the last request have arrived.
   void on_answered(Instant now) { retry_.answered(now); }
-  /// Asks for the values after `applied`, not faster than our disk records them.
+  /// Asks for the values after `applied`. The request waits for no sync, or the learner would be no
+  /// faster than the cluster writes. If the disk falls behind, the host pauses the input.
   void ask_for_more(Instant now, NodeId whom, Slot applied, RoleOutput& output);
 
   // A snapshot:
   /// Returns whether the chunk is valid and the next one. If so, the client asks for more.
   bool on_chunk(Instant now, const SnapshotChunk& chunk, ByteView body, Slot applied,
                 DivergenceCheck& divergence, RoleOutput& output);
-  void drop_snapshot() { snapshot_.reset(); }
+  void drop_snapshot();
   /// Ends the transfer if this chunk would begin it anew, because the sender has given it up.
   void drop_if_restarted(const SnapshotChunk& chunk);
   /// Takes a chunk from the records, after a restart.
@@ -74,15 +79,26 @@ class CatchUpClient {
                DivergenceCheck& divergence);
   /// The snapshot, if its last chunk has arrived. That ends the transfer.
   std::optional<IncomingSnapshot> take_complete_snapshot();
+  /// True from a snapshot's first chunk to its last.
   bool receives_snapshot() const { return snapshot_.has_value(); }
 
  private:
+  struct Source {  // a peer that has the missing slots only as a snapshot
+    NodeId node;
+    Instant stays_until;  // no other peer is asked before
+    Instant asked_at{};
+    Instant ask_at{};
+  };
+
+  bool may_still_arrive(Instant now, NodeId peer, Instant asked_at, wire::LinkMonitor& links,
+                        RoleOutput& output) const;
+  void on_values_gone(Instant now, NodeId from, RoleOutput& output);
+  void ask_source(Instant now, RoleOutput& output);
   NodeId whom_to_ask(const Configurations& configurations, Random& random);
   void ask(Instant now, NodeId whom, Bytes question, Leaves leaves, RoleOutput& output);
   void ask_for_chunks(Instant now, std::uint64_t end, Leaves leaves, RoleOutput& output);
   bool take_chunk(const SnapshotChunk& chunk, ByteView body, Slot applied,
                   DivergenceCheck& divergence);
-  bool is_snapshot_needless(Slot applied) const;
 
   const NodeId self_;
   const std::vector<NodeId> members_;
@@ -94,9 +110,10 @@ class CatchUpClient {
 
   Instant ask_at_ = never;
   RetryTimer retry_;
-  std::size_t attempts_ = 0;  // without progress
-  NodeId awaited_;            // the learner that was asked last …
-  Instant awaited_since_{};   // … and when
+  std::size_t attempts_ = 0;      // without progress
+  NodeId awaited_;                // the learner that was asked last …
+  Instant awaited_since_{};       // … and when
+  std::optional<Source> source_;  // until the first chunk arrives
   std::optional<IncomingSnapshot> snapshot_;
 };
 

@@ -46,11 +46,14 @@ void CatchUpServer::send_chunks(Instant now, NodeId to, const SnapshotAsk& ask, 
   if (ask.end < ask.chunk || ask.end - ask.chunk > chunk_window) {
     return;
   }
-  if (snapshot_ && !sends_snapshot_to(to)) {
-    return;  // only one snapshot is sent at a time; the peer will ask again
-  }
   if (ask.snapshot != 0 && ask.snapshot == delivered_id_) {
     return;  // a late request; a new snapshot for it would keep the other learners waiting
+  }
+  if (snapshot_ && !sends_snapshot_to(to)) {
+    if (has_receiver_begun_ || now - snapshot_->asked_at() < timeout_ / 2) {
+      return;  // only one snapshot is sent at a time; the peer will ask again
+    }
+    snapshot_.reset();  // its receiver has died, has found another peer, or has no disk space
   }
   const bool same = snapshot_ && snapshot_->id() == ask.snapshot;
   // A peer that asks for another snapshot while the first chunk is on its way gets it again.
@@ -62,6 +65,7 @@ void CatchUpServer::send_chunks(Instant now, NodeId to, const SnapshotAsk& ask, 
     const std::uint64_t id = fresh_id(random, now);
     snapshot_ =
         std::make_unique<OutgoingSnapshot>(*state.machine, applied, std::move(head), id, to, now);
+    has_receiver_begun_ = false;
     readers_[to] = {.from = applied + 1};
     output.note(Level::info, wire::LogFields{}
                                  .add("role", "learner")
@@ -70,7 +74,10 @@ void CatchUpServer::send_chunks(Instant now, NodeId to, const SnapshotAsk& ask, 
                                  .add("slot", applied.value)
                                  .text());
   }
-  snapshot_->asked(now);
+  if (same) {  // requests for the first chunk don't prolong a transfer
+    has_receiver_begun_ = true;
+    snapshot_->asked(now);
+  }
   readers_[to].asked_at = readers_[to].answered_at = now;
   const std::uint64_t first = same ? ask.chunk : 0;
   const std::uint64_t end = same ? ask.end : 1;

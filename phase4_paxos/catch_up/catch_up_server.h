@@ -1,5 +1,6 @@
 // Answers other learners that have missed slots: with the values, or with a snapshot if the values
-// are gone. It sends one snapshot at a time, and forgets a learner after image_patience.
+// are gone. It sends one snapshot at a time, and forgets a learner after image_patience. A learner
+// that has not confirmed the first chunk after half that time loses its transfer to the next one.
 #pragma once
 
 #include <cstddef>
@@ -64,7 +65,8 @@ class CatchUpServer {
   std::size_t learned_bytes_max_;
   std::map<NodeId, Reader> readers_;
   std::unique_ptr<OutgoingSnapshot> snapshot_;
-  std::uint64_t delivered_id_ = 0;  // the last snapshot whose receiver has passed it
+  bool has_receiver_begun_ = false;  // it has asked for more than the first chunk of `snapshot_`
+  std::uint64_t delivered_id_ = 0;   // the last snapshot whose receiver has passed it
 };
 
 }  // namespace kv::paxos

@@ -61,8 +61,4 @@ struct IncomingSnapshot {
   bool is_complete = false;
 };
 
-// Names in release 0.2.0.
-using LentImage = OutgoingSnapshot;
-using TakenImage = IncomingSnapshot;
-
 }  // namespace kv::paxos

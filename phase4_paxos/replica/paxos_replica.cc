@@ -131,8 +131,7 @@ void PaxosReplica::receive_at_home(Instant now, NodeId from, ByteView message) {
   } else if (const auto told = unpack<ChangeTold>(message)) {
     member_requests_.on_told(*told, output_);
   } else if (const auto join_request = unpack<JoinRequest>(message)) {
-    disk_.identity().applicants().see_progress(from, join_request->disk,
-                                               join_request->applied.value, applied_.value);
+    on_join_request(now, from, *join_request);
   } else if (const auto introduction = wire::introduction_in(message)) {
     disk_.hear(now, from, *introduction);
     leave_if_older_copy();

@@ -177,6 +177,7 @@ class PaxosReplica : public Replica, public Roles, public Members, public Audite
   void on_voters_changed(Instant now, VotersChanged changed);
   std::vector<NodeId> peers() const;
   void ask_to_join(Instant now);
+  void on_join_request(Instant now, NodeId from, const JoinRequest& request);
   void serve_operator(Instant now);
   void complete_list(Instant now);
   bool is_member_list_incomplete() const;

@@ -84,7 +84,8 @@ std::vector<NodeId> PaxosReplica::peers() const {
   return peers;
 }
 
-/// A waiting node asks to join, and asks for chosen values, because nobody sends them to it.
+/// A waiting node asks to join. The request waits for the disk, so a node whose disk hangs is not
+/// admitted. The node also sends it to itself, to learn when it has left.
 void PaxosReplica::ask_to_join(Instant now) {
   if (!disk_.waits() || now < join_request_at_) {
     return;
@@ -94,8 +95,24 @@ void PaxosReplica::ask_to_join(Instant now) {
   if (disk_.identity().newest_list().cluster == 0 || !disk_.identity().supports(feature_level())) {
     return;
   }
+  const Bytes request = pack(JoinRequest{disk_.identity().disk(), applied_});
   for (const NodeId peer : peers()) {
-    output_.send_after_sync(peer, pack(JoinRequest{disk_.identity().disk(), applied_}));
+    output_.send_after_sync(peer, request);
+  }
+  output_.send_after_sync(self_, request);
+  join_request_at_ = now + options_.command_patience;  // unless the request leaves earlier
+}
+
+/// A node has caught up if it reports the slots that its peer had when the previous request
+/// arrived. Nobody sends those slots to a waiting node. So it asks for them when its request has
+/// left, and only then starts the interval to the next request.
+void PaxosReplica::on_join_request(Instant now, NodeId from, const JoinRequest& request) {
+  if (from != self_) {
+    return disk_.identity().applicants().see_progress(from, request.disk, request.applied.value,
+                                                      applied_.value);
+  }
+  join_request_at_ = now + options_.knock_every;
+  for (const NodeId peer : peers()) {
     output_.send_before_sync(peer, pack(Learn{applied_ + 1}));
   }
 }

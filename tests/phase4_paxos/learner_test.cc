@@ -119,7 +119,7 @@ BOOST_AUTO_TEST_CASE(after_a_restart_with_the_same_seed_a_snapshot_has_another_i
 BOOST_AUTO_TEST_CASE(while_another_catches_up_the_log_is_kept_from_where_it_is) {
   choose(100, long_value);
   second.catch_up_to(now, {chosen});
-  pass(std::chrono::milliseconds{25});
+  pass(std::chrono::milliseconds{35});
   BOOST_TEST(second.receives_snapshot());
   choose(1000);
   pass(long_enough);
@@ -138,10 +138,10 @@ BOOST_AUTO_TEST_CASE(values_that_come_late_make_a_snapshot_from_another_learner_
   first.on_learn(now, two, {.from = {1}}, said_by_first.output);
   second.receive(now, three, pack(Learned{.first = {1}, .kept_from = {2}, .applied = {2}}),
                  said_by_second.output);
-  BOOST_TEST(second.receives_snapshot());
+  BOOST_TEST(said_by_second.to<SnapshotAsk>(three).has_value());
   pass(std::chrono::milliseconds{5});
   BOOST_TEST(second_is_there());
-  BOOST_TEST(!second.receives_snapshot());
+  BOOST_TEST((second.wake_at() == never));
 }
 
 BOOST_AUTO_TEST_CASE(the_log_is_kept_for_the_slowest_of_two_readers) {
@@ -223,6 +223,53 @@ BOOST_AUTO_TEST_CASE(while_the_leader_sends_no_snapshot_another_peer_is_soon_ask
   BOOST_TEST((now < at(0) + options.image_patience));
 }
 
+BOOST_AUTO_TEST_CASE(a_learner_keeps_asking_the_only_peer_that_can_send_a_snapshot) {
+  Learner late{two, {one, two, three, {4}, {5}}, options, 2};
+  late.receive(now, one, pack(Learned{.first = {1}, .kept_from = {5}, .applied = {9}}),
+               said_by_second.output);
+  for (Instant asked = now; now < at(10'000);) {
+    said_by_second.clear();
+    late.tick(now = late.wake_at(), said_by_second.output);
+    BOOST_REQUIRE((now - asked <= options.knock_every));
+    asked = said_by_second.to<SnapshotAsk>(one) ? now : asked;
+  }
+  BOOST_TEST(late.begin_snapshot());  // the wait does not hold up its own snapshots
+}
+
+BOOST_AUTO_TEST_CASE(a_learner_that_never_takes_the_first_chunk_loses_its_transfer) {
+  choose(10);
+  const auto gets_chunk = [this](NodeId asker) {
+    said_by_first.clear();
+    first.tick(now, said_by_first.output);
+    first.on_snapshot_ask(now, asker, {.snapshot = 0, .chunk = 0, .end = 1}, said_by_first.output);
+    return said_by_first.to<SnapshotChunk>(asker).has_value();
+  };
+  for (; now < at(0) + options.image_patience / 2; now += options.knock_every) {
+    BOOST_TEST(gets_chunk(two));
+    BOOST_TEST(!gets_chunk(three));
+  }
+  BOOST_TEST(gets_chunk(three));
+  BOOST_TEST(!gets_chunk(two));
+}
+
+BOOST_AUTO_TEST_CASE(a_new_leader_is_asked_out_of_turn) {
+  Learner late{two, {one, two, three, {4}}, options, 2};
+  late.on_heartbeat(now, {.ballot = ballot(1, 3), .chosen = {9}}, said_by_second.output);
+  late.tick(now = late.wake_at(), said_by_second.output);
+  late.on_heartbeat(now, {.ballot = ballot(2, 1), .chosen = {9}}, said_by_second.output);
+  late.tick(late.wake_at(), said_by_second.output);
+  BOOST_TEST(said_by_second.to<Learn>(one).has_value());
+}
+
+BOOST_AUTO_TEST_CASE(values_that_two_peers_send_are_recorded_once) {
+  const Bytes learned = pack(Learned{.first = {1}, .values = {""}, .applied = {9}});
+  second.receive(now, one, learned, said_by_second.output);
+  BOOST_TEST((said_by_second.to<Learn>(one) && !said_by_second.after_records));
+  said_by_second.clear();
+  second.receive(now, three, learned, said_by_second.output);
+  BOOST_TEST(said_by_second.records() == 0U);
+}
+
 BOOST_AUTO_TEST_CASE(a_senders_own_snapshots_and_transfers_do_not_wait_for_each_other) {
   choose(100, long_value);
   BOOST_TEST(first.begin_snapshot());
@@ -256,7 +303,7 @@ BOOST_AUTO_TEST_CASE(a_snapshot_that_had_to_wait_for_a_transfer_comes_before_the
 BOOST_AUTO_TEST_CASE(two_late_requests_do_not_end_each_others_snapshots) {
   choose(100, long_value);
   second.catch_up_to(now, {chosen});
-  pass(std::chrono::milliseconds{25});
+  pass(std::chrono::milliseconds{35});
   BOOST_REQUIRE(second.receives_snapshot());
   for (int i = 0; i < 2; ++i) {
     first.on_snapshot_ask(now, two, {.snapshot = 2, .chunk = 1, .end = 3}, said_by_first.output);

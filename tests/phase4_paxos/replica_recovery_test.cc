@@ -410,7 +410,10 @@ BOOST_AUTO_TEST_CASE(a_leaders_word_makes_no_value_of_another_ballot_chosen) {
 BOOST_AUTO_TEST_CASE(no_transfer_waits_for_a_snapshot_that_waits_for_the_acceptor) {
   Left left;
   const Learned gone{.first = {1}, .kept_from = {5}, .applied = {9}};
+  const Bytes first_chunk =
+      pack(SnapshotChunk{7, 0, 2}, pack(Head{.applied = {9}}, left.replica.learner()->head_body()));
   left.hear(gone);
+  left.replica.receive(at(0), two, first_chunk, left.out);
   BOOST_TEST(!left.replica.begin_snapshot());
   left.replica.kill_role("acceptor");
   for (int second = 1; second < 10; ++second) {
@@ -419,6 +422,7 @@ BOOST_AUTO_TEST_CASE(no_transfer_waits_for_a_snapshot_that_waits_for_the_accepto
   BOOST_TEST(!left.replica.learner()->receives_snapshot());
   BOOST_TEST(!left.replica.begin_snapshot());
   left.replica.receive(at(10'000), two, pack(gone), left.out);
+  left.replica.receive(at(10'000), two, first_chunk, left.out);
   BOOST_TEST(left.replica.learner()->receives_snapshot());
 }
 
