@@ -37,7 +37,8 @@ struct TwoPhaseOptions {
   /// It need not keep the presumed one.
   bool needs_acks(bool commit) const { return commit != (presumed == Presumed::commit); }
 
-  // Times. A lost message is repeated after resend_after, then less and less often.
+  // Times. A lost message is repeated after resend_after, then less and less often. On a slow link,
+  // a repeat also waits for the round trip: see TimeoutSlack::answer_delay().
   Duration resend_after = std::chrono::milliseconds{30};
   Duration acknowledge_after = std::chrono::milliseconds{5};  // at most; see Outbox
   Duration gather_for = std::chrono::milliseconds{10};        // at most; see UpdateScheduler

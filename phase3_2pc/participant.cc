@@ -77,6 +77,7 @@ void Participant::cast_vote(Instant now, Held& held, Effects& out) {
   send_vote(txn, VoteValue::yes);
   // The uncertainty period begins. If the decision does not come in time, on_timeout() continues.
   become_uncertain(held);
+  held.sent_at = now;
   start_timer(now, held);
 }
 

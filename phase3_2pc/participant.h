@@ -186,6 +186,8 @@ class Participant {
     Instant since{};         // when the Prepare arrived, or the role restarted
     Instant ask_at = never;  // when the wait for the decision times out
     Instant asked_last{};
+    /// When the vote or the last inquiry was sent. Empty if the next timeout must ask in any case.
+    std::optional<Instant> sent_at;
     unsigned timeouts = 0;
     std::uint64_t number = 0;  // promises are numbered from 1; a recovered one has 0
   };

@@ -27,11 +27,20 @@ std::optional<std::uint64_t> Resender::next_due(Instant now) {
   return sequence;
 }
 
+/// Whether the answers can still be on their way; the margin is for their syncs. The timers keep
+/// their pace on a slow link, because the coordinator's heartbeats and its timeout follow them.
+bool Resender::is_too_early(Instant now, const Attempts& attempts) const {
+  return now - attempts.sent_at < outbox_.slack().answer_delay() + options_.resend_after / 2;
+}
+
 /// Repeats the Prepare to all missing voters at once, when none of them can still be receiving the
 /// last Prepare.
 void Resender::repeat_prepare(Instant now, const Transaction& transaction, const Tally& votes,
                               Attempts& attempts, std::size_t unanswered_bytes) {
   schedule(now, transaction.id.sequence);
+  if (is_too_early(now, attempts)) {
+    return;
+  }
   const std::vector<NodeId>& peers = outbox_.peers();
   bool lost = true;
   for (const NodeId peer : peers) {
@@ -54,7 +63,8 @@ void Resender::repeat_prepare(Instant now, const Transaction& transaction, const
 void Resender::repeat_decision(Instant now, const Decision& decision, const Tally& acks,
                                Attempts& attempts) {
   schedule(now, decision.txn.sequence);
-  if (is_worth_sending(++attempts.count)) {
+  if (!is_too_early(now, attempts) && is_worth_sending(++attempts.count)) {
+    attempts.sent_at = now;
     send_decision(decision, acks);
   }
 }

@@ -1,7 +1,8 @@
 // Repeats a coordinator's Prepares and decisions to the peers that have not answered.
 //
 // It has a timer for each transaction that waits for answers. It repeats less and less often, and
-// sends no Prepare again while a slow link still carries the last one. Use it from one thread.
+// never while the answers can still be on their way. It sends no Prepare again while a slow link
+// still carries the last one. Use it from one thread.
 #pragma once
 
 #include <algorithm>
@@ -25,7 +26,7 @@ class Resender {
   /// The history of one message. It is stored with its transaction, which saves a look-up.
   struct Attempts {
     unsigned count = 0;  // opportunities to repeat it, used or not
-    Instant sent_at{};   // when the Prepare was last sent
+    Instant sent_at{};   // when it was last sent
   };
 
   Resender(const TwoPhaseOptions& options, Outbox& outbox) : options_(options), outbox_(outbox) {}
@@ -70,6 +71,7 @@ class Resender {
     std::uint64_t sequence;
   };
 
+  bool is_too_early(Instant now, const Attempts& attempts) const;
   void send_decision(const Decision& decision, const Tally& acks);
 
   const TwoPhaseOptions& options_;

@@ -205,6 +205,8 @@ void Forwards::drop_homes(const std::vector<NodeId>& left, Effects& out) {
 }
 
 void Forwards::tick(Instant now, Effects& out) {
+  // One for the update and its reply, one for the votes, and one for the acknowledgements.
+  constexpr int round_trips_per_reply = 3;
   for (Answer& orphan : std::exchange(orphans_, {})) {
     out.answers.push_back(std::move(orphan));
   }
@@ -227,8 +229,10 @@ void Forwards::tick(Instant now, Effects& out) {
       end(id, {status_if_given_up(waiting), {}, why}, out);
       continue;
     }
-    const bool may_be_lost =
-        !waiting.forward.command.origin.client.empty() && ready_.contains(waiting.to);
+    const Duration reply_delay =
+        round_trips_per_reply * outbox_.slack().answer_delay() + options_.resend_after;
+    const bool may_be_lost = !waiting.forward.command.origin.client.empty() &&
+                             ready_.contains(waiting.to) && now - waiting.sent_at >= reply_delay;
     if (may_be_lost && outbox_.may_repeat(now, waiting.to, waiting.sent_at, waiting_bytes_)) {
       send_copy(now, waiting);
     }

@@ -101,7 +101,7 @@ void Coordinator::forget_all() {
 // --- timers --------------------------------------------------------------------------------------
 
 void Coordinator::start_timer(Instant now, Entry& entry) {
-  entry.attempts.count = 0;
+  entry.attempts = {.count = 0, .sent_at = now};
   resender_.schedule(now, entry.id().sequence);
 }
 

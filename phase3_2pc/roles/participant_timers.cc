@@ -49,6 +49,12 @@ void Participant::time_out_recovered(Instant now, Held& held) {
 
 /// Returns whether this timeout sends an inquiry.
 bool Participant::count_timeout(Instant now, Held& held, Effects& out) {
+  // On a slow link, the decision can still be on its way.
+  if (held.sent_at &&
+      now - *held.sent_at < outbox_.slack().answer_delay() + options_.resend_after) {
+    return false;
+  }
+  held.sent_at = now;
   // A live coordinator may wait for a vote over a slow link. If that participant were asked before
   // its Prepare has arrived, it would refuse the transaction (rule P7). So this timeout is not
   // counted, and only the coordinator is asked.
@@ -77,6 +83,7 @@ void Participant::on_header(NodeId from, const Header& header) {
   for (const TxnId& txn : held_of({from})) {
     if (Held& held = *held_.at(txn); held.is_uncertain()) {
       held.ask_at = Instant{};
+      held.sent_at.reset();
       ask_dues_.push_front({held.ask_at, txn});  // the node that can answer is back
     }
   }

@@ -19,14 +19,14 @@ namespace kv::two_phase {
 
 class Cluster : public test::ReplicaCluster {
  public:
-  explicit Cluster(std::uint32_t count, TwoPhaseOptions options = {})
+  explicit Cluster(std::uint32_t count, TwoPhaseOptions options = {}, Duration latency = {})
       : ReplicaCluster(count, [this](NodeId id) { return make(id); },
-                       {.introduction_of = introduction_of}),
+                       {.latency = latency, .introduction_of = introduction_of}),
         options_(options) {
     options_.listen = {};
     on_effects = [this](NodeId id, const Effects& out) { count_work(id, out); };
     start_all();
-    pass(std::chrono::seconds{1});  // until they have agreed on the members
+    pass(std::chrono::seconds{1} + 20 * latency);  // until they have agreed on the members
     forget_counts();
   }
 

@@ -50,6 +50,37 @@ BOOST_AUTO_TEST_CASE(a_write_with_five_replicas_is_sixteen_messages) {
   BOOST_TEST(cluster.messages_sent() == 16);
 }
 
+BOOST_AUTO_TEST_CASE(slow_links_add_no_messages_to_a_write) {
+  for (const int latency_ms : {14, 20, 40, 65, 200}) {
+    for (const std::uint32_t asked : {2U, 4U}) {
+      BOOST_TEST_INFO_SCOPE(latency_ms << " ms, at node " << asked);
+      Cluster cluster{5, {}, std::chrono::milliseconds{latency_ms}};
+      const RequestId request = cluster.ask(asked, put(cluster.key_of_home(2), "v", {"c", 1, 1}));
+      cluster.pass(std::chrono::seconds{2});
+      BOOST_TEST((cluster.answers.at(request).status == Status::ok));
+      BOOST_TEST(cluster.messages_sent() == (asked == 2 ? 16U : 17U));  // 17 with the forward
+    }
+  }
+}
+
+BOOST_AUTO_TEST_CASE(a_message_that_a_slow_link_loses_is_repeated) {
+  for (const MessageKind lost : {MessageKind::forward, MessageKind::prepare, MessageKind::vote,
+                                 MessageKind::decide, MessageKind::ack}) {
+    Cluster cluster{3, {}, std::chrono::milliseconds{40}};
+    bool has_lost = false;
+    cluster.loses = [&](const Cluster::Mail& mail) {
+      return static_cast<MessageKind>(mail.message.front()) == lost &&
+             !std::exchange(has_lost, true);
+    };
+    const RequestId request = cluster.ask(1, put(cluster.key_of_home(2), "v", {"c", 1, 1}));
+    cluster.pass(std::chrono::milliseconds{700});
+    BOOST_TEST(has_lost);
+    BOOST_TEST((cluster.answers.at(request).status == Status::ok));
+    BOOST_TEST(cluster.at(2).coordinator().unacknowledged() == 0);
+    check_alike(cluster, 3);
+  }
+}
+
 BOOST_AUTO_TEST_CASE(four_parallel_forces_and_one_come_before_the_ok) {
   Cluster cluster{5};
   const std::string key = cluster.key_of_home(2);

@@ -17,6 +17,17 @@ std::int64_t slack_ms(const TimeoutSlack& slack) {
 
 }  // namespace
 
+BOOST_AUTO_TEST_CASE(the_answer_delay_follows_the_slowest_link_up_to_a_limit) {
+  TimeoutSlack slack;
+  slack.on_round_trip(measured_at, {2}, 80ms);
+  slack.on_round_trip(measured_at, {3}, 1ms);
+  BOOST_TEST((slack.answer_delay() == 80ms));
+  slack.on_report(measured_at, {3}, 2s);
+  BOOST_TEST((slack.answer_delay() == TimeoutSlack::answer_delay_max));
+  slack.tick(measured_at + TimeoutSlack::valid_for);
+  BOOST_TEST((slack.answer_delay() == 0ms));
+}
+
 BOOST_AUTO_TEST_CASE(only_a_slow_link_adds_slack_and_only_while_it_is_measured) {
   TimeoutSlack slack;
   slack.on_round_trip(measured_at, {2}, 99ms);
