@@ -496,6 +496,10 @@ bool MemberChanges::takes_for_dead(NodeId node) const {
                              [&](const Promised& each) { return each.to.is_dead(node); });
 }
 
+bool MemberChanges::is_spared(NodeId node) const {
+  return !proposal_ && !promises_.empty() && !promises_.back().to.is_dead(node);
+}
+
 /// Whether certainly nothing was committed under the promised list, if its proposer is lost:
 /// another of its members answers and does not know the list either.
 bool MemberChanges::is_certainly_unused(const Promised& promised,

@@ -94,6 +94,8 @@ class MemberChanges {
   bool has_lost_promise_of(const DisksOfCluster& list) const;
   /// Whether the member `node` counts as dead. Then ignore its messages, and send it none.
   bool takes_for_dead(NodeId node) const;
+  /// Whether the newest promised list keeps `node`. An older promise may still take it for dead.
+  bool is_spared(NodeId node) const;
 
   /// Starts a change: see kv::Members.
   void ask(Instant now, RequestId id, const MemberChange& change, Effects& out);

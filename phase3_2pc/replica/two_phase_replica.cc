@@ -181,10 +181,10 @@ void TwoPhaseReplica::route(Instant now, NodeId from, MessageKind kind, ByteView
   if (is_about_members(kind)) {
     return route_about_members(now, from, kind, body) ? void() : note_malformed(from, out);
   }
-  if (changes_.takes_for_dead(from) || changes_.now().find(from) == nullptr) {
+  if (changes_.now().find(from) == nullptr) {
     return;
   }
-  if (!takes_part() && kind != MessageKind::heartbeat) {
+  if ((!takes_part() || changes_.takes_for_dead(from)) && kind != MessageKind::heartbeat) {
     return;  // as if it were lost
   }
   switch (kind) {
@@ -291,6 +291,11 @@ void TwoPhaseReplica::on_heartbeat(Instant now, NodeId from, const Heartbeat& he
   const std::uint64_t disk = listed != 0 ? listed : identity_.first_disk_of(from);
   if (disk != 0 && heartbeat.disk != disk) {
     return;  // a node of another cluster
+  }
+  if (changes_.takes_for_dead(from)) {
+    // A change that replaces a lost proposer's change may keep this member. That change needs both
+    // sides to record each other's process. The member still gets no lease.
+    return changes_.is_spared(from) ? compare_processes(now, from, heartbeat, out) : void();
   }
   leave_if_older_copy(now, from, heartbeat, out);
   on_header(now, from, MessageKind::heartbeat, heartbeat.header);

@@ -489,6 +489,24 @@ BOOST_AUTO_TEST_CASE(a_change_whose_maker_is_lost_gives_way_to_one_that_removes_
   BOOST_TEST((cluster.told(3, put("k", "v")).status == Status::ok));
 }
 
+BOOST_AUTO_TEST_CASE(a_restarted_member_stays_if_the_proposer_of_its_removal_is_lost) {
+  Cluster cluster{4};
+  cluster.crash({3});
+  cluster.pass(seconds{2});
+  cluster.loses = [](const Cluster::Mail& mail) {
+    return mail.is(MessageKind::proposal, {1}, {2});
+  };
+  cluster.change(1, {.verb = MemberVerb::remove, .node = {3}, .address = {}});
+  cluster.pass(milliseconds{200});
+  BOOST_REQUIRE(cluster.at(4).changes().takes_for_dead({3}));
+  cluster.wipe({1});
+  cluster.start({3});
+  cluster.pass(seconds{2});
+  BOOST_TEST((change(cluster, 2, MemberVerb::remove, 1).status == Status::ok));
+  cluster.pass(seconds{1});
+  BOOST_TEST((cluster.told(3, put("k", "v")).status == Status::ok));
+}
+
 BOOST_AUTO_TEST_CASE(who_promised_to_leave_takes_no_cluster_over_that_may_have_gone_on) {
   Cluster cluster{2};
   cluster.pass(seconds{1});
