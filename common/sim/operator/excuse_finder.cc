@@ -206,21 +206,25 @@ bool ExcuseFinder::is_lost(const DiskOfMember& member) const {
 /// Whether too few disks of this member list are left for a repair. A founder (one of the first
 /// members) may be listed with the disk ID 0, which means that the ID is not known yet. Such a
 /// founder needs the other founders to become a full member, and a lost founder can't help. So it
-/// counts only if it is a full member already.
+/// counts only if it is a full member already. Without majority quorums, every change needs all
+/// remaining members. So one founder that can't become a member stops the cluster.
 bool ExcuseFinder::lacks_disks(const DisksOfCluster& list) const {
   std::size_t left = 0;
   std::size_t members_left = 0;
+  bool has_stuck_founder = false;
   for (const DiskOfMember& member : list.members) {
     const Seen* const holder = holder_of(member);
     const bool speaks = holder != nullptr && holder->standing == DiskStanding::member;
     if (!is_lost(member)) {
       left += speaks || member.disk != 0 ? 1 : 0;
       members_left += speaks ? 1 : 0;
+      has_stuck_founder |= !protocol_.needs_majority() && member.disk == 0 && holder != nullptr &&
+                           holder->standing == DiskStanding::founding;
     }
   }
   const bool has_loss =
       std::ranges::any_of(list.members, [this](const DiskOfMember& each) { return is_lost(each); });
-  return has_loss && (left < disks_needed(list) || members_left == 0);
+  return has_loss && (left < disks_needed(list) || members_left == 0 || has_stuck_founder);
 }
 
 /// Returns the version of the oldest member list that still matters. An older list no longer
