@@ -111,8 +111,12 @@ std::string why_founders_are_empty(const ReplicaSetup& setup, const std::vector<
           ? "If this cluster is new, stop each such replica, move its data directory away, and run "
             "it once with --found. If the cluster had data, restore a backup instead"
           : "Stop each such replica, move its data directory away, and restore the same file there";
-  return fmt::format("the cluster can't begin: {} began on an empty directory with --join. {}",
-                     replicas_text(empty), remedy);
+  // The other founders may have recorded the lost directory's disk ID, and refuse a second one.
+  return fmt::format(
+      "the cluster can't begin: {} began on an empty directory with --join. {}. If such a replica "
+      "has run as a founder before, the founders must begin again: stop them all, and only then "
+      "take these steps at each, with an empty directory",
+      replicas_text(empty), remedy);
 }
 
 /// Returns how many replicas must answer. A cluster's first start may need more than a majority.

@@ -180,6 +180,26 @@ def test_a_founder_with_join_is_told_and_so_are_those_that_it_stops(box, replica
     replicas.works()
 
 
+@pytest.mark.parametrize("phase", [3])
+def test_founders_are_told_to_begin_again_if_one_loses_its_disk_too_early(box, replicas):
+    _, three = replicas.start_all(but=1)
+    three.err.shows("start or resume replica 1")  # by now, replicas 2 and 3 have recorded each other's disks
+    replicas[2].kill()
+    shutil.rmtree(box / "data2")
+    replicas.start(2, join=True)
+    one = replicas.start(1)
+    one.err.shows("the cluster can't begin: replica 2 .* the founders must begin again")
+    replicas[2].kill()
+    shutil.rmtree(box / "data2")
+    replicas.start(2)
+    one.comes_to_answer("PUT k v", "UNAVAILABLE .*the founders must begin again")
+    for number in (1, 2, 3):
+        replicas[number].kill()
+        shutil.rmtree(box / f"data{number}")
+    replicas.start_all()
+    replicas.works()
+
+
 @pytest.mark.parametrize("phase", [4, 5])
 @pytest.mark.parametrize("size", [5])
 def test_a_founder_with_join_gets_into_a_cluster_that_began_without_it(box, replicas):

@@ -47,6 +47,9 @@ std::optional<Objection> objection_to_servers(const ClusterView& view) {
         "every member is silent, or runs on a data directory that the cluster does not accept. Run "
         "`status` to see what each member needs");
   }
+  if (const Result<> begins = view.check_founders(); !begins) {
+    return temporary_objection(begins.error().message);  // a founder may be about to vote
+  }
   if (!view.is_given) {  // temporary, because a founder gets the ID a moment after the others
     return temporary_objection(
         "no replica at the given addresses belongs to a cluster yet, and their --peers may lead to "

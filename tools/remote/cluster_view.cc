@@ -280,7 +280,28 @@ Result<> ClusterView::check_one_cluster() const {
       joined(replicas, " and "), replicas.size() == 1 ? "has" : "have")};
 }
 
+Result<> ClusterView::check_founders() const {
+  const auto is_founding = [](const MemberView& member) {
+    return member.answers() && member.probe.status->standing == DiskStanding::founding;
+  };
+  const auto refused = std::ranges::find_if(
+      members, [](const MemberView& member) { return member.is_member && member.is_refused(); });
+  if (has_leaders() || id != 0 || refused == members.end() ||
+      std::ranges::none_of(members, is_founding)) {
+    return {};
+  }
+  return Error{fmt::format(
+      "the cluster can't begin, because {} does not run on a founder's first directory. If that "
+      "node has never run as a founder, stop it, and prepare an empty directory for it with "
+      "--found or the restore. Otherwise the founders must begin again: stop them, move all their "
+      "directories away, and repeat --found or the restore at each",
+      node_text(refused->node))};
+}
+
 Result<> ClusterView::check_writes() const {
+  if (Result<> begins = check_founders(); !begins) {
+    return begins;
+  }
   if (Result<> enough = is_known() ? check_majority() : check_known(); !enough) {
     return enough;
   }

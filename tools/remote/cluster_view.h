@@ -93,6 +93,9 @@ struct ClusterView {
   /// Fails if a replica of another cluster has answered, because clients may then reach the wrong
   /// cluster.
   Result<> check_one_cluster() const;
+  /// Fails if a founder of phase 3 waits for another founder, whose directory is empty or refused.
+  /// No change of the members can end that wait.
+  Result<> check_founders() const;
   /// Fails with the reason why a write would fail.
   Result<> check_writes() const;
 };

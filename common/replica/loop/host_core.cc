@@ -283,7 +283,9 @@ void HostCore::refuse_request(const WaitingRequest& request, Admission::Reason r
     case Admission::Reason::founders_have_not_agreed:
       return refuse(
           "the founders have not agreed yet on the new cluster's member list: start all replicas "
-          "that --peers names (the founders), and try again");
+          "that --peers names (the founders), and try again. If a founder has lost its directory, "
+          "and `quintet ctl replace` fails, the founders must begin again: stop them, move all "
+          "their directories away, and repeat --found or the restore at each");
     // If the request was answered already, this answer is ignored.
     case Admission::Reason::time_is_over:
       return refuse(why_too_busy);

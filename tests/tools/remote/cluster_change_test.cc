@@ -135,6 +135,18 @@ BOOST_AUTO_TEST_CASE(ctl_refuses_a_mistaken_change_without_sending_it) {
   BOOST_TEST(cluster.asked_at.empty());
 }
 
+BOOST_AUTO_TEST_CASE(founders_of_phase_3_that_wait_for_a_lost_disk_are_told_to_begin_again) {
+  FakeCluster cluster{3, 3};
+  for (auto& [address, status] : cluster.running) {
+    status.committed.cluster = 0;
+  }
+  cluster.at(1).standing = DiskStanding::founding;
+  cluster.at(2).standing = DiskStanding::waiting;
+  BOOST_TEST(output_has(output_of(cluster, {.verb = ChangeVerb::replace, .node = {2}}),
+                        "the founders must begin again"));
+  BOOST_TEST(cluster.asked_at.empty());
+}
+
 BOOST_AUTO_TEST_CASE(only_a_member_or_a_joining_node_can_be_removed) {
   FakeCluster cluster{5, 2};
   BOOST_TEST(output_of(cluster, remove_third) == "node 3 is no member: `status` lists the members");
