@@ -90,7 +90,7 @@ def test_a_replica_churns_on_the_smallest_volume_that_does_not_fill(box, phase):
 @pytest.mark.parametrize("phase", PHASES)
 def test_a_replica_treats_disk_max_as_the_size_of_its_volume(box, phase):
     planned = formula("4 × D + 88 MiB", D=20 * MIB)
-    server = start_alone(box, phase, disk_max=planned)
+    server = start_alone(box, phase, disk_max=planned, http=0)
     assert write(server, sets(200, 20)) == 200
     assert not server.log.count("event=(disk_full|no_snapshot|disk_too_small)")
 
@@ -110,15 +110,16 @@ def test_a_replica_treats_disk_max_as_the_size_of_its_volume(box, phase):
 def test_a_directory_that_exceeds_a_new_disk_max_opens_and_shrinks(box, phase):
     """Release 0.7.0 tested for a quota with a file of zeros, which a crash could leave behind."""
     server = start_alone(box, phase)
-    assert write(server, sets(100, 10)) == 100
+    assert write(server, sets(300, 60)) == 300
     server.kill()
     with (zeros := box / "data/unfinished-snapshot").open("wb") as file:
         file.truncate(200 * MIB)
 
-    server = start_alone(box, phase, disk_max="64MiB")
-    eventually(lambda: not zeros.exists() and bytes_in(box / "data") <= 64 * MIB, despite=FileNotFoundError)
-    assert server.ask("GET 9") == f"VALUE {VALUES[0]}"
-    assert write(server, sets(60, 10)) == 60
+    planned = formula("4 × D + 88 MiB", D=60_000_000)
+    server = start_alone(box, phase, disk_max=planned)
+    eventually(lambda: not zeros.exists() and bytes_in(box / "data") <= planned, despite=FileNotFoundError)
+    assert server.ask("GET 59") == f"VALUE {VALUES[2]}"
+    assert write(server, sets(150, 60)) == 150
 
 
 @pytest.mark.parametrize("phase", PHASES)
