@@ -147,6 +147,11 @@ saved_run(5 overload 1)
 saved_run(4 removed_node_returns_and_leads 26987 --operated --apart)
 saved_run(5 slow_disks_after_an_old_backup 24326 --commands)
 saved_run(3 removed_disk_restarts 931595 --operated)
+saved_run(4 followers_queue_for_a_snapshot 270050902 --apart)
+saved_run(4 followers_lag_behind_a_hung_leader 1493 --apart)
+saved_run(3 founder_waits_for_a_lost_disk 26543 --operated)
+saved_run(3 only_one_founder_votes 727 --operated)
+saved_run(3 member_outlives_its_removal 697 --operated)
 
 # It builds the simulators with a second compiler.
 check_with_pytest(compilers "compilers;deep" tests/compilers_test.py)
