@@ -81,6 +81,18 @@ BOOST_AUTO_TEST_CASE(a_message_that_a_slow_link_loses_is_repeated) {
   }
 }
 
+BOOST_AUTO_TEST_CASE(a_link_that_suddenly_slows_down_aborts_no_transaction) {
+  Cluster cluster{3};
+  cluster.hold(1, 3);
+  const RequestId request = cluster.ask(1, put(cluster.key_of_home(1), "v"));
+  cluster.pass(std::chrono::milliseconds{400});
+  // Node 3 would refuse the transaction if node 2 asked it before the Prepare has arrived.
+  BOOST_TEST(std::ranges::count(cluster.log, std::pair{NodeId{3}, RecordKind::refused}) == 0);
+  cluster.release(1, 3);
+  cluster.settle();
+  BOOST_TEST((cluster.answers.at(request).status == Status::ok));
+}
+
 BOOST_AUTO_TEST_CASE(four_parallel_forces_and_one_come_before_the_ok) {
   Cluster cluster{5};
   const std::string key = cluster.key_of_home(2);
