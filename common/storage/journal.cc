@@ -187,11 +187,14 @@ void Journal::pause_after(std::uint64_t bytes) {
   driver_.wake(DiskJob::records);
 }
 
-/// At the quota the queue stays short, because its records may become urgent, and exceed the quota.
+/// Near the quota the queue stays short, because its records may become urgent, and exceed the
+/// quota. Headers and padding can double their size.
 bool Journal::backlogged() const {
   const DiskDriver::Guard guard{driver_};
+  const std::uint64_t allowed = bytes_left_ + plan_.segment_bytes / 2;
   return pending_bytes_ >= limits_.queue_bytes_max ||
-         (pending_bytes_ >= bytes_left_ + plan_.segment_bytes / 2 && quota_denies_spare_locked());
+         (pending_bytes_ >= allowed &&
+          (quota_denies_spare_locked() || pending_bytes_ >= allowed + quota_left_locked() / 2));
 }
 
 std::string Journal::why_no_space() const {

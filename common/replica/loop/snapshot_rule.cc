@@ -41,8 +41,11 @@ class DiskDecider {
   // --- when a snapshot is due ---
 
   /// True if the free space may be too small for two more snapshots: one that a peer may send at
-  /// any time, and this replica's next one.
-  bool is_space_short() const { return is_refused_ || free_ < 2 * (next_ + least_); }
+  /// any time, and this replica's next one. The records that wait for the disk need space first, up
+  /// to twice their size.
+  bool is_space_short() const {
+    return is_refused_ || free_ < 2 * (next_ + least_ + journal_.pending_bytes);
+  }
 
   /// True if a snapshot of this size fits on the disk now. If the disk refuses space to the
   /// journal, the snapshot fits only when the journal's spare files are gone.
@@ -79,9 +82,12 @@ class DiskDecider {
 
   /// True if the journal has used up its share of the disk. The share is a third of the space that
   /// the newest and the next snapshot leave. The rest is for a snapshot from a peer, and for the
-  /// writes that arrive meanwhile.
+  /// writes that arrive meanwhile. If little space is left, the share ends sooner, so that a burst
+  /// of writes still fits below the journal's limit.
   bool fills_its_share() const {
-    return tail_ > usable_ / 3 || (is_refused_ && tail_ > journal_.last_segment_bytes);
+    const std::uint64_t margin = (next_ + 5 * least_) / 4;
+    return tail_ > usable_ / 3 || tail_ + margin > tail_max_ ||
+           (is_refused_ && tail_ > journal_.last_segment_bytes);
   }
 
   /// True while the store is only being filled. Almost nothing in the journal has been overwritten
