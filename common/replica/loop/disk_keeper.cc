@@ -148,9 +148,9 @@ void DiskKeeper::follow_taker() {
   if (std::exchange(taker_was_busy_, true)) {
     return;
   }
-  exceeds_quota_ = exceeds_quota_ && taker_.refusals() > 1;
   written_before_ = journal_.bytes_written();
   takes_snapshot_ = taker_.takes_snapshot();
+  exceeds_quota_ = exceeds_quota_ && (!takes_snapshot_ || taker_.refusals() > 1);
   if (takes_snapshot_) {
     state_bytes_before_ = footprint_.state_bytes;
     work_ = replays_ = deferred_write_bytes_ = 0;
@@ -182,9 +182,9 @@ void DiskKeeper::pace_journal() {
   journal_.pause_after(even + decision_.paced_bytes / 4);
 }
 
-/// Abandons the running snapshot if the journal can't write, because the
-/// snapshot may be using the space that the journal needs. The snapshot is taken again after the
-/// spare copy is removed, or after the records that it waited for are durable.
+/// Abandons the running snapshot if the journal can't write, because the snapshot may be using the
+/// space that the journal needs. The snapshot is taken again after the spare copy is removed, or
+/// after the records that it waited for are durable.
 void DiskKeeper::end_task_if_in_the_way() {
   if ((decision_.gives_way && journal_.is_refused_space()) ||
       (taker_.awaits_records() && journal_.is_stalled())) {
@@ -221,7 +221,7 @@ Bytes DiskKeeper::carry_out(Instant now, const storage::JournalUsage& usage) {
   }
   plan.space_comes = plan.space_comes && (drops || host_ != Host::lacks_role);
   send_plan_to_journal();
-  exceeds_quota_ = usage.segment_bytes > plan.quota_bytes;
+  exceeds_quota_ = decision_.drops_peer_writes || usage.segment_bytes > plan.quota_bytes;
 
   // Keep asking for a snapshot that the Replica has deferred, unless space is being freed first.
   // The Replica may hold other work back until that snapshot is taken.

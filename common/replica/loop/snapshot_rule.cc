@@ -28,7 +28,7 @@ class DiskDecider {
     if (!facts_.can_snapshot || !(is_due() || files_are_too_large() || fills_its_share())) {
       return decision_for(Step::none);
     }
-    const std::uint64_t bytes = next_ + minus(journal_.pending_bytes, journal_.last_unused_bytes);
+    const std::uint64_t bytes = next_ + queued_;
     DiskDecision decision = task(fits(bytes) ? Step::snapshot : Step::await_space, bytes);
     decision.gives_way = spare_copy_ > 0 && facts_.can_drop;
     decision.begins_segment = fills_its_share();
@@ -144,6 +144,7 @@ class DiskDecider {
     decision.step_quota_bytes = journal_.segment_bytes + rest / 2;
     decision.journal.quota_bytes =
         std::min(decision.journal.quota_bytes, decision.step_quota_bytes);
+    decision.drops_peer_writes = step != Step::snapshot && tail_ + queued_ > tail_max_;
     decision.paced_bytes = (rest + journal_.last_unused_bytes) / 3;
     return decision;
   }
@@ -185,6 +186,8 @@ class DiskDecider {
   const std::uint64_t next_ = applied_ + facts_.unapplied_bytes;
   /// The size of the journal after the newest snapshot.
   const std::uint64_t tail_ = journal_.segment_bytes - journal_.bytes_before;
+  /// The records that wait for the disk, as far as they need new segments.
+  const std::uint64_t queued_ = minus(journal_.pending_bytes, journal_.last_unused_bytes);
   // The volume consists of three parts: the files that a restart needs, older files that are kept
   // as a spare copy, and free space. Journal segments that are allocated but unused count as free.
   const std::uint64_t needed_ = facts_.newest_snapshot_bytes + tail_;

@@ -106,6 +106,9 @@ struct DiskDecision {
   /// the disk.
   std::uint64_t unapplied_bytes_max = UINT64_MAX;
   bool holds_writes = false;  // clients' writes must wait
+  /// The journal is beyond its limit, and the snapshot that frees it can't begin yet. More writes
+  /// from peers would take that snapshot's space, and the disk would stay full.
+  bool drops_peer_writes = false;
   /// While the step runs, the journal's quota is `step_quota_bytes`, and the journal spreads
   /// `paced_bytes` of writes over the step's duration.
   std::uint64_t step_quota_bytes = 0;
