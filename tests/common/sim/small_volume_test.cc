@@ -187,6 +187,27 @@ BOOST_AUTO_TEST_CASE(the_limit_of_unapplied_entries_grows_with_the_volume) {
   BOOST_TEST(limit_on(100'000 * mib) > 6000U);
 }
 
+// The volume has the planned size, and the journal has half of what two snapshots leave of it.
+BOOST_AUTO_TEST_CASE(an_overfull_journal_takes_no_writes_from_peers_until_its_snapshot_begins) {
+  using Step = host::DiskDecision::Step;
+  constexpr std::uint64_t mib = std::uint64_t{1024} * 1024;
+  const auto decide = [](std::uint64_t spare_copy_mib, std::uint64_t pending_mib) {
+    return host::decide({}, {.state_bytes = 2 * mib,
+                             .unapplied_bytes = 12 * mib,
+                             .snapshot_bytes = 14 * mib,
+                             .newest_snapshot_bytes = 14 * mib,
+                             .journal = {.capacity_bytes = 82 * mib,
+                                         .segment_bytes = (32 + spare_copy_mib) * mib,
+                                         .bytes_before = spare_copy_mib * mib,
+                                         .pending_bytes = pending_mib * mib},
+                             .can_drop = true});
+  };
+  BOOST_TEST((decide(16, 0).step == Step::drop_snapshot && !decide(16, 0).drops_peer_writes));
+  BOOST_TEST((decide(16, 12).step == Step::drop_snapshot && decide(16, 12).drops_peer_writes));
+  BOOST_TEST((decide(0, 12).step == Step::snapshot && !decide(0, 12).drops_peer_writes));
+  BOOST_TEST((decide(0, 40).step == Step::await_space && decide(0, 40).drops_peer_writes));
+}
+
 BOOST_AUTO_TEST_CASE(no_write_is_refused_during_a_slow_snapshot) {
   Host host{0};
   host.limit(planned_bytes(200), false);
