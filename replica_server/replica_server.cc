@@ -486,7 +486,12 @@ Result<> ReplicaServer::Parts::open_replica() {
                     .feature_level_max = static_cast<FeatureLevel>(flags.feature_level_max)}),
       volume, *transport, *log, host_options(chance));
   if (!started) {
-    return started.error();
+    Error error = started.error();
+    if (storage::is_full(error.code)) {
+      error.message =
+          host::VolumeNeed{.declared_bytes = flags.disk_max.value}.added_to(error.message);
+    }
+    return error;
   }
   replica = std::move(*started);
   founded_by_flags = !founded_by_step && began_as_founder(disk, server.data);
@@ -554,7 +559,8 @@ host::ReplicaHost::Options ReplicaServer::Parts::host_options(Random& chance) {
       .gives_views = true,
       .snapshot_rule = snapshot_rule_of(flags),
       // A server never changes its working directory, and a Node has resolved the path already.
-      .anchors_directory = false};
+      .anchors_directory = false,
+      .declared_disk_bytes = flags.disk_max.value};
 }
 
 RpcServer::Options ReplicaServer::Parts::rpc_options() const {

@@ -1,13 +1,14 @@
 """Real replicas keep the formulas of docs/operations/capacity.md, on small volumes and on slow disks."""
 import concurrent.futures
 import contextlib
+import re
 
 import pytest
 
 from harness.clients import first_answer
 from harness.disks import SmallDisk, TroubledDisks
 from harness.process import memory_kib
-from harness.programs import ROOT
+from harness.programs import ROOT, program, run
 from harness.resp import Error
 from harness.server import start_server
 from harness.waiting import eventually
@@ -96,14 +97,27 @@ def test_a_replica_treats_disk_max_as_the_size_of_its_volume(box, phase):
 
     written = write(server, sets(200, 200))
     assert 20 < written < 200
-    eventually(lambda: "the disk is full: this replica needs" in str(server.call("SET", written, VALUES[written % 3])))
+    refusal = f"the disk is full: this replica needs .* Its --disk-max is {planned // MIB} MiB"
+    eventually(lambda: re.search(refusal, str(server.call("SET", written, VALUES[written % 3]))))
     assert server.log.count("event=disk_too_small .*--disk-max")
     assert server.metrics()["disk_free_bytes"] < planned
     assert server.stop() == 0
     assert bytes_in(box / "data") <= planned
 
+    server = start_server(box, phase, disk_max="20MiB")
+    server.comes_to_answer("PUT first 1", "UNAVAILABLE the disk is full: .* and has 20 MiB. Its --disk-max is 20 MiB")
+    assert server.stop() == 0
+
     server = start_alone(box, phase, disk_max="1GiB")
     assert server.ask(f"GET {written - 1}") == f"VALUE {VALUES[(written - 1) % 3]}"
+
+
+def test_a_first_start_that_finds_no_space_names_disk_max(box):
+    (box / "data").mkdir()
+    (box / "data/notes").write_bytes(bytes(3 * MIB))
+    started = run(program("phase5_server"), "--data", box / "data", "--disk-max", "2MiB", "--tcp", 0, "--udp", 0,
+                  "--rpc", 0, "--log", box / "log", status=1)
+    assert "No space left on device. Its --disk-max is 2 MiB" in started.complaint()
 
 
 @pytest.mark.parametrize("phase", PHASES)

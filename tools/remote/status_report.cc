@@ -230,8 +230,10 @@ std::string remark_on_volume(const MemberView& member) {
   }
   const std::int64_t needed = count_at(member, "disk_needed_bytes").value_or(0);
   const auto mib = [](std::int64_t bytes) { return (bytes + (1 << 20) - 1) >> 20; };
-  return fmt::format("the disk of {} is too small: it needs {} MiB. Add {} MiB",
-                     node_text(member.node), mib(needed), mib(missing));
+  return fmt::format(
+      "the disk of {} is too small: it needs {} MiB. Add {} MiB, also to its --disk-max if it has "
+      "one",
+      node_text(member.node), mib(needed), mib(missing));
 }
 
 std::string table_text(std::vector<TableRow> rows, std::size_t columns) {

@@ -74,6 +74,7 @@ class HostCore {
     std::uint64_t first_stream = 0;
     /// Decides when to take snapshots; set either this rule or `snapshots.is_due`.
     std::optional<SnapshotRule> snapshot_rule{};
+    std::uint64_t declared_disk_bytes = 0;  // see VolumeNeed::declared_bytes
     /// If true, SlowDisks measures the syncs so that timeouts can allow for slow disks; this needs
     /// `link_signals`.
     bool watches_syncs = false;
@@ -210,7 +211,7 @@ class HostCore {
   void deliver_busy_signals();
   void signal_new_segment();
   void watch_syncs();
-  VolumeNeed volume_need() const { return keeper_ ? keeper_->need() : VolumeNeed{}; }
+  VolumeNeed volume_need() const;
   void keep_disk();
   Instant disk_work_due() const;
 

@@ -16,6 +16,16 @@ Ailments HostCore::ailments() const {
           .volume = volume_need()};
 }
 
+VolumeNeed HostCore::volume_need() const {
+  VolumeNeed need = keeper_ ? keeper_->need() : VolumeNeed{};
+  need.declared_bytes = options_.declared_disk_bytes;
+  // The keeper counts the replica's files as space that it has, but they may exceed a new quota.
+  if (need.declared_bytes > 0 && need.missing_bytes > 0) {
+    need.missing_bytes = std::max(need.missing_bytes, minus(need.bytes, need.declared_bytes));
+  }
+  return need;
+}
+
 /// Handles a peer's message that is meant for the host itself: digests, a disk delay or subscriber
 /// counts. Returns false for a message that is meant for the Replica. The host's messages need no
 /// disk, so they are handled even while the input is paused.

@@ -34,9 +34,10 @@ struct VolumeNeed {
   std::uint64_t missing_bytes = 0;
   /// The disk keeps refusing space that it reports as free, as it does under an undeclared quota.
   bool is_hidden = false;
+  std::uint64_t declared_bytes = 0;  // the quota that --disk-max declares; 0: none
 
   /// Returns `why`, followed by the needed and the available size if space is missing, and by
-  /// advice if the limit is hidden.
+  /// advice on --disk-max.
   std::string added_to(std::string why) const;
   bool operator==(const VolumeNeed&) const = default;
 };

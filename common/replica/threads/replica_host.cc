@@ -149,6 +149,7 @@ HostCore::Options ReplicaHost::Driver::core_options(Disk& disk) {
           .subscribers = &subscribers_,
           .first_stream = static_cast<std::uint64_t>(wall_now().time_since_epoch().count()),
           .snapshot_rule = options_.snapshot_rule,
+          .declared_disk_bytes = options_.declared_disk_bytes,
           .watches_syncs = true,
           .audit = {.disk = &disk, .directory = options_.directory},
           .outage_known_after = options_.outage_known_after};

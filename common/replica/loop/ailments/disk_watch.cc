@@ -15,7 +15,10 @@ std::string VolumeNeed::added_to(std::string why) const {
     why += fmt::format(": this replica needs {} MiB, and has {} MiB", (bytes + mib - 1) / mib,
                        (bytes - missing_bytes) / mib);
   }
-  if (is_hidden) {
+  if (declared_bytes > 0) {
+    why += fmt::format(". Its --disk-max is {} MiB, and a larger size needs a restart",
+                       declared_bytes / mib);
+  } else if (is_hidden) {
     why += ". Its volume shows more free space, so if it has a quota, declare that with --disk-max";
   }
   return why;
