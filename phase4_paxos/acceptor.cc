@@ -123,7 +123,7 @@ void Acceptor::flush(RoleOutput& output) {
 
 /// 2.5: the acceptor records its intended response before it sends it.
 void Acceptor::send_when_stored(NodeId to, Bytes message, RoleOutput& output) const {
-  if (durable()) {
+  if (durable() || awaited_boot_) {
     output.send_after_sync(to, std::move(message));
   } else {
     output.send_before_sync(to, std::move(message));

@@ -73,6 +73,9 @@ class Acceptor final : public Role {
   /// restored its memory.
   void lose_memory(AcceptorRecovery recovery) { recovery_.emplace(std::move(recovery)); }
   bool remembers() const { return !recovery_; }
+  /// A diskless acceptor's first votes wait for the disk, until Booted says that this boot is
+  /// durable. By then the disk shows that it votes, so a restart knows that it may have forgotten.
+  void store_votes_until(std::uint64_t boot) { awaited_boot_ = boot; }
 
   /// Sets the incarnation under which it votes (see Voter). What it remembers from an earlier one
   /// stays valid.
@@ -159,6 +162,7 @@ class Acceptor final : public Role {
   Boots boots_;
   std::vector<NodeId> members_;
   std::optional<AcceptorRecovery> recovery_;
+  std::optional<std::uint64_t> awaited_boot_;  // see store_votes_until()
   std::uint64_t incarnation_ = 0;
   Slot applied_;  // see on_applied()
   Slot known_;    // see on_progress()

@@ -151,6 +151,9 @@ void PaxosReplica::begin_voting(Instant now, Voted voted) {
   }
   if (durable() || voted == Voted::never) {  // then there is nothing to remember
     install_acceptor(waiting_acceptor_ ? std::move(waiting_acceptor_) : new_acceptor());
+    if (options_.acceptor == AcceptorMemory::diskless) {
+      acceptor_->store_votes_until(next_boot());
+    }
   } else {
     start_acceptor(frontend_boot_);
   }

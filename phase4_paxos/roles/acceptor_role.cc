@@ -38,6 +38,8 @@ void Acceptor::receive(Instant now, NodeId from, ByteView message, RoleOutput& o
     release_.on_hand_over(*hand_over);
   } else if (const auto renewed = unpack<SetIncarnation>(message)) {
     set_incarnation(renewed->incarnation);
+  } else if (const auto booted = unpack<Booted>(message)) {
+    awaited_boot_ = awaited_boot_ == booted->boot ? std::nullopt : awaited_boot_;
   } else if (const auto signal = wire::link_signal_in(message)) {
     on_link_signal(now, from, *signal);
   }

@@ -19,6 +19,8 @@
 #include <boost/test/unit_test.hpp>
 
 #include "phase4_paxos/proposer.h"
+#include "phase4_paxos/replica/paxos_replica.h"
+#include "tests/common/kv/replica_cluster.h"
 #include "tests/phase4_paxos/played_scenario.h"
 #include "tests/phase4_paxos/role_step.h"
 
@@ -200,6 +202,34 @@ BOOST_AUTO_TEST_CASE(who_cannot_ask_a_majority_waits) {
   BOOST_TEST((story.acceptor(three) == nullptr));
   story.answers_recovery(two);
   BOOST_TEST((story.acceptor(three) != nullptr));
+}
+
+// After a crash, a disk that does not show its votes would begin with an empty, trusted acceptor.
+BOOST_AUTO_TEST_CASE(a_diskless_acceptor_votes_only_after_its_disk_shows_that_it_may_vote) {
+  test::ReplicaCluster cluster{1, [](NodeId self) {
+                                 return std::make_unique<PaxosReplica>(
+                                     self, std::vector{one},
+                                     PaxosOptions{.acceptor = AcceptorMemory::diskless});
+                               }};
+  const auto leads = [&cluster] {
+    return std::ranges::any_of(cluster.notes(), [](const test::NotedLine& line) {
+      return line.fields.find("event=leader ") != std::string::npos;
+    });
+  };
+  cluster.on_effects = [&cluster](NodeId, const Effects& effects) {
+    for (const Bytes& record : effects.records) {
+      if (unpack<DiskRecord>(record).value_or(DiskRecord{}).speaks) {
+        cluster.hang_disk(one);
+      }
+    }
+  };
+  cluster.start_all();
+  cluster.pass(std::chrono::seconds{3});
+  BOOST_REQUIRE(cluster.node(one).disk_hangs);
+  BOOST_TEST(!leads());
+  cluster.on_effects = {};
+  cluster.mend_disk(one);
+  BOOST_TEST(cluster.run_until(leads));
 }
 
 BOOST_AUTO_TEST_SUITE_END()
