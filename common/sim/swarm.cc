@@ -358,16 +358,19 @@ void Swarm::draw_member_faults() {
       fault.per_kib = random.between(Duration{}, per_kib_drawn_max);
     }
   }
-  if (random.chance(0.1)) {
-    Load& load = scenario_.load;
+  Load& load = scenario_.load;
+  const bool has_long_values = random.chance(0.1);
+  if (has_long_values) {
     load.value_bytes = static_cast<std::uint32_t>(random.between(20'000, 200'000));
     load.operations = std::min(load.operations, long_writes_max);
-    // If the network loses a message with such a long value, the message is sent again only after
-    // half a second. By then, clients with short timeouts have sent more than the cluster can
-    // handle. So no answer time is required.
-    if (scenario_.weather.loss > Share{}) {
-      scenario_.expect.answers_within.reset();
-    }
+  }
+  // If the network loses a long message, the message is sent again only after half a second. By
+  // then, clients with short timeouts have sent more than the cluster can handle. So no answer time
+  // is required. With two replicas, each loss stalls all writes, so shorter values do the same.
+  const Share loss = scenario_.weather.loss;
+  if ((has_long_values && loss > Share{}) ||
+      (scenario_.nodes == 2 && load.value_bytes > 2048 && loss > percent(5))) {
+    scenario_.expect.answers_within.reset();
   }
   if (random.chance(0.4)) {  // slow snapshots, so that transfers and crashes happen during them
     scenario_.disk.snapshot_piece.high = random.between(milliseconds{1}, milliseconds{500});
