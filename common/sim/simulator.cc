@@ -524,11 +524,20 @@ void Simulator::judge_volumes() {
   }
   // Check that idle nodes take no more space. Once all disks are idle, assume that another program
   // needs the rest of the shared quota. The run fails if the nodes' files grow after that.
-  if (scenario_.disk.limit != SpaceLimit::volume && !rest(volumes_rest / 2)) {
+  // A slow disk can work for seconds on one step, whose syncs are counted at once.
+  const auto is_slow = [](const Fault& fault) {
+    return fault.kind == FaultKind::disk && fault.state == DiskState::slow && !fault.lasts;
+  };
+  Duration quiet = volumes_rest / 2;
+  if (std::ranges::any_of(scenario_.faults, is_slow)) {
+    quiet = 3 * volumes_rest;
+    rest(quiet);
+  }
+  if (scenario_.disk.limit != SpaceLimit::volume && !rest(quiet)) {
     for (const auto& each : nodes_) {
       each->leave_rest_to_neighbour();
     }
-    rest(volumes_rest / 2);
+    rest(quiet);
   }
 }
 
