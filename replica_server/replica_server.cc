@@ -559,8 +559,7 @@ host::ReplicaHost::Options ReplicaServer::Parts::host_options(Random& chance) {
       .gives_views = true,
       .snapshot_rule = snapshot_rule_of(flags),
       // A server never changes its working directory, and a Node has resolved the path already.
-      .anchors_directory = false,
-      .declared_disk_bytes = flags.disk_max.value};
+      .anchors_directory = false};
 }
 
 RpcServer::Options ReplicaServer::Parts::rpc_options() const {

@@ -23,6 +23,7 @@ class CappedDisk : public Disk {
  public:
   CappedDisk(Disk& disk, std::string directory, std::uint64_t bytes_max);
 
+  std::uint64_t bytes_max() const { return bytes_max_; }
   /// Call it only while no other thread uses the disk.
   void set_bytes_max(std::uint64_t bytes) { bytes_max_ = bytes; }
 

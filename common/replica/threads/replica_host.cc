@@ -11,6 +11,7 @@
 #include "common/os/process/start_failure.h"
 #include "common/os/process/thread_name.h"
 #include "common/replica/threads/replica_host_driver.h"
+#include "common/storage/capped_disk.h"
 #include "common/wire/logfmt.h"
 
 namespace kv::host {
@@ -137,6 +138,7 @@ HostCore::Options ReplicaHost::Driver::core_options(Disk& disk) {
       return growth.disk_bytes >= options_.snapshot_every_bytes;
     };
   }
+  const auto* const capped = dynamic_cast<const storage::CappedDisk*>(&disk);
   return {.self = options_.self,
           .request_timeout = options_.patience,
           .drain_timeout = options_.drain_patience,
@@ -149,7 +151,7 @@ HostCore::Options ReplicaHost::Driver::core_options(Disk& disk) {
           .subscribers = &subscribers_,
           .first_stream = static_cast<std::uint64_t>(wall_now().time_since_epoch().count()),
           .snapshot_rule = options_.snapshot_rule,
-          .declared_disk_bytes = options_.declared_disk_bytes,
+          .declared_disk_bytes = capped != nullptr ? capped->bytes_max() : 0,
           .watches_syncs = true,
           .audit = {.disk = &disk, .directory = options_.directory},
           .outage_known_after = options_.outage_known_after};

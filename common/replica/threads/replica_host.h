@@ -128,8 +128,6 @@ class ReplicaHost : public Service {
     /// If true, a relative `directory` on a SystemDisk is resolved at the start, so a later chdir()
     /// does not affect it. If false, the host uses `directory` as given, also in messages.
     bool anchors_directory = true;
-    /// The size of `disk` if that is a SharedCappedDisk. Messages about a full disk then name it.
-    std::uint64_t declared_disk_bytes = 0;
   };
 
   /// Loads the newest good snapshot and the journal after it, then starts. It fails if
