@@ -77,6 +77,20 @@ BOOST_AUTO_TEST_CASE(an_answer_after_a_timeout_is_not_shown_as_returned_to_the_c
   BOOST_TEST(times_in(late, "has stopped waiting") == 1, late);
 }
 
+// The server refuses one copy of the write. It may have executed the other copy before that.
+BOOST_AUTO_TEST_CASE(a_refusal_that_the_client_takes_as_unknown_is_shown_as_unknown) {
+  const std::string refused = "phase=2 event=answer op=c.1 verb=put result=unavailable";
+  const std::string ends = "client=c event=answer op=c.1 result=";
+  const std::string text = narrated(with_client(
+      "", {put_asked, put_arrives, put_arrives, refused, put_answered, ends + "unknown"}));
+  BOOST_TEST(text.find("UNKNOWN") < text.find("one copy of the write got UNAVAILABLE"), text);
+  BOOST_TEST(times_in(text, "UNAVAILABLE") == 1, text);
+  BOOST_TEST(times_in(text, "has stopped waiting") == 1, text);
+  const std::string once =
+      narrated(with_client("", {put_asked, put_arrives, refused, ends + "unavailable"}));
+  BOOST_TEST(times_in(once, "UNKNOWN") == 0, once);
+}
+
 // Neither client's start is in the log. The server logs the request of client c, but not the
 // request of client d.
 BOOST_AUTO_TEST_CASE(only_clients_whose_requests_reach_this_server_are_shown) {

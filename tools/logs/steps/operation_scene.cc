@@ -214,9 +214,18 @@ void OperationScene::add_answer(const Step& answer) {
   Claim& claim = add(Fact::answer, answer);
   claim.to = 0;
   claim.name = verb_ == "get" && result == "ok" ? "VALUE" : in_capitals(escaped(result));
-  claim.fate = operation_.is_abandoned ? Fate::abandoned : Fate::untold;
-  if (end_ != nullptr && type_of(*end_).kind == EventKind::message && has_result(end_) &&
-      std::ranges::count_if(steps_.answers, has_result) == 1 && !operation_.was_answered) {
+  // A client that has sent a write twice takes a refusal as UNKNOWN, and waits no longer.
+  const bool is_overruled = end_ != nullptr && end_->id == Event::answer && !has_result(end_) &&
+                            field_of(*end_, "result") == "unknown" &&
+                            answer.node == steps_.answers.back()->node;
+  claim.fate = operation_.is_abandoned || (is_overruled && is_stores_answer(answer))
+                   ? Fate::abandoned
+                   : Fate::untold;
+  if (is_overruled && !is_stores_answer(answer)) {
+    claim.text = "one copy of the write got " + std::exchange(claim.name, "UNKNOWN") +
+                 ", but the client has sent another, which may take effect";
+  } else if (end_ != nullptr && type_of(*end_).kind == EventKind::message && has_result(end_) &&
+             std::ranges::count_if(steps_.answers, has_result) == 1 && !operation_.was_answered) {
     claim.fate = Fate::received;
     claim.text = text_in(end_->rest, "why");
     if (const auto value = find_field(end_->rest, "value");
