@@ -1,12 +1,38 @@
 #include "phase3_2pc/replica/notes.h"
 
 namespace kv::two_phase {
+namespace {
+
+void add_change(wire::LogFields& fields, const Part& part) {
+  if (part.change != Change::none) {
+    fields.add("verb", name_of(part.change == Change::put ? Verb::put : Verb::erase));
+  }
+  fields.add("key", part.key);
+}
+
+/// Logs each key that the transaction has changed in this replica's store.
+void note_applied(Effects& out, Level wanted, std::string_view role,
+                  const Transaction& transaction) {
+  if (wanted > Level::debug) {
+    return;
+  }
+  for (const Part& part : transaction.parts) {
+    if (part.change != Change::none) {
+      note(out, wanted, Level::debug, role, "apply", [&](wire::LogFields& fields) {
+        add_names(fields, transaction);
+        add_change(fields, part);
+      });
+    }
+  }
+}
+
+}  // namespace
 
 void note_begin(Effects& out, Level wanted, const Transaction& transaction, Duration waited) {
   note(out, wanted, level_of_wait(waited), coordinator_role, "begin", [&](wire::LogFields& fields) {
     add_names(fields, transaction);
     if (transaction.origin.client.empty() && transaction.parts.size() == 1) {
-      fields.add("key", transaction.parts.front().key);
+      add_change(fields, transaction.parts.front());
     }
     add_wait(fields, waited);
   });
@@ -46,6 +72,9 @@ void note_decision(Effects& out, Level wanted, const Transaction& transaction, b
     add_names(fields, transaction);
     fields.add("decision", commit ? "commit" : "abort");
   });
+  if (commit) {
+    note_applied(out, wanted, coordinator_role, transaction);
+  }
 }
 
 void note_prepared(Effects& out, Level wanted, const Transaction& transaction) {
@@ -62,6 +91,9 @@ void note_outcome(Effects& out, Level wanted, const Transaction& transaction, bo
            fields.add("key", transaction.parts.front().key).add("in_doubt_us", in_doubt.count());
          }
        });
+  if (commit) {
+    note_applied(out, wanted, participant_role, transaction);
+  }
 }
 
 void note_in_doubt(Effects& out, Level wanted, const Transaction& transaction, std::string_view key,

@@ -85,7 +85,11 @@ void note_proposed(ByteView value, Slot slot, const Ballot& ballot, RoleOutput& 
     if (!command.origin.client.empty() || !command.key.empty()) {
       fields = event_of("proposer", "in_slot");
       wire::add_operation(fields, command);
-      output.note(Level::debug, add_place(fields).add("commands", commands).text());
+      add_place(fields).add("commands", commands);
+      if (command.origin.client.empty()) {
+        fields.add("verb", name_of(command.verb));
+      }
+      output.note(Level::debug, std::move(fields).text());
     }
   });
 }

@@ -516,6 +516,13 @@ void RaftNode::note_op(const char* event, Index index, const Command& command, E
     LogFields fields;
     wire::add_operation(fields.add("event", event), each);
     fields.add("index", index.value).add("term", raft_.term().value);
+    const bool has_id = !each.origin.client.empty();
+    if (is_applied || !has_id) {
+      fields.add("verb", name_of(each.verb));
+    }
+    if (is_applied && has_id) {  // add_operation() has named the key of a command without an ID
+      fields.add("key", each.key);
+    }
     if (const char* const why = is_applied ? machine_->why_skipped(number++) : nullptr) {
       fields.add("skipped", why);
     } else if (!is_applied && is_group(command.verb)) {

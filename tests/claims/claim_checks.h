@@ -26,4 +26,7 @@ std::optional<Untruth> find_false_row(std::span<const logs::Scene> scenes, const
 /// The first thing that a student must be told, and that no scene has.
 std::optional<Untruth> find_untold_event(std::span<const logs::Scene> scenes, const Truth& truth);
 
+/// The first line of server.txt that is not so, or the first line that it lacks.
+std::optional<Untruth> find_false_line(std::span<const std::string> text, const Truth& truth);
+
 }  // namespace kv::claims

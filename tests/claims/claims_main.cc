@@ -18,6 +18,7 @@
 #include "tests/claims/claim_checks.h"
 #include "tests/claims/watched_run.h"
 #include "tools/logs/steps/scene_text.h"
+#include "tools/logs/steps/server_text.h"
 
 namespace kv::claims {
 namespace {
@@ -160,6 +161,9 @@ bool holds(const Options& options, std::uint64_t seed, Tally& tally) {
   found = found ? found : find_false_row(scenes, run.truth);
   found = found ? found : find_false_row(restarted, run.truth);
   found = found ? found : find_untold_event(scenes, run.truth);
+  std::vector<std::string> text;
+  make_server_text(run.lines, [&text](const std::string& line) { text.push_back(line); });
+  found = found ? found : find_false_line(text, run.truth);
   if (run.violation) {
     found = {run.violation->invariant, run.violation->detail};
   }

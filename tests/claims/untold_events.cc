@@ -269,7 +269,7 @@ void Demands::of_text() {
     }
     const std::string shown = terminal_text(scene, logs::terminal_columns_least);
     for (std::string_view rest = shown; !rest.empty();) {
-      demand(logs::columns_of(logs::take_item(rest, '\n')) <= logs::terminal_columns_least,
+      demand(columns_of(logs::take_item(rest, '\n')) <= logs::terminal_columns_least,
              "each_line_fits_the_terminal", 0, scene.at, &scene);
     }
   }

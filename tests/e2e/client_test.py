@@ -9,7 +9,6 @@ import pytest
 
 from harness.logs import Log
 from harness.needs import needs
-from harness.programs import ROOT
 from harness.server import start_server
 from harness.terminal import Client, start_client
 
@@ -156,13 +155,6 @@ def test_sigterm_ends_a_client_that_waits_for_a_pipe_with_1_and_its_log_says_so(
     client.out.shows("DELETE .*no-such-fruit -> NOT_FOUND")
     assert client.stop() == 1
     assert "event=stop reason=signal" in (box / "client.log").read_text()
-
-
-def test_side_by_side_names_the_zone_of_its_times(box, server):
-    box.run(*command(box, "tcp", server.ports["tcp"]), "--log", "client.log")
-    server.log.shows("event=request ")
-    lines = box.run(ROOT / "tools/side_by_side.sh", box / "client.log", server.log.path, 1).lines
-    assert any(line.startswith("time (UTC) ") for line in lines)
 
 
 def test_two_clients_at_once_both_get_all_their_answers(box, server):

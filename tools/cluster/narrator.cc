@@ -16,6 +16,7 @@
 #include "tools/cluster/run_advice.h"
 #include "tools/logs/files/log_files.h"
 #include "tools/logs/files/private_file.h"
+#include "tools/logs/steps/server_text.h"
 #include "tools/logs/steps/wrapping.h"
 
 namespace kv::cluster {
@@ -134,10 +135,8 @@ void Narrator::run() {
 }
 
 void Narrator::tell_end() {
-  if (size_or_zero(steps_.path) == 0) {
-    return;
-  }
-  std::string text = "\nThe run has ended. Its steps are in " + steps_.path + ".\n";
+  std::string text = "\nThe run has ended.";
+  text += size_or_zero(steps_.path) == 0 ? "\n" : " Its steps are in " + steps_.path + ".\n";
   if (size_or_zero(client_log_.path) > 0) {
     text += "The lines of its clients are in " + client_log_.path + ".\n";
   }
@@ -223,6 +222,28 @@ void Narrator::keep(Output& output, const std::string& text) {
     output.file.close();
     warn(output.path + " cannot be written, so it ends here");
   }
+}
+
+Result<> leave_server_text(const Plan& plan) {
+  // The run's folder can also have the logs of other runs' clients, and of other servers.
+  std::vector<std::string> files =
+      logs::logs_in(std::filesystem::path{cluster_log_file(plan)}.parent_path());
+  if (std::string clients = fmt::format("{}/{}", plan.dir, client_log_name);
+      size_or_zero(clients) > 0) {
+    files.push_back(std::move(clients));
+  }
+  const std::string path = fmt::format("{}/{}", plan.dir, logs::server_file_name);
+  const auto lines = logs::lines_in(files, "receive");
+  if (!lines) {
+    return Error{path + " is not written: " + lines.error().message};
+  }
+  std::string text;
+  make_server_text(*lines, [&text](const std::string& line) { text += line; });
+  Result<> written = logs::write_private_file(path, text);
+  if (written) {
+    print_if_there_is_room(logs::fitted("What its servers did is in " + path + ".\n"));
+  }
+  return written;
 }
 
 }  // namespace kv::cluster

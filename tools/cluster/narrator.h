@@ -89,4 +89,8 @@ class Narrator {
   bool last_had_rows_ = false;
 };
 
+/// Writes the run's server.txt from its logs, and says so at the terminal. Call it after the
+/// cluster's own log is closed.
+Result<> leave_server_text(const Plan& plan);
+
 }  // namespace kv::cluster

@@ -48,14 +48,11 @@ Step leads(double seconds, std::uint32_t node) {
   return line(seconds, fmt::format("node={} event=leader", node));
 }
 
-Step step(double seconds, std::uint32_t node, std::string event, std::string rest = "",
+Step step(double seconds, std::uint32_t node, std::string_view event, std::string_view rest = "",
           std::uint32_t from = 0) {
-  return {.at = at(seconds),
-          .node = node,
-          .who = "node",
-          .event = std::move(event),
-          .rest = std::move(rest),
-          .from = from};
+  const int phase = event == "begin" || event == "vote" || event == "decide" ? 3 : 5;
+  return line(seconds,
+              fmt::format("phase={} node={} event={} from={} {}", phase, node, event, from, rest));
 }
 
 Causes causes(std::uint32_t phase, const std::vector<Step>& steps,
@@ -133,7 +130,9 @@ BOOST_AUTO_TEST_CASE(a_follower_that_is_down_delays_neither_paxos_nor_raft) {
 // write at node 3 is not.
 BOOST_AUTO_TEST_CASE(a_partition_is_blamed_only_for_delays_on_its_minority_side) {
   const Causes run =
-      causes(5, {leads(1, 4), of_cluster(5, "fault_begins", 0, "partition 1,2|3,4,5"),
+      causes(5, {leads(1, 4),
+                 line(5, R"(process=cluster event=fault_begins what="partition 1,2|3,4,5" )"
+                         "links=1>3,1>4,1>5,2>3,2>4,2>5,3>1,3>2,4>1,4>2,5>1,5>2"),
                  of_cluster(6, "fault_ends", 0, "partition 1,2|3,4,5")});
   const auto asked = [&](std::uint32_t node) {
     return run.divide(operation("put k", 5, 6), {step(5, node, "request", "transport=tcp")});

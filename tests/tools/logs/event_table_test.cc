@@ -135,9 +135,9 @@ class LoggedRun final : public sim::NoteSink {
 
   std::vector<Scene> scenes() const {
     std::vector<Scene> all;
-    const Result<> read =
-        read_scenes(logs_in(folder_), [&all](const Scene& scene) { all.push_back(scene); });
-    BOOST_TEST_REQUIRE(read.has_value(), read.error().message);
+    const auto lines = lines_in(logs_in(folder_));
+    BOOST_TEST_REQUIRE(lines.has_value(), lines.error().message);
+    read_scenes(*lines, SceneReader{}, [&all](const Scene& scene) { all.push_back(scene); });
     return all;
   }
 

@@ -141,16 +141,6 @@ BOOST_AUTO_TEST_CASE(a_late_line_with_an_old_member_list_changes_no_paxos_voters
   BOOST_TEST(members.voters(1, 3, 20).is_majority({1, 4, 5}));
 }
 
-// Before release 0.6.0, a `leader` line has no member list. The voters are then taken from the
-// `raft_start` line.
-BOOST_AUTO_TEST_CASE(the_voters_come_from_the_raft_start_line_if_the_leader_line_names_no_members) {
-  Members members;
-  members.see(step_of(1, R"(phase=5 node=1 event=raft_start members="1,2,3 learners 4")"));
-  members.see(step_of(2, "phase=5 node=1 event=leader term=3 votes=2 of=3"));
-  BOOST_TEST(members.voters(1, 3, 0).is_majority({1, 2}));
-  BOOST_TEST(!members.voters(1, 3, 0).is_majority({1, 4}));
-}
-
 BOOST_AUTO_TEST_CASE(the_step_for_a_lock_event_says_that_the_thread_waited_for_the_lock) {
   const std::string text = narrated(with_client(
       "", {put_arrives, "phase=2 event=lock op=c.1 shard=3 shards=8 waited=yes", put_answered}));

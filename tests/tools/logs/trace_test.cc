@@ -81,8 +81,8 @@ BOOST_AUTO_TEST_CASE(a_trace_shows_only_the_commit_line_that_commits_its_entry) 
   const auto steps = steps_of("a.1", log_of(5, {"node=1 event=commit term=1 index=5 from=1",
                                                 "node=1 event=propose op=a.1 index=7 term=1",
                                                 "node=1 event=commit term=1 index=6 from=2",
-                                                "node=1 event=apply op=a.1 index=7 term=1",
                                                 "node=1 event=commit term=1 index=8 from=2",
+                                                "node=1 event=apply op=a.1 index=7 term=1",
                                                 "node=1 event=commit term=1 index=9 from=1",
                                                 "node=1 event=commit term=1 index=10 from=3"}));
   BOOST_TEST_REQUIRE(path_of(steps) == "1:propose 1:commit 1:apply");
@@ -123,11 +123,31 @@ BOOST_AUTO_TEST_CASE(a_trace_leaves_out_another_value_in_the_same_paxos_slot) {
       "a.1",
       log_of(4,
              {"node=1 event=propose slot=4 ballot=1.1.1", "node=1 event=accept slot=4 ballot=1.1.1",
-              "node=1 event=accepted slot=4 from=1", "node=2 event=propose slot=4 ballot=2.2.1",
-              "node=3 event=accept slot=4 ballot=2.2.1", "node=2 event=accepted slot=4 from=3",
+              "node=1 event=accepted slot=4 from=1 first=4 ballot=1.1.1",
+              "node=2 event=propose slot=4 ballot=2.2.1",
+              "node=2 event=in_slot op=a.1 slot=4 ballot=2.2.1",
+              "node=3 event=accept slot=4 ballot=2.2.1",
+              "node=2 event=accepted slot=4 from=3 first=4 ballot=2.2.1",
               "node=2 event=chosen slot=4 ballot=2.2.1 from=3", "node=2 event=apply op=a.1 slot=4",
               "node=2 event=chosen slot=5 ballot=2.2.1 from=1"}));
   BOOST_TEST(path_of(steps) == "2:propose 3:accept 2:accepted 2:chosen 2:apply");
+}
+
+BOOST_AUTO_TEST_CASE(a_trace_leaves_out_an_acceptance_that_skips_its_slot) {
+  const auto steps = steps_of(
+      "a.1", log_of(4, {"node=1 event=in_slot op=a.1 slot=4 ballot=1.1.1",
+                        "node=1 event=accepted slot=5 from=2 first=3 slots=3-3,5-5 ballot=1.1.1",
+                        "node=1 event=accepted slot=5 from=3 first=3 ballot=1.1.1"}));
+  BOOST_TEST_REQUIRE(steps.size() == 1U);
+  BOOST_TEST(steps[0].from == 3U);
+}
+
+BOOST_AUTO_TEST_CASE(a_trace_leaves_out_the_same_term_of_a_cluster_that_restarted_empty) {
+  const auto steps = steps_of(
+      "a.1", log_of(5, {"node=1 event=leader term=1", "node=1 event=propose op=a.1 index=2 term=1",
+                        "node=1 event=leader term=1", "node=1 event=propose op=b.1 index=2 term=1",
+                        "node=1 event=commit term=1 index=2 from=2"}));
+  BOOST_TEST(path_of(steps) == "1:propose");
 }
 
 // Node 2 first forwards the write to node 3, which never logs its arrival ("~" marks that). Then

@@ -113,7 +113,7 @@ EventRows events_of_two_phase_commit() {
     {.name = "abort", .kind = message, .sender = OtherEnd::coordinator, .sent_at = "decide"}});
   // clang-format on
   declare(rows, timer, "in_doubt");
-  declare(rows, local, "retry members members_unchanged disk_lost presumptions_differ");
+  declare(rows, local, "apply retry members members_unchanged disk_lost presumptions_differ");
   return rows;
 }
 
@@ -202,29 +202,6 @@ Event event_named(std::string_view name) {
 #undef QUINTET_NAMED
   const auto found = events.find(name);
   return found == events.end() ? Event::other : found->second;
-}
-
-bool is_among(std::string_view event, std::string_view names) {
-  while (!names.empty()) {
-    if (take_item(names, ' ') == event) {
-      return true;
-    }
-  }
-  return false;
-}
-
-std::string_view kind_name(EventKind kind) {
-  switch (kind) {
-    case EventKind::message:
-      return "message";
-    case EventKind::timer:
-      return "timer";
-    case EventKind::sync:
-      return "sync";
-    case EventKind::local:
-      break;
-  }
-  return "local";
 }
 
 const EventType* declared_event(Author author, std::uint32_t phase, std::string_view name,

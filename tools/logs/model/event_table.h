@@ -21,7 +21,6 @@ enum class EventKind : std::uint8_t {
   timer,    // a timer expired
   sync,     // the node wrote a record that must reach the disk, perhaps because of a message
 };
-std::string_view kind_name(EventKind kind);
 
 /// The part that an event plays in an operation.
 enum class Duty : std::uint8_t {
@@ -72,9 +71,6 @@ struct EventType {
   std::string_view place;  // the name of the field that holds the slot or log index
   bool covers = false;     // the event concerns all entries up to that slot or index
 };
-
-/// Whether `event` is in the blank-separated list `names`, such as an EventType's `sent_at`.
-bool is_among(std::string_view event, std::string_view names);
 
 /// Looks up the event of a line with these `fields`. `phase` matters only for lines of servers.
 /// Returns null if the event is not declared.

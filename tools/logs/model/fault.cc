@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <array>
-#include <vector>
 
 #include "tools/logs/files/log_lines.h"
 
@@ -27,22 +26,6 @@ std::uint32_t node_named(std::string_view word) {
   return static_cast<std::uint32_t>(number_of(word).value_or(0));
 }
 
-/// Returns all links between different groups of a partition such as "1,2|3,4,5".
-NodeLinks links_between_groups(std::string_view groups) {
-  NodeLinks links;
-  NodeSet earlier;
-  while (!groups.empty()) {
-    NodeSet group = nodes_in_field(take_item(groups, '|'));
-    for (const std::uint32_t one : group) {
-      for (const std::uint32_t other : earlier) {
-        links.insert({{one, other}, {other, one}});
-      }
-    }
-    earlier.merge(group);
-  }
-  return links;
-}
-
 }  // namespace
 
 std::string_view name_of(Role role) {
@@ -53,34 +36,20 @@ Role role_named(std::string_view name) {
   return enumerator_named<Role>(role_names, name);
 }
 
-Fault fault_from_text(std::uint32_t node, std::string_view what) {
-  Fault fault{.kind = enumerator_named<Fault::Kind>(fault_kind_names, take_item(what, ' ')),
-              .node = node};
-  const std::string_view first = take_item(what, ' ');
-  if (fault.kind == Fault::Kind::kill) {
-    fault.role = role_named(first);
-  } else if (fault.kind == Fault::Kind::partition) {
-    fault.links = links_between_groups(first);
-  } else if (fault.kind == Fault::Kind::cut || fault.kind == Fault::Kind::slow) {
-    const std::string_view second = take_item(what, ' ');
-    const std::uint32_t from = node == 0 ? node_named(first) : node;
-    const std::uint32_t to = node_named(second == "to" ? take_item(what, ' ') : second);
-    if (from != 0 && to != 0 && from != to) {
-      fault.links = second == "to" ? NodeLinks{{from, to}} : NodeLinks{{from, to}, {to, from}};
-    }
-  }
-  return fault;
-}
-
 Fault fault_in(std::string_view fields) {
-  const std::string what = text_in(fields, "what");
-  Fault fault = fault_from_text(static_cast<std::uint32_t>(number_in(fields, "on")),
-                                what.empty() ? text_in(fields, "fault") : what);
-  if (const auto links = find_field(fields, "links")) {
-    fault.links = links_in_field(*links);
+  const std::string what = text_in(fields, find_field(fields, "what") ? "what" : "fault");
+  std::string_view words = what;  // "kill acceptor of 2"
+  Fault fault{.kind = enumerator_named<Fault::Kind>(fault_kind_names, take_item(words, ' ')),
+              .node = static_cast<std::uint32_t>(number_in(fields, "on"))};
+  if (fault.kind == Fault::Kind::kill) {
+    fault.role = role_named(find_field(fields, "role").value_or(take_item(words, ' ')));
   }
-  if (const auto role = find_field(fields, "role")) {
-    fault.role = role_named(*role);
+  for (std::string_view links = find_field(fields, "links").value_or(""); !links.empty();) {
+    std::string_view link = take_item(links, ',');
+    const std::uint32_t from = node_named(take_item(link, '>'));
+    if (const std::uint32_t to = node_named(link); from != 0 && to != 0 && from != to) {
+      fault.links.emplace(from, to);
+    }
   }
   return fault;
 }
@@ -92,18 +61,6 @@ NodeSet nodes_in_field(std::string_view field) {
   }
   nodes.erase(0);
   return nodes;
-}
-
-NodeLinks links_in_field(std::string_view field) {
-  NodeLinks links;
-  while (!field.empty()) {
-    std::string_view link = take_item(field, ',');
-    const std::uint32_t from = node_named(take_item(link, '>'));
-    if (const std::uint32_t to = node_named(link); from != 0 && to != 0 && from != to) {
-      links.emplace(from, to);
-    }
-  }
-  return links;
 }
 
 }  // namespace kv::logs

@@ -67,13 +67,7 @@ struct Fault {
 /// Parses the fields of a `fault_begins` or `fault_ends` line.
 Fault fault_in(std::string_view fields);
 
-/// Parses a fault's description, such as "partition 1,2|3,4,5". Releases before 0.4.0 log only that
-/// text.
-Fault fault_from_text(std::uint32_t node, std::string_view what);
-
 /// Parses a list such as "1,2,3". Skips items that are not numbers.
 NodeSet nodes_in_field(std::string_view field);
-/// Parses a list such as "1>2,2>1". Skips items that are not links.
-NodeLinks links_in_field(std::string_view field);
 
 }  // namespace kv::logs

@@ -104,29 +104,22 @@ void Members::see_two_phase(const Step& step) {
   last_logged_ = std::max(last_logged_, number);
 }
 
-/// Updates the members from a Paxos line. Before release 0.6.0, a `leader` line does not name the
-/// slot from which its member list applies. The list is then taken to apply from the first slot
-/// that is not chosen yet.
 void Members::see_paxos(const Step& step) {
   const Voters voters = voters_in(step);
-  const std::uint64_t stated =
+  const std::uint64_t from =
       number_in(step, step.id == Event::leader ? "members_from" : "from_slot");
-  const std::uint64_t from = stated != 0 ? stated : number_in(step, "chosen") + 1;
-  if (!voters.lists.empty() && (stated != 0 || from > version_)) {
+  if (!voters.lists.empty()) {
     from_slot_[from] = voters.lists.front();
     keep_latest(from_slot_);
     renew(from, voters.lists.front());
   }
 }
 
-/// Raft paper, section 6: a leader uses the last member list in its log, committed or not. Before
-/// release 0.6.0, a new leader does not log its member list, so the newest known list is assumed.
+/// Raft paper, section 6: a leader uses the last member list in its log, committed or not.
 void Members::see_raft(const Step& step) {
   Voters voters = voters_in(step);
   if (!voters.lists.empty()) {
     renew(number_in(step, "term"), voters.lists.front());
-  } else if (!now_.empty()) {
-    voters.lists = {now_};
   }
   of_leader_[step.node][step.at] = std::move(voters);
   keep_latest(of_leader_[step.node]);

@@ -177,10 +177,10 @@ bool Places::has(std::uint64_t index) const {
   return is_in_range && first <= index && index <= last;
 }
 
-Places places_agreed_in(const Step& step) {
-  return {.first = number_in(step, "first"),
-          .last = place_in(type_of(step), step.rest).value_or(0),
-          .ranges = field_of(step, "slots")};
+Places places_in(const Step& step) {
+  const EventType& type = type_of(step);
+  const std::uint64_t last = place_in(type, step.rest).value_or(0);
+  return {type.covers ? number_in(step, "first") : last, last, field_of(step, "slots")};
 }
 
 std::uint32_t Message::fetcher() const {

@@ -104,8 +104,8 @@ struct Places {
 
   bool has(std::uint64_t index) const;
 };
-/// Returns the slots or log indexes that an `accepted` or `acknowledged` line confirms.
-Places places_agreed_in(const Step& step);
+/// Returns the slots or log indexes that a step inside a node is about.
+Places places_in(const Step& step);
 
 /// One message, built from its `send` line, its `receive` line, or both. The struct holds pointers
 /// into the earlier of these lines, so that line must outlive the struct.

@@ -1,5 +1,6 @@
-// The class that implements protocol_claims.h. Its methods are in protocol_claims.cc,
-// transaction_claims.cc (two-phase commit) and round_claims.cc (Paxos and Raft).
+// Finds the claims (statements that the logs prove) about an operation of phases 3 to 5, between
+// its request and its answer: which messages and syncs it caused, and which replicas did not
+// answer.
 #pragma once
 
 #include <algorithm>
@@ -21,30 +22,26 @@ const std::ranges::range_value_t<Range>* first_of(const Range& range, Fits fits)
   return found == range.end() ? nullptr : &*found;
 }
 
+/// Replaces the generic role `replica` in each claim by the role that the node had at that time.
+void find_roles(const ClusterState& cluster, Scene& scene);
+
 class ClaimFinder {
  public:
+  /// The caller must have set the scene's `asked`, `writes` and `has_succeeded`.
   ClaimFinder(const OperationSteps& steps, Scene& scene);
 
-  void add_write();
-  void add_read();
-  void add_ballots();
-  void add_fetches();
-  void add_failures();
-  std::uint32_t syncs() const { return static_cast<std::uint32_t>(syncs_.size()); }
+  /// Adds the operation's claims to the scene, unsorted. Sets `lead`, `syncs` and `has_cost`, and
+  /// clears `is_usual` if a replica did not answer.
+  void add_claims();
 
  private:
-  /// One attempt to commit the write: a leader has given it a slot or a log index.
-  struct Attempt {
-    const Step* begin = nullptr;
-    std::uint64_t index = 0;
-  };
-  /// One leader's effort to get the write's slot or log index decided. The round starts at the time
-  /// `begin`.
+  /// One leader's effort to get the write's slot or log index decided.
   struct Round {
+    const LoggedAttempt& attempt;
     std::uint32_t leader = 0;
-    std::uint64_t index = 0;
-    Micros begin = 0;
     const Step* decision = nullptr;
+    std::uint64_t index = attempt.index;
+    Micros begin = attempt.begin->at;
     NodeSet agreed{};  // the nodes whose agreement the leader had before the decision
     NodeSet asked{};
     NodeSet answered{};
@@ -53,7 +50,12 @@ class ClaimFinder {
     Micros last_at = 0;      // the time of the round's last message before the decision
   };
 
-  // protocol_claims.cc
+  // claim_finder.cc
+  void add_write();
+  void add_read();
+  void add_ballots();
+  void add_fetches();
+  void add_failures();
   Claim& add(Claim claim) { return scene_.claims.emplace_back(std::move(claim)); }
   Claim& add(Fact fact, Micros at, std::uint32_t node, Role role);
   void add_once(Claim claim);
@@ -66,22 +68,24 @@ class ClaimFinder {
   bool add_confirmation(const Interval& when, bool is_granted);
 
   // transaction_claims.cc: two-phase commit
-  void add_transaction(const Step& begin);
-  void add_vote(const Message& vote, const std::vector<Message>& items, Micros decided_at);
-  void add_outcome(const Step& decision, const std::vector<Message>& items);
-  bool is_on_disk(const Message& reply, Duty recorded_by);
+  void add_transaction(const LoggedAttempt& attempt);
+  void add_vote(const Message& vote, const std::vector<Message>& items,
+                const LoggedAttempt& attempt);
+  void add_outcome(const Step& decision, const std::vector<Message>& items,
+                   const LoggedAttempt& attempt);
+  bool is_on_disk(const Message& reply, const Step* record);
 
   // round_claims.cc: Paxos and Raft
   Voters voters_of(const Round& round, Micros at) const;
-  void add_attempt(const Attempt& attempt);
+  void add_attempt(const LoggedAttempt& attempt);
   void add_round(Round& round);
   void add_requests(Round& round);
   bool is_late(const Message& reply, const Round& round) const;
   void add_replies(Round& round);
   void add_own_copy(Round& round);
   void add_failed_round(const Round& round);
-  bool is_applied(const Step& step, const std::vector<Attempt>& attempts) const;
-  void add_learners(const std::vector<Attempt>& attempts);
+  bool is_applied(const Step& step) const;
+  void add_learners();
 
   const OperationSteps& steps_;
   const RunFacts& run_;

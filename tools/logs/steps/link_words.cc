@@ -46,6 +46,10 @@ std::vector<NodeSet> sides_of(const NodeLinks& links, const NodeSet& nodes) {
 
 }  // namespace
 
+std::string node_text(std::uint32_t node) {
+  return "node " + std::to_string(node);
+}
+
 std::string nodes_text(const NodeSet& nodes) {
   std::string text = side_text(nodes);
   const std::size_t last_comma = text.rfind(',');

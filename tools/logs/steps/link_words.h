@@ -8,6 +8,7 @@
 
 namespace kv::logs {
 
+std::string node_text(std::uint32_t node);
 /// Returns a text such as "node 2" or "nodes 1, 2 and 3".
 std::string nodes_text(const NodeSet& nodes);
 

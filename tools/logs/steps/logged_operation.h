@@ -27,17 +27,32 @@ struct LoggedOperation {
   bool is_abandoned = false;  // the client has stopped waiting for the operation
 };
 
+/// One attempt to commit a write, with the lines that OperationFinder finds for it.
+struct LoggedAttempt {
+  const Step* begin = nullptr;
+  std::uint64_t index = 0;
+  std::vector<const Step*> lines{};
+
+  /// Returns the first line with this duty in `round`, or null. If `node` is given, the line must
+  /// be that node's, or be about that node's agreement.
+  const Step* first(Duty duty, std::string_view round, std::uint32_t node = 0) const;
+};
+
 /// The log lines about one operation. All steps point into `window`.
 struct OperationSteps {
   const LoggedOperation& operation;
   const RunLog& log;
   StepWindow window;
+  const Step* call = nullptr;           // the client's `request` line
+  const Step* end = nullptr;            // the client's line that ends the operation
   std::vector<const Step*> requests{};  // the servers' `request` lines
   std::vector<const Step*> answers{};   // the servers' `answer` lines
   std::vector<const Step*> own{};       // the other lines that name the operation
   Interval at_server{};                 // from the first request to the last answer
   bool has_id = true;
-  bool is_read = false;  // the operation is a GET
+  std::vector<LoggedAttempt> attempts{};  // those that began before the last answer
 };
+
+OperationSteps steps_of(const LoggedOperation& operation, const RunLog& log);
 
 }  // namespace kv::logs

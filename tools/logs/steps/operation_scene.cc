@@ -8,7 +8,7 @@
 #include "common/core/text/capitals.h"
 #include "common/core/utf8.h"
 #include "tools/logs/files/log_lines.h"
-#include "tools/logs/steps/protocol_claims.h"
+#include "tools/logs/steps/claim_finder.h"
 #include "tools/logs/steps/step_words.h"
 
 namespace kv::logs {
@@ -27,8 +27,6 @@ class OperationScene {
   Scene make() &&;
 
  private:
-  const Step* sort_steps();
-  void find_steps_without_id(const Step& request);
   Claim& add(Fact fact, const Step& step);
   void add_request(const Step& request);
   void add_connection(const Step& request);
@@ -39,85 +37,30 @@ class OperationScene {
   void add_end();
 
   const LoggedOperation& operation_;
-  OperationSteps steps_;
+  const OperationSteps steps_;
   Scene scene_;
   std::string_view verb_;
   // How many of the last answers were for retries that the store recognized and did not execute
   // again.
   std::ptrdiff_t repetitions_ = 0;
-  const Step* end_ = nullptr;  // the client's line that ends the operation
 };
 
 OperationScene::OperationScene(const LoggedOperation& operation, const RunLog& log)
     : operation_(operation),
-      steps_{.operation = operation,
-             .log = log,
-             .window = log.between({operation.when.begin, operation.lines_until})},
+      steps_(steps_of(operation, log)),
       scene_{.at = operation.when.end,
              .phase = operation.run.phase,
              .is_leaderless = operation.run.is_leaderless,
              .title = operation.title,
              .op = operation.id,
              .asked = operation.target} {
-  const Step* request = sort_steps();
-  request = request != nullptr || steps_.requests.empty() ? request : steps_.requests.front();
+  repetitions_ = std::ranges::count(steps_.own, Event::repetition, &Step::id);
+  const Step* const request =
+      steps_.call != nullptr || steps_.requests.empty() ? steps_.call : steps_.requests.front();
   if (request != nullptr) {
     verb_ = verb_of(*request);
     scene_.writes = is_write_verb(verb_);
     scene_.title = scene_.title.empty() ? title_of(*request) : scene_.title;
-  }
-}
-
-/// Sorts the operation's lines into the lists of steps_. Returns the client's request line, or null
-/// if it is not logged.
-const Step* OperationScene::sort_steps() {
-  const Step* at_client = nullptr;
-  bool is_asked_anew = false;  // set by a request after the end, which belongs to another scene
-  for (const Step& step : steps_.window) {
-    const bool is_over = step.at > operation_.when.end;
-    if (step.op != operation_.id) {
-      continue;
-    }
-    if (step.author == Author::client) {
-      at_client = step.duty == Duty::request ? &step : at_client;
-      end_ = step.duty == Duty::answer && !is_over ? &step : end_;
-    } else if (step.duty == Duty::request && is_over) {
-      is_asked_anew = true;
-    } else if (step.duty == Duty::request) {
-      steps_.requests.push_back(&step);
-    } else if (step.duty == Duty::answer && !is_over && !steps_.requests.empty()) {
-      steps_.answers.push_back(&step);
-    } else if (step.duty != Duty::answer && !is_asked_anew) {
-      repetitions_ += step.id == Event::repetition ? 1 : 0;
-      steps_.own.push_back(&step);
-    }
-  }
-  return at_client;
-}
-
-/// Finds the steps of a request that its client sent without an ID. Only its `request` and `answer`
-/// lines identify such a request; its other steps name only the key, and could belong to another
-/// request for that key. So these steps are used only if no other write of the key was in flight,
-/// or if the request succeeded and each event occurs only once.
-void OperationScene::find_steps_without_id(const Step& request) {
-  const std::string_view key = field_of(request, "key");
-  std::vector<const Step*> found;
-  std::set<std::string_view> events;
-  bool is_clear = scene_.has_succeeded;
-  for (const Step& step : steps_.window) {
-    const bool is_of_read = step.id == Event::read_query || step.id == Event::read_grant;
-    const bool is_of_write = step.id == Event::forwarded || step.id == Event::forward_reply ||
-                             step.duty == Duty::begins || step.duty == Duty::names;
-    const bool is_meanwhile = step.at >= request.at && step.at <= steps_.at_server.end;
-    if ((scene_.writes ? is_of_write : is_of_read) && is_meanwhile && step.op.empty() &&
-        !key.empty() && field_of(step, "key") == key) {
-      found.push_back(&step);
-      is_clear = is_clear && events.insert(step.event).second;
-    }
-  }
-  if (is_clear || (scene_.writes && operation_.is_alone)) {
-    steps_.own = std::move(found);
-    steps_.has_id = false;
   }
 }
 
@@ -215,20 +158,21 @@ void OperationScene::add_answer(const Step& answer) {
   claim.to = 0;
   claim.name = verb_ == "get" && result == "ok" ? "VALUE" : in_capitals(escaped(result));
   // A client that has sent a write twice takes a refusal as UNKNOWN, and waits no longer.
-  const bool is_overruled = end_ != nullptr && end_->id == Event::answer && !has_result(end_) &&
-                            field_of(*end_, "result") == "unknown" &&
-                            answer.node == steps_.answers.back()->node;
+  const bool is_overruled =
+      steps_.end != nullptr && steps_.end->id == Event::answer && !has_result(steps_.end) &&
+      field_of(*steps_.end, "result") == "unknown" && answer.node == steps_.answers.back()->node;
   claim.fate = operation_.is_abandoned || (is_overruled && is_stores_answer(answer))
                    ? Fate::abandoned
                    : Fate::untold;
   if (is_overruled && !is_stores_answer(answer)) {
     claim.text = "one copy of the write got " + std::exchange(claim.name, "UNKNOWN") +
                  ", but the client has sent another, which may take effect";
-  } else if (end_ != nullptr && type_of(*end_).kind == EventKind::message && has_result(end_) &&
-             std::ranges::count_if(steps_.answers, has_result) == 1 && !operation_.was_answered) {
+  } else if (steps_.end != nullptr && type_of(*steps_.end).kind == EventKind::message &&
+             has_result(steps_.end) && std::ranges::count_if(steps_.answers, has_result) == 1 &&
+             !operation_.was_answered) {
     claim.fate = Fate::received;
-    claim.text = text_in(end_->rest, "why");
-    if (const auto value = find_field(end_->rest, "value");
+    claim.text = text_in(steps_.end->rest, "why");
+    if (const auto value = find_field(steps_.end->rest, "value");
         value && unquoted(*value).size() <= value_bytes_max) {
       claim.value = unquoted(*value);
     }
@@ -248,14 +192,17 @@ void OperationScene::add_work(const Step& step) {
 /// Adds a step if the client gave up without an answer. A simulated client that gives up logs
 /// `answered` with the result `unknown`, although no server said so.
 void OperationScene::add_end() {
-  const bool is_unknown = end_->id == Event::answered && field_of(*end_, "result") == "unknown";
+  const bool is_unknown =
+      steps_.end->id == Event::answered && field_of(*steps_.end, "result") == "unknown";
   const bool was_told = std::ranges::any_of(
       steps_.answers, [](const Step* answer) { return field_of(*answer, "result") == "unknown"; });
-  if (type_of(*end_).kind != EventKind::message || (is_unknown && !was_told)) {
+  if (type_of(*steps_.end).kind != EventKind::message || (is_unknown && !was_told)) {
     scene_.is_usual = false;
-    Claim& claim = add(Fact::gives_up, *end_);
-    claim.name = is_unknown ? "gives up" : end_->id == Event::not_sent ? "not done" : end_->event;
-    claim.text = text_in(end_->rest, "why");
+    Claim& claim = add(Fact::gives_up, *steps_.end);
+    claim.name = is_unknown                          ? "gives up"
+                 : steps_.end->id == Event::not_sent ? "not done"
+                                                     : steps_.end->event;
+    claim.text = text_in(steps_.end->rest, "why");
   }
 }
 
@@ -269,23 +216,13 @@ Scene OperationScene::make() && {
     const Step& last = *steps_.requests.back();
     scene_.asked = last.node;
     scene_.transport = in_capitals(escaped(field_of(last, "transport")));
-    const bool is_answered = !steps_.answers.empty() && steps_.answers.back() > &last;
-    steps_.at_server = {steps_.requests.front()->at,
-                        is_answered ? steps_.answers.back()->at : scene_.at};
     std::ranges::for_each(steps_.own, [this](const Step* step) { add_work(*step); });
   }
   if (scene_.phase > 2 && !steps_.requests.empty()) {
-    if (operation_.is_reused) {
-      steps_.own.clear();
-      steps_.has_id = false;
-    } else if (steps_.own.empty()) {
-      find_steps_without_id(*steps_.requests.front());
-    }
-    steps_.is_read = verb_ == "get";
-    add_protocol_claims(steps_, scene_);
+    ClaimFinder{steps_, scene_}.add_claims();
   }
   std::ranges::for_each(steps_.answers, [this](const Step* answer) { add_answer(*answer); });
-  if (end_ != nullptr) {
+  if (steps_.end != nullptr) {
     add_end();
   }
   std::ranges::stable_sort(scene_.claims, {},

@@ -7,15 +7,6 @@
 namespace kv::logs {
 namespace {
 
-bool is_decision_of(const Step& step, std::uint64_t index) {
-  return step.duty == Duty::decides && place_in(type_of(step), step.rest) >= index;
-}
-
-bool is_agreement_on(const Step& step, std::uint64_t index, std::string_view round) {
-  return step.duty == Duty::agrees && (step.round.empty() || step.round == round) &&
-         places_agreed_in(step).has(index);
-}
-
 /// Sets the claim's count of votes, as in "3 of 5". The count is left out while a change of members
 /// needs a majority of both the old and the new members, because no single count would be true.
 void count_in(Claim& claim, const NodeSet& agreed, const Voters& voters) {
@@ -42,9 +33,8 @@ Voters ClaimFinder::voters_of(const Round& round, Micros at) const {
 
 /// Adds the claims of one attempt to commit the write. In Raft, an attempt may span two leaders'
 /// terms, because the next leader commits an inherited entry without proposing it again.
-void ClaimFinder::add_attempt(const Attempt& attempt) {
+void ClaimFinder::add_attempt(const LoggedAttempt& attempt) {
   const Step& begin = *attempt.begin;
-  const StepWindow later{&begin, steps_.window.data() + steps_.window.size()};
   const Step* const adoption = first_of(steps_.window, [&](const Step& step) {
     return step.id == Event::adopt && step.round == round_ &&
            number_in(step, "slot") == attempt.index;
@@ -57,39 +47,24 @@ void ClaimFinder::add_attempt(const Attempt& attempt) {
     claim.first = claim.last = attempt.index;
     claim.count = static_cast<std::uint32_t>(commands);
   }
-  Round round{.leader = begin.node, .index = attempt.index, .begin = begin.at};
-  round.decision = first_of(later, [&](const Step& step) {
-    return step.node == begin.node && step.round == round_ && is_decision_of(step, attempt.index);
-  });
+  Round round{attempt, begin.node, attempt.first(Duty::decides, round_)};
   add_round(round);
-  const Step* const commit = first_of(later, [&](const Step& step) {
-    return is_decision_of(step, attempt.index) && step.at <= steps_.at_server.end;
-  });
-  const bool has_survived = std::ranges::any_of(steps_.own, [&](const Step* step) {
-    return commit != nullptr && step > commit && step->node == commit->node &&
-           step->duty == Duty::applies && number_in(*step, "index") == attempt.index;
-  });
-  const bool is_inherited = has_survived && std::ranges::any_of(later, [&](const Step& step) {
-                              return step.id == Event::leader && step.round == commit->round &&
-                                     number_in(step, "last") > attempt.index;
-                            });
-  if (round.decision == nullptr && is_inherited) {
-    round_ = commit->round;
-    scene_.lead = commit->node;
+  const auto commit = std::ranges::find(attempt.lines, Duty::decides, &Step::duty);
+  if (round.decision == nullptr && commit != attempt.lines.end() &&
+      (*commit)->at <= steps_.at_server.end) {
+    round_ = (*commit)->round;
+    scene_.lead = (*commit)->node;
     scene_.is_usual = false;
-    round = {.leader = commit->node, .index = attempt.index, .begin = begin.at, .decision = commit};
-    add_round(round);
+    Round next{attempt, scene_.lead, *commit};
+    add_round(next);
   }
 }
 
 void ClaimFinder::add_round(Round& round) {
-  const StepWindow since_begin = part_of(steps_.window, {round.begin, INT64_MAX});
-  for (const Step& step : since_begin) {
-    if (&step == round.decision) {
-      break;
-    }
-    if (step.node == round.leader && is_agreement_on(step, round.index, round_)) {
-      round.agreed.insert(step.from);
+  for (const Step* const step : round.attempt.lines) {
+    if (step->duty == Duty::agrees && step->round == round_ &&
+        (round.decision == nullptr || step < round.decision)) {
+      round.agreed.insert(step->from);
     }
   }
   add_requests(round);
@@ -128,10 +103,7 @@ void ClaimFinder::add_requests(Round& round) {
 /// Adds the leader's own copy of the entry. It is shown after the messages that leave at the same
 /// time.
 void ClaimFinder::add_own_copy(Round& round) {
-  const Step* const own = first_of(steps_.window, [&](const Step& step) {
-    return step.node == round.leader && step.from == round.leader && step.at >= round.begin &&
-           is_agreement_on(step, round.index, round_);
-  });
+  const Step* const own = round.attempt.first(Duty::agrees, round_, round.leader);
   if (own == nullptr) {
     return;
   }
@@ -159,10 +131,7 @@ bool ClaimFinder::is_late(const Message& reply, const Round& round) const {
   const auto has_sender = [&reply](const NodeSet& list) { return list.contains(reply.from); };
   const Voters voters = voters_of(round, round.decision->at);
   return (voters.lists.empty() || std::ranges::any_of(voters.lists, has_sender)) &&
-         std::ranges::any_of(steps_.window, [&](const Step& step) {
-           return &step > round.decision && step.node == round.leader && step.from == reply.from &&
-                  is_agreement_on(step, round.index, round_);
-         });
+         round.attempt.first(Duty::agrees, round_, reply.from) != nullptr;
 }
 
 /// Adds each replica's first reply to arrive. Replies that the decision did not wait for are shown
@@ -241,19 +210,20 @@ void ClaimFinder::add_failed_round(const Round& round) {
 
 /// Whether this step applies the write. For a write without an ID, only the slot or index shows
 /// which write of that key is applied.
-bool ClaimFinder::is_applied(const Step& step, const std::vector<Attempt>& attempts) const {
+bool ClaimFinder::is_applied(const Step& step) const {
+  const std::vector<LoggedAttempt>& attempts = steps_.attempts;
   if (step.duty != Duty::applies || steps_.has_id) {
     return step.duty == Duty::applies && step.op == scene_.op;
   }
   return step.op.empty() && scene_.has_succeeded && attempts.size() == 1 &&
-         place_in(type_of(step), step.rest) == attempts.front().index &&
+         places_in(step).last == attempts.front().index &&
          field_of(step, "key") == field_of(*attempts.front().begin, "key");
 }
 
 /// Adds the steps by which the other replicas learn the decision. The leader immediately informs
 /// the replica whose client is waiting; a Raft leader does so with `forward_reply`. The remaining
 /// replicas learn the decision from a later message that the leader would send anyway.
-void ClaimFinder::add_learners(const std::vector<Attempt>& attempts) {
+void ClaimFinder::add_learners() {
   round_.clear();
   std::set<std::uint64_t> repeated;
   NodeSet told;
@@ -262,17 +232,18 @@ void ClaimFinder::add_learners(const std::vector<Attempt>& attempts) {
     told.insert(scene_.asked);
   }
   for (const Step& step : steps_.window) {
-    if (!is_applied(step, attempts)) {
+    if (!is_applied(step)) {
       continue;
     }
-    const std::uint64_t index = place_in(type_of(step), step.rest).value_or(0);
+    const std::uint64_t index = places_in(step).last;
     const bool waits = scene_.phase == 4 && step.node == scene_.asked && step.node != scene_.lead &&
                        step.at <= steps_.at_server.end;
     const Message* const news = first_of(messages_, [&](const Message& each) {
       return waits && each.to == step.node && each.chosen >= index && each.arrived_by(step.at);
     });
     const bool decides = std::ranges::any_of(steps_.window, [&](const Step& each) {
-      return each.node == step.node && &each < &step && is_decision_of(each, index);
+      return each.node == step.node && &each < &step && each.duty == Duty::decides &&
+             places_in(each).has(index);
     });
     const std::size_t before = scene_.claims.size();
     if (news != nullptr && told.insert(step.node).second) {
@@ -286,7 +257,7 @@ void ClaimFinder::add_learners(const std::vector<Attempt>& attempts) {
         add(skipped == "repetition" ? Fact::repetition : Fact::skips, step.at, step.node,
             scene_.phase == 4 ? Role::learner : Role::replica);
       }
-    } else if (!decides && !attempts.empty() && told.insert(step.node).second) {
+    } else if (!decides && !steps_.attempts.empty() && told.insert(step.node).second) {
       add(Fact::apply, step.at, step.node, scene_.phase == 4 ? Role::learner : Role::follower)
           .shown_at = answers_within(step.node, {step.at, INT64_MAX}) ? step.at : INT64_MAX;
     }

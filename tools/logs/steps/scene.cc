@@ -10,9 +10,6 @@
 namespace kv::logs {
 namespace {
 
-/// Messages to different nodes count as one broadcast if they leave within this time.
-constexpr Micros broadcast_time_max = 20'000;
-
 bool has_all(const NodeSet& nodes, const NodeSet& part) {
   return std::ranges::includes(nodes, part);
 }

@@ -15,6 +15,9 @@
 
 namespace kv::logs {
 
+/// Messages to different nodes count as one broadcast if they leave within this time.
+inline constexpr Micros broadcast_time_max = 20'000;
+
 /// The kinds of statements that a Claim can make. In the comments below, "the node" is the claim's
 /// `from`, and names such as `to` and `count` are its other fields. The tests in tests/claims/
 /// check each kind against a simulator.

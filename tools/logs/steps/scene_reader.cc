@@ -8,7 +8,7 @@
 
 #include "tools/logs/files/log_lines.h"
 #include "tools/logs/files/seen_lines.h"
-#include "tools/logs/steps/protocol_claims.h"
+#include "tools/logs/steps/claim_finder.h"
 #include "tools/logs/steps/step_words.h"
 
 namespace kv::logs {
@@ -441,27 +441,26 @@ void SceneReader::add_scene(Scene scene) {
   scenes_.push_back(std::move(scene));
 }
 
-Result<> read_scenes(const std::vector<std::string>& files,
-                     const std::function<void(const Scene&)>& take) {
+Result<std::vector<TimedLine>> lines_in(const std::vector<std::string>& files,
+                                        std::string_view unwanted) {
   std::vector<TimedLine> lines;
-  SeenLines seen;  // skips duplicates: a client's lines are also in the run's client.log
+  SeenLines seen;  // a client's lines are also in the run's client.log, and users keep copies
   std::size_t bytes = 0;
   const Result<> read = read_timed_lines(files, [&](Micros at, std::string_view line) {
-    bytes += line.size() + 1;
     if (bytes <= finished_log_bytes_max &&
-        (head_of(fields_of(line)).name.empty() || !seen.again(line))) {
+        (unwanted.empty() || head_of(fields_of(line)).event != unwanted) && !seen.again(line)) {
+      bytes += line.size();
       lines.push_back({at, std::string{line}});
     }
   });
   if (!read || bytes > finished_log_bytes_max) {
-    return read ? Error{fmt::format("the logs have more than {} MiB, the limit for showing steps: "
-                                    "name a folder with smaller logs",
+    return read ? Error{fmt::format("the logs have more than {} MiB, the limit for showing a whole "
+                                    "run: name a folder with smaller logs",
                                     finished_log_bytes_max >> 20)}
                 : read.error();
   }
   std::ranges::stable_sort(lines, {}, &TimedLine::at);
-  read_scenes(lines, SceneReader{}, take);
-  return {};
+  return lines;
 }
 
 void read_scenes(const std::vector<TimedLine>& lines, SceneReader reader,

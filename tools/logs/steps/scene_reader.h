@@ -134,18 +134,17 @@ class SceneReader {
   Micros noticed_at_ = INT64_MIN / 2;
 };
 
-/// The limit on the total size of the logs that read_scenes() reads from files.
-inline constexpr std::size_t finished_log_bytes_max = std::size_t{512} * 1024 * 1024;
-/// Passes the scenes of these logs to `take`. Fails if a file can't be read, or if the files
-/// together exceed `finished_log_bytes_max`.
-Result<> read_scenes(const std::vector<std::string>& files,
-                     const std::function<void(const Scene&)>& take);
-
 /// A log line with its timestamp.
 struct TimedLine {
   Micros at = 0;
   std::string text;
 };
+/// The limit on the total size of the lines that lines_in() returns.
+inline constexpr std::size_t finished_log_bytes_max = std::size_t{1024} * 1024 * 1024;
+/// Returns the lines of these logs in time order, without copies. The lines of the event
+/// `unwanted` are left out. Fails if a file can't be read, or beyond `finished_log_bytes_max`.
+Result<std::vector<TimedLine>> lines_in(const std::vector<std::string>& files,
+                                        std::string_view unwanted = {});
 /// Passes the scenes of a finished run to `take`. `lines` must be in time order.
 void read_scenes(const std::vector<TimedLine>& lines, SceneReader reader,
                  const std::function<void(const Scene&)>& take);

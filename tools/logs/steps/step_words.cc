@@ -8,9 +8,6 @@
 #include <variant>
 
 #include "common/core/utf8.h"
-#include "phase3_2pc/catalogue/labels.h"
-#include "phase4_paxos/catalogue/labels.h"
-#include "phase5_raft/catalogue/labels.h"
 
 namespace kv::logs {
 namespace {
@@ -62,9 +59,8 @@ constexpr StepWords all_words[] = {
     {0, Fact::answer, "", "the skeleton sends the result back", "", "rpc"},
 
     // Two-phase commit.
-    {3, Sent::forward, two_phase::labels::forward.name, "to the key's coordinator"},
-    {3, Sent::vote_request, two_phase::labels::prepare.name, "lock the key, and vote",
-     "2PC, phase 1"},
+    {3, Sent::forward, "", "to the key's coordinator"},
+    {3, Sent::vote_request, "", "lock the key, and vote", "2PC, phase 1"},
     {3, Sent::vote_yes, "vote yes", "now only the coordinator may decide"},
     {3, Sent::vote_no, "vote no", "another write has locked the key", "", Reason::busy},
     {3, Sent::vote_no, "vote no", "it has already told others that the transaction aborts", "",
@@ -80,7 +76,7 @@ constexpr StepWords all_words[] = {
     {3, Fact::abort, "decide", "abort: the yes of a replica is missing"},
     {3, Sent::commit, "commit", "apply it, and unlock the key", "2PC, phase 2"},
     {3, Sent::abort, "abort", "drop the write, and unlock the key", "2PC, phase 2"},
-    {3, Sent::ack, two_phase::labels::ack.name, "the coordinator may forget the transaction"},
+    {3, Sent::ack, "", "the coordinator may forget the transaction"},
     {3, Fact::no_ack, "no ack",
      "in 2PC the abort is final. Quintet says UNKNOWN because members can be removed: a replica "
      "that remains alone with its yes would commit"},
@@ -88,38 +84,29 @@ constexpr StepWords all_words[] = {
     {3, Fact::commits_at_last, "commit",
      "the decision has come: apply the write, and unlock the key"},
     {3, Fact::aborts_at_last, "abort", "the decision has come: drop the write, and unlock the key"},
-    {3, Sent::members_proposal, two_phase::labels::members_proposal.name,
-     "proposes a list of members"},
-    {3, Sent::members_promise, two_phase::labels::members_promise.name,
-     "each member that stays must agree"},
-    {3, Sent::members_news, two_phase::labels::members_news.name,
-     "the member list is now in force"},
+    {3, Sent::members_proposal, "", "proposes a list of members"},
+    {3, Sent::members_promise, "", "each member that stays must agree"},
+    {3, Sent::members_news, "", "the member list is now in force"},
 
     // Paxos.
-    {without_leader, Sent::heartbeat, paxos::labels::heartbeat.name,
-     "is my ballot still the highest?"},
+    {without_leader, Sent::heartbeat, "heartbeat", "is my ballot still the highest?"},
     {without_leader, Fact::confirmation, "still highest", "a majority has confirmed it"},
     {without_leader, Fact::steps_down, "gives up", "it has heard of a higher ballot", "",
      Reason::higher_round},
     {without_leader, Fact::steps_down, "gives up", "an acceptor has refused its ballot", "",
      Reason::refused},
     {without_leader, Fact::steps_down, "gives up", "its ballot has failed"},
-    {4, Sent::prepare, paxos::labels::prepare.name, "ignore lower ballots from now",
-     "Paxos 2.2, phase 1 (a)"},
-    {4, Sent::promise, paxos::labels::promise.name, "with what they have accepted",
-     "Paxos 2.2, phase 1 (b)"},
-    {4, Sent::refused, paxos::labels::refused.name, "it has promised a higher ballot", "",
-     Reason::higher_round},
-    {4, Sent::refused, paxos::labels::refused.name, "the acceptor still follows another leader"},
-    {4, Sent::long_promise, paxos::labels::long_promise.name,
-     "keep waiting: a large promise is still being sent"},
+    {4, Sent::prepare, "", "ignore lower ballots from now", "Paxos 2.2, phase 1 (a)"},
+    {4, Sent::promise, "", "with what they have accepted", "Paxos 2.2, phase 1 (b)"},
+    {4, Sent::refused, "", "it has promised a higher ballot", "", Reason::higher_round},
+    {4, Sent::refused, "", "the acceptor still follows another leader"},
+    {4, Sent::long_promise, "", "keep waiting: a large promise is still being sent"},
     {4, Fact::wins, "wins", "a majority has promised"},
     {4, Fact::adopts, "adopts", "it must propose the value of an earlier ballot again",
      "Paxos 2.2, P2c"},
-    {4, Sent::accept, paxos::labels::accept.name,
-     "a majority promised this ballot earlier, in a prepare", "Paxos 2.2, phase 2 (a)"},
-    {4, Sent::accepted, paxos::labels::accepted.name, "they know of no higher ballot",
-     "Paxos 2.2, phase 2 (b)"},
+    {4, Sent::accept, "", "a majority promised this ballot earlier, in a prepare",
+     "Paxos 2.2, phase 2 (a)"},
+    {4, Sent::accepted, "", "they know of no higher ballot", "Paxos 2.2, phase 2 (b)"},
     {4, Fact::decision, "chosen", "a majority has accepted the value", "Paxos 2.2"},
     {4, Fact::unnoticed, "chosen",
      "a majority has accepted the value, though its proposer does not see that in this ballot"},
@@ -129,15 +116,12 @@ constexpr StepWords all_words[] = {
     {4, Fact::steps_down, "steps down", "it has heard of a higher ballot", "",
      Reason::higher_round},
     {4, Fact::steps_down, "steps down", "an acceptor has refused its ballot", "", Reason::refused},
-    {4, Sent::read_query, paxos::labels::read_query.name, "up to which slot must I have applied?"},
-    {4, Sent::learn, paxos::labels::learn.name, "what was chosen in the slots that I lack?"},
-    {4, Sent::learned, paxos::labels::learned.name, "the chosen values that the sender has"},
-    {4, Sent::snapshot_ask, paxos::labels::snapshot_ask.name,
-     "the values that I lack are gone: send a snapshot"},
-    {4, Sent::recover_ask, paxos::labels::recover_ask.name,
-     "I have lost my memory: what have you promised?"},
-    {4, Sent::recover_tell, paxos::labels::recover_tell.name,
-     "its promised ballot, and the values it has accepted"},
+    {4, Sent::read_query, "", "up to which slot must I have applied?"},
+    {4, Sent::learn, "", "what was chosen in the slots that I lack?"},
+    {4, Sent::learned, "", "the chosen values that the sender has"},
+    {4, Sent::snapshot_ask, "", "the values that I lack are gone: send a snapshot"},
+    {4, Sent::recover_ask, "", "I have lost my memory: what have you promised?"},
+    {4, Sent::recover_tell, "", "its promised ballot, and the values it has accepted"},
 
     // Raft.
     {5, Sent::pre_vote, "pre_vote", "I hear no leader: would I win?", "Raft thesis 9.6"},
@@ -146,8 +130,7 @@ constexpr StepWords all_words[] = {
      "the voter is already in that term, or in a later one", "", Reason::old_term},
     {5, Sent::pre_vote_refused, "pre_vote no", "its own log is newer", "Raft 5.4", Reason::old_log},
     {5, Sent::pre_vote_refused, "pre_vote no"},
-    {5, Sent::request_vote, raft::labels::request_vote.name, "vote for me if my log is up to date",
-     "Raft 5.2, 5.4"},
+    {5, Sent::request_vote, "", "vote for me if my log is up to date", "Raft 5.2, 5.4"},
     {5, Sent::vote_granted, "vote yes", "their only vote in this term", "Raft 5.2"},
     {5, Sent::vote_refused, "vote no", "the candidate's term is over", "Raft 5.1",
      Reason::old_term},
@@ -159,11 +142,9 @@ constexpr StepWords all_words[] = {
     {5, Fact::split_vote, "split vote",
      "no candidate has a majority, so a timeout starts a new election", "Raft 5.2"},
     {5, Fact::wins, "wins", "its term begins with an empty entry", "Raft 8"},
-    {5, Sent::timeout_now, raft::labels::timeout_now.name, "take over: start an election now",
-     "Raft thesis 3.10"},
-    {5, Sent::append_entries, raft::labels::append_entries.name,
-     "append it if the entry before it matches", "Raft 5.3"},
-    {5, Sent::appended, raft::labels::appended.name, "their logs match the leader's", "Raft 5.3"},
+    {5, Sent::timeout_now, "", "take over: start an election now", "Raft thesis 3.10"},
+    {5, Sent::append_entries, "", "append it if the entry before it matches", "Raft 5.3"},
+    {5, Sent::appended, "", "their logs match the leader's", "Raft 5.3"},
     {5, Sent::append_refused, "mismatch", "the leader must go back in its log", "Raft 5.3",
      Reason::mismatch},
     {5, Sent::append_refused, "refused", "the request came from an earlier term", "Raft 5.1",
@@ -176,17 +157,13 @@ constexpr StepWords all_words[] = {
     {5, Fact::shares, "group", "the commands share one entry, and are applied in order"},
     {5, Fact::steps_down, "steps down", "it has heard of a later term", "Raft 5.1",
      Reason::higher_round},
-    {5, Sent::read_query, raft::labels::read_query.name, "how far must I have applied the log?",
-     "Raft thesis 6.4"},
-    {5, Sent::install_snapshot, raft::labels::install_snapshot.name,
-     "a snapshot chunk: the log entries are gone", "Raft 7"},
+    {5, Sent::read_query, "", "how far must I have applied the log?", "Raft thesis 6.4"},
+    {5, Sent::install_snapshot, "", "a snapshot chunk: the log entries are gone", "Raft 7"},
 
     // Steps that occur in several protocols.
-    {0, Sent::forward, paxos::labels::forward.name, "to the leader"},
-    {5, Sent::forward_reply, raft::labels::forward_reply.name,
-     "says whether the write is committed or refused"},
-    {0, Sent::forward_reply, raft::labels::forward_reply.name,
-     "the result of the forwarded request, or its refusal"},
+    {0, Sent::forward, "", "to the leader"},
+    {5, Sent::forward_reply, "", "says whether the write is committed or refused"},
+    {0, Sent::forward_reply, "", "the result of the forwarded request, or its refusal"},
     {0, Fact::own_copy, "own copy", "while the others write theirs"},
     {0, Fact::silent, "no answer", "a majority is enough", "", Fate::enough},
     {0, Fact::silent, "no answer", "the other replicas are too few for a majority", "",
@@ -199,12 +176,11 @@ constexpr StepWords all_words[] = {
     {0, Fact::steps_down, "steps down", "it is no longer a member of the cluster", "",
      Reason::no_member},
     {0, Fact::steps_down, "steps down"},
-    {0, Sent::heartbeat, paxos::labels::heartbeat.name, "am I still the leader?"},
-    {0, Sent::confirmed, paxos::labels::confirmed.name, "yes, from memory: no disk"},
+    {0, Sent::heartbeat, "heartbeat", "am I still the leader?"},
+    {0, Sent::confirmed, "confirmed", "yes, from memory: no disk"},
     {0, Fact::confirmation, "still leads", "a majority has confirmed it"},
-    {0, Sent::read_grant, paxos::labels::read_grant.name, "this far"},
-    {0, Sent::snapshot_chunk, paxos::labels::snapshot_chunk.name,
-     "a chunk of a snapshot of the store"},
+    {0, Sent::read_grant, "", "this far"},
+    {0, Sent::snapshot_chunk, "", "a chunk of a snapshot of the store"},
 };
 
 constexpr std::array<PhaseWords, 6> all_phase_words{{
@@ -249,7 +225,7 @@ std::string facts_of_message(const Claim& claim, const Scene& scene) {
   switch (claim.message) {
     case Sent::accept:
     case Sent::append_entries:
-      return slot_or_index_text(claim, scene) + ", " + round_text(claim, scene);
+      return place_text(claim, scene);
     case Sent::vote_request:
     case Sent::prepare:
     case Sent::promise:
@@ -305,38 +281,6 @@ std::string facts_of(const Claim& claim, const Scene& scene) {
   }
 }
 
-SceneRow row_of(const Claim& claim, const Scene& scene) {
-  const StepWords& words = words_for(claim, scene);
-  SceneRow row{.at = claim.at,
-               .from = claim.fact == Fact::split_vote ? claim.nodes : NodeSet{claim.from},
-               .to = claim.to ? NodeSet{*claim.to} : NodeSet{},
-               .sender = claim.sender,
-               .receiver = claim.receiver,
-               .name = words.name.empty() ? claim.name : std::string{words.name},
-               .facts = facts_of(claim, scene),
-               .remark = (claim.on_disk ? "on disk; " : "") + std::string{words.remark},
-               .source = words.source,
-               .round = scene.kind == Scene::Kind::operation ? claim.round : "",
-               .is_late = claim.fate == Fate::late,
-               .messages = claim.cost,
-               .claims = {claim}};
-  if (claim.fate == Fate::lost) {
-    row.remark = "it has not arrived";
-    row.source = {};
-  } else if (claim.fact == Fact::own_copy) {
-    row.remark = (claim.on_disk ? "on disk, " : "in memory, ") + std::string{words.remark};
-  } else if (claim.fact == Fact::news) {
-    row.remark = claim.message == Sent::accept ? "in the next accept" : "in a heartbeat";
-  } else if (claim.fact == Fact::answer && claim.name == "VALUE") {
-    row.name += claim.value ? " " + as_typed(*claim.value) : " …";
-  } else if ((claim.fact == Fact::answer || claim.fact == Fact::gives_up) && !claim.text.empty()) {
-    row.remark = escaped(claim.text);
-  } else if (claim.fact == Fact::answer && claim.name == "CONFLICT" && row.remark.empty()) {
-    row.remark = "the comparison has failed, so nothing has changed";
-  }
-  return row;
-}
-
 /// Identifies one attempt of a write: its slot or log index, or its transaction.
 using Try = std::pair<std::uint64_t, std::string_view>;
 
@@ -371,6 +315,44 @@ std::vector<Try> tries_in(const Scene& scene) {
 
 std::string as_typed(std::string_view bytes) {
   return bytes.empty() ? "\"\"" : escaped(bytes);
+}
+
+std::string place_text(const Claim& claim, const Scene& scene) {
+  const std::string place = slot_or_index_text(claim, scene);
+  return claim.round.empty() ? place
+                             : place + (place.empty() ? "" : ", ") + round_text(claim, scene);
+}
+
+SceneRow row_of(const Claim& claim, const Scene& scene) {
+  const StepWords& words = words_for(claim, scene);
+  SceneRow row{.at = claim.at,
+               .from = claim.fact == Fact::split_vote ? claim.nodes : NodeSet{claim.from},
+               .to = claim.to ? NodeSet{*claim.to} : NodeSet{},
+               .sender = claim.sender,
+               .receiver = claim.receiver,
+               .name = words.name.empty() ? claim.name : std::string{words.name},
+               .facts = facts_of(claim, scene),
+               .remark = (claim.on_disk ? "on disk; " : "") + std::string{words.remark},
+               .source = words.source,
+               .round = scene.kind == Scene::Kind::operation ? claim.round : "",
+               .is_late = claim.fate == Fate::late,
+               .messages = claim.cost,
+               .claims = {claim}};
+  if (claim.fate == Fate::lost) {
+    row.remark = "it has not arrived";
+    row.source = {};
+  } else if (claim.fact == Fact::own_copy) {
+    row.remark = (claim.on_disk ? "on disk, " : "in memory, ") + std::string{words.remark};
+  } else if (claim.fact == Fact::news) {
+    row.remark = claim.message == Sent::accept ? "in the next accept" : "in a heartbeat";
+  } else if (claim.fact == Fact::answer && claim.name == "VALUE") {
+    row.name += claim.value ? " " + as_typed(*claim.value) : " …";
+  } else if ((claim.fact == Fact::answer || claim.fact == Fact::gives_up) && !claim.text.empty()) {
+    row.remark = escaped(claim.text);
+  } else if (claim.fact == Fact::answer && claim.name == "CONFLICT" && row.remark.empty()) {
+    row.remark = "the comparison has failed, so nothing has changed";
+  }
+  return row;
 }
 
 std::vector<SceneRow> rows_of(const Scene& scene) {

@@ -11,11 +11,8 @@ bool is_vote(const Message& item) {
 }  // namespace
 
 /// Whether the reply's sender had its record on disk before it replied. The sender must have logged
-/// a sync between the step that wrote the record (its duty is `recorded_by`) and the reply.
-bool ClaimFinder::is_on_disk(const Message& reply, Duty recorded_by) {
-  const Step* const record = first_of(steps_.window, [&](const Step& step) {
-    return step.node == reply.from && step.round == round_ && step.duty == recorded_by;
-  });
+/// a sync between the step that wrote the record and the reply.
+bool ClaimFinder::is_on_disk(const Message& reply, const Step* record) {
   return record != nullptr && count_sync(reply.from, {record->at, reply.sent_at()}) != nullptr &&
          run_.has_disks();
 }
@@ -24,7 +21,9 @@ bool ClaimFinder::is_on_disk(const Message& reply, Duty recorded_by) {
 /// whether it is shown as in time, late or lost. A participant that has forgotten the transaction
 /// may answer a late Prepare differently; that second vote is ignored.
 void ClaimFinder::add_vote(const Message& vote, const std::vector<Message>& items,
-                           Micros decided_at) {
+                           const LoggedAttempt& attempt) {
+  const Step* const decision = attempt.first(Duty::decides, round_);
+  const Micros decided_at = decision == nullptr ? INT64_MAX : decision->at;
   Micros arrived_at = INT64_MAX;
   for (const Message& copy : items) {
     if (copy.from != vote.from || !is_vote(copy)) {
@@ -38,7 +37,8 @@ void ClaimFinder::add_vote(const Message& vote, const std::vector<Message>& item
     }
   }
   Claim& claim = add(claim_of(vote));
-  claim.on_disk = vote.kind == MessageKind::vote_yes && is_on_disk(vote, Duty::stores);
+  claim.on_disk = vote.kind == MessageKind::vote_yes &&
+                  is_on_disk(vote, attempt.first(Duty::stores, round_, vote.from));
   if (arrived_at == INT64_MAX) {
     claim.fate = Fate::lost;
   } else if (arrived_at > decided_at) {
@@ -47,10 +47,9 @@ void ClaimFinder::add_vote(const Message& vote, const std::vector<Message>& item
   }
 }
 
-void ClaimFinder::add_transaction(const Step& begin) {
-  const Step* const decision = first_of(steps_.window, [&](const Step& step) {
-    return step.duty == Duty::decides && step.node == begin.node && step.round == round_;
-  });
+void ClaimFinder::add_transaction(const LoggedAttempt& attempt) {
+  const Step& begin = *attempt.begin;
+  const Step* const decision = attempt.first(Duty::decides, round_);
   const Micros until = decision == nullptr ? steps_.at_server.end : decision->at;
   std::vector<Message> items;
   for (const Message& message : messages_) {
@@ -63,7 +62,7 @@ void ClaimFinder::add_transaction(const Step& begin) {
   bool has_no = false;
   for (const Message& item : items) {
     if (is_vote(item)) {
-      add_vote(item, items, decision == nullptr ? INT64_MAX : until);
+      add_vote(item, items, attempt);
       has_no = has_no || (item.kind == MessageKind::vote_no && item.arrived_by(until));
       if (item.arrived_by(until)) {
         voters.insert(item.from);
@@ -78,7 +77,7 @@ void ClaimFinder::add_transaction(const Step& begin) {
         return copy.kind == item.kind && copy.from == item.from && copy.arrived_at;
       });
       Claim& claim = add(claim_of(item));
-      claim.on_disk = is_on_disk(item, Duty::applies);
+      claim.on_disk = is_on_disk(item, attempt.first(Duty::applies, round_, item.from));
       claim.fate = has_arrived ? Fate::untold : Fate::lost;
     } else {
       add(claim_of(item));
@@ -94,13 +93,14 @@ void ClaimFinder::add_transaction(const Step& begin) {
     add_silent(asked, voters, {.at = until, .sender = Role::participant, .shown_at = until - 1});
   }
   if (decision != nullptr) {
-    add_outcome(*decision, items);
+    add_outcome(*decision, items, attempt);
   }
 }
 
 /// Adds the decision. An abort needs no record at the coordinator, and is certain once all other
 /// replicas have recorded it.
-void ClaimFinder::add_outcome(const Step& decision, const std::vector<Message>& items) {
+void ClaimFinder::add_outcome(const Step& decision, const std::vector<Message>& items,
+                              const LoggedAttempt& attempt) {
   const bool commits = field_of(decision, "decision") == "commit";
   const Message* const told = first_of(items, [&decision](const Message& item) {
     return item.kind == MessageKind::commit && item.from == decision.node;
@@ -134,9 +134,9 @@ void ClaimFinder::add_outcome(const Step& decision, const std::vector<Message>& 
   }
   // Count each participant's sync of the decision. Search the steps instead of the acks, because
   // with --presumed commit the participants don't acknowledge a commit.
-  for (const Step& step : steps_.window) {
-    if (step.duty == Duty::applies && step.round == round_ && step.node != decision.node) {
-      count_sync(step.node, {step.at, INT64_MAX});
+  for (const Step* const step : attempt.lines) {
+    if (step->duty == Duty::applies) {
+      count_sync(step->node, {step->at, INT64_MAX});
     }
   }
   for (const std::uint32_t node : !commits && is_unknown ? unsure : NodeSet{}) {

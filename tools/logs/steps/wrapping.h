@@ -28,9 +28,4 @@ inline std::string fitted(std::string_view lines) {
   return wrapped_lines(lines, terminal_columns());
 }
 
-// Programs that were written against release 0.6.0 use these names in this namespace.
-using kv::columns_of;
-using kv::pad_to;
-using kv::wrapped;
-
 }  // namespace kv::logs

@@ -1,7 +1,6 @@
 #include "tools/logs/trace/operation_way.h"
 
 #include <algorithm>
-#include <array>
 
 namespace kv::logs {
 namespace {
@@ -36,22 +35,10 @@ constexpr Protocol raft{.queue = "for the leader to append the write to its log"
                         .after = "to be applied in the order of the log",
                         .rule = "an entry is committed when a majority has stored it: Raft, 5.3"};
 
-const Protocol* protocol_of(std::uint32_t phase) {
-  constexpr std::array all{&two_phase_commit, &paxos, &raft};
-  return phase >= 3 && phase <= 5 ? all[phase - 3] : nullptr;
-}
+constexpr Protocol one_server{.votes = "answer"};
 
-Duty duty_in(std::uint32_t phase, const Step& step) {
-  const EventType* const type = declared_event(Author::server, phase, step.event, step.rest);
-  return type == nullptr || step.node == 0 ? Duty::none : type->duty;
-}
-
-Part last_vote(const Protocol& protocol, std::uint32_t waits, std::uint32_t last) {
-  return {.what = "for " + node_text(last) + "'s " + std::string{protocol.votes} +
-                  ", the last one needed",
-          .rule = protocol.rule,
-          .node = last,
-          .waits = waits};
+const Protocol& protocol_of(std::uint32_t phase) {
+  return phase == 3 ? two_phase_commit : phase == 4 ? paxos : phase == 5 ? raft : one_server;
 }
 
 class Walk {
@@ -82,14 +69,14 @@ class Walk {
   }
 
   void take(const Step& step) {
-    const Duty duty = duty_of(step);
+    const Duty duty = step.duty;
     if (duty == Duty::request) {
       asked_ = step.node;
       stage_ = Stage::asked;
     } else if (duty == Duty::answer && step.node == asked_) {
       stage_ = Stage::on_the_way;
       answer_ = find_field(step.rest, "result").value_or("");
-    } else if (protocol_ == nullptr || stage_ == Stage::on_the_way) {
+    } else if (phase_ < 3 || stage_ == Stage::on_the_way) {
       return;  // the step comes after the answer, or while no client waits
     } else if (duty == Duty::begins) {
       stage_ = Stage::voting;
@@ -103,14 +90,15 @@ class Walk {
  private:
   enum class Stage : std::uint8_t { on_the_way, asked, voting, decided };
 
-  Duty duty_of(const Step& step) const { return duty_in(phase_, step); }
+  auto next_with(Duty duty, std::size_t next) const {
+    return std::ranges::find(steps_.begin() + static_cast<std::ptrdiff_t>(next), steps_.end(), duty,
+                             &Step::duty);
+  }
 
   static Part nothing() { return {.what = "not logged", .logged = false}; }
 
   void on_the_way(std::size_t next, Stretch& stretch) const {
-    const auto request =
-        std::find_if(steps_.begin() + static_cast<std::ptrdiff_t>(next), steps_.end(),
-                     [this](const Step* step) { return duty_of(*step) == Duty::request; });
+    const auto request = next_with(Duty::request, next);
     if (request == steps_.end()) {
       stretch.decided = asked_ != 0;
       stretch.usual =
@@ -132,27 +120,25 @@ class Walk {
   }
 
   Part until_begun(std::size_t next) const {
-    const auto begin =
-        std::find_if(steps_.begin() + static_cast<std::ptrdiff_t>(next), steps_.end(),
-                     [this](const Step* step) { return duty_of(*step) == Duty::begins; });
+    const auto begin = next_with(Duty::begins, next);
     if (begin == steps_.end()) {
       return nothing();
     }
     if ((*begin)->node == asked_) {
-      return {.what = std::string{protocol_->queue}, .waits = asked_};
+      return {.what = std::string{protocol_.queue}, .waits = asked_};
     }
-    return {.what = "until the " + std::string{protocol_->leads} + ", " +
-                    node_text((*begin)->node) + ", had received it from " + node_text(asked_),
+    return {.what = "until the " + std::string{protocol_.leads} + ", " + node_text((*begin)->node) +
+                    ", had received it from " + node_text(asked_),
             .node = (*begin)->node,
             .waits = asked_};
   }
 
   Part until_answered() const {
     if (leads_ == asked_) {
-      return {.what = std::string{protocol_->after}, .node = asked_, .waits = asked_};
+      return {.what = std::string{protocol_.after}, .node = asked_, .waits = asked_};
     }
     return {.what = "until " + node_text(asked_) + " heard from the " +
-                    std::string{protocol_->leads} + ", " + node_text(leads_) +
+                    std::string{protocol_.leads} + ", " + node_text(leads_) +
                     ", that the write was decided",
             .node = leads_,
             .waits = asked_};
@@ -160,20 +146,20 @@ class Walk {
 
   /// Describes the wait for votes. The wait is blamed on the last vote before the decision.
   Part votes_from(std::size_t next) const {
-    Part part{.what = "for the " + std::string{protocol_->votes} + "s of the others",
-              .rule = protocol_->rule,
+    Part part{.what = "for the " + std::string{protocol_.votes} + "s of the others",
+              .rule = protocol_.rule,
               .waits = leads_};
-    for (; next < steps_.size() && duty_of(*steps_[next]) != Duty::decides; ++next) {
+    for (; next < steps_.size() && steps_[next]->duty != Duty::decides; ++next) {
       const Step& step = *steps_[next];
-      if (duty_of(step) == Duty::agrees && step.from != 0) {
-        part = last_vote(*protocol_, leads_, step.from);
+      if (step.duty == Duty::agrees && step.from != 0) {
+        part = last_vote(phase_, leads_, step.from);
       }
     }
     return part;
   }
 
   const std::uint32_t phase_;
-  const Protocol* protocol_;
+  const Protocol& protocol_;
   const std::vector<const Step*>& steps_;
   Stage stage_ = Stage::on_the_way;
   const std::uint32_t late_;
@@ -184,18 +170,16 @@ class Walk {
 
 }  // namespace
 
-std::string node_text(std::uint32_t node) {
-  return "node " + std::to_string(node);
-}
-
 std::string_view agreement_rule(std::uint32_t phase) {
-  const Protocol* const protocol = protocol_of(phase);
-  return protocol == nullptr ? std::string_view{} : protocol->rule;
+  return protocol_of(phase).rule;
 }
 
 Part last_vote(std::uint32_t phase, std::uint32_t waits, std::uint32_t last) {
-  const Protocol* const protocol = protocol_of(phase);
-  return last_vote(protocol == nullptr ? Protocol{.votes = "answer"} : *protocol, waits, last);
+  return {.what = "for " + node_text(last) + "'s " + std::string{protocol_of(phase).votes} +
+                  ", the last one needed",
+          .rule = agreement_rule(phase),
+          .node = last,
+          .waits = waits};
 }
 
 std::vector<Stretch> way_of(std::uint32_t phase, const Interval& whole,
@@ -205,7 +189,7 @@ std::vector<Stretch> way_of(std::uint32_t phase, const Interval& whole,
   for (const Step& step : steps) {
     if (step.node > 0 && step.at >= whole.begin && step.at <= whole.end) {
       within.push_back(&step);
-    } else if (step.at > whole.end && late == 0 && duty_in(phase, step) == Duty::request) {
+    } else if (step.at > whole.end && late == 0 && step.node > 0 && step.duty == Duty::request) {
       late = step.node;
     }
   }

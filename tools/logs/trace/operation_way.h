@@ -7,6 +7,7 @@
 #include <string_view>
 #include <vector>
 
+#include "tools/logs/steps/link_words.h"
 #include "tools/logs/trace/trace.h"
 
 namespace kv::logs {
@@ -22,7 +23,6 @@ struct Part {
   bool logged = true;
 };
 
-std::string node_text(std::uint32_t node);
 /// Returns the rule that makes a write of this phase wait for other replicas. It is empty if the
 /// phase has no replicas.
 std::string_view agreement_rule(std::uint32_t phase);

@@ -1,6 +1,7 @@
 #include "tools/logs/trace/space_time.h"
 
 #include <algorithm>
+#include <array>
 #include <optional>
 
 #include "common/core/utf8.h"
@@ -12,6 +13,8 @@ namespace kv::logs {
 namespace json = boost::json;
 
 namespace {
+
+constexpr std::array kind_names{"local", "message", "timer", "sync"};  // in the order of EventKind
 
 /// Returns a step's label: its event, and the fields that distinguish it from similar steps.
 std::string label_of(const Step& step) {
@@ -70,7 +73,7 @@ json::object space_time_data(const std::string& op, const std::string& words,
                                 {"event", escaped(step.event)},
                                 {"rest", escaped(step.rest)},
                                 {"from", step.from},
-                                {"kind", kind_name(type.kind)},
+                                {"kind", kind_names.at(static_cast<std::size_t>(type.kind))},
                                 {"label", escaped(label_of(step))},
                                 {"fault", type.duty == Duty::fault},
                                 {"election", concerns_all(type.duty) && type.duty != Duty::fault}});

@@ -1,7 +1,7 @@
 // Finds an operation's path through all nodes in the logs.
 //
 // A log line belongs to an operation if its `op=` field has the operation's ID, or if it is about
-// the operation's transaction or log entry (see trace_entry.h). The path also includes the
+// the operation's transaction or log entry (see OperationFinder). The path also includes the
 // elections and faults that happened during the operation.
 #pragma once
 
@@ -16,7 +16,7 @@
 #include "tools/logs/files/log_lines.h"
 #include "tools/logs/files/log_time.h"
 #include "tools/logs/files/seen_lines.h"
-#include "tools/logs/model/step.h"
+#include "tools/logs/model/operation_finder.h"
 
 namespace kv::logs {
 
@@ -26,13 +26,8 @@ class Traces {
   /// The most steps kept for all operations together.
   static constexpr std::size_t steps_max = 400'000;
   static constexpr std::size_t way_steps_max = 20'000;  // the most steps kept for one operation
-  /// The most transactions, and the most log entries, that are followed for one operation.
-  static constexpr std::size_t ties_max = 64;
   /// At most this many log lines about elections and faults are kept.
   static constexpr std::size_t meanwhile_max = 100'000;
-  /// For each traced log entry, at most this many lines are kept that have the same node, event,
-  /// sender, and ballot or term.
-  static constexpr std::size_t candidates_max = 4;
 
   /// Prepares to trace the operations with the IDs `ops`. Lines of servers of another phase than
   /// `phase` are ignored, unless `phase` is 0.
@@ -49,35 +44,19 @@ class Traces {
   std::vector<Step> steps_of(std::string_view op) const;
 
  private:
-  struct Entry {
-    std::vector<Step> candidates;
-    /// How many lines were seen for each combination of node, event, sender, and ballot or term.
-    /// `candidates_max` limits how many of them are kept.
-    std::map<std::string, std::size_t> counts;
-  };
   struct Way {
     std::vector<Step> own;
-    std::uint32_t phase = 0;  // the phase of the servers that logged the operation
-    /// Lines without the operation's ID can belong to it only within this interval.
-    Interval when;
-    std::vector<Step> of_transactions;
-    std::map<std::uint64_t, Entry> entries;  // the operation's log entries, by their slot or index
+    std::vector<Step> of_attempts;  // the lines without the operation's ID
   };
 
-  bool counts(const LineHead& head) const;
   void own_line(Micros at, std::string_view text);
-  void find_ties(Way& way);
   void other_line(Micros at, std::string_view text);
-  void entry_line(Micros at, std::string_view fields, const EventType& type);
   void keep(Step step, std::vector<Step>& steps);
   void add_meanwhile(const Way& way, std::vector<Step>& steps) const;
 
   const std::uint32_t phase_;
   std::map<std::string, Way, std::less<>> ways_;
-  std::multimap<std::string, Way*, std::less<>> transactions_;
-  std::vector<Way*> with_entries_;
-  /// The last ballot or term in which each node proposed a log entry.
-  std::map<std::uint32_t, std::string> rounds_;
+  OperationFinder finder_;
   std::vector<Step> meanwhile_;
   std::size_t steps_ = 0;
   SeenLines seen_;

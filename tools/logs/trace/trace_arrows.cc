@@ -15,7 +15,8 @@ bool is_other_end(const Step& step, const Step& other, std::uint32_t node,
                   std::string_view events) {
   const bool any_round =
       step.round.empty() || other.round.empty() || type_of(step).sender == OtherEnd::decider;
-  return other.node == node && other.author != Author::cluster && is_among(other.event, events) &&
+  return other.node == node && other.author != Author::cluster &&
+         (" " + std::string{events} + " ").find(" " + other.event + " ") != std::string::npos &&
          (any_round || step.round == other.round);
 }
 

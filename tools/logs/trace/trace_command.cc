@@ -23,8 +23,8 @@
 #include "tools/logs/files/log_files.h"
 #include "tools/logs/files/private_file.h"
 #include "tools/logs/slow_operations.h"
-#include "tools/logs/steps/scene_reader.h"
 #include "tools/logs/steps/scene_text.h"
+#include "tools/logs/steps/server_text.h"
 #include "tools/logs/steps/wrapping.h"
 #include "tools/logs/trace/space_time.h"
 #include "tools/logs/trace/trace.h"
@@ -262,22 +262,24 @@ int list_slowest(const std::vector<std::string>& folders, const Search& search) 
 
 // --- all of a run --------------------------------------------------------------------------------
 
-int print_steps(const std::vector<std::string>& folders) {
+/// Prints each run as in steps.txt, or as in server.txt.
+int print_runs(const std::vector<std::string>& folders, bool steps) {
   bool any = false;
   for (const logs::Group& run : runs_in(folders)) {
     name_missed(run);
-    logs::StepsText text;
     const char* gap = any ? "\n" : "";
-    const auto print = [&](const logs::Scene& scene) {
-      if (const std::string lines = text.of(scene); !lines.empty()) {
-        std::printf("%s%s", std::exchange(gap, ""), logs::fitted(lines).c_str());
-        any = true;
-      }
+    const auto print = [&](const std::string& text) {
+      std::printf("%s%s", text.empty() ? "" : std::exchange(gap, ""), text.c_str());
+      any = any || !text.empty();
     };
-    if (const Result<> read = logs::read_scenes(logs::logs_among(run.files().readable), print);
-        !read) {
-      return fail_trace(read.error().message);
+    const auto lines =
+        logs::lines_in(logs::logs_among(run.files().readable), steps ? "" : "receive");
+    if (!lines) {
+      return fail_trace(lines.error().message);
     }
+    logs::StepsText text;
+    const auto print_scene = [&](const logs::Scene& scene) { print(logs::fitted(text.of(scene))); };
+    steps ? read_scenes(*lines, logs::SceneReader{}, print_scene) : make_server_text(*lines, print);
   }
   return any ? 0
              : fail_trace(
@@ -292,8 +294,8 @@ int trace_command(int argc, const char* const* argv) {
   std::string op;
   std::string html;
   host::Flags flags{"quintet trace",
-                    "Shows one operation's path through all replicas, from the logs of its run. "
-                    "Servers log every step with --log-level debug."};
+                    "Prints what the servers of a run did, as in server.txt. With --op, it shows "
+                    "one operation's path. Servers log every step with --log-steps."};
   flags.add("--op", op, "the operation's ID, as in op=ID of the logs and @ID of a request", "ID");
   Search search;
   flags.add("--slowest", search.slowest, {.most = logs::SlowOperations::slowest_max},
@@ -322,12 +324,11 @@ int trace_command(int argc, const char* const* argv) {
           "--steps prints the whole run, so it cannot be combined with --op, --slowest, --between "
           "or --html"};
     }
-    return std::string{
-        op.empty() && !lists && !steps ? "name an operation with --op ID, or use --slowest 10"
-        : !op.empty() && lists         ? "--op cannot be combined with --slowest or --between"
-        : lists && !html.empty()       ? "--html draws one operation: name it with --op ID"
-        : folders.empty()              ? "name the folder that has the logs, such as logs/"
-                                       : ""};
+    return std::string{!op.empty() && lists ? "--op cannot be combined with --slowest or --between"
+                       : op.empty() && !html.empty()
+                           ? "--html draws one operation: name it with --op ID"
+                       : folders.empty() ? "name the folder that has the logs, such as logs/"
+                                         : ""};
   });
   const std::vector<std::string> arguments = with_intervals_joined(argc, argv);
   std::vector<const char*> pointers;
@@ -335,13 +336,9 @@ int trace_command(int argc, const char* const* argv) {
   if (const auto exit_code = flags.parse(static_cast<int>(pointers.size()), pointers.data())) {
     return *exit_code;
   }
-  if (steps) {
-    return print_steps(folders);
-  }
-  if (op.empty()) {
-    return list_slowest(folders, search);
-  }
-  return trace_one(folders, op, html);
+  return !op.empty()                           ? trace_one(folders, op, html)
+         : search.slowest > 0 || search.within ? list_slowest(folders, search)
+                                               : print_runs(folders, steps);
 }
 
 }  // namespace kv::tools

@@ -1,12 +1,10 @@
-#include "tools/logs/steps/protocol_claims.h"
+#include "tools/logs/steps/claim_finder.h"
 
 #include <algorithm>
 #include <map>
 #include <set>
 #include <string>
 #include <utility>
-
-#include "tools/logs/steps/claim_finder.h"
 
 namespace kv::logs {
 
@@ -98,18 +96,12 @@ void ClaimFinder::add_write() {
   if (scene_.claims.size() == before) {
     add_hops(Event::forwarded, MessageKind::forward);
   }
-  std::vector<Attempt> attempts;
+  auto attempt = steps_.attempts.begin();
   for (const Step* const step : steps_.own) {
-    const bool begins = step->duty == (scene_.phase == 4 ? Duty::names : Duty::begins);
-    const Attempt attempt{step, place_in(type_of(*step), step->rest).value_or(0)};
-    const bool is_known = std::ranges::any_of(attempts, [&](const Attempt& each) {
-      return each.index == attempt.index && each.begin->round == step->round;
-    });
-    if (begins && !is_known && step->at <= steps_.at_server.end) {
-      attempts.push_back(attempt);
+    if (attempt != steps_.attempts.end() && attempt->begin == step) {
       round_ = step->round;
       scene_.lead = step->node;
-      scene_.phase == 3 ? add_transaction(*step) : add_attempt(attempt);
+      scene_.phase == 3 ? add_transaction(*attempt++) : add_attempt(*attempt++);
     } else if (step->id == Event::repetition && step->at <= steps_.at_server.end) {
       scene_.lead = step->node;
       add(claim_of(Fact::repetition, *step, Role::coordinator));
@@ -117,10 +109,10 @@ void ClaimFinder::add_write() {
   }
   add_arrivals(Event::forward_reply, MessageKind::forward_reply);
   if (scene_.phase != 3) {
-    add_learners(attempts);
+    add_learners();
   }
-  scene_.is_usual = scene_.is_usual && attempts.size() == 1;
-  scene_.has_cost = run_.logs_steps && !attempts.empty();
+  scene_.is_usual = scene_.is_usual && steps_.attempts.size() == 1;
+  scene_.has_cost = run_.logs_steps && !steps_.attempts.empty();
 }
 
 // --- reads ---------------------------------------------------------------------------------------
@@ -314,19 +306,18 @@ void ClaimFinder::add_failures() {
   }
 }
 
-void add_protocol_claims(const OperationSteps& steps, Scene& scene) {
-  ClaimFinder finder{steps, scene};
-  if (scene.writes) {
-    finder.add_write();
-  } else if (steps.is_read) {
-    finder.add_read();
+void ClaimFinder::add_claims() {
+  if (scene_.writes) {
+    add_write();
+  } else if (field_of(*steps_.requests.front(), "verb") == "get") {
+    add_read();
   }
-  if (scene.is_leaderless) {
-    finder.add_ballots();
+  if (scene_.is_leaderless) {
+    add_ballots();
   }
-  finder.add_fetches();
-  finder.add_failures();
-  scene.syncs = finder.syncs();
+  add_fetches();
+  add_failures();
+  scene_.syncs = static_cast<std::uint32_t>(syncs_.size());
 }
 
 void find_roles(const ClusterState& cluster, Scene& scene) {

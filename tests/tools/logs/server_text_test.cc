@@ -1,0 +1,153 @@
+// Tests the lines of server.txt. claims_sim compares them with simulated runs.
+#include "tools/logs/steps/server_text.h"
+
+#include <fmt/format.h>
+
+#include <boost/test/unit_test.hpp>
+
+namespace kv::logs {
+BOOST_AUTO_TEST_SUITE(tools_server_text)
+namespace {
+
+using Fields = std::vector<std::string>;
+
+/// The lines are 1 ms apart, from noon on.
+std::vector<TimedLine> lines_of(int phase, const Fields& fields) {
+  std::vector<TimedLine> lines;
+  for (const std::string& each : fields) {
+    const std::string text =
+        fmt::format("2026-11-20T12:00:00.{:03}000Z info phase={} {}", lines.size(), phase, each);
+    lines.push_back({TimeReader{}.read(text).value_or(0), text});
+  }
+  return lines;
+}
+
+/// Returns the text without its heading and its times.
+std::string text_of(int phase, const Fields& fields) {
+  std::string text;
+  make_server_text(lines_of(phase, fields), [&text](const std::string& line) {
+    text += line.find("  all     log  ") == std::string::npos ? line.substr(14) : "";
+  });
+  return text;
+}
+
+bool has(const std::string& text, std::string_view part) {
+  return text.find(part) != std::string::npos;
+}
+
+const std::string typed = "client=c event=request op=c.1 verb=put key=k value=blue";
+const std::string asked = "event=request op=c.1 from=10.0.0.1:5 transport=tcp verb=put key=k";
+const std::string answered = "event=answer op=c.1 verb=put result=ok us=4100";
+
+const Fields raft_write{typed,
+                        "node=1 " + asked,
+                        "node=1 event=propose op=c.1 index=2 term=1",
+                        "node=1 event=send msg=1 to=2 name=append_entries first=2 last=2 term=1",
+                        "node=1 event=send msg=2 to=3 name=append_entries first=2 last=2 term=1",
+                        "node=1 event=send msg=3 to=3 name=append_entries first=2 last=2 term=1",
+                        "node=1 event=send msg=4 to=3 name=heartbeat term=1 round=7",
+                        "node=2 event=append term=1 from=1 last=2",
+                        "node=2 event=sync records=1",
+                        "node=2 event=send msg=1 to=1 name=appended match=2 term=1",
+                        "node=1 event=sync records=1",
+                        "node=1 event=acknowledged term=1 index=2 from=1",
+                        "node=1 event=commit term=1 index=2 from=2",
+                        "node=1 event=apply op=c.1 index=2 term=1",
+                        "node=1 " + answered,
+                        "node=2 event=send msg=2 to=1 name=appended match=2 term=1 round=7",
+                        "node=1 event=totals requests=1"};
+
+}  // namespace
+
+// The `apply` line has no verb and key, as in release 0.7.0.
+BOOST_AUTO_TEST_CASE(a_write_has_each_replicas_part_but_no_heartbeats_resends_or_totals) {
+  BOOST_TEST(text_of(5, raft_write) ==
+             "node 1  request  PUT k blue, from 10.0.0.1:5 over TCP\n"
+             "node 1  propose  PUT k blue, at index 2\n"
+             "node 1  send     append_entries to 2 3: index 2, term 1\n"
+             "node 2  on disk  PUT k blue, at index 2\n"
+             "node 2  send     appended to 1: index 2, term 1\n"
+             "node 1  on disk  PUT k blue, at index 2\n"
+             "node 1  decide   PUT k blue: commit, a majority has it\n"
+             "node 1  apply    PUT k blue\n"
+             "node 1  answer   PUT k blue: OK, after 4.10 ms\n");
+}
+
+BOOST_AUTO_TEST_CASE(one_operation_has_the_same_lines_as_in_the_whole_text) {
+  RunLog log;
+  Fields fields = raft_write;
+  fields.emplace_back("node=1 event=propose op=d.1 index=3 term=1");
+  const std::vector<TimedLine> lines = lines_of(5, fields);
+  for (const TimedLine& line : lines) {
+    log.add(line.text);
+  }
+  log.take_until(INT64_MAX);
+  const Interval when{lines.front().at, lines.back().at};
+  const std::string own = server_text_of(
+      {.id = "c.1", .when = when, .run = {.phase = 5}, .lines_until = when.end}, log);
+  std::string whole;
+  make_server_text(lines_of(5, raft_write), [&whole](const std::string& line) { whole += line; });
+  BOOST_TEST(own == whole.substr(whole.find("12:00:00.001  node 1")));
+}
+
+BOOST_AUTO_TEST_CASE(a_record_is_on_disk_only_after_a_sync) {
+  Fields fields = raft_write;
+  std::erase(fields, "node=2 event=sync records=1");
+  BOOST_TEST(has(text_of(5, fields), "node 2  store    PUT k blue"));
+}
+
+BOOST_AUTO_TEST_CASE(a_repeated_write_of_one_server_is_applied_once) {
+  const std::string text = text_of(1, {typed, asked, answered, asked, answered});
+  BOOST_TEST(text.find("apply") == text.rfind("apply"), text);
+  BOOST_TEST(has(text, "apply    PUT k blue, in memory\n"), text);
+}
+
+BOOST_AUTO_TEST_CASE(two_threads_apply_their_writes_in_the_order_of_their_locks) {
+  const std::string text = text_of(
+      2, {typed, asked, "event=request op=d.1 verb=delete key=k", "event=lock op=c.1 shard=3",
+          "event=lock op=d.1 shard=3", "event=answer op=d.1 verb=delete result=ok", answered});
+  BOOST_TEST(text.find("apply    PUT k") < text.find("apply    DELETE k"), text);
+}
+
+BOOST_AUTO_TEST_CASE(a_value_is_left_out_if_it_may_belong_to_another_request_with_the_same_id) {
+  const std::string other = "client=d event=request op=c.1 verb=put key=k value=red";
+  const std::string elsewhere = "client=c event=answer op=c.1 result=ok";
+  for (const Fields& fields : {Fields{typed, asked, answered, other, asked, answered},
+                               Fields{typed, elsewhere, asked, answered}}) {
+    const std::string text = text_of(1, fields);
+    BOOST_TEST((has(text, "PUT k …") && !has(text, "blue") && !has(text, "red")), text);
+  }
+}
+
+BOOST_AUTO_TEST_CASE(a_key_or_value_cannot_begin_a_line_or_reach_the_terminal) {
+  const std::string text =
+      text_of(1, {R"(client=c event=request op=c.1 verb=put key="a\u001b" value="b\nc")",
+                  R"(event=request op=c.1 verb=put key="a\u001b")"});
+  BOOST_TEST((!has(text, "\x1b") && text.find('\n') == text.size() - 1), text);
+}
+
+BOOST_AUTO_TEST_CASE(the_text_says_where_a_log_has_a_gap) {
+  BOOST_TEST(text_of(5, {"node=1 event=started", "node=1 event=skips_lines of=debug",
+                         "node=1 event=skipped_lines of=debug count=9",
+                         "node=1 event=dropped_lines count=3", "node=1 event=started",
+                         "node=2 event=started", "node=2 event=stopped"}) ==
+             "node 1  up       started\n"
+             "node 1  gap      begins: under load, its log skips steps\n"
+             "node 1  gap      ends: its log lacks 9 lines of steps\n"
+             "node 1  gap      its log has lost 3 earlier lines\n"
+             "node 1  gap      its log has no stop, and may lack its last moments\n"
+             "node 1  up       started\n"
+             "node 2  up       started\n"
+             "node 2  down     stopped\n"
+             "node 1  gap      its log ends here, without a stop\n");
+}
+
+BOOST_AUTO_TEST_CASE(a_clients_probe_of_an_address_is_left_out) {
+  BOOST_TEST(text_of(1, {"event=request op=c-ping.1 verb=ping",
+                         "event=answer op=c-ping.1 verb=ping result=ok"})
+                 .empty());
+}
+
+BOOST_AUTO_TEST_SUITE_END()
+
+}  // namespace kv::logs

@@ -1,0 +1,525 @@
+#include "tools/logs/steps/server_text.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <chrono>
+#include <map>
+#include <optional>
+#include <set>
+#include <unordered_map>
+#include <utility>
+
+#include "common/core/joined.h"
+#include "common/core/text/capitals.h"
+#include "common/core/utf8.h"
+#include "tools/logs/model/operation_finder.h"
+#include "tools/logs/steps/link_words.h"
+#include "tools/logs/steps/step_words.h"
+
+namespace kv::logs {
+namespace {
+
+/// A line is held back this long, because a later log line can add to it or come before it.
+constexpr Micros held_for = 1'000'000;
+/// A replica has caught up if it applies a write this long after the first replica.
+constexpr Micros behind_least = 250'000;
+/// A record that its node has not confirmed within this time is forgotten.
+constexpr Micros record_timeout = 60'000'000;
+
+class ServerText {
+ public:
+  /// If `is_whole`, the text names the phase and the date, first and after each midnight.
+  ServerText(TextSink take, bool is_whole, bool is_diskless)
+      : take_(std::move(take)), is_whole_(is_whole), is_diskless_(is_diskless) {}
+
+  /// Pass all lines to learn(), then all to tell(), and then call finish().
+  void learn(const Step& step);
+  void tell(const Step& step);
+  void finish(Micros at);
+
+ private:
+  struct Line {
+    std::uint32_t node = 0;
+    std::string_view word;
+    std::string text;
+    NodeSet to{};  // the receivers of a message
+    std::string details{};
+  };
+  using Lines = std::multimap<Micros, Line>;
+  struct Told {  // the latest line with the same words
+    Micros at = INT64_MIN / 2;
+    NodeSet to{};
+    Lines::iterator line{};
+    Micros line_at = INT64_MIN / 2;
+  };
+  struct Call {             // what the logs say about one operation ID
+    std::string typed{};    // the client's title, with its value; empty if the ID has several
+    std::string subject{};  // the verb and key of `typed`
+    std::string asked{};    // the server's title
+    std::optional<std::string> value{};
+    std::uint32_t results = 0;  // how many answers had the result `ok`
+    Micros locked_at = 0;
+    Micros executed_at = -1;
+  };
+  struct Record {  // written, but not known to be on disk yet
+    Micros at = 0;
+    std::string round;
+    std::uint64_t index = 0;
+    std::string text;
+  };
+  struct Node {
+    bool runs = false;
+    Micros started_at = 0;
+    Micros synced_at = 0;
+    std::uint64_t applied = 0;
+    std::uint64_t applied_before_start = 0;
+    std::vector<Record> records{};
+  };
+
+  void add(const Step& step, std::string_view word, std::string text);
+  void add_once(const Step& step, Line line, std::string_view about, std::uint32_t to = 0);
+  void print_until(Micros until);
+  std::string title(const Step& step) const;
+  std::string place(const Step& step, std::uint64_t index) const;
+  void tell_changes(const Step& step);
+  void tell_log(const Step& step);
+  void tell_election(const Step& step, bool has_led);
+  void tell_request(const Step& step);
+  void tell_answer(const Step& step);
+  void tell_write(const Step& step);
+  void tell_apply(const Step& step);
+  void tell_message(const Step& step, const Message& message);
+  bool tell_records(const Step& step, const std::function<bool(const Record&)>& is_confirmed);
+
+  const TextSink take_;
+  const bool is_whole_;
+  const bool is_diskless_;
+  OperationFinder finder_;
+  RunLog log_;
+  FaultWords faults_;
+  std::unordered_map<std::string, Call> calls_;
+  std::unordered_map<std::string, Told> told_;
+  std::unordered_map<std::uint64_t, Micros> first_applied_;  // by slot or index
+  std::map<std::uint32_t, Node> nodes_;
+  Lines lines_;
+  Micros day_ = -1;
+};
+
+void ServerText::learn(const Step& step) {
+  finder_.follow(step);
+  if (step.op.empty() || (step.duty != Duty::request && step.duty != Duty::answer)) {
+    return;
+  }
+  Call& call = calls_[step.op];
+  const std::string subject = fmt::format("{} {}", field_of(step, "verb"), field_of(step, "key"));
+  if (step.author == Author::server && step.duty == Duty::request) {
+    call.asked = field_of(step, "verb").empty() ? "" : title_of(step);
+    call.typed = call.subject == subject ? call.typed : "";
+  } else if (step.author == Author::server) {
+    call.results += field_of(step, "result") == "ok" ? 1 : 0;
+  } else if (call.asked.empty()) {
+    // An answer without a request at our servers has come from another cluster.
+    call = step.duty == Duty::request ? Call{title_of(step), subject}
+           : step.id == Event::answer ? Call{}
+                                      : call;
+  } else if (step.duty == Duty::request) {
+    call.typed = call.typed == title_of(step) ? call.typed : "";
+  } else if (const auto value = find_field(step.rest, "value"); value && !call.typed.empty()) {
+    call.value = as_typed(unquoted(*value));
+  }
+}
+
+// --- lines ---------------------------------------------------------------------------------------
+
+void ServerText::add(const Step& step, std::string_view word, std::string text) {
+  lines_.emplace(step.at, Line{step.node, word, std::move(text)});
+}
+
+/// Leaves out the repetition of a line that is `about` the same thing, and joins the messages of a
+/// broadcast in one line.
+void ServerText::add_once(const Step& step, Line line, std::string_view about, std::uint32_t to) {
+  if (told_.size() >= SideScenes::remembered_max) {
+    told_.clear();
+  }
+  Told& told = told_[fmt::format("{} {} {} {}", step.node, line.text, line.details, about)];
+  if (step.at - std::exchange(told.at, step.at) >= SideScenes::copy_within) {
+    told.to.clear();
+  }
+  if (told.to.insert(to).second) {
+    if (step.at - told.line_at >= broadcast_time_max) {
+      told.line = lines_.emplace(told.line_at = step.at, std::move(line));
+    }
+    told.line->second.to.insert(to);
+  }
+}
+
+void ServerText::print_until(Micros until) {
+  constexpr Micros day = 86'400'000'000;
+  for (; !lines_.empty() && lines_.begin()->first < until; lines_.erase(lines_.begin())) {
+    const auto& [at, line] = *lines_.begin();
+    const auto print = [this, ms = at % day / 1000](const Line& each) {
+      const bool is_message = !each.to.empty() && !each.to.contains(0);
+      take_(fmt::format("{:02}:{:02}:{:02}.{:03}  {:<6}  {:<7}  {}{}{}{}\n", ms / 3'600'000,
+                        ms / 60'000 % 60, ms / 1000 % 60, ms % 1000,
+                        each.node == 0 ? "all" : node_text(each.node), each.word, each.text,
+                        is_message ? " to " + joined(each.to, " ") : "",
+                        each.details.empty() ? "" : ": ", each.details));
+    };
+    if (is_whole_ && std::exchange(day_, at / day) != at / day) {
+      const std::chrono::year_month_day date{std::chrono::sys_days{std::chrono::days{day_}}};
+      print({0, "log", std::string{phase_words(log_.facts().phase).title}});
+      print({0, "log",
+             fmt::format("The date is {}-{:02}-{:02}, and times are in UTC.", int{date.year()},
+                         unsigned{date.month()}, unsigned{date.day()})});
+    }
+    print(line);
+  }
+}
+
+std::string ServerText::title(const Step& step) const {
+  const auto call = calls_.find(step.op);
+  const bool has_key = find_field(step.rest, "key").has_value();
+  if (call != calls_.end() && !call->second.typed.empty()) {
+    return call->second.typed;
+  }
+  return has_key && find_field(step.rest, "verb")              ? title_of(step)
+         : call != calls_.end() && !call->second.asked.empty() ? call->second.asked
+         : has_key ? "a request for " + as_typed(text_in(step.rest, "key"))
+                   : "a request";
+}
+
+std::string ServerText::place(const Step& step, std::uint64_t index) const {
+  return step.phase == 3 ? ", in transaction " + escaped(step.round)
+                         : fmt::format(", {} {}", step.phase == 4 ? "in slot" : "at index", index);
+}
+
+void ServerText::tell(const Step& step) {
+  if (step.author == Author::client || is_address_probe(step.op, step.rest)) {
+    return;
+  }
+  print_until(step.at - held_for);
+  const bool has_led = log_.cluster().leads(step.node);
+  tell_changes(step);
+  if (step.author != Author::server) {
+    return;
+  }
+  if (const std::optional<Message> message = log_.message_with_reason(step)) {
+    std::string_view transactions = step.phase == 3 ? field_of(step, "txns") : "";
+    do {
+      tell_message(step, message->item_about(take_item(transactions, ',')).value_or(*message));
+    } while (!transactions.empty());
+  } else {
+    tell_log(step);
+    tell_election(step, has_led);
+    tell_request(step);
+    tell_write(step);
+  }
+}
+
+// --- faults, gaps and elections ------------------------------------------------------------------
+
+void ServerText::tell_changes(const Step& step) {
+  using enum Change::Kind;
+  std::vector<Change> changes = log_.see(step);
+  for (Change& change : changes) {
+    change.is_random = false;  // the terminal sums up random failures, but this text has them all
+    told_.clear();             // a resent message may arrive now
+  }
+  for (const Scene& scene : faults_.tell(step, changes, log_)) {
+    const Change change = scene.change.value_or(Change{.kind = fault_begins});
+    const auto is = [&change](auto... kinds) { return ((change.kind == kinds) || ...); };
+    Node& node = nodes_[change.node];
+    Line line{change.node,
+              scene.availability                          ? "status"
+              : is(down, paused, role_stopped, role_died) ? "down"
+              : is(up, resumed, role_born)                ? "up"
+              : is(added, removed)                        ? "members"
+                                                          : "fault",
+              scene.title};
+    if (change.node != 0) {  // "node 2: its acceptor failed" loses its first two words
+      line.text.erase(0, line.text.find(' ', node_text(change.node).size()) + 1);
+    }
+    if (step.id == Event::replica_ended && is(down)) {
+      const std::string how = text_in(step.rest, "how");
+      line.text = how == "signal 9" ? "killed" : "ended with " + escaped(how);
+    } else if (step.id == Event::replica_ready && is(up)) {
+      line.text = node.runs ? "ready for clients" : "ready, but its own log is missing";
+    }
+    if (scene.kind != Scene::Kind::warning) {
+      lines_.emplace(step.at, std::move(line));
+    }
+    if (is(down) && std::exchange(node.runs, false)) {
+      lines_.emplace(step.at, Line{change.node, "gap", "its log may lack its last moments"});
+    }
+    node.records.resize(is(down) ? 0 : node.records.size());
+  }
+}
+
+void ServerText::tell_log(const Step& step) {
+  Node& node = nodes_[step.node];
+  const auto count = [&step](std::string_view name) { return number_in(step, name); };
+  const char* const lines = field_of(step, "of") == "debug" ? "steps" : "requests and answers";
+  if (step.id == Event::started || step.id == Event::start) {
+    if (node.runs) {
+      add(step, "gap", "its log has no stop, and may lack its last moments");
+    }
+    node = {.runs = step.id == Event::started,
+            .started_at = step.at,
+            .applied_before_start = std::max(node.applied, node.applied_before_start)};
+    told_.clear();
+    if (node.runs) {  // a simulated start is a Change
+      add(step, "up", "started");
+    }
+  } else if (step.id == Event::recovered && count("records") > 0) {
+    add(step, "up", fmt::format("has read {} records from its disk", count("records")));
+  } else if (step.id == Event::stopped && std::exchange(node.runs, false)) {
+    add(step, "down", "stopped");
+  } else if (step.id == Event::sync) {
+    node.synced_at = step.at;
+  } else if (step.id == Event::skips_lines) {
+    add(step, "gap", fmt::format("begins: under load, its log skips {}", lines));
+  } else if (step.id == Event::skipped_lines) {
+    add(step, "gap", fmt::format("ends: its log lacks {} lines of {}", count("count"), lines));
+  } else if (step.id == Event::dropped_lines) {
+    add(step, "gap", fmt::format("its log has lost {} earlier lines", count("count")));
+  }
+}
+
+void ServerText::finish(Micros at) {
+  for (const auto& [number, node] : nodes_) {
+    if (node.runs) {
+      lines_.emplace(at, Line{number, "gap", "its log ends here, without a stop"});
+    }
+  }
+  print_until(INT64_MAX);
+}
+
+void ServerText::tell_election(const Step& step, bool has_led) {
+  const auto round = [&step] { return (step.phase == 4 ? "ballot " : "term ") + step.round; };
+  const char* const votes = step.phase == 4 ? "promises" : "votes";
+  if (log_.cluster().is_stopping()) {
+    return;
+  }
+  if (step.duty == Duty::campaign && is_campaign(step.id, step.rest)) {
+    add(step, "elect", "is a candidate in " + escaped(round()));
+  } else if (step.duty == Duty::leads) {
+    add(step, log_.facts().is_leaderless ? "elect" : "leader",
+        fmt::format("wins {}, with {} {}", escaped(round()), number_in(step, votes), votes));
+  } else if ((has_led && (step.id == Event::step_down || step.id == Event::follow)) ||
+             step.id == Event::adopt || step.id == Event::truncate) {
+    const SceneRow row = row_of(claim_of_election(step),
+                                {.phase = step.phase, .is_leaderless = log_.facts().is_leaderless});
+    add(step, step.id == Event::truncate ? "discard" : "elect",
+        row.name + (row.facts.empty() ? "" : " ") + row.facts + (row.remark.empty() ? "" : ": ") +
+            row.remark);
+  }
+}
+
+// --- operations ----------------------------------------------------------------------------------
+
+void ServerText::tell_request(const Step& step) {
+  const auto text = [&step](std::string_view name) { return escaped(text_in(step.rest, name)); };
+  if (step.duty == Duty::request && !text("verb").empty()) {
+    calls_[step.op].asked = title_of(step);
+    add(step, "request",
+        title(step) + (text("from").empty() ? "" : ", from " + text("from")) +
+            (text("transport").empty() ? "" : " over " + in_capitals(text("transport"))));
+  } else if (step.duty == Duty::answer && calls_.contains(step.op)) {
+    tell_answer(step);
+  } else if (step.id == Event::dialect_write) {
+    add(step, "request", title_of(step) + ", from a client of Redis or memcached");
+  } else if (step.id == Event::lock) {
+    calls_[step.op].locked_at = step.at;
+    add(step, "lock",
+        fmt::format("{}: {} {} shard {}", title(step), text("thread"),
+                    text("waited") == "yes" ? "has waited for" : "takes", text("shard")));
+  } else if (step.id == Event::repetition) {
+    add(step, "skip", title(step) + ": it was executed earlier");
+  } else if (step.id == Event::malformed || text("malformed") == "yes") {
+    add(step, "refuse",
+        "a malformed packet" + (text("bytes").empty() ? "" : " of " + text("bytes") + " bytes") +
+            (text("from").empty() ? "" : ", from " + text("from")));
+  } else if (step.id == Event::forwarded || step.id == Event::read_query) {
+    add_once(
+        step,
+        {step.node, "send", step.id == Event::forwarded ? "forward" : step.event, {}, title(step)},
+        step.op.empty() ? std::to_string(step.at) : step.op, node_at(OtherEnd::to, step.rest));
+  } else if (step.id == Event::forward_reply || step.id == Event::read_grant) {
+    add(step, "receive", fmt::format("{} from {}: {}", step.event, step.from, title(step)));
+  }
+}
+
+/// In phases 1 and 2, only the answer shows that a write was executed. A later answer to the same
+/// ID comes from the server's memory of results.
+void ServerText::tell_answer(const Step& step) {
+  Call& call = calls_[step.op];
+  const bool is_ok = field_of(step, "result") == "ok";
+  const std::string_view verb = field_of(step, "verb");
+  if (call.asked.empty()) {
+    return;  // no client has asked, as when `quintet ctl` reads the server's state
+  }
+  if (step.phase <= 2 && is_ok && is_write_verb(verb) &&
+      std::exchange(call.executed_at, step.at) < nodes_[step.node].started_at) {
+    // Two threads can answer in another order than that in which they held the lock.
+    const Micros at = call.locked_at > step.at - held_for ? call.locked_at : step.at;
+    lines_.emplace(at, Line{step.node, "apply", title(step) + ", in memory"});
+  }
+  const std::string result = is_ok && verb == "get"
+                                 ? "VALUE " + (call.results == 1 ? call.value.value_or("…") : "…")
+                                 : in_capitals(escaped(field_of(step, "result")));
+  const auto took = number_of(field_of(step, "us"));
+  add(step, "answer",
+      fmt::format("{}: {}", title(step), result) +
+          (took ? fmt::format(", after {:.2f} ms", static_cast<double>(*took) * 1e-3) : ""));
+}
+
+void ServerText::tell_write(const Step& step) {
+  const bool aborts = field_of(step, "decision") == "abort";
+  std::vector<Record>& records = nodes_[step.node].records;
+  if (is_proposal(step)) {
+    const std::uint64_t index = places_in(step).last;
+    add(step, "propose", title(step) + place(step, index));
+    first_applied_.erase(index);
+    for (auto& [number, node] : nodes_) {  // the cluster may have restarted with empty disks
+      node.applied_before_start = std::min(node.applied_before_start, index - 1);
+    }
+    if (step.phase == 5) {
+      records.push_back({step.at, step.round, index, title(step) + place(step, index)});
+    }
+  } else if (step.duty == Duty::agrees && step.from == step.node) {
+    const Places places = places_in(step);
+    tell_records(step, [&](const Record& each) {
+      return each.round == step.round && places.has(each.index);
+    });
+  } else if (step.duty == Duty::applies && step.phase != 3) {
+    tell_apply(step);
+  } else if (step.duty == Duty::stores || step.duty == Duty::decides ||
+             step.duty == Duty::applies || step.id == Event::abort || step.id == Event::in_doubt) {
+    for (const auto* const attempt : finder_.attempts_of(step)) {
+      const std::string name = title(attempt->named);
+      if (step.duty == Duty::stores) {
+        records.push_back(
+            {step.at, step.round, attempt->index, name + place(step, attempt->index)});
+      } else if (step.duty == Duty::decides) {
+        add(step, "decide",
+            name + (step.phase == 4   ? ": chosen, a majority has accepted"
+                    : step.phase == 5 ? ": commit, a majority has it"
+                    : aborts          ? ": abort, a yes is missing"
+                                      : ": commit, all have voted yes"));
+      } else if (step.id == Event::in_doubt) {
+        add_once(step, {step.node, "blocked", name + ": no decision, so the key stays locked"},
+                 step.round);
+      } else {
+        add(step, step.id == Event::abort ? "discard" : "apply", name);
+      }
+      if (step.phase == 3 && step.duty == Duty::decides && !aborts) {
+        add(step, "apply", name + ", and keeps the key locked");
+        records.push_back({step.at, step.round, 0, "the decision to commit " + name});
+      }
+    }
+  }
+}
+
+void ServerText::tell_apply(const Step& step) {
+  Node& node = nodes_[step.node];
+  const std::uint64_t index = places_in(step).last;
+  const Micros first = first_applied_.try_emplace(index, step.at).first->second;
+  const std::string_view skipped = field_of(step, "skipped");
+  node.applied = index;
+  add(step, skipped.empty() ? "apply" : "skip",
+      title(step) + (skipped == "repetition" ? ": it was executed earlier"
+                     : !skipped.empty()      ? ": its ID is too old, or was used before"
+                     : index <= node.applied_before_start ? ", again after its restart"
+                     : first < std::max(node.started_at, step.at - behind_least) ? ", caught up"
+                                                                                 : ""));
+}
+
+/// A node confirms a record only after its sync. Returns whether the step confirms any record.
+bool ServerText::tell_records(const Step& step,
+                              const std::function<bool(const Record&)>& is_confirmed) {
+  Node& node = nodes_[step.node];
+  const std::size_t before = lines_.size();
+  std::erase_if(node.records, [&](const Record& each) {
+    if (!is_confirmed(each)) {
+      return each.at < step.at - record_timeout;
+    }
+    const bool is_synced = node.synced_at >= each.at && !is_diskless_ && !log_.facts().is_diskless;
+    add(step, is_synced ? "on disk" : "store", each.text);
+    return true;
+  });
+  return lines_.size() > before;
+}
+
+void ServerText::tell_message(const Step& step, const Message& message) {
+  using enum MessageKind;
+  const auto is = [&message](auto... kinds) { return ((message.kind == kinds) || ...); };
+  // tell_request() shows a forward with its operation.
+  if (step.id != Event::send || message.topic == StepTopic::idle || is(forward, forward_reply) ||
+      (is(append_entries) &&
+       message.places.last < std::max<std::uint64_t>(message.places.first, 1)) ||
+      (log_.cluster().is_stopping() && message.topic != StepTopic::operation)) {
+    return;
+  }
+  const bool confirms =
+      is(accepted, appended, vote_yes, commit) && tell_records(step, [&](const Record& each) {
+        return each.round == message.round && (step.phase == 3 || message.places.has(each.index));
+      });
+  if (confirms || !is(accepted, appended)) {  // the others answer heartbeats, or are resent
+    const Claim claim = claim_of(message);
+    const Scene scene{.phase = step.phase};
+    add_once(step,
+             {step.node,
+              "send",
+              escaped(row_of(claim, scene).name),
+              {},
+              escaped(place_text(claim, scene))},
+             "", message.to);
+  }
+}
+
+}  // namespace
+
+void make_server_text(const std::vector<TimedLine>& lines, const TextSink& take) {
+  ServerText text{take, true, false};
+  Micros end = 0;
+  for (const TimedLine& line : lines) {
+    if (const Event event = head_of(fields_of(line.text)).id;
+        event != Event::send && event != Event::sync) {
+      text.learn(step_of(line.at, fields_of(line.text)));
+    }
+  }
+  for (const TimedLine& line : lines) {
+    const Step step = step_of(line.at, fields_of(line.text));
+    text.tell(step);
+    end = step.author == Author::client ? end : step.at;
+  }
+  text.finish(end);
+}
+
+std::string server_text_of(const LoggedOperation& operation, const RunLog& log) {
+  const OperationSteps steps = steps_of(operation, log);
+  std::set<const Step*> own{steps.own.begin(), steps.own.end()};
+  for (const LoggedAttempt& attempt : steps.attempts) {
+    own.insert(attempt.lines.begin(), attempt.lines.end());
+  }
+  std::set<std::pair<std::uint32_t, std::uint64_t>> messages;
+  for (const Claim& claim : scene_of(operation, log).claims) {
+    messages.emplace(claim.from, claim.number);
+  }
+  std::string lines;
+  ServerText text{[&lines](const std::string& line) { lines += line; }, false,
+                  operation.run.is_diskless};
+  for (const auto pass : {&ServerText::learn, &ServerText::tell}) {
+    for (const Step& step : steps.window) {
+      if (step.op == operation.id || own.contains(&step) || step.id == Event::sync ||
+          (step.id == Event::send && messages.contains({step.node, number_in(step, "msg")}))) {
+        (text.*pass)(step);
+      }
+    }
+  }
+  text.finish(0);
+  return lines;
+}
+
+}  // namespace kv::logs
