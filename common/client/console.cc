@@ -133,10 +133,6 @@ Result<> parse(std::string_view line, wire::LineRequest& request) {
   return has_quoted_key_with_blank(line) ? Error{std::string{blank_in_quoted_key}} : parsed;
 }
 
-bool is_blank_or_comment(std::string_view line) {
-  return line.empty() || line.starts_with('#');
-}
-
 /// Wraps `words`, and keeps `tail` in one piece behind them, so that a person can copy a value.
 std::string result_lines(const std::string& words, const std::string& tail, std::size_t columns) {
   if (columns == 0) {
@@ -158,6 +154,38 @@ std::string result_lines(const std::string& words, const std::string& tail, std:
 
 bool is_client_name(std::string_view name) {
   return name.size() <= name_bytes_max && is_id_text(name);
+}
+
+std::string bare_line(std::string_view read) {
+  // The terminal has cut a line that is too long. It must stay too long, so that it is refused.
+  const std::string line = read.size() > input_line_bytes_max
+                               ? std::string{read}
+                               : without_row_syntax(without_stray_blanks(read));
+  return line.starts_with('#') ? "" : line;
+}
+
+bool asks_for_help(std::string_view line) {
+  return begins_with_word(line, "help") || line == "?";
+}
+
+Result<wire::LineRequest> request_in(std::string_view line) {
+  if (line.size() > input_line_bytes_max) {
+    return Error{"the line is too long: it may have at most " +
+                 std::to_string(input_line_bytes_max) + " bytes"};
+  }
+  if (line.starts_with('@')) {
+    return Error{"a line must not begin with @: this client gives each operation its ID"};
+  }
+  wire::LineRequest request;
+  if (const Result<> parsed = parse(line, request); !parsed) {
+    return parsed.error();
+  }
+  if (is_malformed(request)) {
+    // The server's own text names MULTI too, which is not possible here.
+    const bool is_unknown = reason_in(request.why) == FailureReason::unknown_verb;
+    return Error{std::string{is_unknown ? unknown_verb : request.why}};
+  }
+  return request;
 }
 
 Console::Console(Options options, Transport& transport, Terminal& terminal, EventSink& events,
@@ -245,63 +273,35 @@ std::string_view Console::run_typed() {
   return terminal_.ended().empty() ? "end_of_input" : terminal_.ended();
 }
 
-/// False if the line was EXIT.
+/// False if the line was EXIT. If a line of a batch is invalid, nothing of the batch is executed.
 bool Console::run_line(std::string_view read) {
-  // The terminal has cut a line that is too long. It must stay too long, so that it is refused.
-  const std::string line = read.size() > input_line_bytes_max
-                               ? std::string{read}
-                               : without_row_syntax(without_stray_blanks(read));
-  if (is_blank_or_comment(line)) {
+  using Kind = wire::LineRequest::Kind;
+  const std::string line = bare_line(read);
+  if (line.empty()) {
     return true;
   }
-  if (begins_with_word(line, "help") || line == "?") {
+  if (asks_for_help(line)) {
     print(help_text);
     return true;
   }
-  wire::LineRequest request;
-  const std::string why = why_no_command(line, request);
-  if (request.kind == wire::LineRequest::Kind::exit) {
+  Result<wire::LineRequest> request = request_in(line);
+  if (!request) {
+    refuse_line(line, request.error().message);
+    return true;
+  }
+  const Kind kind = request->kind;
+  if (kind == Kind::exit) {
     return false;
   }
-  if (why.empty()) {
-    perform(std::move(request.command));
-  } else {
-    refuse_line(line, why);
+  if (in_batch_ || kind != Kind::command) {
+    in_batch_ = kind == Kind::multi || (in_batch_ && kind != Kind::exec && kind != Kind::discard);
+    refuse_line(line,
+                "batches do not work at this prompt: send MULTI and its lines over a plain TCP "
+                "connection");
+    return true;
   }
+  perform(std::move(request->command));
   return true;
-}
-
-/// Empty if `request` is a command or EXIT. If a line of a batch is invalid, nothing of the batch
-/// is executed.
-std::string Console::why_no_command(std::string_view line, wire::LineRequest& request) {
-  using Kind = wire::LineRequest::Kind;
-  if (line.size() > input_line_bytes_max) {
-    return "the line is too long: it may have at most " + std::to_string(input_line_bytes_max) +
-           " bytes";
-  }
-  if (line.starts_with('@')) {
-    return "a line must not begin with @: this client gives each operation its ID";
-  }
-  if (const Result<> parsed = parse(line, request); !parsed) {
-    return parsed.error().message;
-  }
-  if (request.kind == Kind::exit) {
-    return {};
-  }
-  const bool was_in_batch = in_batch_;
-  in_batch_ = request.kind == Kind::multi ||
-              (in_batch_ && request.kind != Kind::exec && request.kind != Kind::discard);
-  if (request.kind == Kind::malformed) {
-    // The server's own text names MULTI too, which is not possible here.
-    return reason_in(request.why) == FailureReason::unknown_verb
-               ? "an unknown verb: PUT, GET, DELETE, CAS, PING or EXIT"
-               : std::string{request.why};
-  }
-  if (was_in_batch || request.kind != Kind::command) {
-    return "batches do not work at this prompt: send MULTI and its lines over a plain TCP "
-           "connection";
-  }
-  return {};
 }
 
 /// A script with an EXIT in its middle has not run whole. A pipe may stay open after EXIT, so only
@@ -309,9 +309,9 @@ std::string Console::why_no_command(std::string_view line, wire::LineRequest& re
 void Console::refuse_line_after_exit() {
   for (std::string_view rest = terminal_.unread(); !rest.empty();) {
     const std::size_t end = rest.find(rest.find('\n') == rest.npos ? '\r' : '\n');
-    const std::string line = without_row_syntax(without_stray_blanks(rest.substr(0, end)));
+    const std::string line = bare_line(rest.substr(0, end));
     ++lines_;
-    if (!is_blank_or_comment(line)) {
+    if (!line.empty()) {
       return refuse_line(line, "it comes after EXIT, which has ended the client");
     }
     rest.remove_prefix(end == rest.npos ? rest.size() : end + 1);

@@ -37,6 +37,20 @@ inline constexpr std::string_view prompt =
 /// Whether `name` is 1 to name_bytes_max of A-Z a-z 0-9 _ -.
 bool is_client_name(std::string_view name);
 
+/// A line of input without what editors and spreadsheets add to it. Empty if the line is blank or a
+/// comment.
+std::string bare_line(std::string_view read);
+
+/// Whether a bare line is HELP or a question mark.
+bool asks_for_help(std::string_view line);
+
+/// Parses a bare line in any form that a client takes. The result is a command, EXIT or a batch's
+/// verb. An Error says why a client refuses the line.
+Result<wire::LineRequest> request_in(std::string_view line);
+
+inline constexpr std::string_view unknown_verb =
+    "an unknown verb: PUT, GET, DELETE, CAS, PING or EXIT";
+
 class Console {
  public:
   struct Options {
@@ -69,7 +83,6 @@ class Console {
   bool run_group(std::string_view title, std::string_view group);
   std::string_view run_typed();
   bool run_line(std::string_view read);
-  std::string why_no_command(std::string_view line, wire::LineRequest& request);
   void refuse_line_after_exit();
   std::string line_name() const;
   void refuse_line(std::string_view line, std::string_view why);
