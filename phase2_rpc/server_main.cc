@@ -1,6 +1,7 @@
 // phase2_server: one store behind RPC and behind the front door of phase 1.
 #include <functional>
 #include <memory>
+#include <thread>
 
 #include "common/os/process/before_main.h"
 #include "common/os/process/port_argument.h"
@@ -16,12 +17,22 @@ int main(int argc, char** argv) {
   rpc::ServiceSettings settings;
   host::Flags flags{"phase2_server", "A key-value store over RPC, TCP and UDP, multi-threaded."};
   rpc::add_service_flags(flags, settings);
+  Duration hold_locks{};
+  flags.topic("Debugging");
+  flags.add("--hold-locks", hold_locks,
+            "each request keeps its shard's lock so long, so that you can see another one wait");
+  flags.topic({});
+  flags.finally([&] {
+    return hold_locks == Duration{} || settings.server.log_level == Level::debug
+               ? ""
+               : "--hold-locks needs --log-steps or --log-level debug, which show the wait";
+  });
   host::fit_memory_max(flags, host::Phase::rpc, settings.server);
   host::add_port_argument(flags, host::Phase::rpc, settings.server);
   if (const auto exit_code = flags.parse(argc, argv)) {
     return *exit_code;
   }
-  const auto open = [&server = settings.server](host::Log& log, std::uint64_t seed) {
+  const auto open = [&server = settings.server, hold_locks](host::Log& log, std::uint64_t seed) {
     const auto backend = std::make_shared<sockets::Backend>(
         ShardedStore::shards_default, seed, server.memory_max.value, sockets::WhenFull::refuse,
         server.history_max.value, server.resident_bytes_max);
@@ -29,8 +40,13 @@ int main(int argc, char** argv) {
       backend->once->observe_repetitions([&log](const Origin& origin) {
         host::LogWriter{log}.write(Level::debug, wire::repetition_fields(origin));
       });
-      backend->sharded->observe_locks(
-          std::bind_front(&rpc::LockLog::write, std::make_shared<rpc::LockLog>(log)));
+      const auto locks = std::make_shared<rpc::LockLog>(log);
+      backend->sharded->observe_locks([locks, hold_locks](const ShardedStore::LockTaken& taken) {
+        locks->write(taken);
+        if (!host::OperationScope::op().empty()) {  // not for the server's own work
+          std::this_thread::sleep_for(hold_locks);
+        }
+      });
     }
     return Result<rpc::Served>{
         rpc::Served{.service = {backend, backend->once.get()},
