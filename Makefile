@@ -18,7 +18,7 @@ build = flock $(BUILD)/build.lock cmake --build $(root)/$(BUILD) --parallel $(jo
 .PHONY: all programs tests quick_tests ci_tests watched_programs help setup clean test test_deep unit_test e2e_test demo run bench compare fuzz fuzz_short fuzzers lint \
         format peers phase1 phase2 phase3 phase4 phase5 phase1_sockets phase2_rpc phase3_2pc phase4_paxos phase5_raft soak bench_journal \
         bench_sim bench_pages sim_soak mutants chaos upgrade lives no_election install package playground playground_test gateway \
-        judge judge_trials lesson log_examples fresh container_test packaged FORCE
+        judge judge_trials lesson script_programs log_examples fresh container_test packaged FORCE
 
 all: $(BUILD)/build.ninja compile_commands.json ## builds everything into build/
 	@$(build) all
@@ -29,21 +29,28 @@ programs tests quick_tests ci_tests watched_programs peers packaged: $(BUILD)/bu
 $(BUILD)/bin/%: $(BUILD)/build.ninja FORCE
 	@$(build) $*
 
-# Each phase's target builds all that its README uses.
-PHASES := phase1_sockets phase2_rpc phase3_2pc phase4_paxos phase5_raft
+# `make run`, `make demo` and `make phase1` build only parts of `quintet`. Until the whole is built, a script stands in
+# for it. The script's old date makes the build replace it.
+quintet := $(BUILD)/bin/quintet
+whole_quintet = $(if $(filter ELF,$(shell head -c 4 $(quintet) 2>/dev/null | tail -c 3)),quintet)
+# What was built before is brought up to date, so that no subcommand runs old code.
+quintet_so_far = $(or $(whole_quintet),$(notdir $(wildcard $(quintet)_logs $(quintet)_load)))
+stand_in = $(if $(whole_quintet),,install tools/stand_in.sh $(quintet) && touch -t 200001010000 $(quintet))
+
+# phase4 builds that phase alone. phase4_paxos adds the whole `quintet`, which has all five phases.
+PHASE_FOLDERS := phase1_sockets phase2_rpc phase3_2pc phase4_paxos phase5_raft
 CLIENTS := tcp_client udp_client rpc_client
-phase1_sockets: PROGRAMS := phase1_server tcp_client udp_client ## builds phase 1 and quintet; also: make phase1, or make in its folder
-phase2_rpc: PROGRAMS := phase2_server $(CLIENTS) ## builds phase 2 and quintet; also: make phase2, or make in its folder
-phase3_2pc: PROGRAMS := phase3_server phase3_sim $(CLIENTS) ## builds phase 3 and quintet; also: make phase3, or make in its folder
-phase4_paxos: PROGRAMS := phase4_server phase4_sim phase4_search $(CLIENTS) ## builds phase 4 and quintet; also: make phase4, or make in its folder
-phase5_raft: PROGRAMS := phase5_server phase5_sim cs3700_replica $(CLIENTS) ## builds phase 5 and quintet; also: make phase5, or make in its folder
-$(PHASES): $(BUILD)/build.ninja
+phase1 phase1_sockets: PROGRAMS := phase1_server tcp_client udp_client
+phase2 phase2_rpc: PROGRAMS := phase2_server $(CLIENTS)
+phase3 phase3_2pc: PROGRAMS := phase3_server phase3_sim $(CLIENTS)
+phase4 phase4_paxos: PROGRAMS := phase4_server phase4_sim phase4_search $(CLIENTS)
+phase5 phase5_raft: PROGRAMS := phase5_server phase5_sim cs3700_replica $(CLIENTS)
+# compare_script.sh gives script_programs its PROGRAMS.
+phase1 phase2 phase3 phase4 phase5 script_programs: $(BUILD)/build.ninja
+	@$(build) $(PROGRAMS) quintet_run $(quintet_so_far)
+	@$(stand_in)
+$(PHASE_FOLDERS): $(BUILD)/build.ninja
 	@$(build) $(PROGRAMS) quintet
-phase1: phase1_sockets
-phase2: phase2_rpc
-phase3: phase3_2pc
-phase4: phase4_paxos
-phase5: phase5_raft
 
 # `make CXX=clang++` only has an effect in a new build folder. CMake finds ccache by itself.
 chosen_compiler = $(if $(filter-out default,$(origin CXX)),-DCMAKE_CXX_COMPILER='$(strip $(filter-out ccache,$(CXX)))')
@@ -66,8 +73,33 @@ compile_commands.json: build/build.ninja
 
 # --- what people type ----------------------------------------------------------------------------
 
-help: ## this list
-	@sed -nE 's/^([a-z0-9_]+):.*## /\1\t/p' $(MAKEFILE_LIST) | expand -t 18 | tools/fit.sh 18 100
+# With the next prompt, this fits 24 rows of 80 columns.
+define help_text
+For the course (docs/COURSE.md):
+  make run PHASE=4           builds a phase, starts it, says what to type next
+  make compare               compares the logs of the phases that you have run
+  make compare SCRIPT=FILE   first plays FILE in each phase, or in PHASES='3 4'
+  make demo                  runs every phase under load, and breaks it
+  make lesson                lists the lessons; NAME=figure-8 plays one
+  make phase1 ... phase5     only builds that phase
+  make playground            builds a web page that runs phases 3 to 5
+  make judge                 builds `quintet judge`, which tests your program
+  make test                  runs the quick tests
+  make clean                 removes what was built
+
+All other targets, which `make help ALL=1` explains:
+endef
+course_targets := run compare demo lesson playground judge test clean
+explained_targets = sed -nE 's/^([a-z0-9_]+):.*\#\# /\1\t/p' $(MAKEFILE_LIST)
+
+help: export HELP_TEXT = $(help_text)
+help: ## a student's targets; ALL=1: this list
+ifdef ALL
+	@$(explained_targets) | expand -t 18 | tools/fit.sh 18 100
+else
+	@echo "$$HELP_TEXT"
+	@echo ' ' $$($(explained_targets) | cut -f 1 | grep -vxF $(course_targets:%=-e %)) | tools/fit.sh 2 80
+endif
 
 setup: ## installs the packages that are missing, by name; nothing if all are there
 	@tools/setup.sh build
@@ -93,15 +125,7 @@ e2e_test: programs ## the tests of tests/e2e/ alone
 	@tools/setup.sh test
 	@tests/run e2e
 
-# `make run` and `make demo` build only parts of `quintet`. Until the whole is built, a script stands in for it. The
-# script's old date makes the build replace it.
-quintet := $(BUILD)/bin/quintet
-whole_quintet = $(if $(filter ELF,$(shell head -c 4 $(quintet) 2>/dev/null | tail -c 3)),quintet)
-# What was built before is brought up to date, so that no subcommand runs old code.
-quintet_so_far = $(or $(whole_quintet),$(notdir $(wildcard $(quintet)_logs $(quintet)_load)))
-stand_in = $(if $(whole_quintet),,install tools/stand_in.sh $(quintet) && touch -t 200001010000 $(quintet))
-
-phase = $(patsubst phase%,%,$(firstword $(subst _, ,$(filter phase$(PHASE)_% $(PHASE),$(PHASES)))))
+phase = $(patsubst phase%,%,$(firstword $(subst _, ,$(filter phase$(PHASE)_% $(PHASE),$(PHASE_FOLDERS)))))
 run: $(if $(phase),$(BUILD)/build.ninja) ## PHASE=1 to 5: builds it, starts it, says what to type next; FLAGS go to `quintet run`
 	$(if $(phase),,$(error say which phase, 1 to 5: make run PHASE=4))
 	@$(build) phase$(phase)_server $(filter-out $(if $(filter 1,$(phase)),rpc_client),$(CLIENTS)) quintet_run $(quintet_so_far)
@@ -170,8 +194,18 @@ lives: $(BUILD)/build.ninja ## rude clients against the servers, and rude server
 	  tests/lives/$$script.py $(BUILD)/bin --seed $(or $(SEED),1) --seeds $(or $(SEEDS),200) || status=1; \
 	done; exit $$status
 
-compare: build/bin/quintet_logs ## the comparison over whatever logs/ holds
-	@$< compare logs --html logs/report.html
+# Only the command line counts, as for a lesson's NAME.
+has_script = $(filter command,$(origin SCRIPT))
+has_phases = $(filter command,$(origin PHASES))
+compare: export COMPARE_SCRIPT := $(if $(has_script),$(value SCRIPT))
+compare: export COMPARE_PHASES := $(if $(has_phases),$(value PHASES),1 2 3 4 5)
+compare: $(BUILD)/build.ninja ## compares the runs in logs/; SCRIPT=FILE first plays that file in each phase, or in PHASES='3 4'
+ifneq ($(has_script)$(has_phases),)
+	@MAKE='$(MAKE)' tools/logs/compare_script.sh $(BUILD)
+else
+	@$(build) quintet_logs
+	@$(BUILD)/bin/quintet_logs compare logs --html logs/report.html
+endif
 
 bench: ## our phases beside the installed peers, as ratios in one run; BENCH=tcp,log SECONDS=3 ROUNDS=5
 	@tools/setup.sh bench $(if $(findstring rpc,$(or $(BENCH),rpc)),bench_rpc)

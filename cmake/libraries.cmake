@@ -73,7 +73,7 @@ quintet_library(node HAS quintet/ USES two_phase_server paxos_server raft_server
 quintet_library(subcommands HAS tools/ USES os)
 quintet_library(remote HAS tools/remote/ USES operator)
 quintet_library(steps HAS tools/logs/steps/ tools/logs/model/ tools/logs/files/ USES os catalogues)
-quintet_library(cluster HAS tools/cluster/ USES remote net scenario steps)
+quintet_library(cluster HAS tools/cluster/ USES remote net scenario steps console)
 quintet_library(replay HAS tools/cluster/replay/ USES cluster replica_host)
 quintet_library(backup HAS tools/backup/ USES remote replica_server two_phase paxos raft)
 quintet_library(copy HAS tools/copy/ USES os key_commands)

@@ -39,7 +39,7 @@ start_process() {
   [ "$QUINTET_LEGACY" = no ] || legacy=--legacy
   [ -d /proc/self ] || fail "plain processes need Linux: start Docker or podman"
   trap 'return_to_owner "$root/logs"; return_to_owner "$root/build"' EXIT
-  make -s -C "$root" phase1_sockets
+  make -s -C "$root" phase1
   make_folders "$QUINTET_STATE"
   : >"$out"
   setsid "$bin/phase1_server" \

@@ -1,8 +1,8 @@
 #!/bin/bash
 # Runs every phase that is built, with its clients, the same load, and crashes. Then it
 # compares their logs. Everything that it started ends with it. Exits with 0 only if everything
-# succeeded. It keeps the logs, and removes the data of its replicas. `make demo` builds the programs
-# and calls it.
+# succeeded. Its logs replace those of the last demo, in logs/demo. It removes the data of its
+# replicas. `make demo` builds the programs and calls it.
 #
 # Settings and their defaults: QUINTET_LOGS (logs), QUINTET_DEMO_PHASES (1 2 3 4 5; etcd can follow),
 # QUINTET_DEMO_SECONDS (11), QUINTET_DEMO_SCENARIO (tests/scenarios/demo.scn). Unless one of these two
@@ -10,7 +10,8 @@
 set -euo pipefail
 cd "$(dirname "$0")/.."
 bin=${QUINTET_BIN:-build/bin}
-logs=${QUINTET_LOGS:-logs}
+report=${QUINTET_LOGS:-logs}/report.html
+logs=${QUINTET_LOGS:-logs}/demo
 phases=${QUINTET_DEMO_PHASES:-1 2 3 4 5}
 seconds=${QUINTET_DEMO_SECONDS:-11}
 scenario=${QUINTET_DEMO_SCENARIO:-tests/scenarios/demo.scn}
@@ -45,20 +46,6 @@ title() { printf '\n=== %s\n' "$*"; }
 fail() {
   echo "demo: $*" >&2
   exit 1
-}
-
-# fresh FOLDER: keeps the files of the last run once, under $logs/before. A start by hand without an
-# operation replaces no run there.
-fresh() {
-  local name
-  name=$(basename "$1")
-  [ ! -e "$1/idle" ] || grep -rqs --exclude='*_client.log*' ' event=request ' "$1" || name+=-idle
-  if [ -e "$1" ]; then
-    mkdir -p "$logs/before"
-    rm -rf "$logs/before/$name"
-    mv "$1" "$logs/before/$name"
-  fi
-  mkdir -p "$1"
 }
 
 # start_cluster PHASE FOLDER [FLAG…]: leaves its addresses in $addresses and its process in $cluster.
@@ -99,12 +86,6 @@ run_client() {
   printf '%-11s %s\n' "$program" "$(tail -n 1 "$scratch/$program.out")"
 }
 
-# show_side_by_side PROGRAM: a PUT, a GET and a DELETE of its demo, in its log and in the server's.
-show_side_by_side() {
-  echo
-  tools/side_by_side.sh "$folder/$1.log" "$folder/logs/server-1.log" 1 11 16
-}
-
 run_clients() {
   local first
   first=$(places tcp)
@@ -113,10 +94,6 @@ run_clients() {
   first=$(places udp)
   first=${first##*,}
   run_client udp_client "${first%:*}" "${first##*:}"
-  if [ "$1" -eq 1 ]; then
-    show_side_by_side tcp_client
-    show_side_by_side udp_client
-  fi
   if [ "$1" -ge 2 ]; then
     run_client rpc_client "$(places rpc)"
   fi
@@ -175,7 +152,6 @@ run_load() {
 # A short run with every step logged. The report uses it to explain single operations.
 run_close_up() {
   folder=$logs/close_up/${names[$1]}
-  rm -rf "$folder"
   mkdir -p "$folder"
   start_cluster "$1" "$folder" --log-level debug
   "$bin/quintet" bench --target "line://$(places tcp)" --clients 4 --rate 60 --seconds 2.5 --ids \
@@ -193,7 +169,6 @@ run_close_up() {
 # of its own, because no other phase has such faults.
 run_failing_acceptors() {
   folder=$logs/close_up/${names[4]}_acceptors
-  rm -rf "$folder"
   mkdir -p "$folder"
   start_cluster 4 "$folder" --fail acceptor=1s:300ms
   "$bin/quintet" bench --target "line://$(places tcp)" --clients 4 --rate 400 --seconds 3 --ids \
@@ -206,15 +181,14 @@ run_failing_acceptors() {
     sed -n '1,6p; 7s/.*/  and so on/p'
 }
 
-# One fixed script with every step logged. It gives the phase's steps.txt.
-run_steps() {
-  local script=$logs/close_up/${names[$1]}_steps
-  rm -rf "$script"
-  install -m 600 /dev/null "$logs/${names[$1]}/steps.txt" # it quotes a client's log
-  QUINTET_BIN=$bin tools/logs/steps.sh "$1" "$script" >"$logs/${names[$1]}/steps.txt" &
+# The course's experiment, with every step logged. It gives the phase's server.txt and steps.txt.
+run_experiment() {
+  local played=$logs/close_up/${names[$1]}_steps
+  QUINTET_BIN=$bin tools/logs/play.sh "$1" docs/experiment.txt "$played" >"$scratch/experiment" &
   children+=("$!")
-  wait "$!" || fail "the script for steps.txt failed"
-  echo "PUT, GET, DELETE, and a PUT after each crash: $logs/${names[$1]}/steps.txt"
+  wait "$!" || fail "the experiment failed"
+  cp -p "$played/server.txt" "$played/steps.txt" "$logs/${names[$1]}"
+  echo "the course's experiment: $logs/${names[$1]}/server.txt"
 }
 
 stop_cluster() {
@@ -227,12 +201,12 @@ demo() {
   local phase=$1
   folder=$logs/${names[phase]}
   title "${names[phase]}"
-  fresh "$folder"
+  mkdir -p "$folder"
   start_cluster "$phase" "$folder"
   run_clients "$phase"
   run_load "$phase"
   stop_cluster
-  [ "$phase" -eq "$etcd" ] || run_steps "$phase"
+  [ "$phase" -eq "$etcd" ] || run_experiment "$phase"
   if [ "$phase" -ge 3 ] && [ "$phase" -ne "$etcd" ]; then
     echo 'a short run with every step logged'
     run_close_up "$phase"
@@ -244,11 +218,11 @@ demo() {
 }
 
 [ "${#children[@]}" -eq 0 ] || exit 1
-mkdir -p "$logs"
-for name in "${names[@]:1}"; do
-  ! "$bin/quintet" ctl --dir "$logs/$name" status >/dev/null 2>&1 ||
-    fail "a cluster runs in $logs/$name: stop it with Ctrl-C in its terminal"
+for folder in "$logs"/* "$logs"/close_up/*; do
+  ! "$bin/quintet" ctl --dir "$folder" status >/dev/null 2>&1 ||
+    fail "a cluster runs in $folder: wait for the other demo, or stop it with Ctrl-C in its terminal"
 done
+rm -rf "$logs"
 played=0
 for phase in ${phases/etcd/$etcd}; do
   if [ -x "$bin/phase${phase}_server" ] || [ "$phase" -eq "$etcd" ]; then
@@ -261,8 +235,8 @@ title "$played runs under load, compared"
 if is_brief 1 && [[ $phases == *[12]* ]]; then
   echo "Phases 1 and 2 ran for only $brief_s s, so their one crash lowers their rates more."
 fi
-"$bin/quintet" compare "$logs" --html "$logs/report.html"
+"$bin/quintet" compare "$logs" --html "$report"
 if [ -e build/playground.html ]; then
   link="<p><a href=\"$PWD/build/playground.html\">Break phases 3 to 5 yourself</a></p>"
-  sed -i "s|^<div class=\"cards\".*|&$link|" "$logs/report.html"
+  sed -i "s|^<div class=\"cards\".*|&$link|" "$report"
 fi

@@ -60,8 +60,8 @@ constexpr FolderRule folder_rules[] = {
      "core kv wire store storage os replica replica/loop phase2_rpc replica_server phase3_2pc "
      "phase4_paxos phase5_raft tools/remote"},
     {"tools/cluster",
-     "core kv wire os replica/threads sim phase1_sockets phase2_rpc replica_server tools/remote "
-     "tools/logs"},
+     "core kv wire client os replica/threads sim phase1_sockets phase2_rpc replica_server "
+     "tools/remote tools/logs"},
     {"tools/copy", "core kv wire store os"},
     {"tools/watch", "core kv wire store os phase2_rpc tools/remote"},
     {"tools/load", "core kv wire client os checker sim phase1_sockets phase2_rpc"},

@@ -22,7 +22,7 @@ constexpr SmallProgram small_programs[] = {
     {"phase3_server", "paxos raft console scenario checker"},
     {"phase4_server", "two_phase raft console scenario checker"},
     {"phase5_server", "two_phase paxos console scenario checker"},
-    {"quintet_run", "store rpc_server console checker logs"},
+    {"quintet_run", "store rpc_server checker logs"},
     {"quintet_logs", "store net rpc console"},
     {"quintet_lesson1", "storage rpc logs"},
     {"quintet_lesson2", "storage logs"},

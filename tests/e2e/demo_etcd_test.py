@@ -37,7 +37,7 @@ def test_etcd_gets_the_same_faults_and_the_last_row(box):
     last_row = table_of(demo)[-1]
     assert (last_row[0], last_row[-1]) == ("etcd", "yes")
 
-    folder = box / "logs/etcd"
+    folder = box / "logs/demo/etcd"
     assert Log(folder / "logs/cluster.log").count("event=replica_ready") == 6, "a member is killed, and returns"
     leader = re.findall(r"fault at 2s partition alone of leader \(node (.)\)\n", demo.out)[-1]
     assert any(Log(log).count(f"node=[^{leader}] event=leader ") for log in folder.glob("logs/server-?.log")), \

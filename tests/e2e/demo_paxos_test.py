@@ -18,7 +18,7 @@ def test_the_demo_shows_failing_acceptors_in_a_run_of_their_own(box):
     assert [row[0] for row in table_of(demo)] == ["phase4_paxos"], "their run has no row"
     assert max(map(len, last_screen_of(demo)[:-1])) <= 80, "the last line has the path of the report"
 
-    logs = list(box.folder.glob("logs/phase4_paxos/logs/*.log"))
+    logs = list(box.folder.glob("logs/demo/phase4_paxos/logs/*.log"))
     assert logs and not [log for log in logs if b"event=role_died" in log.read_bytes()], \
         "no acceptor fails in the run that is compared"
     assert re.search(r'"lessons":\[{.*"dead":\[\[', (box / "logs/report.html").read_text()), "the report shows them"

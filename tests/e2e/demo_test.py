@@ -19,8 +19,6 @@ def test_the_demo_runs_clients_load_and_faults_and_compares_the_phases(box):
     process = start_demo(box, "1 2", 1, SCENARIO)
     demo, printed = process.finish(timeout_s=DEMO_TIMEOUT_S), process.out
     assert printed.count("^[a-z]*_client *23 operations, 23 answered$") == 5
-    assert printed.count("^[0-9:.]{15} +(request|answer) ") == 24, \
-        "three operations of both clients of phase 1 stand side by side in both logs"
     assert "fault at 300ms pause leader (node 1)\n" in demo.out
     assert re.search("fault at 400ms partition .*: skipped, ", demo.out), "the phase has no part for this fault"
     assert not printed.count("pid=|^ready")
@@ -31,22 +29,24 @@ def test_the_demo_runs_clients_load_and_faults_and_compares_the_phases(box):
     assert all(float(row[WITHOUT_WRITES]) >= 0.3 for row in table), table
     assert '"name":"phase2_rpc"' in (box / "logs/report.html").read_text()
 
-    answers = Log(box / "logs/phase2_rpc/logs/server-1.log")
+    answers = Log(box / "logs/demo/phase2_rpc/logs/server-1.log")
     assert answers.count("event=answer .* transport=rpc .* thread=worker-") > answers.count("event=answer .*=tcp ")
 
-    assert set(re.findall(r" phase=(\d)", (box / "logs/phase2_rpc/tcp_client.log").read_text())) == {"2"}
+    assert set(re.findall(r" phase=(\d)", (box / "logs/demo/phase2_rpc/tcp_client.log").read_text())) == {"2"}
 
-    folder = box / "logs/phase1_sockets"
+    folder = box / "logs/demo/phase1_sockets"
+    assert "PUT colour blue" in (folder / "server.txt").read_text(), "the demo plays the course's experiment"
     assert all((folder / name).stat().st_size for name in ("logs/server-1.log", "tcp_client.log", "history.jsonl"))
     assert Log(folder / "logs/server-1.log").count("event=stopped") == 1
     check(box, folder / "history.jsonl")
 
 
-def test_an_interrupted_demo_leaves_no_server_and_keeps_the_logs_of_the_one_before(box):
-    box.write("logs/phase1_sockets/tcp_client.log", "of the demo before\n")
+def test_an_interrupted_demo_leaves_no_server_and_replaces_only_the_demo_before(box):
+    by_hand = box.write("logs/phase1_sockets/tcp_client.log", "of a run by hand\n")
+    older = box.write("logs/demo/phase5_raft/history.jsonl", "of the demo before\n")
     demo = start_demo(box, "1 2", 60, SCENARIO)
     demo.out.shows("fault at")
-    server = Log(box / "logs/phase1_sockets/logs/cluster.log").shows(r"event=replica_ready .*pid=(\d+)")[1]
+    server = Log(box / "logs/demo/phase1_sockets/logs/cluster.log").shows(r"event=replica_ready .*pid=(\d+)")[1]
     assert demo.stop() == 128 + signal.SIGTERM
     assert not thread_states(server)
-    assert (box / "logs/before/phase1_sockets/tcp_client.log").read_text() == "of the demo before\n"
+    assert by_hand.read_text() == "of a run by hand\n" and not older.exists() and not (box / "logs/before").exists()

@@ -56,18 +56,18 @@ def test_the_demo_keeps_its_logs_and_removes_only_the_data_that_it_made(box):
     start_demo(box, "4", 1, SCENARIO).finish(timeout_s=DEMO_TIMEOUT_S)
 
     logs = box / "logs"
-    assert sorted(data_folders(logs)) == ["before/phase4_paxos/data", "phase5_raft/data"]
-    assert (logs / "before/phase4_paxos/data/node1/owner").read_text() == "of a run by hand"
+    assert sorted(data_folders(logs)) == ["phase4_paxos/data", "phase5_raft/data"]
+    assert (logs / "phase4_paxos/data/node1/owner").read_text() == "of a run by hand"
     assert (logs / "phase5_raft/data/node1/owner").read_text() == "of another phase"
     for run in "phase4_paxos", "close_up/phase4_paxos", "close_up/phase4_paxos_acceptors":
-        assert Log(logs / run / "logs/server-1.log").count("event=request"), run
+        assert Log(logs / "demo" / run / "logs/server-1.log").count("event=request"), run
 
 
 def test_an_interrupted_demo_removes_only_the_data_that_it_made(box):
     box.write("logs/phase5_raft/data/node1/owner", "of a run by hand")
     demo = start_demo(box, "5", 60, SCENARIO)
-    Log(box / "logs/phase5_raft/logs/cluster.log").shows("event=cluster_ready")
-    assert "phase5_raft/data" in data_folders(box / "logs")
+    Log(box / "logs/demo/phase5_raft/logs/cluster.log").shows("event=cluster_ready")
+    assert "demo/phase5_raft/data" in data_folders(box / "logs")
     assert demo.stop() == 128 + signal.SIGTERM
-    assert data_folders(box / "logs") == ["before/phase5_raft/data"]
-    assert (box / "logs/before/phase5_raft/data/node1/owner").read_text() == "of a run by hand"
+    assert data_folders(box / "logs") == ["phase5_raft/data"]
+    assert (box / "logs/phase5_raft/data/node1/owner").read_text() == "of a run by hand"

@@ -16,6 +16,7 @@ BY_CHANCE = {("slow_disk", ""), ("slow_queue", ""), ("send", "link_signal"), ("r
 # wait.
 STEPS_BY_CHANCE = {"refused", "split", "adopts", "mismatch", "inquire", "blocked", "steps"}
 RUNS_MAX = 5
+PLAY_TIMEOUT_S = 120
 
 
 def kinds_in(text, pattern):
@@ -26,12 +27,13 @@ def differences_of_a_run(box, phase):
     """Plays the script once. Returns the kinds of steps, message counts and events that differ from the examples."""
     examples = ROOT / "logs/examples" / FOLDERS[phase]
     step, event = r"^  \S[^:\n]*: (\d+ messages?|\w+)", r" event=(\w+)(?:.* name=(\w+))?"
-    played = box.run(ROOT / "tools/logs/steps.sh", phase, "run", env={"QUINTET_BIN": box.programs}, status=None)
-    if re.search("-> (timeout|UNAVAILABLE|ABORTED|UNKNOWN)", played.err):
-        return {played.err}
-    assert played.status == 0, played
+    box.start(ROOT / "tools/logs/play.sh", phase, ROOT / "docs/experiment.txt", "run",
+              env={"QUINTET_BIN": box.programs}).finish(timeout_s=PLAY_TIMEOUT_S)
 
-    steps = kinds_in(played.out, step) ^ kinds_in((examples / "steps.txt").read_text(), step)
+    def differing(name, pattern):
+        return kinds_in((box / "run" / name).read_text(), pattern) ^ kinds_in((examples / name).read_text(), pattern)
+
+    steps = differing("steps.txt", step) | differing("server.txt", r"^\S+  node \d  (\w+)")
     logged = "".join(path.read_text() for path in (box / "run").rglob("*.log"))
     shown = kinds_in((examples / "server.log").read_text() + (examples / "client.log").read_text(), event)
     return (steps - STEPS_BY_CHANCE) | (shown - kinds_in(logged, event) - BY_CHANCE)

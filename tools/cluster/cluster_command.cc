@@ -26,6 +26,7 @@
 #include "tools/cluster/own_folder.h"
 #include "tools/cluster/role_finder.h"
 #include "tools/cluster/run_advice.h"
+#include "tools/cluster/script/script_player.h"
 #include "tools/logs/steps/wrapping.h"
 
 namespace kv::tools {
@@ -37,9 +38,10 @@ using cluster::ClusterOptions;
 constexpr int exit_failed = 1;
 constexpr Duration role_timeout = std::chrono::milliseconds{500};
 constexpr Duration warning_timeout = std::chrono::milliseconds{50};
-constexpr std::array own_switches{"--help", "--version", "-h", "--fresh"};
-constexpr std::array own_values{"--phase",  "--replicas", "--dir",          "--base-port", "--seed",
-                                "--server", "--links",    "--ready-within", "--engine"};
+constexpr std::array own_switches{"--help", "--version", "-h", "--fresh", "--dry-run"};
+constexpr std::array own_values{"--phase",  "--replicas", "--dir",   "--base-port",
+                                "--seed",   "--server",   "--links", "--ready-within",
+                                "--engine", "--script"};
 
 /// The command line in two parts: our flags and the server's.
 struct Arguments {
@@ -72,6 +74,9 @@ struct Settings {
   bool by_hand = false;  // `quintet run`
   bool fresh = false;
   std::string engine = "quintet";
+  std::string script_file;
+  cluster::Script script;  // empty without a script_file
+  bool dry_run = false;
 
   std::string command() const { return by_hand ? "quintet run" : "quintet cluster"; }
 };
@@ -105,6 +110,25 @@ void complete_by_hand(cluster::Plan& plan, bool is_our_server) {
   }
 }
 
+/// Reads the script, and makes the servers log each of its steps.
+Result<> complete_for_script(Settings& settings) {
+  Result<cluster::Script> script = cluster::read_script(settings.script_file);
+  if (!script) {
+    return script.error();
+  }
+  settings.script = std::move(*script);
+  cluster::Plan& plan = settings.options.plan;
+  if (cluster::server_flag_of(plan, "--log-level").empty()) {
+    constexpr std::size_t lines_within_budget = 100;  // of --log-steps
+    plan.server_flags.emplace_back(
+        settings.script.size() <= lines_within_budget ? "--log-steps" : "--log-level=debug");
+  }
+  if (plan.phase == host::Phase::rpc) {
+    use_thread_pool(plan);
+  }
+  return {};
+}
+
 /// Returns the error, or the empty string.
 std::string complete_for_etcd(Settings& settings) {
   cluster::Plan& plan = settings.options.plan;
@@ -133,6 +157,9 @@ std::string combination_error(Settings& settings) {
   }
   if (settings.phase == 0) {
     return "--phase is missing: give a number from 1 to 5";
+  }
+  if (settings.script_file.empty() ? settings.dry_run : plan.is_etcd) {
+    return settings.dry_run ? "--dry-run needs --script and --phase" : "--script needs --phase";
   }
   plan.phase = static_cast<host::Phase>(settings.phase);
   if (!cluster::has_peers(plan.phase)) {
@@ -171,6 +198,9 @@ void declare(host::Flags& flags, Settings& settings) {
     flags.add("--dir", plan.dir, "holds logs/, data/ and the socket for `quintet ctl`", "DIR");
     flags.add_choice("--engine", settings.engine, {"quintet", "etcd"},
                      "etcd, instead of --phase: each replica is a member of etcd with a gateway");
+    flags.add("--script", settings.script_file,
+              "plays this file as `make compare SCRIPT=FILE` does, and then stops", "FILE");
+    flags.add_switch("--dry-run", settings.dry_run, "only checks the lines of --script");
   }
   flags.add_value(
       "--base-port", "PORT", plan.usual_ports ? "" : std::to_string(plan.base_port),
@@ -230,6 +260,7 @@ class Run {
   Result<> open(const ClusterOptions& options);
   int fail_to_start(const std::string& why) const;
   void on_ready(const std::vector<NodeId>& silent);
+  void play_script();
   void on_failed(const Cluster::Failure& failure);
   void on_lost(NodeId node, const cluster::ReplicaProcess::End& end);
   void on_signal(host::SignalWatch::Request request);
@@ -248,9 +279,10 @@ class Run {
   std::unique_ptr<cluster::ControlServer> control_;
   std::optional<cluster::Narrator> narrator_;  // of a run by hand
   std::optional<cluster::AcceptorFailures> acceptor_failures_;
+  std::optional<cluster::ScriptPlayer> script_;
   std::vector<std::function<void()>> when_stopped_;
   bool stopping_ = false;
-  int exit_code_ = 0;
+  int exit_code_ = settings_.script.empty() ? 0 : exit_failed;  // until the script's end
 };
 
 int Run::play(host::SignalWatch& signals) {
@@ -317,6 +349,9 @@ void Run::on_ready(const std::vector<NodeId>& silent) {
     warn(settings_, cluster::text_of(node) + " cannot serve yet; see " +
                         cluster::log_file(cluster_->plan(), node));
   }
+  if (!settings_.script.empty()) {
+    return play_script();
+  }
   std::string text;
   for (const NodeId node : cluster_->members()) {
     text += address_line(*cluster_, node) + "\n";
@@ -339,6 +374,15 @@ void Run::on_ready(const std::vector<NodeId>& silent) {
   }
 }
 
+void Run::play_script() {
+  const auto end = [this](const Result<>& played) {
+    exit_code_ =
+        played ? 0 : fail(settings_, settings_.script_file + ": " + played.error().message);
+    stop([] {});
+  };
+  script_.emplace(settings_.script, *cluster_, guard_, *player_, *commands_, end).start();
+}
+
 void Run::on_failed(const Cluster::Failure& failure) {
   fail_to_start(failure.why);
   exit_code_ = failure.wrong_flag ? host::Flags::exit_wrong_flag : exit_failed;
@@ -346,6 +390,10 @@ void Run::on_failed(const Cluster::Failure& failure) {
 }
 
 void Run::on_lost(NodeId node, const cluster::ReplicaProcess::End& end) {
+  if (script_) {
+    return on_failed({.why = fmt::format("node {} ended by itself ({}): see {}", node.value,
+                                         end.how, cluster::error_file(cluster_->plan(), node))});
+  }
   const std::string words =
       settings_.by_hand ? cluster::without_operators_advice(end.last_words) : end.last_words;
   warn(settings_,
@@ -372,6 +420,9 @@ void Run::stop(std::function<void()> stopped) {
     return;
   }
   stopping_ = true;
+  if (script_) {
+    script_->cancel();
+  }
   cluster_->stop([this] {
     for (const auto& tell : when_stopped_) {
       tell();
@@ -453,6 +504,17 @@ int run(const Settings& settings) {
   return exit_code;
 }
 
+/// The text is made after run(), whose SignalWatch would end the process in the middle of it.
+int run_by_hand(const Settings& settings) {
+  const int exit_code = run(settings);
+  const Result<> left =
+      exit_code == 0 ? cluster::leave_server_text(settings.options.plan) : Result<>{};
+  if (!left) {
+    warn(settings, left.error().message);
+  }
+  return exit_code;
+}
+
 int parse_and_run(Settings settings, const std::string& purpose, int argc,
                   const char* const* argv) {
   Arguments arguments = divide(argc, argv);
@@ -467,7 +529,16 @@ int parse_and_run(Settings settings, const std::string& purpose, int argc,
   if (const auto exit_code = flags.parse(static_cast<int>(own.size()), own.data())) {
     return *exit_code;
   }
-  return run(settings);
+  if (!settings.script_file.empty()) {
+    if (const Result<> read = complete_for_script(settings); !read) {
+      fail(settings, read.error().message);
+      return host::Flags::exit_wrong_flag;
+    }
+  }
+  if (settings.dry_run) {
+    return 0;
+  }
+  return settings.by_hand ? run_by_hand(settings) : run(settings);
 }
 
 }  // namespace

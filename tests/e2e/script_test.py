@@ -1,0 +1,90 @@
+"""The scripts of `make compare SCRIPT=FILE`, and phase 2's two clients at one lock."""
+import re
+import signal
+
+import pytest
+
+from harness.by_hand import FOLDERS, Run
+from harness.logs import Log
+from harness.process import thread_states
+from harness.programs import ROOT
+
+PLAY = ROOT / "tools/logs/play.sh"
+PLAY_TIMEOUT_S = 120
+OF_ONE_SERVER = ["OK", "VALUE blue", "not done", "not done", "NOT_FOUND", "NOT_FOUND", "OK", "not done"]
+OF_A_MAJORITY = ["OK", "VALUE blue", "VALUE blue", "OK", "VALUE blue", "VALUE round", "OK", "OK"]
+EXPERIMENT = {1: OF_ONE_SERVER, 2: OF_ONE_SERVER, 4: OF_A_MAJORITY, 5: OF_A_MAJORITY,
+              3: ["OK", "VALUE blue", "VALUE blue", "UNAVAILABLE", "VALUE blue", "NOT_FOUND", "OK", "UNAVAILABLE"]}
+
+
+def play(box, phase, script):
+    """Returns the answers."""
+    played = box.start(PLAY, phase, script, "run", env={"QUINTET_BIN": box.programs}).finish(timeout_s=PLAY_TIMEOUT_S)
+    return re.findall(r"^  (?:PUT|GET|DELETE) .*? -> (VALUE \w+|not done|\w+)", played.out, re.M)
+
+
+def servers_lines(box):
+    return "".join(path.read_text() for path in sorted(box.folder.glob("run/logs/server-*.log")))
+
+
+@pytest.mark.ci
+@pytest.mark.parametrize("phase", FOLDERS)
+def test_the_experiment_tells_the_phases_apart_and_leaves_private_logs(box, phase):
+    assert play(box, phase, ROOT / "docs/experiment.txt") == EXPERIMENT[phase]
+    assert set(re.findall(r"event=request .*transport=(\w+)", servers_lines(box))) - {"udp"} == \
+        ({"rpc", "tcp"} if phase == 2 else {"tcp"})
+    for name in "server.txt", "steps.txt", "client.log":
+        assert "blue" in (box / "run" / name).read_text() and (box / "run" / name).stat().st_mode & 0o777 == 0o600
+    assert not (box / "run/data").exists()
+
+
+@pytest.mark.parametrize("phase", [3, pytest.param(4, marks=pytest.mark.ci), pytest.param(5, marks=pytest.mark.ci)])
+def test_the_client_asks_the_leader_or_coordinator_so_nothing_is_forwarded(box, phase):
+    assert play(box, phase, box.write("s", "".join(f"PUT k{n} v\n" for n in range(6)))) == ["OK"] * 6
+    assert "event=forwarded" not in servers_lines(box)
+
+
+@pytest.mark.ci
+def test_writes_stop_without_a_majority_and_a_restart_undoes_the_latest_kill(box):
+    answers = play(box, 5, box.write("s", "KILL\nKILL leader\nPUT a 1\nKILL\nPUT b 2\nRESTART\nPUT c 3\nGET a\n"))
+    assert answers == ["OK", "UNAVAILABLE", "OK", "VALUE 1"]
+
+
+@pytest.mark.parametrize("encoding, line_end", [("utf-8-sig", "\r\n"), ("utf-16", "\r\n"), ("utf-8", "\r")])
+def test_a_script_may_have_every_form_that_a_client_reads(box, encoding, line_end):
+    lines = ["put,k,v,,", "", '"Udp",""', "GET(k) # why", "kill,Leader,,", " restart # why", "get k", "EXIT", "# end"]
+    assert play(box, 1, box.write("s", line_end.join(lines).encode(encoding))) == ["OK", "VALUE v", "NOT_FOUND"]
+    assert servers_lines(box).count("event=request") == 3
+
+
+@pytest.mark.parametrize("rest, why", [
+    ("PUTT k v", "line 3: an unknown verb"), ("PUT k, v", "line 3: "), ("GET", "line 3: "), ("MULTI", "line 3: .*batch"),
+    ("KILL 2", "line 3: the choices are"), ("UDP 5555", "line 3: the choices are"),
+    ("KILL\nRESTART\nRESTART", "line 5: RESTART has no KILL"), ("EXIT\nKILL", "line 4: it comes after EXIT")])
+def test_a_wrong_line_is_refused_with_its_number_before_anything_starts(box, rest, why):
+    box.write("s", f"PUT k v\n\n{rest}\n")
+    assert re.match(f"quintet cluster: s: {why}", box.quintet("cluster", "--phase", 5, "--script", "s", status=2).err)
+    assert not (box / "cluster").exists()
+
+
+def test_a_script_without_an_operation_is_refused(box):
+    box.write("s", "# nothing\nKILL\n")
+    assert "s has no operation" in box.quintet("cluster", "--phase", 1, "--script", "s", "--dry-run", status=2).err
+
+
+def test_an_interrupted_script_fails_and_leaves_no_server(box):
+    box.write("s", "GET k\n" * 1000)
+    player = box.start(box.program("quintet"), "cluster", "--phase", 1, "--script", "s", "--base-port", 0)
+    player.out.shows("GET k")
+    server = Log(box / "cluster/logs/cluster.log").shows(r"event=replica_ready .*pid=(\d+)")[1]
+    assert player.stop(signal.SIGINT) == 1
+    assert not thread_states(server)
+
+
+def test_with_held_locks_one_of_two_clients_waits_for_the_key(box):
+    run = Run(box, 2, "--hold-locks", "1s")
+    for name in "ann", "bob":
+        with box.write(name, f"PUT colour {name}\n").open() as line:
+            box.start(box.program("rpc_client"), run.nodes[1].addresses["rpc"], "--no-demo", "--timeout", "10s", stdin=line)
+    run.terminal.shows("it had to wait")
+    assert "--log-steps" in box.run(box.program("phase2_server"), "--hold-locks", "1s", status=2).err

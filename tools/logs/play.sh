@@ -1,0 +1,24 @@
+#!/bin/bash
+# play.sh PHASE SCRIPT FOLDER
+#
+# Plays a script (see logs/README.md) on a new cluster of this phase, and prints each line with its
+# result. FOLDER must not exist. It gets the logs, server.txt and steps.txt, but keeps no data.
+# QUINTET_BIN names the folder of the programs.
+set -euo pipefail
+[ $# -eq 3 ] || { echo "usage: $0 PHASE SCRIPT FOLDER (PHASE is 1 to 5, and FOLDER must not exist yet)" >&2; exit 2; }
+quintet=${QUINTET_BIN:-build/bin}/quintet
+phase=$1 script=$2 folder=$3
+
+mkdir -p "$(dirname "$folder")"
+mkdir "$folder"
+"$quintet" cluster --phase "$phase" --script "$script" --dir "$folder" --base-port 0 </dev/null &
+cluster=$!
+trap 'kill -TERM $(jobs -p) 2>/dev/null || true; wait; rm -rf "$folder/data"' EXIT
+trap 'exit 130' INT
+trap 'exit 143' TERM
+wait "$cluster"
+
+sed -i -E "s/ phase=[0-9]+ / phase=$phase /" "$folder/client.log" # clients don't know the phase
+umask 077 # both files quote the client's log
+"$quintet" trace "$folder" >"$folder/server.txt"
+"$quintet" trace --steps "$folder" >"$folder/steps.txt"
