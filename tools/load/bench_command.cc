@@ -241,7 +241,10 @@ void show_progress(const Outcome& outcome) {
       fmt::format("{:6.1f} s {:>10} operations {:>9.0f}/s  p50 {:.2f} ms  p99 {:.2f} ms  errors {}",
                   outcome.seconds, outcome.ops, rate, milliseconds(outcome.latency.quantile(0.5)),
                   milliseconds(outcome.latency.quantile(0.99)), outcome.errors);
-  std::fprintf(stderr, "\r%-100s", line.c_str());
+  // A line that wraps can't be overwritten.
+  const std::size_t columns = host::window_columns(STDERR_FILENO);
+  const int width = static_cast<int>(columns == 0 ? 100 : columns - 1);
+  std::fprintf(stderr, "\r%-*.*s", width, width, line.c_str());
 }
 
 int play(Settings& settings) {
