@@ -31,7 +31,7 @@ def servers_lines(box):
 @pytest.mark.parametrize("phase", FOLDERS)
 def test_the_experiment_tells_the_phases_apart_and_leaves_private_logs(box, phase):
     assert play(box, phase, ROOT / "docs/experiment.txt") == EXPERIMENT[phase]
-    assert set(re.findall(r"event=request .*transport=(\w+)", servers_lines(box))) - {"udp"} == \
+    assert set(re.findall(r"event=request op=script-.*transport=(\w+)", servers_lines(box))) - {"udp"} == \
         ({"rpc", "tcp"} if phase == 2 else {"tcp"})
     for name in "server.txt", "steps.txt", "client.log":
         assert "blue" in (box / "run" / name).read_text() and (box / "run" / name).stat().st_mode & 0o777 == 0o600

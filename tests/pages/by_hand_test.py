@@ -61,18 +61,19 @@ def again_in_another_order(desk, operations):
         sentence("a second phase is refused, and names the first",
                  second.status and f"logs/{FOLDERS[phase]} still runs" in second.shown, second.shown)
         if phase == 5:
-            demo = desk.type("make demo")
-            sentence("the demo leaves a running cluster alone",
-                     demo.status and "a cluster runs" in demo.shown, demo.shown)
+            played = desk.type("make compare SCRIPT=docs/experiment.txt PHASES=5")
+            status = desk.type("build/bin/quintet ctl status")
+            sentence("a script leaves a running cluster alone", played.status == 0 and status.status == 0, played.shown)
         server.press_ctrl_c()
     check_rows(desk, "after some ran again", operations)
 
 
+def built():
+    return {program.name for program in (CLONE / "build/bin").iterdir() if program.read_bytes()[:2] != b"#!"}
+
+
 def first_run(desk):
     """The shortest way to a first write, and what is built along it."""
-    def built():
-        return {program.name for program in (CLONE / "build/bin").iterdir() if program.read_bytes()[:2] != b"#!"}
-
     needed = {"phase1_server", "tcp_client", "udp_client", "quintet_run"}
     server = desk.type("make run PHASE=1")
     server.shows("Ctrl-C stops it")
@@ -91,6 +92,18 @@ def first_run(desk):
                  typed.status == 0 and built() == needed, typed.shown)
 
 
+def one_phase_alone(desk):
+    desk.type("make phase1")
+    sentence("make phase1 builds no program that has another phase",
+             built() == {"phase1_server", "tcp_client", "udp_client", "quintet_run"}, built())
+    server = desk.type("make -C phase1_sockets run")
+    sentence("in a phase's folder, make run runs that phase", server.shows("Phase 1 runs"), server.shown)
+    server.press_ctrl_c()
+    lines = desk.type("make help").shown.splitlines()
+    sentence("make help begins with make run, and fits 24 rows of 80 columns",
+             "make run" in lines[1] and len(lines) < 24 and max(map(len, lines)) <= 80, "\n".join(lines))
+
+
 def started_directly(desk):
     operations = {}
     for phase in 4, 2, 5, 1, 3:
@@ -106,6 +119,8 @@ for number, folder in FOLDERS.items():
     sentence(f"{folder}/README.md begins with the four lines", top == four_lines(number), top)
 with Desk() as new_desk:
     first_run(new_desk)
+with Desk() as bare_desk:
+    one_phase_alone(bare_desk)
 with Desk() as first_desk:
     again_in_another_order(first_desk, one_after_the_other(first_desk))
 with Desk() as second_desk:

@@ -32,7 +32,8 @@ def make_clone():
 class Terminal:
     """Runs one command until it ends, or prints `ready` and so turns out to be a server.
 
-    It prints to a pipe, or with `size` to a real terminal of so many rows and columns.
+    It prints to a pipe, or with `size` to a real terminal of so many rows and columns. If `typed` is None, it also
+    reads that terminal, and gets its input from enter().
     """
 
     def __init__(self, command, typed, environment, size=None):
@@ -41,11 +42,12 @@ class Terminal:
         if size:
             termios.tcsetwinsize(output, size)
         with tempfile.TemporaryFile() as keys:
-            keys.write(typed.encode())
+            keys.write((typed or "").encode())
             keys.seek(0)
             self.process = subprocess.Popen(
-                ["bash", "-o", "pipefail", "-c", command], cwd=CLONE, env=environment, stdin=keys, stdout=output,
-                stderr=output, start_new_session=True, preexec_fn=lambda: signal.signal(signal.SIGINT, signal.SIG_DFL))
+                ["bash", "-o", "pipefail", "-c", command], cwd=CLONE, env=environment,
+                stdin=output if typed is None else keys, stdout=output, stderr=output, start_new_session=True,
+                preexec_fn=lambda: signal.signal(signal.SIGINT, signal.SIG_DFL))
         os.close(output)
         self.shown = ""
         self.status = None  # while it runs
@@ -80,6 +82,13 @@ class Terminal:
             return False
         return text in self.shown[since:]
 
+    def enter(self, line):
+        """Types a line at a client's prompt. Returns what the client prints, up to the operation's time."""
+        since = len(self.shown)
+        os.write(self.screen, f"{line}\n".encode())
+        self.wait_for(lambda shown: re.search(r"\([\d.]+ \w+\)$", shown), 60)
+        return self.shown[since:]
+
     def press_ctrl_c(self):
         if self.status is None:
             os.killpg(self.process.pid, signal.SIGINT)
@@ -101,6 +110,7 @@ class Desk:
         self.environment = {name: value for name, value in os.environ.items() if not name.startswith(("MAKE", "MFLAG"))}
         self.environment["QUINTET_MODE"] = "process"  # deploy.sh leaves this machine's containers alone
         self.terminals = []
+        self.prompt = None  # the terminal of the latest client with a prompt
         return self
 
     def __exit__(self, *error):
@@ -114,6 +124,15 @@ class Desk:
         self.terminals.append(terminal)
         # The demo shows the lines of its clusters, and goes on.
         terminal.wait_for(lambda line: re.match(r"ready\s", line) and not command.startswith("make demo"))
+        return terminal
+
+    def open_prompt(self, command):
+        """Starts a client in a new terminal, and waits for its greeting, or for the end of its demo."""
+        terminal = Terminal(command, None, self.environment, self.size or (24, 80))
+        self.terminals.append(terminal)
+        last_line = " talks to " if "--no-demo" in command else "DELETE .*no-such-fruit"
+        terminal.wait_for(lambda line: re.search(last_line, line), 60)
+        self.prompt = terminal
         return terminal
 
     def stop_servers(self):

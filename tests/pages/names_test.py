@@ -41,7 +41,7 @@ def unknown_names(command):
 
 
 def hides_commands(block):
-    return block.language in ("", "bash", "console") and any(map(COMMAND.match, block.lines))
+    return block.language in ("", "bash") and any(map(COMMAND.match, block.lines))
 
 
 def built_by(target):
@@ -56,7 +56,7 @@ for page in all_pages():
     sentence(f"{page}: blocks are closed, and those with commands begin with ```sh", not hidden, hidden)
     spans = re.findall(r"`([^`]+)`", re.sub(r"```.*?```", "", text, flags=re.S))
     spans = [span for span in spans if not span.startswith("quintet recording ")]  # the first line of such a file
-    commands = spans + [line for block in blocks if block.language == "sh" for line in block.lines]
+    commands = spans + [line for block in blocks if block.language in ("sh", "console") for line in block.lines]
     unknown = [f"{name} in `{command}`" for command in commands for name in unknown_names(command)]
     sentence(f"{page}: the targets, programs and flags in its commands exist", not unknown, "\n".join(unknown))
     if phase := re.fullmatch(r"(phase\d_\w+)/README.md", page):

@@ -6,6 +6,9 @@ semicolon; one that begins with `fails` says that the exit status is not 0. `the
 beginning of a comment or after a semicolon, says what the block's server prints because of the command.
 
 A line `<!-- command 2: COMMENT -->` after a block takes the place of that command's own comment. Readers don't see it.
+
+A block that begins with ```console shows a session. `$ ` stands before a command, and `> ` before a line for the prompt
+of the latest client. Any other line is text that the line above it prints; `<!-- command 2: … -->` adds to that.
 """
 import dataclasses
 import pathlib
@@ -37,6 +40,14 @@ def all_pages():
     return [name for name in tree_files() if name.endswith(".md")]
 
 
+def add_to_session(block, line):
+    """Adds a line of a console block, in the form of an sh block."""
+    if line.startswith(("$ ", "> ")):
+        block.lines.append(line.removeprefix("$ "))
+    else:
+        block.lines[-1] = f"{claims_of(block.lines[-1])[0]} # prints {claims_of(line)[0]}"
+
+
 def blocks_of(page):
     blocks, before, section = [], "", ""
     for number, line in enumerate((ROOT / page).read_text().splitlines(), 1):
@@ -44,14 +55,18 @@ def blocks_of(page):
         fence = re.fullmatch(r"\s*```(\w*)", line)
         if is_inside and fence:
             blocks[-1].is_closed = True
+        elif is_inside and blocks[-1].language == "console":
+            add_to_session(blocks[-1], line.strip())
         elif is_inside:
             blocks[-1].lines.append(line.strip())
         elif fence:
             is_excused = re.fullmatch(r"\s*<!-- not run: .+ -->", before)
-            blocks.append(Block(number, fence[1], fence[1] == "sh" and not is_excused, [], section))
+            blocks.append(Block(number, fence[1], fence[1] in ("sh", "console") and not is_excused, [], section))
         elif hidden := re.fullmatch(r"<!-- command (\d+): (.+) -->", line):
             commands, index = blocks[-1].lines, int(hidden[1]) - 1
-            commands[index] = f"{claims_of(commands[index])[0]} # {hidden[2]}"
+            command, _, texts = claims_of(commands[index])
+            kept = f"prints {texts[0]}; " if texts and blocks[-1].language == "console" else ""
+            commands[index] = f"{command} # {kept}{hidden[2]}"
         elif line.startswith("#"):
             section = line.lstrip("# ")
         before = line

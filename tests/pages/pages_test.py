@@ -11,11 +11,21 @@ from pages import FIVE_MACHINES, all_pages, blocks_of, claims_of, finish, first_
 
 COURSE = "docs/COURSE.md"
 ROWS, COLUMNS = 24, 80
+PROMPT = "Enter command"
 
 
-def type_line(desk, page, line):
+def type_at_prompt(desk, page, line):
+    command, _, texts = claims_of(line)
+    shown = " ".join(desk.prompt.enter(command.removeprefix("> ")).split())
+    has_ended = desk.prompt.status is not None
+    sentence(f"{page}: {command}", has_ended == (command == "> EXIT") and all(text in shown for text in texts), shown)
+
+
+def type_line(desk, page, line, opens_prompt):
     command, must_fail, texts = claims_of(line)
-    if variable := re.fullmatch(r"([A-Z]+)=(\S*|\$\(.*\))", command):
+    if opens_prompt:
+        terminal = desk.open_prompt(command)
+    elif variable := re.fullmatch(r"([A-Z]+)=(\S*|\$\(.*\))", command):
         terminal = desk.type(f'{command} && printf %s "${variable[1]}"')
         desk.environment[variable[1]] = terminal.shown
     else:
@@ -37,10 +47,10 @@ def watch_first_terminal(desk, page, line):
 
 
 def check_screens(desk):
-    """A terminal breaks a wider line wherever it reaches the edge. `diff -y` is not ours."""
+    """A terminal breaks a wider line wherever it reaches the edge. `diff -y` is not ours, and a prompt redraws its line."""
     for terminal in desk.terminals:
         name = f"{COURSE}: {claims_of(terminal.command)[0]}"
-        wide = [line for line in terminal.shown.splitlines() if len(line) > COLUMNS]
+        wide = [line for line in terminal.shown.splitlines() if len(line) > COLUMNS and PROMPT not in line]
         if not terminal.command.startswith("diff"):
             sentence(f"{name} fits {COLUMNS} columns", not wide, "\n".join(wide))
         if terminal.command.startswith("make run"):
@@ -51,7 +61,7 @@ def check_screens(desk):
 
 def check_final_table(desk):
     [table] = [block.lines for block in blocks_of(COURSE) if block.lines[0].startswith("by hand")]
-    [shown] = [terminal.shown for terminal in desk.terminals if terminal.command.startswith("make compare")]
+    [shown] = [terminal.shown for terminal in desk.terminals if claims_of(terminal.command)[0] == "make compare"]
     sentence(f"{COURSE}: make compare prints the page's table", "\n".join(table) in re.sub("\n +", "\n", shown), shown)
 
 
@@ -61,8 +71,11 @@ def type_page(page):
         return
     with Desk((ROWS, COLUMNS) if page == COURSE else None) as desk:
         for block in blocks:
-            for line in block.lines:
-                type_line(desk, page, line)
+            for line, following in zip(block.lines, [*block.lines[1:], ""]):
+                if line.startswith("> "):
+                    type_at_prompt(desk, page, line)
+                else:
+                    type_line(desk, page, line, following.startswith("> ") and re.match(r"\S*_client ", line))
                 watch_first_terminal(desk, page, line)
             desk.stop_servers()
         if page == COURSE:
