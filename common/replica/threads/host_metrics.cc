@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "common/kv/command_group.h"
+#include "common/kv/scan.h"
 #include "common/wire/hop_fields.h"
 #include "common/wire/logfmt.h"
 
@@ -28,16 +29,40 @@ void HostMetrics::watch(const Journal& journal, Journal::Sync sync) {
 void HostMetrics::begin_turn(TurnInput& input) {
   counts_.messages_dropped.add(input.messages_dropped);
   for (WaitingRequest& request : input.requests) {
-    request.id = {counts_.requests.read() + 1};
+    request.id = {requests_numbered_ + 1};
     for (std::size_t i = 0; i < request.requesters.size(); ++i) {
       request.requesters[i].id = {request.id.value + i};
     }
-    counts_.requests.add(commands_in(request.command));
+    requests_numbered_ += commands_in(request.command);
+    counts_.requests.add(commands_in(request.command) - track_own_reads(request));
     if (request.change || request.command.verb == Verb::ping) [[unlikely]] {
       counts_.pings.add();
     }
   }
   count_syncs();
+}
+
+/// Remembers the IDs of the server's own reads in this request, and returns how many it has.
+std::size_t HostMetrics::track_own_reads(const WaitingRequest& request) {
+  const Command& command = request.command;
+  if (command.verb == Verb::scan && scan_of(command).value_or(Scan{}).which == Scan::Which::due) {
+    own_reads_.push_back(request.id);
+    return 1;
+  }
+  // Searching a group's bytes is faster than decoding its commands.
+  const ByteView keys = command.verb == Verb::read_group ? command.value : command.key;
+  if (keys.find(health_probe_key) == keys.npos) [[likely]] {
+    return 0;
+  }
+  const std::size_t before = own_reads_.size();
+  RequestId id = request.id;
+  for_each_command(command, [&](const Command& each) {
+    if (each.verb == Verb::get && !wire::is_clients_read(each)) {
+      own_reads_.push_back(id);
+    }
+    ++id.value;
+  });
+  return own_reads_.size() - before;
 }
 
 void HostMetrics::end_turn(Instant now) {
@@ -149,7 +174,9 @@ void HostMetrics::on_group(const Command& group, std::span<const Requester> requ
 }
 
 void HostMetrics::on_answer(RequestId id, const Reply& reply) {
-  counts_.answers[static_cast<std::size_t>(reply.status)].add();
+  if (std::erase(own_reads_, id) == 0) {
+    counts_.answers[static_cast<std::size_t>(reply.status)].add();
+  }
   if (writer_.wants(Level::debug)) {
     count_syncs();
     traffic_.end_read(id);

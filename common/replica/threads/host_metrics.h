@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <span>
 #include <string_view>
+#include <vector>
 
 #include "common/kv/replica.h"
 #include "common/os/log.h"
@@ -29,7 +30,8 @@ class HostMetrics {
   const ReplicaCounts& counts() const { return counts_; }
   void note(Level level, std::string_view fields) { writer_.write(level, fields); }
 
-  /// Counts the input of a turn, and numbers its requests.
+  /// Counts the input of a turn, and numbers its requests. The server's own reads (health probes
+  /// and scans for expired keys) get numbers too, but count neither as requests nor as answers.
   void begin_turn(TurnInput& input);
   void end_turn(Instant now);
   /// Returns the time at which end_turn() must next write or flush a log line.
@@ -54,6 +56,7 @@ class HostMetrics {
 
  private:
   bool logs(const Traffic::Message& message) const;
+  std::size_t track_own_reads(const WaitingRequest& request);
   void count_syncs();
   void log_totals(Instant now);
   void flush_log(Instant now);
@@ -64,6 +67,8 @@ class HostMetrics {
   ReplicaCounts counts_;
   LogWriter writer_;
   Traffic traffic_;
+  std::uint64_t requests_numbered_ = 0;
+  std::vector<RequestId> own_reads_;  // those that have no answer yet
   Instant flush_due_ = never;
   Instant totals_due_ = never;
   std::uint64_t activity_logged_ = 0;
