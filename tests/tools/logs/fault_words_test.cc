@@ -56,7 +56,9 @@ constexpr const char* one_from_two_and_three = "fault=partition links=1>2,1>3,2>
 BOOST_AUTO_TEST_SUITE(tools_fault_words)
 
 BOOST_AUTO_TEST_CASE(a_set_of_cut_links_is_summarized_by_groups_of_nodes_instead_of_link_by_link) {
-  const auto cut = [](std::string_view field) { return links_fact(links_in_field(field), "cut"); };
+  const auto cut = [](std::string_view field) {
+    return links_fact(fault_in("links=" + std::string{field}).links, "cut");
+  };
   BOOST_TEST(cut("1>2") == "the link from node 1 to node 2 is cut");
   BOOST_TEST(cut("1>2,2>1") == "the link between node 1 and node 2 is cut");
   BOOST_TEST(cut("2>1,3>1") == "the links from nodes 2, 3 to node 1 are cut");

@@ -66,7 +66,7 @@ class RunWriter final : public sim::NoteSink {
           text("fault") == "crash"
               ? std::string{"process=cluster event="} + (begins ? "replica_ended" : "replica_ready")
               : "process=cluster event=" + event + " what=\"" + fault_ + "\"";
-      line += " on=" + text("on");
+      line += " on=" + text("on") + " links=" + text("links");
       if (text("fault") == "disk" && event == "fault_ends") {
         // A real server logs `slow_disk` when a slow sync ends, so write that line instead.
         const NodeId slow{static_cast<std::uint32_t>(number_of(text("on")).value_or(0))};

@@ -118,16 +118,15 @@ void Traces::other_line(Micros at, std::string_view text) {
     return;
   }
   Step step = step_of(at, fields);
+  std::set<std::string_view> ops;  // one line can be about two entries of a retried operation
   for (const auto* const attempt : finder_.attempts_of(step)) {
+    const Step& named = attempt->named;
     // A leader's own acceptor can log that it stores a value before the proposer logs its proposal.
-    const bool is_early = step.duty == Duty::stores && step.node == attempt->named.node &&
-                          is_proposal(attempt->named);
-    step.at = is_early ? std::max(at, attempt->named.at) : at;
-    // One line can be about two entries of a retried operation, but is added only once.
-    std::vector<Step>& steps = ways_[unquoted(attempt->named.op)].of_attempts;
-    if (steps.empty() || steps.back().at != step.at || steps.back().node != step.node ||
-        steps.back().event != step.event || steps.back().rest != step.rest) {
-      keep(step, steps);
+    const bool is_own_copy =
+        step.duty == Duty::stores && step.node == named.node && is_proposal(named);
+    step.at = is_own_copy ? std::max(at, named.at) : at;
+    if ((!ops.empty() || !seen_.again(text)) && ops.insert(named.op).second) {
+      keep(step, ways_[unquoted(named.op)].of_attempts);
     }
   }
 }
