@@ -90,6 +90,32 @@ const tests = {
     assert.deepEqual(numbers, ["0.4 s", "96.2", "2 ms", "–", "–"]);
   },
 
+  async "runs by hand show one PUT's lines side by side as text, name their folders, and have no figures of loads"(browser) {
+    const logs = mkdtempSync(join(tmpdir(), "quintet-by-hand-"));
+    try {
+      for (const phase of [1, 2]) {
+        mkdirSync(join(logs, `phase${phase}_made`));
+        writeFileSync(join(logs, `phase${phase}_made`, "all.log"), [
+          `client=c event=request op=c.${phase} verb=put key=k value="<img/src=x>  y"`,
+          `node=1 event=request op=c.${phase} transport=tcp verb=put key=k`,
+          `node=1 event=answer op=c.${phase} transport=tcp verb=put result=ok us=1000`,
+          `client=c event=answer op=c.${phase} result=ok us=3000`,
+        ].map((fields, ms) => `2026-01-01T00:00:00.00${ms}000Z info phase=${phase} ${fields}\n`).join(""));
+      }
+      spawnSync("build/bin/quintet", ["compare", logs, "--html", join(logs, "report.html")]);
+      await browser.go(`file://${logs}/report.html`);
+      const columns = await browser.value(`[...document.querySelectorAll(".lines > div")].map((each) =>
+        ({ top: each.offsetTop, text: each.innerText }))`);
+      assert.ok(columns.length === 2 && columns[0].top === columns[1].top);
+      columns.forEach((column) => assert.match(column.text, /node 1 +request\sPUT k <img\/src=x> {2}y.*answer.*OK/s));
+      const page = await browser.value("document.body.innerText");
+      assert.ok(page.includes(`From the runs phase1_made, phase2_made in ${logs}/`), page);
+      assert.doesNotMatch(page, /without writes|per second|a second|stood still|median write/);
+    } finally {
+      rmSync(logs, { recursive: true });
+    }
+  },
+
   async "the slowest operation is explained without a click, and HTML in logs is shown as text"(browser) {
     assert.match(await browser.value(text("words")), /^put <img\/src=x>.*took 900 ms.*quintet trace .*--op=c\.100$/s);
     assert.equal(await browser.value("document.images.length"), 0);

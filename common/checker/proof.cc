@@ -27,26 +27,6 @@ std::string quoted_text(std::string_view value) {
   return '"' + escaped(value) + '"';
 }
 
-std::string outcome_text(const Operation& operation) {
-  if (is_unknown(operation) && says_something(operation)) {
-    return "unknown";
-  }
-  const bool has_value = operation.verb == Verb::get && operation.result == Status::ok;
-  return std::string{name_of(operation.result)} +
-         (has_value ? " " + escaped_word(operation.value) : "");
-}
-
-std::string question_text(const Operation& operation) {
-  std::string text = fmt::format("{} {}", op_name(operation), escaped_word(operation.key));
-  if (operation.verb == Verb::compare_and_set) {
-    text += " " + escaped_word(operation.expected);
-  }
-  if (operation.verb == Verb::put || operation.verb == Verb::compare_and_set) {
-    text += " " + escaped_word(operation.value);
-  }
-  return text;
-}
-
 /// The operations from which the piece was made. The piece counts some of them as unknown.
 Shown originals_of(const std::vector<Operation>& piece, const Shown& on_key) {
   std::multimap<HistoryTime, const Operation*> unused;
@@ -242,6 +222,26 @@ void add_named(const WrongAnswer& why, Shown& shown) {
 }
 
 }  // namespace
+
+std::string outcome_text(const Operation& operation) {
+  if (is_unknown(operation) && says_something(operation)) {
+    return "unknown";
+  }
+  const bool has_value = operation.verb == Verb::get && operation.result == Status::ok;
+  return std::string{name_of(operation.result)} +
+         (has_value ? " " + escaped_word(operation.value) : "");
+}
+
+std::string question_text(const Operation& operation) {
+  std::string text = fmt::format("{} {}", op_name(operation), escaped_word(operation.key));
+  if (operation.verb == Verb::compare_and_set) {
+    text += " " + escaped_word(operation.expected);
+  }
+  if (operation.verb == Verb::put || operation.verb == Verb::compare_and_set) {
+    text += " " + escaped_word(operation.value);
+  }
+  return text;
+}
 
 std::vector<std::string> rows_of(const std::vector<Operation>& operations,
                                  const std::vector<Citation>& citations, ProofTimes times) {

@@ -37,6 +37,10 @@ struct Proof {
 Proof prove(const std::vector<Operation>& history, const std::vector<Operation>& piece,
             const Cite& cite = {}, ProofTimes times = ProofTimes::from_first_call);
 
+/// An operation's request and its outcome as a proof words them: "cas k a b", and "conflict".
+std::string question_text(const Operation& operation);
+std::string outcome_text(const Operation& operation);
+
 /// One line for each operation, without its line end. There is one citation for each.
 std::vector<std::string> rows_of(const std::vector<Operation>& operations,
                                  const std::vector<Citation>& citations, ProofTimes times);

@@ -27,7 +27,7 @@ constexpr LargeClass listed_classes[] = {
     {"replica_server/peers/peer_link.h", "PeerLink", 20, 41},
     {"tools/judge/stage.h", "Stage", 0, 32},
     {"tools/logs/compare/compare_group.h", "Group", 25, 33},
-    {"tools/logs/compare/compare_row.h", "Row", 0, 42},
+    {"tools/logs/compare/compare_row.h", "Row", 0, 40},
 };
 
 struct Token {

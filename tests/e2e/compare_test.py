@@ -4,9 +4,11 @@ import signal
 
 import pytest
 
+from harness import by_hand
+from harness.logs import Log
 from harness.programs import with_ulimit
 from harness.server import start_server
-from harness.waiting import TIMEOUT_S
+from harness.waiting import TIMEOUT_S, eventually
 from harness.written_run import Run, report_of
 
 
@@ -89,3 +91,32 @@ def test_phases_that_were_run_by_hand_each_have_their_own_operations_and_verdict
         ("phase1_sockets", "3", "yes"), ("phase2_rpc", "6", "yes"), ("phase5_raft", "3", "yes")]
     trace = box.quintet("trace", "logs/phase5_raft", "--slowest", 9)
     assert rows(trace, "phase5_raft: 3 operations"), "trace finds the clients of a phase too"
+
+
+@pytest.mark.real_time
+@pytest.mark.parametrize("phase, write, read", [
+    pytest.param(3, 16, 0, marks=pytest.mark.ci), pytest.param(4, 8, 8, marks=pytest.mark.ci), (5, 8, 8)])
+def test_the_cost_of_an_operation_is_the_protocols_and_its_forwarding_stands_apart(box, phase, write, read):
+    run = by_hand.Run(box, phase)
+
+    def compared_after_more_operations():
+        """On a busy machine, an operation may need a repeated message. Then the comparison prefers a later one."""
+        run.type(run.other(), "PUT colour blue")
+        run.type(run.other(), "GET colour")
+        return report_of(box)
+
+    text, data = eventually(compared_after_more_operations, lambda both: "not the usual" not in both[0])
+    assert [data[kind]["messages"] for kind in ("one_write", "one_read")] == [write, read], text
+    assert re.search(rf"^  phase {phase} .* {write} \+[12] +\d$", text, re.M) and "+: forwarding" in text, text
+    assert data["one_write"]["lines"].count("PUT colour blue") > 5
+    assert [(each["usual"], each["folder"]) for each in data["near"]][0] == (True, data["folder"])
+
+
+def test_health_probes_and_scans_for_expired_keys_count_as_no_requests(box):
+    server = start_server(box, 5, "--http", "0", log=None, data=None)
+    eventually(lambda: server.page("/healthz").status == 200)
+    log = Log(box / "logs/phase5_raft/server-1.log")
+    log.shows("event=totals")  # after a second, which is also the pause between two scans
+    assert server.ask("PUT a 1") == "OK"
+    log.shows("event=totals .* write_requests=1")
+    assert "event=totals requests=1 answers=1 ok=1 refused=0 " in log.text

@@ -9,14 +9,17 @@ from harness.written_run import Run, report_of
 DOWN_MS, RESTART_MS = 2000, 5000
 
 
-def crashed(box, phase):
-    """A run with a write of `k`, and then a crash of its last node."""
+def crashed(box, phase, has_gap=False):
+    """A run with a write of `k`, and then a crash of its last node. A replica's log may then lack its end."""
     run = Run(box, FOLDERS[phase], phase)
     nodes = 1 if phase <= 2 else 3
     run.cluster(-1, f"cluster_started replicas={nodes}")
     run.start(0, nodes)
     run.ask(1000)
     run.cluster(DOWN_MS, f'replica_ended on={nodes} how="signal 9"')
+    if phase > 2 and not has_gap:
+        run.server(DOWN_MS, "stopped", nodes)
+    run.stop(20_000, nodes)
     run.server(RESTART_MS, "started", nodes)
     run.server(RESTART_MS + 1, f"listening tcp=127.0.0.1:{nodes}", nodes)
     run.cluster(RESTART_MS + 100, f"replica_ready on={nodes}")
@@ -49,6 +52,32 @@ def test_an_operation_that_no_server_has_logged_fills_its_cell(box, end, cells):
     assert cells_of(box, run)[:2] == cells
 
 
+def fails_at(run, server, end="not_sent result=unavailable"):
+    for ms, event in enumerate([f'start server="{server}"', "request op=d.1 verb=get key=k", f"{end} op=d.1"], 3000):
+        run.log("client.log", ms, f"client=d event={event}")
+
+
+@pytest.mark.parametrize("phase, server, word", [
+    (4, "tcp 127.0.0.1:3", "dead replica"), (4, "tcp localhost:3", "dead replica"), (1, "tcp 127.0.0.1:1", "no server"),
+    *((phase, wrong, "not tried") for phase in (1, 4)
+      for wrong in ("udp 127.0.0.1:1", "tcp 127.0.0.1:9", "tcp 127.0.0.2:1", "tcp localhots:1"))])
+def test_a_failed_request_fills_a_cell_only_if_it_went_to_an_address_of_the_run(box, phase, server, word):
+    run = crashed(box, phase)
+    fails_at(run, server)
+    text, data = report_of(box, run)
+    assert (data["read_while_down"], "1 operation is left out" in text) == (word, word == "not tried"), text
+    assert ("kill 2`, then `GET a`" in text) == (phase == 4), "the cluster has not been asked yet"
+
+
+@pytest.mark.parametrize("logged_by, word", [(None, "dead replica"), (1, "no answer")])
+def test_a_timeout_counts_for_the_cluster_only_if_a_running_replica_got_the_request(box, logged_by, word):
+    run = crashed(box, 4)
+    fails_at(run, f"tcp 127.0.0.1:{logged_by or 3}", "timeout result=unknown")
+    if logged_by:
+        run.server(3001.5, "request op=d.1 transport=tcp verb=get key=k", logged_by)
+    assert cells_of(box, run)[1] == word
+
+
 def test_a_write_that_the_new_process_serves_before_its_ready_line_was_not_done_without_it(box):
     run = crashed(box, 3)
     run.ask(RESTART_MS + 50, key="other")
@@ -73,6 +102,12 @@ def test_a_read_after_the_restart_shows_what_became_of_the_earlier_write(box, ph
 def test_a_key_that_another_write_may_have_removed_is_not_called_lost(box, change):
     run = crashed(box, 5)
     change(run)
+    run.ask(6000, "get", result="not_found")
+    assert cells_of(box, run)[2] == "not tried"
+
+
+def test_a_key_that_a_write_in_the_lost_end_of_a_log_may_have_removed_is_not_called_lost(box):
+    run = crashed(box, 5, has_gap=True)
     run.ask(6000, "get", result="not_found")
     assert cells_of(box, run)[2] == "not tried"
 

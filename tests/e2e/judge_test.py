@@ -124,7 +124,7 @@ def test_kills_expose_a_node_that_stores_nothing_on_its_disk(box):
 
 
 def test_the_report_lists_the_judged_run_beside_the_phases_and_escapes_its_text(box):
-    box.write("logs/phase5_raft/history.jsonl",
+    box.write("logs/demo/phase5_raft/history.jsonl",
               '{"op":"put","key":"k","value":"v","call":1,"return":2,"result":"ok"}\n')
     said = judged(box, node("""
 for request in requests:
@@ -135,7 +135,7 @@ for request in requests:
     page, runs = report_of(box)
     assert [run["name"] for run in runs] == ["phase5_raft", "judge"]
     assert "<img" not in page and "<img" in json.dumps(runs[1]["proof"]) and "\x1b" not in said
-    table = box.quintet("compare").out
+    table = box.quintet("compare", "logs/demo", "logs/judge").out
     assert re.search(r"^phase5_raft .* yes\njudge .* NO$", table, re.MULTILINE), table
 
 

@@ -19,31 +19,48 @@ def paxos(box):
 
 # --- costs -----------------------------------------------------------------------------------------
 
-def test_idle_traffic_is_counted_separately_from_the_cost_of_a_write(box, paxos):
+@pytest.fixture
+def loaded(paxos):
+    """A history makes the run count as a load."""
+    paxos.history([(50, "get", "not_found", 1)])
+
+
+@pytest.mark.parametrize("result", ["ok", "unavailable", "unknown"])
+def test_a_run_by_hand_has_no_costs_and_claims_no_time_without_writes(box, paxos, result):
+    paxos.ask(100)
+    paxos.cluster(1000, 'replica_ended on=3 how="signal 9"')
+    paxos.ask(3000, result=result)
+    for node in 1, 2, 3:
+        paxos.totals(4000, node, writes=2)
+    run = report_of(box, paxos)[1]
+    assert [run[key] for key in ("messages", "bytes", "syncs", "notes")] == [None, None, None, []]
+    assert {run[key] is None for key in ("stall_s", "no_writes_s")} == {result != "ok"}
+    assert not re.search(r"\d m?s\b", run["figures"] + run["because"]), run
+
+
+def test_idle_traffic_is_counted_separately_from_the_cost_of_a_write(box, paxos, loaded):
     for i in range(5):
         paxos.ask(100 + 10 * i)
     for node in 1, 2, 3:
         paxos.totals(10_000, node, writes=5, idle=1000)
-    text, run = report_of(box, paxos)
+    run = report_of(box, paxos)[1]
     assert (run["messages"], run["bytes"], run["syncs"], run["other_messages_per_second"]) == (6, 60, 3, 300)
-    assert "6.0" not in text, "a run by hand shows no averages"
 
 
 @pytest.mark.parametrize("counted, messages", [(3, 6), (0, None)])
-def test_a_killed_replica_does_not_make_writes_look_cheap(box, paxos, counted, messages):
+def test_a_killed_replica_does_not_make_writes_look_cheap(box, paxos, loaded, counted, messages):
     for i in range(5):
         paxos.ask(100 + 10 * i if i < counted else 1100 + 10 * i)
     paxos.totals(1000, 3, writes=counted)
     paxos.cluster(1500, 'replica_ended on=3 how="signal 9"')
     for node in 1, 2:
         paxos.totals(2000, node, writes=5)
-    text, run = report_of(box, paxos)
+    run = report_of(box, paxos)[1]
     assert run["messages"] == (messages and pytest.approx(messages))
     assert ("has not logged its last counts" in str(run["notes"])) == (messages is None)
-    assert "average" not in text, "a run by hand shows no averages"
 
 
-def test_the_cost_of_a_write_is_averaged_over_clients_with_and_without_a_log(box, paxos):
+def test_the_cost_of_a_write_is_averaged_over_clients_with_and_without_a_log(box, paxos, loaded):
     paxos.ask(100)
     for i in range(9):
         paxos.served(200 + 10 * i, key="other", op=f"nc.{i}")
@@ -52,7 +69,7 @@ def test_the_cost_of_a_write_is_averaged_over_clients_with_and_without_a_log(box
     assert report_of(box, paxos)[1]["messages"] == 6
 
 
-def test_the_cost_of_a_write_is_unknown_if_many_writes_are_in_no_log(box, paxos):
+def test_the_cost_of_a_write_is_unknown_if_many_writes_are_in_no_log(box, paxos, loaded):
     paxos.ask(100)
     for node in 1, 2, 3:
         paxos.totals(1000, node, writes=100, more="write_requests=100" if node == 1 else "")
@@ -60,18 +77,8 @@ def test_the_cost_of_a_write_is_unknown_if_many_writes_are_in_no_log(box, paxos)
     assert run["messages"] is None and "writes that no log shows" in str(run["notes"])
 
 
-@pytest.mark.parametrize("writes, messages", [(5, None), (200, 6)])
-def test_totals_that_include_idle_traffic_give_an_upper_bound_of_the_cost_and_only_under_load(
-        box, paxos, writes, messages):
-    for i in range(writes):
-        paxos.ask(100 + 4 * i)
-    for node in 1, 2, 3:
-        paxos.server(1000, "totals messages_sent=400 bytes_sent=4000 syncs=200", node)
-    text, run = report_of(box, paxos)
-    assert (run["messages"], run["costs_are_bounds"], " <6.0 " in text) == (messages, bool(messages), bool(messages))
-
-
 def test_a_real_server_shows_the_cost_of_a_write_unless_redis_clients_wrote_too(box):
+    Run(box, "phase5_raft", 5).history([(50, "get", "not_found", 1)])  # makes the run count as a load
     for by_redis, messages in (0, 0), (3, None):
         server = start_server(box, 5, "--resp", "0", log=None, data=None)
         box.run(box.program("tcp_client"), server.host("tcp"), server.ports["tcp"], "--no-demo",
@@ -87,7 +94,7 @@ def test_a_real_server_shows_the_cost_of_a_write_unless_redis_clients_wrote_too(
 @pytest.mark.parametrize("writes, messages", [(3, None), (1000, 6)])
 @pytest.mark.parametrize("trouble", ["a failed write", "a slow link", "a dead role"])
 def test_after_a_fault_the_cost_of_a_write_is_shown_only_if_there_were_many_writes(
-        box, paxos, trouble, writes, messages):
+        box, paxos, loaded, trouble, writes, messages):
     for i in range(writes):
         paxos.ask(100 + 2 * i)
     if trouble == "a failed write":
@@ -111,6 +118,24 @@ def test_a_note_counts_the_operations_of_clients_without_a_log(box, paxos, other
     text, run = report_of(box, paxos)
     assert run["operations"] == 1
     assert re.findall(r"clients without a log.* made (\d+) more", text) == ["100"] * bool(others)
+
+
+@pytest.mark.parametrize("has_log", [True, False])
+@pytest.mark.parametrize("at_server, at_client", [("ok", "ok"), ("ok", "unknown"), ("unavailable", "unknown")])
+def test_the_copies_of_a_datagram_are_one_operation(box, paxos, has_log, at_server, at_client):
+    for ms in 100, 300, 700:
+        paxos.served(ms, result=at_server, op="c.1")
+    if has_log:
+        paxos.log("client.log", 99, "client=c event=request op=c.1 verb=put key=k value=v")
+        paxos.log("client.log", 702, f"client=c event=answer op=c.1 result={at_client} us=603000")
+    text, run = report_of(box, paxos)
+    assert run["operations"] == 1 and "without a log" not in text, text
+
+
+def test_requests_without_an_id_are_separate_operations_even_if_a_restart_reuses_their_number(box, paxos):
+    for ms in 100, 300:
+        paxos.served(ms, op=".1")
+    assert report_of(box, paxos)[1]["operations"] == 2
 
 
 # --- which run an operation belongs to -------------------------------------------------------------
@@ -249,37 +274,17 @@ def test_a_delete_that_changes_nothing_does_not_end_an_outage_of_writes(box, pax
 
 # --- the usual write -------------------------------------------------------------------------------
 
-@pytest.mark.parametrize("begins, ends", [
-    ("cluster replica_ended on=2", "cluster replica_ready on=2"),
-    ('cluster fault_begins on=2 what="pause 2"', 'cluster fault_ends on=2 what="pause 2"'),
-    ('cluster fault_begins on=0 what="cut 1 2"', "cluster healed"),
-    ("server role_died role=learner", "server role_born role=learner"),
-    ("server skips_lines of=debug", "server skipped_lines of=debug count=9"),
-])
-def test_the_usual_write_and_read_are_the_medians_of_the_operations_that_met_no_fault(box, paxos, begins, ends):
-    paxos.ask(100)
-    near = Run(box, "close_up/phase4_paxos", 4)
-    for ms, line in (1000, begins), (9000, ends):
-        getattr(near, line.split()[0])(ms, line.split(maxsplit=1)[1])
-    for verb, shift in ("put", 0), ("get", 10):
-        slow = [(1100 + 20 * i, "troubled", 9) for i in range(200)]
-        calm = [(10_000 + 20 * i, f"calm{took}", took) for i, took in enumerate([5, 1, 3, 2, 4])]
-        for ms, key, took in slow + calm:
-            op = near.ask(ms + shift, verb, key, took=took)
-            near.server(ms + shift + 0.5, f"forwarded op={op} to=2")
-    usual = [each["words"].split()[:2] for each in report_of(box, paxos, near)[1]["near"] if each["usual"]]
-    assert usual == [["put", "calm3"], ["get", "calm3"]]
-
-
-def test_the_usual_write_is_chosen_among_those_sent_straight_to_the_leader(box, paxos):
-    paxos.ask(100)
-    near = Run(box, "close_up/phase4_paxos", 4)
-    for i in range(9):
-        op = near.ask(1000 + 20 * i, "put", f"key{i}", took=1 + i)
-        step = f"in_slot op={op} slot={i + 1} ballot=1.1.1" if i < 3 else f"forwarded op={op} to=2"
-        near.server(1000.5 + 20 * i, step)
-        near.server(1000.6 + 20 * i, f"apply op={op} slot={i + 1}")
-    assert [each["words"].split()[1] for each in report_of(box, paxos, near)[1]["near"] if each["usual"]] == ["key1"]
+def test_each_part_of_a_demos_report_names_the_run_that_it_comes_from(box):
+    load, script, near = (Run(box, f"demo/{name}", 2) for name in (
+        "phase2_rpc", "close_up/phase2_rpc_steps", "close_up/phase2_rpc"))
+    load.start(0)
+    script.ask(500, "delete")
+    script.ask(1000, key="colour")
+    near.server(1000.5, f"lock op={near.ask(1000, took=7)} shard=1 shards=2")
+    run = report_of(box, under_load(load), script, near)[1]
+    assert [part["folder"] for part in (run, run["one_write"], *run["near"])] == [
+        load.folder, script.folder, near.folder]
+    assert "PUT colour v" in run["one_write"]["lines"] and "DELETE" not in run["one_write"]["lines"]
 
 
 @pytest.mark.parametrize("calm_one_follows", [False, True])
@@ -372,6 +377,7 @@ def test_the_table_shows_rates_only_for_a_load_but_the_reports_data_always_has_t
     ({}, 2), ({"verb": "batch", "key": '""'}, 2), ({"ms": 500, "took": 1000}, 2), ({"ms": 500, "result": "unknown"}, 2),
     ({"ms": 500}, 1), ({"ms": 4000}, 1), ({"key": "other"}, 1), ({"verb": "put"}, 1), ({"result": "aborted"}, 1)])
 def test_a_foreign_write_excuses_only_what_it_can_explain(box, paxos, in_history, other, verdict):
+    paxos.stop(9000, nodes=3)
     if in_history:
         paxos.history([(1000, "put", "ok", 1), (3000, "get", "not_found", 1)])
         paxos.served(1000, op="load.1000")
@@ -384,6 +390,7 @@ def test_a_foreign_write_excuses_only_what_it_can_explain(box, paxos, in_history
 
 
 def test_an_excused_answer_hides_no_later_loss_of_its_key(box, paxos):
+    paxos.stop(9000, nodes=3)
     paxos.served(2000, "delete")
     for ms in 1000, 5000:
         paxos.ask(ms)
@@ -391,7 +398,39 @@ def test_an_excused_answer_hides_no_later_loss_of_its_key(box, paxos):
     assert "The wrong answer is in line 8 " in report_of(box, paxos)[1]["why"]
 
 
-# --- examples --------------------------------------------------------------------------------------
+@pytest.mark.parametrize("end, written_ms, verdict", [
+    ("restart", 1000, 2), ("silence", 1000, 2), ("stop", 1000, 1), ("restart", 4000, 1), ("silence", 4000, 1)])
+def test_a_log_that_ends_without_a_stop_may_hide_a_write_of_that_time(box, paxos, end, written_ms, verdict):
+    paxos.server(1100, "stopped" if end == "stop" else "totals", 3)
+    if end != "silence":
+        paxos.server(2000, "started", 3)
+        paxos.server(2001, "listening tcp=127.0.0.1:3", 3)
+    paxos.ask(written_ms)
+    paxos.ask(5000, "get", result="not_found")
+    paxos.stop(9000, nodes=2 if end == "silence" else 3)
+    text, run = report_of(box, paxos)
+    assert (run["verdict"], "killed server lacks" in " ".join(text.split())) == (verdict, verdict == 2), text
+    assert "sample" not in text
+
+
+# --- examples, the script and the demo -------------------------------------------------------------
+
+@pytest.mark.parametrize("used, shown", [
+    (["", "script/", "demo/"], ""), (["script/", "demo/"], "script/"), (["demo/"], "demo/")])
+@pytest.mark.parametrize("has_idle_run", [False, True])
+def test_the_script_and_the_demo_are_compared_only_if_no_run_by_hand_has_an_operation(box, used, shown, has_idle_run):
+    runs = [Run(box, f"{place}phase1_sockets", 1) for place in [*used, "before/"]]
+    for number, run in enumerate(runs):
+        run.operations = 10 * number
+        run.ask(1000 * number)
+    if has_idle_run:
+        runs.append(Run(box, "phase5_raft", 5))
+        runs[-1].start(0)
+    text, data = report_of(box, *runs)
+    assert (data["folder"], data["operations"]) == (f"logs/{shown}phase1_sockets", 1)
+    assert "logs/demo" in text and "before" not in text, text
+    assert has_idle_run or f"logs/{shown}phase1_sockets --op" in box.quintet("trace", "logs", "--slowest", 1).out
+
 
 def test_the_example_logs_are_ignored_unless_their_folder_is_named(box):
     example = Run(box, "examples/phase5_raft", 5)
@@ -428,6 +467,7 @@ def test_a_run_whose_logs_are_only_a_sample_shows_no_rates_and_no_outages(box, p
 @pytest.mark.parametrize("of, ms, verdict", [
     ("info", 1500, 2), ("info", 100, 1), ("info", 4000, 1), ("debug", 1500, 1)])
 def test_a_wrong_answer_is_excused_if_the_servers_may_have_skipped_logging_a_write(box, paxos, of, ms, verdict):
+    paxos.stop(9000, nodes=3)
     paxos.ask(1000)
     paxos.server(ms, f"skips_lines of={of}")
     paxos.server(ms + 500, f"skipped_lines of={of} count=9")

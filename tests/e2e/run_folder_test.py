@@ -6,7 +6,6 @@ import pytest
 
 from harness.by_hand import Run
 from harness.logs import Log
-from harness.written_run import report_of
 
 
 def client(box, run, line, *flags, transport="tcp"):
@@ -87,8 +86,6 @@ def test_starts_without_an_operation_push_no_run_out(box, phase, flags):
     Run(box, phase, *flags).process.stop()
     name = idle.folder.name
     assert folders_with(box, "first") == [f"before/{name}-older"] and folders_with(box, "second") == [f"before/{name}"]
-    text, data = report_of(box)
-    assert (data["name"], data["operations"]) == (name, 1) and f"logs/before/{name}" in text, text
 
     used_run(box, "third", phase, *flags)
     assert [path.name for path in (box / "logs/before").iterdir()] == [name]
@@ -108,12 +105,3 @@ def test_a_start_counts_as_used_if_it_logs_no_requests_or_another_server_has_log
     if used_by:
         box.write(f"logs/phase1_sockets/{used_by}", "2026-01-01T00:00:00.000000Z info phase=1 event=request op=a.1\n")
     assert "is in logs/before/phase1_sockets now" in Run(box, 1).terminal.text
-
-
-def test_the_comparison_says_where_the_demos_run_is(box):
-    box.write("logs/phase1_sockets/history.jsonl", '{"op":"get","key":"k","call":1,"return":2,"result":"not_found"}\n')
-    run = Run(box, 1)
-    assert re.search(r"^under load.*\n.*\nphase1_sockets +1 ", box.quintet("compare", "logs").out, re.M)
-    run.type(1, "PUT colour blue")
-    text = box.quintet("compare", "logs").out
-    assert "the demo's run is now in logs/before/phase1_sockets" in text and "under load" not in text

@@ -50,6 +50,10 @@ class Run:
             self.server(ms, "started", node)
             self.server(ms + 1, f"listening tcp=127.0.0.1:{node}", node)
 
+    def stop(self, ms, nodes=1):
+        for node in range(1, nodes + 1):
+            self.server(ms, "stopped", node)
+
     def totals(self, ms, node, writes, idle=0, more=""):
         """A write costs each node 2 messages, 20 bytes and 1 sync."""
         self.server(ms, f"totals messages_sent={2 * writes + idle} bytes_sent={20 * writes + idle} syncs={writes + 3} "

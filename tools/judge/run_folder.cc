@@ -20,16 +20,18 @@ namespace {
 
 namespace fs = std::filesystem;
 
-/// Returns the folders of `make demo` that are next to `dir`, and then `dir` itself.
+/// Returns the runs under load that are next to `dir`, those of `make demo`, and then `dir` itself.
 std::vector<std::string> folders_to_compare(const fs::path& dir) {
   std::vector<std::string> folders;
   std::error_code unknown;
-  for (const auto& entry : fs::directory_iterator{dir / "..", unknown}) {
-    const std::string name = entry.path().filename();
-    if ((name.starts_with("phase") || name == "etcd") &&
-        fs::exists(entry.path() / "history.jsonl", unknown) &&
-        !fs::equivalent(entry.path(), dir, unknown)) {
-      folders.push_back(entry.path().lexically_normal());
+  for (const fs::path& above : {dir / "..", dir / ".." / logs::demo_folder}) {
+    for (const auto& entry : fs::directory_iterator{above, unknown}) {
+      const std::string name = entry.path().filename();
+      if ((name.starts_with("phase") || name == "etcd") &&
+          fs::exists(entry.path() / "history.jsonl", unknown) &&
+          !fs::equivalent(entry.path(), dir, unknown)) {
+        folders.push_back(entry.path().lexically_normal());
+      }
     }
   }
   std::ranges::sort(folders, {}, [](const std::string& each) {

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "common/kv/names.h"
+#include "tools/logs/foreign_writes.h"
 
 namespace kv::logs {
 namespace {
@@ -41,13 +42,9 @@ void widen_to_clock_grain(sim::Operation& operation) {
 
 ClientLog::Heard ClientLog::line(Micros at, std::string_view client, Event event,
                                  std::string_view fields, std::size_t source) {
-  if (event == Event::request) {
-    return request(at, client, fields, source);
-  }
-  if (ends_an_operation(event)) {
-    return end(at, fields);
-  }
-  return Heard::nothing;
+  return event == Event::request    ? request(at, client, fields, source)
+         : ends_an_operation(event) ? end(at, line_, fields)
+                                    : Heard::nothing;
 }
 
 ClientLog::Heard ClientLog::request(Micros at, std::string_view client, std::string_view fields,
@@ -103,77 +100,66 @@ ClientLog::Heard ClientLog::request(Micros at, std::string_view client, std::str
   }
   open.operation.verb = *verb;
   check_clock(asking, ended_.key(), at);
-  if (const auto lone = lone_ends_.find(ended_.key()); lone != lone_ends_.end()) {
-    LoneEnd found = std::move(lone->second);
-    found.end.value = found.end.value ? std::optional<std::string_view>{found.value} : std::nullopt;
-    lone_ends_.erase(lone);
-    return complete(std::exchange(ended_, {}), found.end);
-  }
+  const auto lone = lone_ends_.extract(ended_.key());
   auto placed = open_.insert(std::move(ended_));
   if (!placed.inserted) {
     // The client retried with the same ID. The later request line replaces the earlier line.
     std::swap(placed.position->second, placed.node.mapped());
     ended_ = std::move(placed.node);
   }
-  return Heard::nothing;
+  return lone ? end(lone.mapped().at, lone.mapped().line, lone.mapped().fields) : Heard::nothing;
 }
 
-ClientLog::Heard ClientLog::end(Micros at, std::string_view fields) {
-  End end{.at = at, .line = line_};
+ClientLog::Heard ClientLog::end(Micros at, std::uint64_t line, std::string_view fields) {
   std::optional<Status> status;
+  std::optional<std::string_view> value;
+  Micros us = 0;
+  bool known = true;
   op_.clear();
   Field field;
-  while (next_field(fields, field)) {
+  for (std::string_view rest = fields; next_field(rest, field);) {
     if (field.name == "op") {
       assign_unquoted(op_, field.value);
     } else if (field.name == "result") {
       status = named<Status>(field.value);
     } else if (field.name == "us") {
-      end.us = number_of(field.value).value_or(0);
+      us = static_cast<Micros>(number_of(field.value).value_or(0));
     } else if (field.name == "value") {
-      end.value = field.value;
+      value = field.value;
     } else if (field.name == "value_bytes") {
-      end.known = false;
+      known = false;
     }
   }
   if (op_.empty() || !status) {
     return Heard::not_understood;
   }
-  end.status = *status;
-  if (const auto found = open_.find(op_); found != open_.end()) {
-    return complete(open_.extract(found), end);
+  const auto found = open_.find(op_);
+  if (found == open_.end()) {
+    if (lone_ends_.size() >= alone_max) {
+      return Heard::too_many_alone;
+    }
+    lone_ends_[op_] = {at, line, std::string{fields}};
+    return Heard::nothing;
   }
-  if (lone_ends_.size() >= alone_max) {
-    return Heard::too_many_alone;
-  }
-  LoneEnd& lone = lone_ends_[op_];
-  lone.end = end;
-  lone.value = end.value.value_or("");
-  return Heard::nothing;
-}
-
-ClientLog::Heard ClientLog::complete(Open::node_type open, const End& end) {
-  ended_ = std::move(open);
-  ClientOperation& ended = ended_.mapped();
-  const bool reads = ended.operation.verb == Verb::get && end.status == Status::ok;
-  if (reads && end.known && !end.value) {  // the line was truncated before its value
-    open_.insert(std::exchange(ended_, {}));
+  const bool reads = found->second.operation.verb == Verb::get && status == Status::ok;
+  if (reads && known && !value) {  // the line was truncated before its value
     return Heard::not_understood;
   }
-  latency_ns_ = end.us * 1000;
-  ended.known &= end.known;
-  ended.line = end.line;
-  ended.operation.result = end.status;
-  if (end.status != Status::unknown) {
-    ended.operation.returned = std::max(history_time(end.at), ended.operation.call);
+  ended_ = open_.extract(found);
+  ClientOperation& ended = ended_.mapped();
+  latency_ns_ = static_cast<std::uint64_t>(us) * 1000;
+  ended.known &= known;
+  ended.line = line;
+  ended.operation.result = *status;
+  if (status != Status::unknown) {
+    ended.operation.returned = std::max(history_time(at), ended.operation.call);
   }
   if (reads) {
-    assign_unquoted(ended.operation.value, end.value.value_or(""));
+    assign_unquoted(ended.operation.value, value.value_or(""));
   }
-  const std::chrono::nanoseconds call = ended.operation.call.time_since_epoch();
-  const auto took = end.at - std::chrono::duration_cast<std::chrono::microseconds>(call).count();
-  if (took + slewed_max < static_cast<Micros>(end.us) || took + slewed_max < 0) {
-    set_back_ = std::max(set_back_, static_cast<Micros>(end.us) - took);
+  if (const Micros took = at - micros_of(ended.operation.call);
+      took + slewed_max < std::max<Micros>(us, 0)) {
+    set_back_ = std::max(set_back_, us - took);
   }
   return Heard::an_end;
 }

@@ -85,17 +85,11 @@ class ClientLog {
       return std::hash<std::string_view>{}(text);
     }
   };
-  struct End {
+  /// A result line whose request line has not come yet.
+  struct LoneEnd {
     Micros at = 0;
     std::uint64_t line = 0;
-    Status status = Status::unknown;
-    std::optional<std::string_view> value;  // the value as written in the log, with its quotes
-    std::uint64_t us = 0;
-    bool known = true;
-  };
-  struct LoneEnd {
-    End end;
-    std::string value;  // owns the bytes that `end.value` refers to
+    std::string fields;
   };
   /// The sequence numbers seen so far in the operation IDs of one client process.
   struct Numbers {
@@ -113,8 +107,7 @@ class ClientLog {
   using Open = std::unordered_map<std::string, ClientOperation, Hash, std::equal_to<>>;
 
   Heard request(Micros at, std::string_view client, std::string_view fields, std::size_t source);
-  Heard end(Micros at, std::string_view fields);
-  Heard complete(Open::node_type open, const End& end);
+  Heard end(Micros at, std::uint64_t line, std::string_view fields);
   Client& client_of(std::string_view name);
   Numbers* numbers_of(Client& client, std::string_view op);
   void check_clock(Client& client, std::string_view op, Micros at);

@@ -80,17 +80,11 @@ void Moments::widen() {
   width_ *= 2;
   last_ = nullptr;
   for (const auto& [number, chunk] : std::exchange(chunks_, {})) {
-    each_bit(chunk, [this, begin = number * chunk_moments](std::int64_t bit) {
-      set(floor_divided(begin + bit, 2));
-    });
-  }
-}
-
-template <typename Take>
-void Moments::each_bit(const Chunk& chunk, Take take) {
-  for (std::size_t word = 0; word < chunk.size(); ++word) {
-    for (std::uint64_t bits = chunk[word]; bits != 0; bits &= bits - 1) {
-      take(static_cast<std::int64_t>(word * 64) + std::countr_zero(bits));
+    for (std::size_t word = 0; word < chunk.size(); ++word) {
+      const std::int64_t first = number * chunk_moments + static_cast<std::int64_t>(word * 64);
+      for (std::uint64_t bits = chunk[word]; bits != 0; bits &= bits - 1) {
+        set(floor_divided(first + std::countr_zero(bits), 2));
+      }
     }
   }
 }

@@ -22,7 +22,6 @@ namespace kv::logs {
 class Moments {
  public:
   void add(Micros at) { add({at, at}); }
-
   /// Adds all times of the interval.
   void add(const Interval& interval);
 
@@ -36,8 +35,6 @@ class Moments {
   static constexpr std::int64_t chunk_moments = 65'536;
   using Chunk = std::array<std::uint64_t, chunk_moments / 64>;
 
-  template <typename Take>
-  static void each_bit(const Chunk& chunk, Take take);
   void set(std::int64_t moment, std::uint64_t bits = 1);
   void widen_to_fit(Micros at);
   void widen();
@@ -188,7 +185,6 @@ class OperationStats {
   std::vector<Interval> served_spans() const;
   /// Divides `count` by the total length of spans(), in seconds.
   double per_second(std::uint64_t count) const;
-  double per_second() const { return per_second(answered()); }
   const Standstills& writes() const { return writes_; }
   const Standstills& reads() const { return reads_; }
 

@@ -106,6 +106,8 @@ std::string excuse_text(const ForeignWrite& write, const std::string& key) {
       return "a Redis or memcached client" + deed + ", and no client's log has that write";
     case ForeignWrite::Source::expiry:
       return name + " was written with a lifetime, and may have expired";
+    case ForeignWrite::Source::kill:
+      return "the log of a killed server lacks its last lines, and a client without a log" + deed;
     case ForeignWrite::Source::gap:
       break;
   }

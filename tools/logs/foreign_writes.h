@@ -26,7 +26,8 @@ struct ForeignWrite {
     request,
     dialect,  // the write came from a Redis or memcached client
     expiry,
-    gap,  // the servers' logs lack lines, which may hide a write
+    gap,   // the servers logged only a sample of the requests
+    kill,  // a killed server's log lacks its last lines
   };
 
   Source source = Source::request;

@@ -17,33 +17,49 @@ Outcome* Outcomes::find_or_add(std::string_view op, std::size_t most) {
   return found == indexes_.end() ? nullptr : &outcomes_[found->second];
 }
 
-void Outcomes::add_request(Micros at, std::uint32_t node, std::string_view fields) {
+bool Outcomes::add_request(Micros at, std::uint32_t node, std::string_view fields) {
   const std::string_view op = find_field(fields, "op").value_or("");
   Outcome* outcome = find_or_add(op, size_max);
-  if (outcome != nullptr && !outcome->is_from_client && outcome->is_answered) {
-    // This request is a new operation with an old ID. A server makes up an ID for each request that
-    // has none, and reuses these IDs after a restart.
-    indexes_.erase(hash_of(op));
-    outcome = find_or_add(op, size_max);
+  if (outcome == nullptr) {
+    return true;
   }
-  if (outcome == nullptr || outcome->node != 0) {
-    return;
+  const Outcome request{.verb = named<Verb>(text_in(fields, "verb")).value_or(Verb::ping),
+                        .when = {at, at},
+                        .key = hash_of(text_in(fields, "key"))};
+  if (outcome->node != 0) {
+    // A server makes up an ID such as ".7" for a request without one, and reuses it after a
+    // restart.
+    if (!op.starts_with('.') && outcome->verb == request.verb && outcome->key == request.key) {
+      return false;
+    }
+    if (!outcome->is_from_client) {
+      indexes_.erase(hash_of(op));
+      return add_request(at, node, fields);
+    }
   }
+  *outcome = outcome->is_from_client ? *outcome : request;
   outcome->node = node;
   outcome->expires = number_in(fields, "lives_ms") > 0;
-  if (!outcome->is_from_client) {
-    outcome->verb = named<Verb>(text_in(fields, "verb")).value_or(Verb::ping);
-    outcome->key = hash_of(text_in(fields, "key"));
-    outcome->when = {at, at};
-  }
+  return true;
 }
 
-void Outcomes::add_answer(std::string_view op, const Finished& answer) {
-  if (Outcome* const outcome = find_or_add(op, 0); outcome != nullptr && !outcome->is_from_client) {
+bool Outcomes::add_answer(std::string_view op, const Finished& answer) {
+  Outcome* const outcome = find_or_add(op, 0);
+  if (outcome == nullptr) {
+    return true;
+  }
+  // Each abort ends a transaction of its own, and so it is no repetition.
+  if (outcome->served && (is_good(*outcome->served) ||
+                          (outcome->served == answer.status && answer.status != Status::aborted))) {
+    return false;
+  }
+  outcome->served = answer.status;
+  if (!outcome->is_from_client) {
     outcome->status = answer.status;
     outcome->when.end = answer.end.value_or(answer.call);
     outcome->is_answered = true;
   }
+  return true;
 }
 
 void Outcomes::add_clients(std::string_view op, const Finished& finished,
@@ -57,7 +73,8 @@ void Outcomes::add_clients(std::string_view op, const Finished& finished,
                 .node = outcome->node,
                 .is_answered = finished.reached_a_server && finished.end,
                 .is_from_client = true,
-                .expires = outcome->expires};
+                .expires = outcome->expires,
+                .served = outcome->served};
   }
 }
 

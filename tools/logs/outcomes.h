@@ -27,6 +27,7 @@ struct Outcome {
   bool is_answered = false;              // a server answered the operation
   bool is_from_client = false;
   bool expires = false;
+  std::optional<Status> served{};  // the last answer that a server has logged
 };
 
 class Outcomes {
@@ -35,8 +36,10 @@ class Outcomes {
   /// operations are kept. For an operation from a client's file, the limit is twice as high.
   static constexpr std::size_t size_max = 100'000;
 
-  void add_request(Micros at, std::uint32_t node, std::string_view fields);
-  void add_answer(std::string_view op, const Finished& answer);
+  /// These two methods add a server's line. They return false if the line only repeats an earlier
+  /// one of its operation, because the client has sent the request again.
+  bool add_request(Micros at, std::uint32_t node, std::string_view fields);
+  bool add_answer(std::string_view op, const Finished& answer);
   /// Adds an operation from a client's file. `has_value` says whether the file has the whole value.
   void add_clients(std::string_view op, const Finished& finished, const sim::Operation& operation,
                    bool has_value);

@@ -14,31 +14,27 @@ bool faster(const Notable& one, const Notable& other) {
 
 }  // namespace
 
-bool SlowOperations::wants(const Finished& finished, std::string_view op) const {
-  if (finished.call > within_.end || finished.end.value_or(INT64_MAX) < within_.begin ||
+void SlowOperations::add(const Finished& finished, std::string_view op,
+                         const sim::Operation& operation) {
+  const bool has_failed = !is_good(finished.status);
+  const bool ranks = has_failed ? failed_.size() < failed_max
+                                : slowest_.size() < slowest_max ||
+                                      finished.latency_ns > slowest_.front().latency_ns;
+  if (!ranks || finished.call > within_.end || finished.end.value_or(INT64_MAX) < within_.begin ||
       (!op_.empty() && op != op_)) {
-    return false;
+    return;
   }
-  if (!is_good(finished.status)) {
-    return failed_.size() < failed_max;
-  }
-  return slowest_.size() < kept_max_ || finished.latency_ns > slowest_.front().latency_ns;
-}
-
-void SlowOperations::show(const Finished& finished, std::string what, std::string op,
-                          std::uint64_t client) {
-  Notable notable{.what = std::move(what),
-                  .op = std::move(op),
-                  .client = client,
+  Notable notable{.what = std::string{name_of(operation.verb)} + " " + operation.key,
+                  .op = std::string{op},
+                  .client = operation.client,
                   .status = finished.status,
                   .call = finished.call,
                   .end = finished.end.value_or(finished.call),
                   .latency_ns = finished.latency_ns};
-  if (!is_good(finished.status)) {
-    failed_.push_back(std::move(notable));
-    return;
+  if (has_failed) {
+    return failed_.push_back(std::move(notable));
   }
-  if (slowest_.size() == kept_max_) {
+  if (slowest_.size() == slowest_max) {
     std::ranges::pop_heap(slowest_, faster);
     slowest_.pop_back();
   }

@@ -8,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include "common/checker/operation.h"
 #include "tools/logs/compare_stats.h"
 #include "tools/logs/model/timeline.h"
 
@@ -61,13 +62,7 @@ class SlowOperations {
     op_ = std::move(op);
   }
 
-  /// Keeps `most` slow operations instead of `slowest_max`. Call this before the first operation.
-  void keep_up_to(std::size_t most) { kept_max_ = most; }
-
-  /// Whether this operation may be worth keeping; if so, pass it to show(). The test is cheap, and
-  /// usually false.
-  bool wants(const Finished& finished, std::string_view op) const;
-  void show(const Finished& finished, std::string what, std::string op, std::uint64_t client);
+  void add(const Finished& finished, std::string_view op, const sim::Operation& operation);
 
   /// Returns all kept operations, sorted by the time of their requests.
   std::vector<Notable> all() const;
@@ -77,7 +72,6 @@ class SlowOperations {
  private:
   Interval within_{INT64_MIN, INT64_MAX};
   std::string op_;
-  std::size_t kept_max_ = slowest_max;
   /// A heap with the fastest kept operation on top, to be replaced first.
   std::vector<Notable> slowest_;
   std::vector<Notable> failed_;

@@ -14,9 +14,7 @@ BOOST_AUTO_TEST_CASE(the_slowest_operations_and_the_earliest_failed_operations_a
                             .call = static_cast<Micros>(i),
                             .end = static_cast<Micros>(i),
                             .latency_ns = i * 7919 % 1000};
-    if (slow.wants(finished, "")) {
-      slow.show(finished, std::to_string(i), "", 1);
-    }
+    slow.add(finished, "", {});
   }
   const std::vector<Notable> all = slow.all();
   BOOST_TEST(all.size() == SlowOperations::slowest_max + SlowOperations::failed_max);
@@ -33,18 +31,18 @@ BOOST_AUTO_TEST_CASE(the_slowest_operations_and_the_earliest_failed_operations_a
 }
 
 BOOST_AUTO_TEST_CASE(only_operations_that_overlap_the_requested_interval_are_kept) {
-  SlowOperations slow;
-  slow.look_for({20, 30}, {});
-  const auto wants = [&slow](Micros call, std::optional<Micros> end) {
-    return slow.wants({.status = Status::ok, .call = call, .end = end}, "c.1");
+  const auto wants = [](Micros call, std::optional<Micros> end, const std::string& op = "") {
+    SlowOperations slow;
+    slow.look_for({20, 30}, op);
+    slow.add({.status = Status::ok, .call = call, .end = end}, "c.1", {});
+    return !slow.all().empty();
   };
   BOOST_TEST(wants(10, 20));
   BOOST_TEST(wants(30, 40));
   BOOST_TEST(wants(10, std::nullopt));
   BOOST_TEST(!wants(10, 19));
   BOOST_TEST(!wants(31, 40));
-  slow.look_for({20, 30}, "c.2");
-  BOOST_TEST(!wants(20, 30));
+  BOOST_TEST(!wants(20, 30, "c.2"));
 }
 
 BOOST_AUTO_TEST_CASE(the_trace_command_quotes_its_arguments_for_a_shell) {

@@ -51,6 +51,9 @@ bool arrives_at(std::string_view called, std::string_view listened) {
     return host == "localhost" || host.starts_with("127.") || host == "[::1]" ||
            host == "0.0.0.0" || host == "[::]";
   };
+  if (called.starts_with("127.") && listened.starts_with("127.")) {
+    return called == listened;
+  }
   return called == listened ||
          (called.substr(host_of(called).size()) == listened.substr(host_of(listened).size()) &&
           is_here(host_of(called)) && is_here(host_of(listened)));
@@ -332,15 +335,26 @@ std::optional<ClientJoin::Destination> ClientJoin::by_neighbour(const Operation*
 }
 
 /// Whether the time `at` lies between the end of the server process `life` and that server's
-/// restart. The function looks for the restart among the processes between `life` and `end`.
-/// Returns false if a client got an answer in between: this server was down, so another run's
-/// server must have used its address.
-bool ClientJoin::awaits_restart(Micros at, const ServerLife* life, const ServerLife* end) const {
-  const ServerLife* const next =
-      std::ranges::find(life + 1, end, life->writer, &ServerLife::writer);
-  const auto call = std::ranges::upper_bound(answered_calls_, life->when.end);
-  return next != end && Interval{life->when.end, next->when.begin}.has(at) &&
-         (call == answered_calls_.end() || *call >= next->when.begin - life_slack_us);
+/// restart. Returns false if a client got an answer in between: this server was down, so another
+/// run's server must have used its address.
+bool ClientJoin::awaits_restart(Micros at, const ServerLife& life) const {
+  const auto call = std::ranges::upper_bound(answered_calls_, life.when.end);
+  return life.restarts_at != INT64_MAX && Interval{life.when.end, life.restarts_at}.has(at) &&
+         (call == answered_calls_.end() || *call >= life.restarts_at - life_slack_us);
+}
+
+bool ClientJoin::is_misaddressed(const Operation& operation) const {
+  const Client& client = clients_[operation.client];
+  bool has_addresses = false;
+  bool listened = operation.answered || client.addresses.empty();
+  for (const Servers& servers : servers_) {
+    for (const ServerLife& life : servers.lives.all()) {
+      const bool is_here = servers.folder == files_[operation.file].folder;
+      has_addresses |= is_here && !life.addresses.empty();
+      listened = listened || (is_here && listens_to(life, client));
+    }
+  }
+  return has_addresses && !listened;
 }
 
 /// Finds the server that listened at the client's target address. If several did, the one that
@@ -357,8 +371,7 @@ std::optional<ClientJoin::Destination> ClientJoin::by_address(const Operation& o
       const auto logs_address = [&life](const ServerLife& each) {
         return each.store == life.store && !each.addresses.empty();
       };
-      const bool has_address =
-          may_run_at(life, operation.at) || awaits_restart(operation.at, &life, &lives.back() + 1);
+      const bool has_address = may_run_at(life, operation.at) || awaits_restart(operation.at, life);
       if (!life.start_logged || !has_address ||
           (!listens_to(life, clients_[operation.client]) &&
            (life.writer.first != 0 || std::ranges::any_of(lives, logs_address)))) {

@@ -78,6 +78,10 @@ class ClientJoin {
   /// server_lives.h) that each operation went to.
   void finish();
 
+  /// Whether the operation got no answer, and its client called an address at which no server of
+  /// its log's folder ever listened. False if the logs don't name the addresses.
+  bool is_misaddressed(const Operation& operation) const;
+
   const std::vector<File>& files() const { return files_; }
   const std::deque<Servers>& servers() const { return servers_; }
   const std::vector<Operation>& operations() const { return operations_; }
@@ -104,7 +108,7 @@ class ClientJoin {
   std::uint32_t store_of(const Operation& logged) const;
   std::optional<Destination> by_neighbour(const Operation* neighbour,
                                           const Operation& operation) const;
-  bool awaits_restart(Micros at, const ServerLife* life, const ServerLife* end) const;
+  bool awaits_restart(Micros at, const ServerLife& life) const;
   std::optional<Destination> by_address(const Operation& operation) const;
 
   std::vector<File> files_;

@@ -2,15 +2,12 @@
 
 #include <algorithm>
 #include <filesystem>
-#include <iterator>
-#include <map>
+#include <functional>
 #include <string_view>
 #include <utility>
 
-#include "common/core/transformed.h"
 #include "common/kv/names.h"
 #include "tools/logs/files/log_files.h"
-#include "tools/logs/model/intervals.h"
 #include "tools/logs/trace/causes.h"
 
 namespace kv::logs {
@@ -20,73 +17,17 @@ constexpr std::size_t slowest_shown = 4;
 constexpr std::size_t failed_shown = 2;
 
 /// Picks the slowest operations, followed by some that failed.
-std::vector<Notable> unusual_among(std::vector<Notable> all) {
-  std::vector<Notable> failed;
-  std::erase_if(all, [&failed](const Notable& each) {
-    const bool good = is_good(each.status);
-    if (!good && !each.op.empty() && failed.size() < failed_shown) {
-      failed.push_back(each);
+std::vector<Notable> unusual_among(const SlowOperations& operations) {
+  std::vector<Notable> chosen;
+  for (const bool good : {true, false}) {
+    const std::size_t most = chosen.size() + (good ? slowest_shown : failed_shown);
+    for (Notable& each : good ? operations.slowest_first(SIZE_MAX) : operations.all()) {
+      if (is_good(each.status) == good && !each.op.empty() && chosen.size() < most) {
+        chosen.push_back(std::move(each));
+      }
     }
-    return !good || each.op.empty();
-  });
-  std::ranges::stable_sort(all, std::ranges::greater{}, &Notable::latency_ns);
-  std::vector<Notable> chosen(
-      all.begin(), all.begin() + static_cast<std::ptrdiff_t>(std::min(slowest_shown, all.size())));
-  chosen.insert(chosen.end(), failed.begin(), failed.end());
+  }
   return chosen;
-}
-
-/// Returns the times in which a fault was active, or in which a server left lines out of its log.
-/// An operation in such a time is unsuitable as an example of the usual case.
-std::vector<Interval> unusual_times(const Group& group) {
-  std::vector<Interval> times = transformed(group.log().timeline().troubles(), &Trouble::when);
-  for (const Level level : {Level::debug, Level::info}) {
-    std::ranges::copy(group.log().gaps(level), std::back_inserter(times));
-  }
-  return united(std::move(times));
-}
-
-/// Returns the operations with this verb that overlap none of the `unusual` times, sorted by
-/// latency. If there are more than `sample_max`, returns an evenly spaced sample.
-std::vector<Notable> fault_free_among(const std::vector<Notable>& all, std::string_view verb,
-                                      const std::vector<Interval>& unusual) {
-  constexpr std::size_t sample_max = 63;
-  std::vector<const Notable*> fault_free;
-  for (const Notable& each : all) {
-    const auto next = std::ranges::lower_bound(unusual, each.call, {}, &Interval::end);
-    if (each.what.starts_with(verb) && is_good(each.status) && !each.op.empty() &&
-        (next == unusual.end() || next->begin > each.end)) {
-      fault_free.push_back(&each);
-    }
-  }
-  std::ranges::stable_sort(fault_free, {}, &Notable::latency_ns);
-  std::vector<Notable> sample(std::min(fault_free.size(), sample_max));
-  for (std::size_t i = 0; i < sample.size(); ++i) {
-    sample[i] = *fault_free[(2 * i + 1) * fault_free.size() / (2 * sample.size())];
-  }
-  return sample;
-}
-
-bool is_forwarded(const CloseUp& close_up) {
-  return std::ranges::any_of(close_up.steps, [](const Step& step) {
-    return step.id == Event::forwarded || step.id == Event::read_query;
-  });
-}
-
-/// Picks a typical operation: the operation with the median latency. Forwarding adds messages,
-/// which would make the comparison of phases unfair. So only operations that a client sent straight
-/// to the leader or coordinator are considered, unless there are none.
-CloseUp usual_among(std::vector<CloseUp> fault_free) {
-  const bool has_direct = !std::ranges::all_of(fault_free, is_forwarded);
-  if (has_direct) {
-    std::erase_if(fault_free, is_forwarded);
-  }
-  CloseUp usual = std::move(fault_free[(fault_free.size() - 1) / 2]);
-  usual.is_usual = true;
-  usual.words += has_direct ? ""
-                            : " It was forwarded, which costs more: no such operation went "
-                              "straight to the leader or coordinator.";
-  return usual;
 }
 
 /// Whether the logs show protocol steps of the operation, beyond its request, its answer, and the
@@ -145,39 +86,20 @@ Result<std::vector<CloseUp>> look_closely(const Group& run, const std::vector<No
                          .words = causes.explain(known, steps),
                          .command = each.op.empty() ? "" : trace_command_for(run.folder(), each.op),
                          .nodes = run.nodes(),
-                         .steps = std::move(steps)});
+                         .steps = std::move(steps),
+                         .folder = run.folder()});
   }
   return close_ups;
 }
 
 Result<std::vector<CloseUp>> read_close_ups(const std::string& folder) {
   Group group{folder, folder};
-  group.keep_all_operations();
   if (const Result<> read = group.read_files(); !read) {
     return read.error();
   }
-  const std::vector<Notable> all = group.slow().all();
-  std::vector<Notable> chosen = unusual_among(all);
-  const std::size_t unusual = chosen.size();
-  for (const std::string_view verb : {"put ", "get "}) {
-    std::ranges::move(fault_free_among(all, verb, unusual_times(group)),
-                      std::back_inserter(chosen));
-  }
-  auto looked = look_closely(group, chosen);
-  if (!looked) {
-    return looked;
-  }
-  std::vector<CloseUp> close_ups;
-  // The close-ups of operations without a fault: reads under `true`, and writes under `false`.
-  std::map<bool, std::vector<CloseUp>> fault_free;
-  for (std::size_t i = 0; i < looked->size(); ++i) {
-    if (CloseUp& each = (*looked)[i]; has_protocol_steps(each)) {
-      (i < unusual ? close_ups : fault_free[each.operation.what.starts_with("get ")])
-          .push_back(std::move(each));
-    }
-  }
-  for (auto& [reads, some] : fault_free) {
-    close_ups.push_back(usual_among(std::move(some)));
+  auto close_ups = look_closely(group, unusual_among(group.slow()));
+  if (close_ups) {
+    std::erase_if(*close_ups, std::not_fn(has_protocol_steps));
   }
   return close_ups;
 }

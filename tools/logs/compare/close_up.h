@@ -22,7 +22,8 @@ struct CloseUp {
   std::string command;  // the command that prints its trace; empty if the operation has no ID
   std::uint32_t nodes = 1;
   std::vector<Step> steps;
-  bool is_usual = false;  // true for the example of a typical put or get without faults
+  std::string folder{};   // the folder of the operation's run
+  bool is_usual = false;  // true for the operations of usual_operations_in()
 };
 
 /// Finds the steps of `operations` in the logs of their run. If only an operation's ID is given,
@@ -31,9 +32,8 @@ struct CloseUp {
 Result<std::vector<CloseUp>> look_closely(const Group& run, const std::vector<Notable>& operations,
                                           std::optional<Micros> zero = {});
 
-/// Returns close-ups of these operations of the run in `folder`: the slowest operations, one or two
-/// that were refused or have an unknown outcome, and last a typical put and a typical get. A
-/// typical operation has the median latency among those that overlap no fault.
+/// Returns close-ups of the slowest operations of the run in `folder`, and of one or two that were
+/// refused or have an unknown outcome.
 ///
 /// The result is empty if the folder is missing, or if the servers did not log at level debug.
 /// Fails if a file can't be read.

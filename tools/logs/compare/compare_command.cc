@@ -8,6 +8,7 @@
 #include <memory>
 #include <thread>
 
+#include "common/core/text/shell_word.h"
 #include "common/core/transformed.h"
 #include "common/os/flags.h"
 #include "common/os/process/limits/processors.h"
@@ -76,20 +77,16 @@ std::vector<logs::Group> groups_of(std::vector<logs::FoundRun> runs) {
 /// operations step by step: for example, close_up/phase3_2pc for phase3_2pc.
 fs::path close_up_of(const logs::Group& group, std::string_view ending = "") {
   const fs::path run = (fs::path{group.folder()} / "").lexically_normal().parent_path();
-  const fs::path above = run.parent_path();
-  return (above.filename() == logs::before_folder ? above.parent_path() : above) / "close_up" /
-         run.filename().concat(ending);
+  return run.parent_path() / "close_up" / run.filename().concat(ending);
 }
 
 /// Reads the extra runs of `make demo` in which Paxos acceptors fail at random. These runs get no
-/// row in the table, because the other phases did not have such faults. If a user has since run the
-/// phase by hand, its extra run is left over from an earlier demo, and is skipped.
-std::vector<logs::Group> read_lessons(const std::vector<logs::Group>& groups,
-                                      const std::vector<logs::Row>& rows) {
+/// row in the table, because the other phases did not have such faults.
+std::vector<logs::Group> read_lessons(const std::vector<logs::ReportedRun>& runs) {
   std::vector<logs::Group> lessons;
-  for (std::size_t i = 0; i < groups.size(); ++i) {
-    const fs::path folder = close_up_of(groups[i], "_acceptors");
-    if (std::error_code unknown; !rows[i].is_by_hand && fs::is_directory(folder, unknown)) {
+  for (const logs::ReportedRun& run : runs) {
+    const fs::path folder = close_up_of(*run.group, "_acceptors");
+    if (std::error_code unknown; !run.row.is_by_hand && fs::is_directory(folder, unknown)) {
       std::ranges::move(groups_of(logs::find_runs({folder}).runs), std::back_inserter(lessons));
     }
   }
@@ -97,65 +94,66 @@ std::vector<logs::Group> read_lessons(const std::vector<logs::Group>& groups,
   return lessons;
 }
 
-/// Finds a typical write and a typical read of a run, with their protocol steps. The main run of
-/// `make demo` (which has a history file) logs no steps. So the demo also plays a short script in a
-/// separate run, and the operations are taken from that run.
-Result<logs::UsualOperations> usual_operations_of(const logs::Group& group) {
+logs::ReportedRun summary_of(const logs::Group& group) {
+  return {.group = &group, .row = row_of(group)};
+}
+
+/// Finds a typical write and a typical read of a run, with their protocol steps, and if `draws` is
+/// true also their diagrams. The main run of `make demo` (which has a history file) logs no steps.
+/// So the demo also plays a short script in a separate run, and the operations are taken from that.
+Result<> add_usual_operations(logs::ReportedRun& reported, bool draws) {
+  const logs::Group& group = *reported.group;
   if (group.phase() == 0 || group.is_foreign()) {
-    return logs::UsualOperations{};
+    return {};
   }
   logs::Group script{group.name(), close_up_of(group, "_steps")};
   const bool is_demo = group.has_history() && !logs::logs_in(script.folder()).empty();
   if (const Result<> read = is_demo ? script.read_files() : Result<>{}; !read) {
-    return read.error();
+    return read;
   }
   const logs::Group& run = is_demo ? script : group;
-  return logs::usual_operations_in(logs::logs_among(run.files().readable), run.log());
-}
-
-/// Finds a typical write and read of each run. Each file that can't be read adds a note to `notes`.
-std::vector<logs::UsualOperations> read_usual(const std::vector<logs::Group>& groups,
-                                              std::vector<std::string>& notes) {
-  std::vector<logs::UsualOperations> all;
-  for (const logs::Group& group : groups) {
-    Result<logs::UsualOperations> usual = usual_operations_of(group);
-    if (!usual) {
-      notes.push_back(usual.error().message);
-    }
-    all.push_back(usual ? std::move(*usual) : logs::UsualOperations{});
+  auto usual = logs::usual_operations_in(logs::logs_among(run.files().readable), run.log());
+  if (!usual) {
+    return usual.error();
   }
-  return all;
+  reported.usual = std::move(*usual);
+  reported.usual.folder = run.folder();
+  std::vector<logs::Notable> drawn;
+  for (const auto* const each : {&reported.usual.write, &reported.usual.read}) {
+    if (draws && run.has_replicas() && *each && (*each)->fault.empty()) {
+      drawn.push_back({.op = (*each)->scene.op});
+    }
+  }
+  auto close_ups = look_closely(run, drawn);
+  if (!close_ups) {
+    return close_ups.error();
+  }
+  reported.close_ups = std::move(*close_ups);
+  std::ranges::for_each(reported.close_ups, [](logs::CloseUp& each) { each.is_usual = true; });
+  return {};
 }
 
-Result<> write_page(const std::string& path, const std::vector<logs::Group>& groups,
-                    const std::vector<logs::Row>& rows, logs::ReportExtras extras) {
-  std::vector<logs::ReportedRun> runs;
-  for (std::size_t i = 0; i < groups.size(); ++i) {
-    const bool is_subject = extras.subject && extras.subject->is_about(groups[i]);
-    auto slow = look_closely(groups[i], groups[i].slow().all(),
-                             is_subject ? std::optional{extras.subject->began} : std::nullopt);
-    if (!slow) {
-      return slow.error();
+Result<> write_page(const std::string& path, std::vector<logs::ReportedRun> runs,
+                    logs::ReportExtras extras) {
+  for (logs::ReportedRun& run : runs) {
+    const logs::Group& group = *run.group;
+    if (run.row.acceptors_failed > 0) {
+      extras.lessons.push_back(run);
     }
-    for (logs::CloseUp& each : *slow) {
+    const bool is_subject = extras.subject && extras.subject->is_about(group);
+    auto slow = look_closely(group, group.slow().all(),
+                             is_subject ? std::optional{extras.subject->began} : std::nullopt);
+    auto unusual = logs::read_close_ups(close_up_of(group));
+    auto around_proof = logs::read_steps_around_proof(group);
+    if (!slow || !unusual || !around_proof) {
+      return !slow ? slow.error() : !unusual ? unusual.error() : around_proof.error();
+    }
+    run.slow = std::move(*slow);
+    for (logs::CloseUp& each : run.slow) {
       each.steps = {};  // the report shows only the description of a slow operation
     }
-    auto close_ups = logs::read_close_ups(close_up_of(groups[i]));
-    if (!close_ups) {
-      return close_ups.error();
-    }
-    auto around_proof = logs::read_steps_around_proof(groups[i]);
-    if (!around_proof) {
-      return around_proof.error();
-    }
-    runs.push_back({.group = &groups[i],
-                    .row = rows[i],
-                    .slow = std::move(*slow),
-                    .close_ups = std::move(*close_ups),
-                    .around_proof = std::move(*around_proof)});
-    if (rows[i].acceptors_failed > 0) {
-      extras.lessons.push_back({.group = &groups[i], .row = rows[i], .slow = {}, .close_ups = {}});
-    }
+    run.close_ups.insert(run.close_ups.begin(), unusual->begin(), unusual->end());
+    run.around_proof = std::move(*around_proof);
   }
   return logs::write_private_file(path, report_html(runs, extras));
 }
@@ -180,7 +178,13 @@ int fail(const std::string& why) {
 }  // namespace
 
 std::vector<logs::Group> runs_in(const std::vector<std::string>& folders) {
-  return groups_of(logs::find_runs(folders).runs);
+  logs::FoundRuns found = logs::find_runs(folders);
+  const auto has_files = [](const logs::FoundRun& run) {
+    return !run.share.files.readable.empty();
+  };
+  return found.passed_over.empty() || std::ranges::any_of(found.runs, has_files)
+             ? groups_of(std::move(found.runs))
+             : runs_in({found.passed_over.front()});
 }
 
 Result<JudgedRuns> read_groups(const std::vector<std::string>& folders) {
@@ -191,23 +195,35 @@ Result<JudgedRuns> read_groups(const std::vector<std::string>& folders) {
     }
   }
   logs::FoundRuns found = logs::find_runs(folders);
-  std::vector<logs::Group> runs = groups_of(std::move(found.runs));
-  read_all(runs);
-  std::vector<logs::Group> groups;
-  for (logs::Group& run : runs) {
+  Result<JudgedRuns> judged = JudgedRuns{groups_of(std::move(found.runs)), std::move(found.notes)};
+  read_all(judged->groups);
+  std::vector<logs::Group> used;
+  for (logs::Group& run : judged->groups) {
     if (run.operations().asked() > 0 || !run.notes().empty()) {
-      groups.push_back(std::move(run));
+      used.push_back(std::move(run));
     }
   }
-  if (groups.empty()) {
-    return no_operations_in(folders, found.notes);
+  judged->groups = std::move(used);
+  if (judged->groups.empty() && found.passed_over.empty()) {
+    return no_operations_in(folders, judged->notes);
   }
-  return JudgedRuns{.groups = std::move(groups), .notes = std::move(found.notes)};
+  for (const std::string& other : found.passed_over) {
+    if (!judged->groups.empty()) {
+      judged->notes.push_back("for the runs in " + other + ", type `quintet compare " +
+                              shell_word(other) + "`");
+    } else if (judged = read_groups({other}); judged) {
+      judged->notes.push_back("no run of yours has an operation, so these are the runs in " +
+                              other);
+    } else {
+      break;
+    }
+  }
+  return judged;
 }
 
 Result<> write_report(const std::string& path, const JudgedRuns& runs,
                       std::optional<logs::ReportSubject> subject) {
-  return write_page(path, runs.groups, transformed(runs.groups, logs::row_of),
+  return write_page(path, transformed(runs.groups, summary_of),
                     {.notes = runs.notes, .lessons = {}, .subject = std::move(subject)});
 }
 
@@ -217,7 +233,8 @@ int compare_command(int argc, const char* const* argv) {
       "quintet compare",
       "Compares the runs whose logs are in these folders (default: logs/) in a table: a "
       "row for each sub-folder called phase…, judge… or etcd, or for the folder itself. A client's "
-      "operations count for the run whose servers logged them."};
+      "operations count for the run whose servers logged them. If no such run has an operation, it "
+      "compares those in the sub-folder script/, or else demo/."};
   std::string html;
   flags.add("--html", html, "also write the report to FILE, as one HTML page to open in a browser",
             "FILE");
@@ -232,25 +249,26 @@ int compare_command(int argc, const char* const* argv) {
   if (!judged) {
     return fail(judged.error().message);
   }
-  const std::vector<logs::Group>& groups = judged->groups;
-  logs::ReportExtras extras;
-  extras.notes = judged->notes;
-  extras.usual = read_usual(groups, extras.notes);
-  std::printf("%s", usual_operations_text(extras.usual).c_str());
-  const std::vector<logs::Row> rows = transformed(groups, logs::row_of);
+  std::vector<logs::ReportedRun> runs = transformed(judged->groups, summary_of);
+  logs::ReportExtras extras{.notes = judged->notes, .lessons = {}};
+  for (logs::ReportedRun& run : runs) {
+    if (const Result<> added = add_usual_operations(run, !html.empty()); !added) {
+      extras.notes.push_back(added.error().message);
+    }
+  }
   const auto details = html.empty() ? logs::Details::here : logs::Details::in_report;
-  std::printf("%s", to_text(rows, details).c_str());
+  std::printf("%s%s", usual_operations_text(transformed(runs, &logs::ReportedRun::usual)).c_str(),
+              to_text(transformed(runs, &logs::ReportedRun::row), details).c_str());
   for (const std::string& note : extras.notes) {
     std::printf("%s", logs::paragraph("note: " + note).c_str());
   }
-  const std::vector<logs::Group> lessons = read_lessons(groups, rows);
+  const std::vector<logs::Group> lessons = read_lessons(runs);
   for (const logs::Group& lesson : lessons) {
-    extras.lessons.push_back(
-        {.group = &lesson, .row = row_of(lesson), .slow = {}, .close_ups = {}});
+    extras.lessons.push_back(summary_of(lesson));
     std::printf("%s", lesson_text(extras.lessons.back().row, details).c_str());
   }
   if (!html.empty()) {
-    if (const Result<> written = write_page(html, groups, rows, std::move(extras)); !written) {
+    if (const Result<> written = write_page(html, std::move(runs), std::move(extras)); !written) {
       return fail(written.error().message);
     }
     std::printf("the report: %s\n", html.c_str());

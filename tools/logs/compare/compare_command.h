@@ -11,8 +11,8 @@
 
 namespace kv::tools {
 
-/// Returns the runs in `folders`, as find_runs() finds them. Each returned Group has its name and
-/// its list of files, but has not read the files yet.
+/// Returns the runs in `folders`, as find_runs() finds them. If they have no file, returns those of
+/// the script or the demo. Each Group has its name and its list of files, but has not read them.
 std::vector<logs::Group> runs_in(const std::vector<std::string>& folders);
 
 struct JudgedRuns {
@@ -21,7 +21,8 @@ struct JudgedRuns {
 };
 
 /// Finds, reads and judges the runs in all of `folders`. Only *.log and *.jsonl files are read, at
-/// any depth. Fails if there is nothing to read.
+/// any depth. If no run has an operation, takes the runs of the script, or else those of the demo.
+/// Fails if there is nothing to read.
 Result<JudgedRuns> read_groups(const std::vector<std::string>& folders);
 
 /// Writes the HTML report to `path`, as `quintet compare --html` does, but leaves out the demo's

@@ -18,6 +18,8 @@ namespace {
 /// The time between the timestamps of an operation's request and answer may exceed the client's own
 /// measurement (the field `us`) by at most this much.
 constexpr Micros clock_slack = 10'000;
+constexpr const char* is_cut_off =
+    " is cut off before its end: its writer crashed or is still writing, or the copy is incomplete";
 
 std::optional<Wait::Kind> wait_of(Event event) {
   return event == Event::slow_disk    ? std::optional{Wait::Kind::disk}
@@ -72,12 +74,9 @@ std::optional<std::int64_t> wall_time_of(const std::string& path) {
 
 /// Returns the worse judgement. The order is "no", "cannot tell", "yes".
 Judgement worse_of(Judgement one, Judgement other) {
-  for (const Verdict verdict : {Verdict::no, Verdict::cannot_tell, Verdict::yes}) {
-    if (one.verdict == verdict || other.verdict == verdict) {
-      return one.verdict == verdict ? std::move(one) : std::move(other);
-    }
-  }
-  return one;
+  constexpr Verdict worst_first[] = {Verdict::no, Verdict::cannot_tell, Verdict::yes};
+  const auto rank = [&](const Judgement& of) { return std::ranges::find(worst_first, of.verdict); };
+  return rank(other) < rank(one) ? std::move(other) : std::move(one);
 }
 
 }  // namespace
@@ -94,16 +93,15 @@ Result<> Group::read(const std::string& path) {
   Result<> read = read_lines(
       path, [this](std::string_view text) { line(text); }, tally_);
   if (tally_.overlong > overlong) {
-    missed_.push_back({.why = path + " has a line that is too long: the limit is " +
-                              std::to_string(line_bytes_max >> 20) + " MiB. The line was skipped",
-                       .of_a_history = file_.is_history || !file_.is_log});
+    missed_.emplace_back(path + " has a line that is too long: the limit is " +
+                             std::to_string(line_bytes_max >> 20) + " MiB. The line was skipped",
+                         file_.is_history || !file_.is_log);
   }
   if (file_.jepsen) {
     end_jepsen();
   }
   if (tally_.unfinished && file_.is_log && !file_.is_servers && !file_.has_event) {
-    logged_.doubt({.why = file_and_line() + " is cut off before its end: its writer crashed or is "
-                                            "still writing, or the copy is incomplete"});
+    logged_.doubt({.why = file_and_line() + is_cut_off});
   }
   return read;
 }
@@ -324,11 +322,10 @@ void Group::client_line(Micros at, std::string_view client, Event event, std::st
     case ClientLog::Heard::not_understood:
       ++not_understood_;
       return logged_.doubt(
-          {.why = file_and_line() + (tally_.unfinished
-                                         ? " is cut off before its end: its writer crashed or is "
-                                           "still writing, or the copy is incomplete"
-                                         : " lacks a required field, such as op, verb, key, value "
-                                           "or result. Use an unedited copy of the log"),
+          {.why = tally_.unfinished
+                      ? file_and_line() + is_cut_off
+                      : file_and_line() + " lacks a required field, such as op, verb, key, value "
+                                          "or result. Use an unedited copy of the log",
            .hides = !tally_.unfinished});
     case ClientLog::Heard::too_many_alone:
       return logged_.doubt({.why = "more than " + std::to_string(ClientLog::alone_max) +
@@ -366,9 +363,7 @@ void Group::check_truncated_value(const std::string& key, std::string_view field
   const bool quoted = value->starts_with('"');
   logged_.may_be_cut(key_in_store(key, store_of(text_in(fields, "op"))),
                      unquoted(quoted ? std::string{*value} + '"' : std::string{*value}),
-                     file_and_line() +
-                         " is cut off before its end: its writer crashed or is still writing, or "
-                         "the copy is incomplete");
+                     file_and_line() + is_cut_off);
 }
 
 void Group::hold_logged(ClientOperation& logged, std::string_view op) {
@@ -401,8 +396,7 @@ void Group::server_line(Micros at, std::uint32_t node, Event event, std::string_
              find_field(fields, "verb")) {
     // Count only the clients' operations on the store. A request line without `transport` or `verb`
     // is about a replica's internal request, or about a request that does not use the store.
-    ++server_requests_;
-    outcomes_.add_request(at, node, fields);
+    server_requests_ += outcomes_.add_request(at, node, fields) ? 1 : 0;
   } else if (event == Event::totals) {
     totals_.line(at, node, fields);
   } else if (event == Event::started) {
@@ -484,8 +478,9 @@ void Group::server_answer(Micros at, std::string_view fields) {
   const Micros call = at - static_cast<Micros>(us);
   const Finished finished{
       .verb = *verb, .status = *status, .call = call, .end = at, .latency_ns = us * 1000};
-  servers_.add(finished);
-  outcomes_.add_answer(op, finished);
+  if (outcomes_.add_answer(op, finished)) {
+    servers_.add(finished);
+  }
 }
 
 std::uint64_t Group::hidden_aborts() const {
@@ -552,10 +547,7 @@ void Group::add_clients(const Finished& finished, std::size_t source,
                         const sim::Operation& operation, std::string_view id, bool has_value) {
   clients_.add(finished, source);
   outcomes_.add_clients(id, finished, operation, has_value);
-  if (slow_.wants(finished, id)) {
-    slow_.show(finished, std::string{name_of(operation.verb)} + " " + operation.key,
-               std::string{id}, operation.client);
-  }
+  slow_.add(finished, id, operation);
 }
 
 }  // namespace kv::logs

@@ -59,7 +59,7 @@ class Group {
   /// first such line. Returns an empty string otherwise, and always for a log.
   std::string odd_line() const { return file_.is_log ? std::string{} : file_.first_odd; }
   /// Records that a file of this run can't be read.
-  void miss(const MissedFile& file) { missed_.push_back({file.why, has_history_name(file.path)}); }
+  void miss(const MissedFile& file) { missed_.emplace_back(file.why, has_history_name(file.path)); }
 
   /// Completes the statistics without judging the operations. Call this after the last file.
   void end_reading();
@@ -83,8 +83,6 @@ class Group {
   /// nothing and the servers logged only a sample of the requests.
   std::vector<Interval> unseen_times() const;
   const ServerTotals& server_totals() const { return totals_; }
-  bool has_totals() const { return totals_.any(); }
-  Totals totals() const { return totals_.sum(); }
   /// Returns the number of aborted writes that no client's log or history shows, because the write
   /// was retried.
   std::uint64_t hidden_aborts() const;
@@ -99,9 +97,6 @@ class Group {
   /// Makes slow() keep only operations that overlap `within`, and only the operation with the ID
   /// `op` unless `op` is empty. Call this before the first file.
   void look_for(const Interval& within, std::string op) { slow_.look_for(within, std::move(op)); }
-  /// Makes slow() keep all successful operations, up to `judged_max`. Call this before the first
-  /// file.
-  void keep_all_operations() { slow_.keep_up_to(judged_max); }
   /// The time from the first request to the last answer, including all pauses. The table and the
   /// report show times relative to the start of this span.
   Interval load_span() const;
@@ -129,10 +124,6 @@ class Group {
     /// Set once the file turns out to be in a Jepsen format. The reader then gets all further
     /// lines.
     std::optional<sim::JepsenReader> jepsen;
-  };
-  struct MissedLines {
-    std::string why;
-    bool of_a_history = false;
   };
 
   void line(std::string_view text);
@@ -186,7 +177,8 @@ class Group {
   SeenLines seen_;
   std::uint64_t repeated_ = 0;
   std::uint32_t jepsen_files_ = 0;
-  std::vector<MissedLines> missed_;
+  /// Why lines are missing, and whether they are those of a history.
+  std::vector<std::pair<std::string, bool>> missed_;
   ClientLog client_log_;
   Micros set_back_ = 0;       // the largest backward jump of the clock that client_log_ has found
   std::int64_t wall_ns_ = 0;  // the wall-clock time at which the current history's clock is 0

@@ -67,16 +67,12 @@ void Group::add_jepsen(sim::Operation operation, std::uint64_t line) {
   operation.key = key_in_jepsen_file(std::move(operation.key), jepsen_files_);
   if (tally_.unfinished && line == tally_.lines &&
       file_.jepsen->form() != sim::JepsenReader::Form::maps) {
+    const std::string why = file_and_line() + " may be cut off before its end, because no " +
+                            "newline follows it. If the line is complete, add a newline";
     if (operation.verb == Verb::get) {
-      histories_.may_be_cut(operation.key, operation.value,
-                            file_and_line() +
-                                " may be cut off before its end, because no newline follows it. If "
-                                "the line is complete, add a newline");
+      histories_.may_be_cut(operation.key, operation.value, why);
     } else if (operation.result == Status::conflict) {  // the line's error may be cut off
-      histories_.doubt({.why = file_and_line() +
-                               " may be cut off before its end, because no newline follows "
-                               "it. If the line is complete, add a newline",
-                        .key = operation.key});
+      histories_.doubt({.why = why, .key = operation.key});
     }
   }
   histories_.add(operation, line, std::to_string(operation.client));

@@ -14,9 +14,6 @@
 namespace kv::logs {
 namespace {
 
-/// Below this rate of writes, heartbeats make up so much of the servers' traffic that the total
-/// traffic says little about the cost of a write.
-constexpr double busy_writes_per_second = 100;
 /// The servers' message and sync counts include writes that no log shows, which inflate the average
 /// cost of a write. So that cost is shown only if there is at most one unlogged write for this many
 /// logged writes.
@@ -143,17 +140,6 @@ bool is_excused(const Group& group, const Interval& outage, const HopelessTimes&
   return any;
 }
 
-/// Returns the nodes that could not write at any moment of `time`.
-NodeSet lost_throughout(const Interval& time, const HopelessTimes& hopeless) {
-  NodeSet lost;
-  for (std::uint32_t node = 1; node < hopeless.at_node.size(); ++node) {
-    if (covers(hopeless.at_node[node], time)) {
-      lost.insert(node);
-    }
-  }
-  return lost;
-}
-
 /// Returns the nodes that the cluster did not need for writing. Each such node was down or cut off
 /// throughout one of `faults`, and a write still succeeded during that fault.
 NodeSet dispensable_nodes(const Group& group, const std::vector<Interval>& faults,
@@ -163,8 +149,11 @@ NodeSet dispensable_nodes(const Group& group, const std::vector<Interval>& fault
       group.operations().writes_during(outages, hopeless.at_node);
   NodeSet dispensable;
   for (std::size_t i = 0; i < outages.size(); ++i) {
-    if (writes[i] == WritesMeanwhile::acknowledged) {
-      dispensable.merge(lost_throughout(outages[i], hopeless));
+    for (std::uint32_t node = 1; node < hopeless.at_node.size(); ++node) {
+      if (writes[i] == WritesMeanwhile::acknowledged &&
+          covers(hopeless.at_node[node], outages[i])) {
+        dispensable.insert(node);
+      }
     }
   }
   return dispensable;
@@ -222,7 +211,7 @@ double quantile_in_us(const load::Histogram& latency, double share) {
 
 bool is_load(const OperationStats& operations) {
   return operations.asked() >= load_operations_least &&
-         operations.per_second() >= load_per_second_least &&
+         operations.per_second(operations.answered()) >= load_per_second_least &&
          total_length(operations.spans()) >= load_us_least;
 }
 
@@ -241,7 +230,7 @@ std::optional<double> writes_behind_totals(const Group& group) {
   const OperationStats& logged = group.operations_at_servers();
   const std::uint64_t writes = std::max(known.writes_answered(), logged.writes_answered());
   const std::uint64_t explained = std::max(known.writes_asked(), logged.writes_asked());
-  if (group.totals().write_requests > explained + writes / unlogged_one_in) {
+  if (group.server_totals().sum().write_requests > explained + writes / unlogged_one_in) {
     return std::nullopt;
   }
   return static_cast<double>(writes);
@@ -259,87 +248,62 @@ bool faults_outweigh(const Group& group, double writes) {
          !group.log().timeline().troubles(group.load_span()).empty();
 }
 
-void count_costs(const Group& group, Row& row) {
+/// Sets the average costs of a write. Returns why they are unknown, or an empty string.
+std::string_view count_costs(const Group& group, Row& row) {
   const ServerTotals& counts = group.server_totals();
   const Totals totals = counts.sum();
-  const double counted_s = static_cast<double>(counts.counted_time()) * 1e-6;
-  if (counts.counts_writes_apart() && counted_s > 0) {
+  if (const Micros counted = counts.counted_time(); !group.is_foreign() && counted > 0) {
     row.other_messages_per_second =
         (static_cast<double>(totals.messages) - static_cast<double>(totals.write_messages)) /
-        counted_s;
+        (static_cast<double>(counted) * 1e-6);
   }
   if (group.operations().writes_answered() == 0) {
-    return;
+    return {};
   }
-  const std::string no_costs = "no average cost of a write: ";
   const std::optional<double> writes = writes_behind_totals(group);
   if (!writes || row.is_sample) {
-    row.why_no_costs = no_costs +
-                       "the servers counted writes that no log shows, as happens with Redis "
-                       "clients or sampled logs";
-    return;
+    return "the servers counted writes that no log shows, as happens with Redis clients or sampled "
+           "logs";
   }
-  if (counts.counts_writes_apart() && faults_outweigh(group, *writes)) {
-    row.why_no_costs =
-        no_costs + "there were too few writes to separate their cost from the cost of faults";
-    return;
-  }
-  std::optional<WriteCosts> costs;
-  if (counts.counts_writes_apart()) {
-    costs = counts.write_costs(group.operations(), group.log().timeline().faults());
-  } else if (group.is_foreign() ||  // `quintet judge` always keeps its nodes busy
-             (counted_s > 0 && *writes >= busy_writes_per_second * counted_s)) {
+  if (group.is_foreign()) {
     row.costs_are_bounds = true;
-    costs = WriteCosts{static_cast<double>(totals.messages), static_cast<double>(totals.bytes),
-                       static_cast<double>(totals.syncs)};
+    row.messages_per_write = static_cast<double>(totals.messages) / *writes;
+    row.bytes_per_write = static_cast<double>(totals.bytes) / *writes;
+    return {};
   }
+  if (faults_outweigh(group, *writes)) {
+    return "there were too few writes to separate their cost from the cost of faults";
+  }
+  const auto costs = counts.write_costs(group.operations(), group.log().timeline().faults());
   if (!costs) {
-    row.why_no_costs =
-        no_costs +
-        (counts.counts_writes_apart()
-             ? "a killed or running replica has not logged its last counts of messages and syncs"
-             : "these logs don't count idle traffic separately from writes");
-    return;
+    return "a killed or running replica has not logged its last counts of messages and syncs";
   }
   row.messages_per_write = costs->messages / *writes;
   row.bytes_per_write = costs->bytes / *writes;
-  row.syncs_per_write = group.is_foreign() ? std::nullopt : std::optional{costs->syncs / *writes};
+  row.syncs_per_write = costs->syncs / *writes;
+  return {};
 }
 
-/// Returns how many operations the servers logged but no client did. Returns 0 if their share is
-/// too small to deserve a note.
-std::uint64_t operations_of_others(const Group& group) {
+/// Adds the notes on operations that only the servers logged, or only the clients.
+void add_notes_on_missing_lines(const Group& group, Row& row) {
   const std::uint64_t all = group.operations_at_servers().answered();
-  const std::uint64_t others = all - std::min(all, group.operations().answered());
-  return others * missing_without_note_one_in > all ? others : 0;
-}
-
-void add_note_on_other_clients(const Group& group, Row& row) {
-  if (const std::uint64_t others = operations_of_others(group); others > 0) {
-    row.notes.push_back(fmt::format(
-        "clients without a log, such as bench, made {}{} more operation{}{}",
-        group.log().gaps(Level::info).empty() ? "" : ">", others, others == 1 ? "" : "s",
-        row.messages_per_write && !row.is_by_hand ? "; these count only in the cost per write"
-                                                  : ""));
+  // The servers may have executed an operation whose outcome its client does not know.
+  const std::uint64_t known = group.operations().answered() + row.unknown;
+  const std::uint64_t others = all - std::min(all, known);
+  const bool has_others = others * missing_without_note_one_in > all;
+  const bool has_gaps = !group.log().gaps(Level::info).empty();
+  if (has_gaps) {
+    row.notes.push_back(std::string{"its servers logged only a sample"} +
+                        (row.is_sample ? ", so counts, rates and outages are unknown"
+                         : has_others  ? " of the requests"
+                                       : " of the requests; the clients logged all"));
   }
-}
-
-void account_for_skipped_lines(const Group& group, Row& row) {
-  if (group.log().gaps(Level::info).empty()) {
-    return;
+  if (has_others) {
+    row.notes.push_back(
+        fmt::format("clients without a log, such as bench, made {}{} more operation{}{}",
+                    has_gaps ? ">" : "", others, others == 1 ? "" : "s",
+                    row.messages_per_write ? "; these count only in the cost per write" : ""));
   }
-  row.is_sample = !group.seen_by_clients();
-  if (!row.is_sample) {
-    row.notes.emplace_back(
-        operations_of_others(group) > 0
-            ? "its servers logged only a sample of the requests"
-            : "its servers logged only a sample of the requests; the clients logged all");
-    return;
-  }
-  row.notes.emplace_back(
-      "its servers logged only a sample, so counts, rates and outages are unknown");
-  row.per_second = row.writes.per_second = row.reads.per_second = row.longest_stall_s = 0;
-  row.without_writes_s = row.without_reads_s = std::nullopt;
 }
 
 }  // namespace
@@ -353,7 +317,7 @@ Row row_of(const Group& group) {
   Row row{.name = group.name(),
           .seen_by_clients = group.seen_by_clients(),
           .operations = operations.asked(),
-          .per_second = operations.per_second(),
+          .per_second = operations.per_second(operations.answered()),
           .p50_us = quantile_in_us(latency, 0.5),
           .p99_us = quantile_in_us(latency, 0.99),
           .p999_us = quantile_in_us(latency, 0.999),
@@ -363,7 +327,7 @@ Row row_of(const Group& group) {
           .retried = group.hidden_aborts(),
           .unavailable = operations.of(Status::unavailable),
           .unknown = operations.of(Status::unknown),
-          .refused = operations.of(Status::bad_request),
+          .has_replicas = group.has_replicas(),
           .longest_stall_s = static_cast<double>(operations.longest_stall()) * 1e-6,
           .without_writes_s = seconds(operations.without_writes()),
           .without_reads_s = seconds(operations.without_reads()),
@@ -373,14 +337,17 @@ Row row_of(const Group& group) {
           .notes = group.notes(),
           .phase = group.phase()};
   count_outages(group, row);
-  account_for_skipped_lines(group, row);
+  row.is_sample = !group.unseen_times().empty();
+  if (row.is_sample) {
+    row.without_writes_s = row.without_reads_s = std::nullopt;
+  }
   row.is_by_hand = !group.has_history() && !row.is_sample && !is_load(operations);
   row.experiment = row.is_by_hand ? experiment_in(group) : Experiment{};
-  if (group.has_totals()) {
-    count_costs(group, row);
+  const bool has_costs = !row.is_by_hand && group.server_totals().any();
+  if (const std::string_view why = has_costs ? count_costs(group, row) : ""; !why.empty()) {
+    row.notes.push_back("no average cost of a write: " + std::string{why});
   }
-  add_note_on_other_clients(group, row);
-  row.has_replicas = group.has_replicas();
+  add_notes_on_missing_lines(group, row);
   if (group.has_replicas() && !group.is_foreign()) {
     row.elections = group.elections();
   }

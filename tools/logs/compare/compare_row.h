@@ -37,7 +37,6 @@ struct Row {
   std::uint64_t retried = 0;  // aborts that clients did not see, because the write was tried again
   std::uint64_t unavailable = 0;
   std::uint64_t unknown = 0;
-  std::uint64_t refused = 0;  // requests refused as invalid or too long
   bool has_replicas = false;
   std::optional<std::uint64_t> elections;
   double longest_stall_s = 0;
@@ -62,16 +61,14 @@ struct Row {
   /// True if the operations come from servers' logs that hold only a sample of the requests. Then
   /// the counts are too low, and rates and outages are unknown.
   bool is_sample = false;
-  /// True if the costs of a write are only upper bounds. They then include reads and idle traffic,
-  /// because the logs don't count those separately.
+  /// True if the costs of a write include reads and idle traffic, as those of a judged program do.
   bool costs_are_bounds = false;
   std::optional<double> other_messages_per_second;  // messages that no write caused
-  /// True if a user typed the requests by hand. Then the rates only show how fast the user typed.
+  /// True if a user typed the requests by hand. Then the row has no costs, and its rates and
+  /// standstills depend on how fast the user typed.
   bool is_by_hand = false;
   /// The outcomes of the user's operations during and after a crash. Set only if `is_by_hand`.
   Experiment experiment{};
-  /// Why the costs of a write are missing; empty if they are known, or nothing was written.
-  std::string why_no_costs{};
   /// True if a majority was running and connected, but acknowledged no write during an outage that
   /// was long enough for an election.
   bool majority_stood_still = false;

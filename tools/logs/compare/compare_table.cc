@@ -165,7 +165,9 @@ std::string missing_steps_text(std::vector<Row> rows, bool of_clusters) {
     return row.experiment.is_complete() || row.has_replicas != of_clusters;
   });
   const auto unless_tried = [&rows](Experiment::Cell Experiment::*cell, const std::string& steps) {
-    const auto lacks = [cell](const Row& row) { return (row.experiment.*cell).empty(); };
+    const auto lacks = [cell](const Row& row) {
+      return !Experiment::is_tried(row.experiment.*cell);
+    };
     return std::ranges::any_of(rows, lacks) ? steps : "";
   };
   // In a cluster, kill node 2, because the user's client talks to node 1.
@@ -194,6 +196,8 @@ std::string by_hand_text(const std::vector<Row>& rows) {
   return table +
          legend("linear", "linearizable, so one order of the operations explains all answers") +
          legend("as expected", "phases 1 and 2 have no disk, so they forget in a crash") +
+         legend(Experiment::dead_replica,
+                "the client asked the one that was down; others may serve") +
          legend("unknown", "the client cannot tell whether that write was done") +
          legend("waited", "the answer came only after the server's restart") +
          missing_steps_text(rows, false) + missing_steps_text(rows, true);
@@ -305,9 +309,6 @@ std::string notes_text(const Row& row, Details details) {
     note(fmt::format("{} lines were not understood as log or history lines", row.not_understood));
   }
   std::ranges::for_each(row.notes, note);
-  if (!row.is_by_hand && !row.why_no_costs.empty()) {
-    note(row.why_no_costs);
-  }
   if (const std::uint64_t failures = row.experiment.other_failures; failures > 0) {
     note(fmt::format("{} operation{} failed while no server was down", failures,
                      failures == 1 ? "" : "s"));

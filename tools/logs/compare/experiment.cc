@@ -4,6 +4,7 @@
 
 #include "common/checker/plain_history.h"
 #include "common/core/hash.h"
+#include "tools/logs/model/intervals.h"
 
 namespace kv::logs {
 namespace {
@@ -45,12 +46,25 @@ std::string_view failure_of(const Outcome& operation) {
                                                          : "no server";
 }
 
+/// Whether the operation failed because its client asked a replica that was `down`.
+bool has_asked_dead_replica(const Group& run, const Trouble& down, const Outcome& operation) {
+  if (!run.has_replicas() || down.node == 0 || operation.is_answered ||
+      !overlap(down.when, operation.when)) {
+    return false;
+  }
+  // A running replica logs each request that it gets, if its log level and budget allow that.
+  const bool would_be_logged =
+      run.operations_at_servers().asked() > 0 && run.log().gaps(Level::info).empty();
+  return operation.node == down.node ||
+         (operation.node == 0 && (operation.status != Status::unknown || would_be_logged));
+}
+
 /// Returns the word for the operation's outcome while a server was down (the time `down`). Returns
 /// an empty string if the operation shows nothing about that time.
 std::string_view outcome_during(const Trouble& down, const Outcome& operation) {
   const Interval& when = operation.when;
   if (!is_good(operation.status)) {
-    return when.begin <= down.when.end && when.end >= down.when.begin ? failure_of(operation) : "";
+    return overlap(when, down.when) ? failure_of(operation) : "";
   }
   const Micros back_at = std::min(down.when.end, down.restarts_at);
   if (when.begin < down.when.begin || when.end >= back_at) {
@@ -119,7 +133,9 @@ Experiment experiment_in(const Group& run) {
     std::string_view outcome;
     bool reads_after_restart = false;
     for (const Trouble& down : down_times) {
-      outcome = outcome.empty() ? outcome_during(down, operation) : outcome;
+      outcome = has_asked_dead_replica(run, down, operation) ? Experiment::dead_replica
+                : outcome.empty()                            ? outcome_during(down, operation)
+                                                             : outcome;
       reads_after_restart |= !writes && key.put != nullptr &&
                              Interval{key.put->when.end, operation.when.end}.has(down.restarts_at);
     }

@@ -19,6 +19,8 @@ struct Experiment {
   using Cell = std::map<std::string_view, std::uint64_t>;
   /// The outcome of a write that a restart lost in phase 1 or 2, which have no disk.
   static constexpr std::string_view lost_as_expected = "lost, as expected";
+  /// The outcome of a request to a replica that was down. It says nothing about the cluster.
+  static constexpr std::string_view dead_replica = "dead replica";
 
   Cell writes;
   Cell reads;
@@ -27,7 +29,10 @@ struct Experiment {
   Cell earlier_writes;
   std::uint64_t other_failures = 0;  // operations that failed while no server was down
 
-  bool is_complete() const { return !writes.empty() && !reads.empty() && !earlier_writes.empty(); }
+  static bool is_tried(const Cell& cell) { return cell.size() > cell.count(dead_replica); }
+  bool is_complete() const {
+    return is_tried(writes) && is_tried(reads) && is_tried(earlier_writes);
+  }
 };
 
 /// Counts how writes and reads ended while a server was down, and whether earlier writes survived

@@ -21,32 +21,18 @@ struct Earliest {
   sim::HistoryTime reader_returned = sim::never_returned;
 };
 
-bool found_a_value(const sim::Operation& operation) {
-  switch (operation.verb) {
-    case Verb::get:
-    case Verb::erase:
-      return operation.result == Status::ok;
-    case Verb::compare_and_set:
-      return operation.result == Status::ok || operation.result == Status::conflict;
-    default:
-      return false;
-  }
-}
-
-bool shows_the_value(const sim::Operation& operation) {
-  return operation.result == Status::ok &&
-         (operation.verb == Verb::get || operation.verb == Verb::compare_and_set);
-}
-
 void update_earliest(Earliest& earliest, const sim::Operation& operation) {
-  if (operation.verb == Verb::put || operation.verb == Verb::compare_and_set) {
+  const bool swaps = operation.verb == Verb::compare_and_set;
+  const bool is_ok = operation.result == Status::ok;
+  if (operation.verb == Verb::put || swaps) {
     earliest.write = std::min(earliest.write, operation.call);
   }
-  if (!found_a_value(operation)) {
-    return;
+  const bool shows_value = is_ok && (operation.verb == Verb::get || swaps);
+  if (shows_value || (is_ok && operation.verb == Verb::erase) ||
+      (swaps && operation.result == Status::conflict)) {
+    earliest.had_value = std::min(earliest.had_value, operation.returned);
   }
-  earliest.had_value = std::min(earliest.had_value, operation.returned);
-  if (shows_the_value(operation) && operation.returned < earliest.reader_returned) {
+  if (shows_value && operation.returned < earliest.reader_returned) {
     earliest.reader = &operation;
     earliest.reader_returned = operation.returned;
   }
@@ -75,14 +61,13 @@ void JudgedHistory::add(const sim::Operation& operation, std::uint64_t line,
 
 void JudgedHistory::pass_over(const sim::Operation& operation, std::uint64_t line) {
   const bool writes = operation.verb == Verb::batch || operation.verb == Verb::update;
-  const auto next = std::ranges::lower_bound(files_, line, {}, &File::lines_before);
   if (!writes || (operation.result != Status::ok && operation.result != Status::unknown) ||
-      operation.call >= doubtful_from_ || next == files_.begin()) {
+      operation.call >= doubtful_from_) {
     return;
   }
-  const File& file = *std::prev(next);
+  const sim::Citation place = cite(operation, line);
   doubtful_from_ = operation.call;
-  why_doubtful_from_ = file.name + ": line " + std::to_string(line - file.lines_before) +
+  why_doubtful_from_ = std::string{place.file} + ": line " + std::to_string(place.line) +
                        ": this " + std::string{name_of(operation.verb)} +
                        " may have written any key. Only operations on one register can be checked";
 }
@@ -98,15 +83,14 @@ void JudgedHistory::drop_if(const std::function<bool(const sim::Operation&)>& is
   std::erase_if(held_, is_dropped);
 }
 
-sim::Citation JudgedHistory::cite(std::size_t index) const {
-  const sim::Operation& operation = held_[index];
+sim::Citation JudgedHistory::cite(const sim::Operation& operation, std::uint64_t line) const {
   sim::Citation citation{.call = operation.call, .returned = operation.returned};
-  const auto next = std::ranges::lower_bound(files_, lines_[index], {}, &File::lines_before);
+  const auto next = std::ranges::lower_bound(files_, line, {}, &File::lines_before);
   if (next == files_.begin()) {
     return citation;
   }
   citation.file = std::prev(next)->name;
-  citation.line = lines_[index] - std::prev(next)->lines_before;
+  citation.line = line - std::prev(next)->lines_before;
   if (const auto named = clients_.find(operation.client); named != clients_.end()) {
     citation.client = named->second;
   } else if (operation.client != 0) {
@@ -260,7 +244,8 @@ Judgement JudgedHistory::judge(const sim::CheckLimits& limits) {
   if (result.verdict == sim::Verdict::not_linearizable) {
     judgement.verdict = Verdict::no;
     sim::Proof proof = sim::prove(
-        held_, result.piece, [this](std::size_t index) { return cite(index); },
+        held_, result.piece,
+        [this](std::size_t index) { return cite(held_[index], lines_[index]); },
         before_ == Before::unknown ? sim::ProofTimes::from_first_call
                                    : sim::ProofTimes::as_written);
     judgement.why = std::move(proof.text);

@@ -93,7 +93,7 @@ class JudgedHistory {
 
   bool is_judged(const sim::Operation& operation) const;
   void drop_if(const std::function<bool(const sim::Operation&)>& is_dropped);
-  sim::Citation cite(std::size_t index) const;
+  sim::Citation cite(const sim::Operation& operation, std::uint64_t line) const;
   void check_cuts();
   std::optional<std::string> assume_values_from_before();
   void end_at(sim::HistoryTime end);

@@ -76,19 +76,17 @@ json::object json_of(const Row& row) {
   object["costs_are_bounds"] = row.costs_are_bounds;
   object["other_messages_per_second"] = optional_number(row.other_messages_per_second);
   object["notes"] = json::array(row.notes.begin(), row.notes.end());
-  if (!row.why_no_costs.empty()) {
-    object["notes"].as_array().emplace_back(row.why_no_costs);
-  }
   object["by_hand"] = row.is_by_hand;
   object["write_while_down"] = joined(words_of(row.experiment.writes), ", ");
   object["read_while_down"] = joined(words_of(row.experiment.reads), ", ");
   object["earlier_write"] = joined(words_of(row.experiment.earlier_writes), ", ");
   object["sample"] = row.is_sample;
   if (row.is_sample) {
-    for (const char* const unknown :
-         {"per_second", "writes_per_second", "reads_per_second", "stall_s"}) {
-      object[unknown] = nullptr;
-    }
+    object["per_second"] = object["writes_per_second"] = object["reads_per_second"] = nullptr;
+  }
+  // Between two requests by hand, nobody knows for how long the failures lasted.
+  if (row.is_sample || (row.is_by_hand && row.aborted + row.unavailable + row.unknown > 0)) {
+    object["stall_s"] = object["no_writes_s"] = object["no_reads_s"] = nullptr;
   }
   return object;
 }
@@ -156,6 +154,7 @@ json::object json_of(const ReportedRun& run) {
   const Interval span = group.load_span();
   const Series series = group.operations().series().fitted(span.end - span.begin, page_buckets_max);
   json::object object = json_of(run.row);
+  object["folder"] = escaped(group.folder());
   object["width_ms"] = static_cast<double>(series.width()) * 1e-3;
   object["length_ms"] = milliseconds_from(span.end, span.begin);
   object["nodes"] = group.nodes();
@@ -185,32 +184,18 @@ json::object json_of(const ReportedRun& run) {
 json::object lesson_json(const ReportedRun& run) {
   const Interval span = run.group->load_span();
   json::object object = json_of(run);
-  object["folder"] = run.group->folder();
   object["words"] = lesson_of(run.row);
   object["dead"] = json_of(run.group->log().timeline().dead_roles(Role::acceptor), span);
   return object;
 }
 
 /// Returns a label such as "cas k a b → conflict".
-std::string bar_label(const sim::Operation& operation) {
-  std::string label{sim::op_name(operation)};
-  const auto add = [&label](std::string_view value) {
-    label += ' ';
-    label += escaped_word(cut_utf8(value, bar_value_bytes_max));
-    label += value.size() > bar_value_bytes_max ? "…" : "";
-  };
-  add(operation.key);
-  if (operation.verb == Verb::compare_and_set) {
-    add(operation.expected);
+std::string bar_label(sim::Operation operation) {
+  for (std::string* const text : {&operation.key, &operation.expected, &operation.value}) {
+    const bool is_long = text->size() > bar_value_bytes_max;
+    *text = std::string{cut_utf8(*text, bar_value_bytes_max)} + (is_long ? "…" : "");
   }
-  if (operation.verb == Verb::put || operation.verb == Verb::compare_and_set) {
-    add(operation.value);
-  }
-  label.append(" → ").append(sim::is_unknown(operation) ? "unknown" : name_of(operation.result));
-  if (operation.verb == Verb::get && operation.result == Status::ok) {
-    add(operation.value);
-  }
-  return label;
+  return sim::question_text(operation) + " → " + sim::outcome_text(operation);
 }
 
 /// Returns the chart data for a linearizability violation: the operations that prove it, and the
@@ -265,18 +250,21 @@ json::object proof_json(const ReportedRun& run) {
   return data;
 }
 
-json::value usual_json(const std::optional<Scene>& scene, const std::string& fault) {
-  if (!scene) {
+json::value usual_json(const std::optional<UsualOperation>& usual, const std::string& folder) {
+  if (!usual) {
     return {};
   }
   json::array steps;
-  for (const StepsText::Line& line : StepsText::lines_of(*scene)) {
+  for (const StepsText::Line& line : StepsText::lines_of(usual->scene)) {
     steps.push_back(json::array{line.nodes, line.name, line.remark});
   }
-  return json::object{{"messages", scene->messages},
-                      {"syncs", scene->syncs},
+  return json::object{{"messages", usual->scene.messages - usual->forwarding},
+                      {"forwarding", usual->forwarding},
+                      {"syncs", usual->scene.syncs},
                       {"steps", std::move(steps)},
-                      {"fault", fault}};
+                      {"lines", usual->lines},
+                      {"fault", usual->fault},
+                      {"folder", escaped(folder)}};
 }
 
 /// Returns the data about the program that `quintet judge` tested, or null if the report is a plain
@@ -295,10 +283,14 @@ json::value subject_json(const std::vector<ReportedRun>& runs, const ReportExtra
   return nullptr;
 }
 
+/// Also escapes '@', so that the text can't be taken for a placeholder.
 std::string html_text_of(std::string_view text) {
   std::string html;
   for (const char byte : text) {
-    html += byte == '<' ? "&lt;" : byte == '&' ? "&amp;" : std::string{byte};
+    html += byte == '<'   ? "&lt;"
+            : byte == '&' ? "&amp;"
+            : byte == '@' ? "&#64;"
+                          : std::string{byte};
   }
   return html;
 }
@@ -319,15 +311,13 @@ std::string report_json(const std::vector<ReportedRun>& runs, const ReportExtras
       near.push_back(space_time_data(each.operation.op, each.words, each.steps, each.nodes));
       near.back().as_object()["command"] = each.command;
       near.back().as_object()["usual"] = each.is_usual;
+      near.back().as_object()["folder"] = escaped(each.folder);
     }
     object["near"] = std::move(near);
     object["proof"] = run.around_proof.empty() ? json::value() : proof_json(run);
     object["proof_bars"] = proof_bars_json(run);
-    const UsualOperations none;
-    const UsualOperations& usual =
-        list.size() < extras.usual.size() ? extras.usual[list.size()] : none;
-    object["one_write"] = usual_json(usual.write, usual.write_fault);
-    object["one_read"] = usual_json(usual.read, usual.read_fault);
+    object["one_write"] = usual_json(run.usual.write, run.usual.folder);
+    object["one_read"] = usual_json(run.usual.read, run.usual.folder);
     list.push_back(std::move(object));
   }
   json::array lessons;
@@ -345,15 +335,12 @@ std::string report_html(const std::vector<ReportedRun>& runs, const ReportExtras
   if (subject_json(runs, extras).is_null()) {
     return fill_page(report_page, report_json(runs, extras));
   }
-  // The template has the placeholder "@TITLE@" twice. The title quotes the judged program, and may
-  // itself contain "@TITLE@". So find both placeholders before replacing either.
   constexpr std::string_view mark = "@TITLE@";
-  std::string page = fill_page(judged_page, report_json(runs, extras));
-  const std::size_t first = page.find(mark);
-  for (const std::size_t at : {page.find(mark, first + 1), first}) {
+  std::string page{judged_page};
+  for (std::size_t at = page.find(mark); at != page.npos; at = page.find(mark)) {
     page.replace(at, mark.size(), html_text_of(extras.subject->title));
   }
-  return page;
+  return fill_page(page, report_json(runs, extras));
 }
 
 }  // namespace kv::logs

@@ -17,8 +17,10 @@ struct ReportedRun {
   const Group* group;
   Row row;
   /// The slowest operations of this run, each with its explanation but without its steps.
-  std::vector<CloseUp> slow;
-  std::vector<CloseUp> close_ups;
+  std::vector<CloseUp> slow{};
+  /// The demo's `close_ups` and `usual` come from its short extra runs, which log every step.
+  std::vector<CloseUp> close_ups{};
+  UsualOperations usual{};
   /// The messages sent around the time of a wrong answer, from read_steps_around_proof().
   std::vector<Step> around_proof{};
 };
@@ -41,8 +43,6 @@ struct ReportSubject {
 struct ReportExtras {
   std::vector<std::string> notes;
   std::vector<ReportedRun> lessons;  // runs in which acceptors failed at random
-  /// A typical write and read of each run, in the order of the runs. The list may be empty.
-  std::vector<UsualOperations> usual{};
   std::optional<ReportSubject> subject{};
 };
 

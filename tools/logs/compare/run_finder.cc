@@ -3,14 +3,15 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <array>
 #include <filesystem>
 #include <map>
 #include <optional>
 #include <set>
 #include <string_view>
+#include <tuple>
 #include <utility>
 
+#include "common/os/process/server_flags.h"
 #include "tools/logs/compare/client_join.h"
 
 namespace kv::logs {
@@ -19,8 +20,6 @@ namespace {
 namespace fs = std::filesystem;
 
 constexpr std::uint32_t no_run = ClientJoin::none;
-constexpr std::array<std::string_view, 5> phase_folders{
-    "phase1_sockets", "phase2_rpc", "phase3_2pc", "phase4_paxos", "phase5_raft"};
 
 std::string last_name_of(const fs::path& folder) {
   const fs::path plain = folder.lexically_normal();
@@ -32,10 +31,31 @@ bool has_file(const fs::path& folder, std::string_view name) {
   return fs::exists(folder / name, unknown);
 }
 
+bool is_run(const fs::path& folder) {
+  const std::string name = last_name_of(folder);
+  return name.starts_with("phase") ||
+         ((name.starts_with("judge") || name == "etcd") && has_file(folder, "history.jsonl"));
+}
+
+/// Returns the sub-folders: first those of the phases, then the other runs, then the rest.
+std::vector<fs::path> folders_in(const fs::path& folder) {
+  std::vector<fs::path> inside;
+  std::error_code failure;
+  for (const auto& entry : fs::directory_iterator{folder, failure}) {
+    if (entry.is_directory(failure)) {
+      inside.push_back(entry.path());
+    }
+  }
+  std::ranges::sort(inside, {}, [](const fs::path& each) {
+    return std::tuple{!last_name_of(each).starts_with("phase"), !is_run(each), each};
+  });
+  return inside;
+}
+
 /// Lists the files of a folder. The sub-folders of a judge's run are skipped, because they hold the
 /// judged program's own files, which can have any names.
 Files files_of(const fs::path& folder) {
-  return has_file(folder, judge_lock_file) ? files_directly_in(folder) : files_in(folder);
+  return files_in(folder, has_file(folder, judge_lock_file) ? Depth::top : Depth::any);
 }
 
 void leave_out(const fs::path& folder, Files& files) {
@@ -52,6 +72,18 @@ void add_foreign_writes(const ClientJoin::Servers& servers, RunShare& share) {
   // them by the difference between the clocks. The measured difference is only a lower bound, so
   // use twice as much.
   const Micros slack = 2 * servers.clock_skew;
+  for (const ServerLife& life : servers.lives.all()) {
+    // A lost line may hide a write. But a server without a disk forgets all keys when it is killed,
+    // so its missing keys need no such excuse.
+    if (const std::optional<Interval> gap = servers.lives.gap_at_end_of(life)) {
+      const ForeignWrite write{.source = ForeignWrite::Source::kill,
+                               .verb = has_disks ? Verb::update : Verb::put,
+                               .visible_from = gap->begin - slack,
+                               .done_at = gap->end + slack,
+                               .concerns_histories = false};
+      share.written_by_others.emplace_back(write, life.store);
+    }
+  }
   for (const ForeignWriteReader::Found& found : servers.foreign_writes.found()) {
     std::set<std::uint32_t> stores;
     for (const ServerLife& life : servers.lives.all()) {
@@ -93,12 +125,10 @@ class RunFinder {
   struct FileUse {        // where the operations of one file went
     bool shared = false;  // some operations went to servers whose logs are in another folder
     bool answered = false;
-    std::size_t left_out = 0;
   };
   using Operation = ClientJoin::Operation;
 
   void add_folder(const fs::path& path);
-  void add_run(const fs::path& run, std::vector<fs::path>& earlier_runs);
   void add_default_logs_beside(const fs::path& run);
   void read();
   void classify_files();
@@ -116,6 +146,8 @@ class RunFinder {
   std::vector<FileUse> uses_;  // one entry for each file of join_.files()
   bool defaults_are_shared_ = false;
   std::map<std::uint32_t, std::uint32_t> run_of_servers_;
+  /// The operations that belong to no run, each with one of the files that have it.
+  std::map<std::uint64_t, std::uint32_t> left_out_;
   FoundRuns found_;
 };
 
@@ -131,75 +163,41 @@ RunFinder::RunFinder(const std::vector<std::string>& folders) {
 }
 
 void RunFinder::add_folder(const fs::path& path) {
-  std::vector<fs::path> inside;
-  std::error_code failure;
-  for (const auto& entry : fs::directory_iterator{path, failure}) {
-    if (entry.is_directory(failure)) {
-      inside.push_back(entry.path());
+  std::vector<fs::path> unread{path / examples_folder};
+  for (const fs::path& played : {path / "script", path / demo_folder}) {
+    if (std::ranges::any_of(folders_in(played), is_run)) {
+      unread.push_back(played);
+      found_.passed_over.push_back(played);
     }
   }
-  std::ranges::sort(inside);
-  const auto is_run = [](const fs::path& each) {
-    const std::string name = last_name_of(each);
-    return name.starts_with("phase") ||
-           ((name.starts_with("judge") || name == "etcd") && has_file(each, "history.jsonl"));
-  };
+  const std::vector<fs::path> inside = folders_in(path);
   if (std::ranges::none_of(inside, is_run)) {
     Files files = files_of(path);
-    leave_out(path / examples_folder, files);
+    unread.push_back(path / before_folder);
+    std::ranges::for_each(unread, [&files](const fs::path& each) { leave_out(each, files); });
     return folders_.push_back({.path = path, .files = std::move(files)});
   }
-  std::erase(inside, path / examples_folder);
-  std::stable_partition(inside.begin(), inside.end(), is_run);
-  std::stable_partition(inside.begin(), inside.end(), [](const fs::path& each) {
-    return last_name_of(each).starts_with("phase");
-  });
-  std::vector<fs::path> earlier_runs;
   for (const fs::path& each : inside) {
     const bool is_aside = each.filename() == before_folder || each.filename() == "close_up";
-    if (is_run(each)) {
-      add_run(each, earlier_runs);
-    } else {
-      folders_.push_back(
-          {.path = each, .kind = is_aside ? Kind::aside : Kind::other, .files = files_of(each)});
-    }
-    for (const fs::path& run : is_aside ? earlier_runs : std::vector<fs::path>{}) {
-      leave_out(run, folders_.back().files);
+    const Kind kind = is_run(each) ? Kind::run : is_aside ? Kind::aside : Kind::other;
+    if (std::ranges::count(unread, each) == 0) {
+      folders_.push_back({.path = each, .kind = kind, .files = files_of(each)});
     }
   }
-  folders_.push_back({.path = path, .kind = Kind::other, .files = files_directly_in(path)});
-}
-
-/// Adds the folder of a run. If the run has no operation yet, adds the previous run from the folder
-/// `before` instead, and appends the previous run's path to `earlier_runs`.
-void RunFinder::add_run(const fs::path& run, std::vector<fs::path>& earlier_runs) {
-  const fs::path before = run.parent_path() / before_folder;
-  const fs::path earlier = before / run.filename();
-  const bool is_replaced = has_file(before, run.filename().string()) && is_idle_run(run);
-  if (is_replaced) {
-    folders_.push_back({.path = earlier, .files = files_of(earlier)});
-    earlier_runs.push_back(earlier);
-    found_.notes.push_back(
-        fmt::format("{} has no operation yet, so its row shows the previous run, {}", run.string(),
-                    earlier.string()));
-  } else if (has_file(earlier, "history.jsonl") && !has_file(run, "history.jsonl")) {
-    found_.notes.push_back(fmt::format("the demo's run is now in {}", earlier.string()));
-  }
-  folders_.push_back(
-      {.path = run, .kind = is_replaced ? Kind::aside : Kind::run, .files = files_of(run)});
+  folders_.push_back({.path = path, .kind = Kind::other, .files = files_in(path, Depth::top)});
 }
 
 /// Adds the clients' default log files, which lie in the folders of phases 1 and 2 beside `run`. So
 /// a run gets its clients' logs even if the user names only the run's own folder, such as
 /// `logs/phase5_raft`.
 void RunFinder::add_default_logs_beside(const fs::path& run) {
-  for (const std::string_view name : {phase_folders[0], phase_folders[1]}) {
-    const fs::path beside = (run / ".." / name).lexically_normal();
+  for (const host::Phase phase : {host::Phase::sockets, host::Phase::rpc}) {
+    const fs::path beside = (run / ".." / host::folder_of(phase)).lexically_normal();
     std::error_code unknown;
     if (std::ranges::none_of(folders_, [&](const Folder& each) {
           return fs::equivalent(each.path, beside, unknown);
         })) {
-      Files files{.readable = files_directly_in(beside).readable, .missed = {}};
+      Files files{.readable = files_in(beside, Depth::top).readable, .missed = {}};
       std::erase_if(files.readable,
                     [](const std::string& path) { return !is_default_client_log(path); });
       folders_.push_back({.path = beside, .kind = Kind::aside, .files = std::move(files)});
@@ -289,7 +287,9 @@ void RunFinder::add_runs_of(std::uint32_t number) {
     run_of_servers_[servers] = folder.runs.back();
     if (by_phase.size() > 1) {
       run.share.phase = phase;
-      run.name = phase <= phase_folders.size() ? phase_folders.at(phase - 1) : run.name;
+      run.name = phase <= static_cast<std::uint32_t>(host::Phase::raft)
+                     ? host::folder_of(static_cast<host::Phase>(phase))
+                     : run.name;
     }
     describe_servers(run, join_.servers()[servers]);
   }
@@ -353,17 +353,18 @@ void RunFinder::share_operations() {
     }
     const Folder& home = folders_[join_.files()[operation.file].folder];
     const bool at_home = operation.servers == no_run && stays[operation.file] &&
-                         operation.at >= home.first_start.value_or(INT64_MIN);
+                         operation.at >= home.first_start.value_or(INT64_MIN) &&
+                         !join_.is_misaddressed(operation);
     const std::uint32_t run = at_home ? home.runs.front() : run_of(operation);
     for (const std::uint32_t other : home.runs) {
       found_.runs[other].share.stores.try_emplace(operation.id, RunShare::elsewhere);
     }
     files_of_clients.emplace(operation.client, operation.file);
-    if (run == no_run) {
-      uses_[operation.file].left_out += home.kind == Kind::run ? 1 : 0;
-    } else {
+    if (run != no_run) {
       found_.runs[run].share.stores[operation.id] = operation.store;
       runs_of_clients.emplace(operation.client, run);
+    } else if (home.kind == Kind::run) {
+      left_out_.emplace(operation.id, operation.file);
     }
   }
   for (const auto& [client, run] : runs_of_clients) {
@@ -413,18 +414,16 @@ void RunFinder::borrow(std::uint32_t run, std::uint32_t file) {
 /// Adds the notes about operations that were left out. Also drops each folder without servers whose
 /// clients all talked to other runs.
 void RunFinder::report_left_out() {
-  std::size_t count = 0;
-  std::vector<std::string> paths;
-  for (std::size_t file = 0; file < uses_.size(); ++file) {
-    if (uses_[file].left_out > 0) {
-      count += uses_[file].left_out;
-      paths.push_back(join_.files()[file].path);
-    }
+  std::set<std::string_view> paths;
+  for (const auto& [id, file] : left_out_) {
+    paths.insert(join_.files()[file].path);
   }
-  if (count > 0) {
+  if (const std::size_t count = left_out_.size(); count > 0) {
     found_.notes.push_back(
-        fmt::format("{}: {} left out: from earlier runs, or sent to a server whose log is not here",
-                    paths.size() == 1 ? paths[0] : fmt::format("{} client logs", paths.size()),
+        fmt::format("{}: {} left out: from earlier runs, or sent to an address at which none of "
+                    "these servers listened",
+                    paths.size() == 1 ? std::string{*paths.begin()}
+                                      : fmt::format("{} client logs", paths.size()),
                     count == 1 ? "1 operation is" : std::to_string(count) + " operations are"));
   }
   for (std::uint32_t number = 0; number < folders_.size(); ++number) {

@@ -5,9 +5,8 @@
 // given folders; see ClientJoin.
 //
 // A sub-folder with another name is a run only if its servers were used by a client whose log lies
-// outside that sub-folder. `before` and `close_up` are never runs, and `examples` is not read at
-// all. Starting a run by hand moves the previous run to `before`. Until the new run has an
-// operation, the previous run is shown in its place.
+// outside that sub-folder. `before` and `close_up` are never runs. `examples`, `script` and `demo`
+// hold runs that the user did not make by hand, and are not read at all.
 #pragma once
 
 #include <string>
@@ -23,6 +22,9 @@ inline constexpr const char* judge_lock_file = "judge.lock";
 /// The sub-folder with each phase's example logs, which are part of the repository.
 inline constexpr const char* examples_folder = "examples";
 
+/// The sub-folder with the runs of `make demo`.
+inline constexpr const char* demo_folder = "demo";
+
 struct FoundRun {
   std::string name;
   std::string folder;
@@ -34,6 +36,8 @@ struct FoundRuns {
   /// Notes for the user: which operations were left out, and in which runs the servers started with
   /// new data several times.
   std::vector<std::string> notes;
+  /// The folders `script` and `demo` that were not read, in that order.
+  std::vector<std::string> passed_over;
 };
 
 /// Finds the runs by reading all logs once or twice. Memory grows only with the number of

@@ -17,21 +17,25 @@ bool writes_stopped(const Row& row) {
   return row.majority_stood_still || 2 * row.outages_survived < row.outages_with_writes;
 }
 
+/// Returns a text such as " for 1.5 s". Between requests by hand, nobody measured such a time.
+std::string duration_text(const Row& row, double seconds) {
+  return row.is_by_hand || seconds < 0.05 ? "" : fmt::format(" for {:.1f} s", seconds);
+}
+
 std::string outages_text(const Row& row) {
-  const double stopped = row.without_writes_s.value_or(0);
-  const std::string seen =
-      "Every answer was right. A replica, role or link was down" +
-      (row.troubled_s >= 0.05 ? fmt::format(" for {:.1f} s: ", row.troubled_s) : ": ");
+  const std::string stopped = duration_text(row, row.without_writes_s.value_or(0));
+  const std::string seen = "Every answer was right. A replica, role or link was down" +
+                           duration_text(row, row.troubled_s) + ": ";
   if (row.outages_survived == row.outages_with_writes) {
-    return seen + fmt::format("writes went on, but waited for {:.1f} s in all.", stopped);
+    return seen + "writes went on" +
+           (stopped.empty() ? "." : ", but waited" + stopped + " in all.");
   }
   if (row.outages_survived > 0) {
     return seen + fmt::format("the remaining majority wrote in {} of {} outages.",
                               row.outages_survived, row.outages_with_writes);
   }
-  return seen + (stopped > 0 && !row.is_opaque
-                     ? fmt::format("writes were impossible for {:.1f} s.", stopped)
-                     : "the majority acknowledged no write meanwhile.");
+  return seen + (stopped.empty() || row.is_opaque ? "the majority acknowledged no write meanwhile."
+                                                  : "writes were impossible" + stopped + ".");
 }
 
 /// Returns the advice for a cluster that was asked to write during an outage.
@@ -61,7 +65,7 @@ Advice advice_after_outages(const Row& row) {
 /// Returns the advice (which data to trust the store with) for a linearizable run. The advice
 /// claims only what the run's faults have tested.
 Advice advice_of_right_answers(const Row& row) {
-  const double stopped = row.without_writes_s.value_or(0);
+  const std::string stopped = duration_text(row, row.without_writes_s.value_or(0));
   if (row.lacked_majority && row.outages_with_writes == 0) {
     return {"nothing yet",
             "Every answer was right. Writes were tried only while no majority of the replicas ran, "
@@ -80,10 +84,9 @@ Advice advice_of_right_answers(const Row& row) {
             "no replica or link failed under load"};
   }
   if (is_one_process(row)) {
-    return {
-        "data that may depend on one process",
-        "Every answer was right, but there is no copy on another server that could take over" +
-            (stopped > 0 ? fmt::format(": writes were impossible for {:.1f} s.", stopped) : ".")};
+    return {"data that may depend on one process",
+            "Every answer was right, but there is no copy on another server that could take over" +
+                (stopped.empty() ? "." : ": writes were impossible" + stopped + ".")};
   }
   if (row.outages_with_writes == 0) {
     return {
@@ -105,10 +108,10 @@ std::string speed_text(const Row& row, const Speed& speed, std::string_view what
   if (speed.answered == 0) {
     return fmt::format("no {}s", what);
   }
-  const std::string amount =
-      row.is_by_hand ? fmt::format("{} {}{}", speed.answered, what, speed.answered == 1 ? "" : "s")
-                     : fmt::format("{} {}s a second", rate_text(speed), what);
-  return fmt::format("{}, 99 % within {:.1f} ms", amount, speed.p99_us * 1e-3);
+  return row.is_by_hand
+             ? fmt::format("{} {}{}", speed.answered, what, speed.answered == 1 ? "" : "s")
+             : fmt::format("{} {}s a second, 99 % within {:.1f} ms", rate_text(speed), what,
+                           speed.p99_us * 1e-3);
 }
 
 }  // namespace
@@ -176,15 +179,16 @@ std::string figures_of(const Row& row) {
   }
   std::string text =
       speed_text(row, row.writes, "write") + " · " + speed_text(row, row.reads, "read");
-  const std::string_view bound = row.costs_are_bounds ? "at most " : "";
-  if (row.messages_per_write && row.syncs_per_write) {
-    text += fmt::format(" · {}{:.1f} messages and {:.1f} forced writes a write", bound,
-                        *row.messages_per_write, *row.syncs_per_write);
-  } else if (row.messages_per_write) {
-    text += fmt::format(" · {}{:.1f} messages a write", bound, *row.messages_per_write);
+  if (row.messages_per_write) {
+    text += fmt::format(
+        " · {}{:.1f} messages{} a write", row.costs_are_bounds ? "at most " : "",
+        *row.messages_per_write,
+        row.syncs_per_write ? fmt::format(" and {:.1f} forced writes", *row.syncs_per_write) : "");
   }
-  text += fmt::format(" · stood still: writes {:.1f} s, reads {:.1f} s",
-                      row.without_writes_s.value_or(0), row.without_reads_s.value_or(0));
+  if (!row.is_by_hand) {
+    text += fmt::format(" · stood still: writes {:.1f} s, reads {:.1f} s",
+                        row.without_writes_s.value_or(0), row.without_reads_s.value_or(0));
+  }
   if (row.retried > 0) {
     text += fmt::format(" · {} aborted and retried", row.retried);
   }

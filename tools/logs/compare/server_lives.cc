@@ -8,6 +8,8 @@
 #include <iterator>
 #include <numeric>
 
+#include "common/os/log.h"
+#include "tools/logs/compare/server_totals.h"
 #include "tools/logs/files/log_lines.h"
 #include "tools/logs/model/intervals.h"
 
@@ -153,6 +155,7 @@ void ServerLives::add_lives(const LogWriterName& writer, Lines& lines, bool dura
     const auto behind = std::ranges::lower_bound(lines.times, next);
     const Micros last = behind == lines.times.begin() ? next : *std::prev(behind);
     lives[i].when.end = lives[i].stopped ? lives[i].when.end : last;
+    lives[i].restarts_at = next;
   }
   std::ranges::move(lives, std::back_inserter(lives_));
 }
@@ -238,10 +241,18 @@ std::optional<std::size_t> ServerLives::predecessor_of(std::size_t life, bool du
   return std::nullopt;
 }
 
-bool ServerLives::is_watched(const ServerLife& life) const {
-  return std::ranges::any_of(lives_, [&](const ServerLife& each) {
-    return is_cluster(each) && serve_together(each, life);
-  });
+std::optional<Interval> ServerLives::gap_at_end_of(const ServerLife& life) const {
+  const bool has_restarted = life.restarts_at != INT64_MAX;
+  const auto outlasts = [&life](const ServerLife& other) {
+    return other.when.end > life.when.end + (other.stopped ? 0 : totals_silence_max);
+  };
+  if (life.stopped || is_cluster(life) ||
+      (!has_restarted && std::ranges::none_of(lives_, outlasts))) {
+    return std::nullopt;
+  }
+  // Each thread has its own buffer, so a lost line can be older than the last line of the log.
+  return Interval{life.when.end - host::LogWriter::flush_interval.count(),
+                  has_restarted ? life.restarts_at : life.when.end + totals_silence_max};
 }
 
 std::vector<Interval> ServerLives::switched_off() const {
@@ -265,21 +276,23 @@ std::vector<Interval> ServerLives::switched_off() const {
 
 std::vector<Step> ServerLives::unwatched() const {
   std::vector<Step> steps;
-  for (auto life = lives_.begin(); life != lives_.end(); ++life) {
-    const auto add = [&](Micros at, std::string_view event) {
-      if (!is_watched(*life)) {
-        steps.push_back(
-            step_of(at, fmt::format("process=cluster event={} on={}", event, life->writer.first)));
-      }
+  for (const ServerLife& life : lives_) {
+    const auto watches = [&](const ServerLife& each) {
+      return is_cluster(each) && serve_together(each, life);
     };
-    if (life->start_logged) {
-      add(life->when.begin, "replica_ready");
+    if (std::ranges::any_of(lives_, watches)) {
+      continue;
     }
-    const auto next = std::ranges::find(life + 1, lives_.end(), life->writer, &ServerLife::writer);
-    // If the process logged no stop and was not started again, it may still be running. Then it
-    // gets no `replica_ended` line.
-    if (life->stopped || next != lives_.end()) {
-      add(life->when.end, life->stopped ? R"(replica_ended how="exit status 0")" : "replica_ended");
+    const auto add = [&](Micros at, std::string_view event) {
+      steps.push_back(
+          step_of(at, fmt::format("process=cluster event={} on={}", event, life.writer.first)));
+    };
+    if (life.start_logged) {
+      add(life.when.begin, "replica_ready");
+    }
+    // A process that logged no stop and was not started again may still be running.
+    if (life.stopped || life.restarts_at != INT64_MAX) {
+      add(life.when.end, life.stopped ? R"(replica_ended how="exit status 0")" : "replica_ended");
     }
   }
   return steps;

@@ -34,7 +34,8 @@ struct ServerLife {
   bool began_empty = false;  // the data directory had no records at the start
   /// The set of data that the process served; numbered from 0, in time order.
   std::uint32_t store = 0;
-  Micros gone_at = INT64_MAX;  // from this time on, the process certainly does not run
+  Micros gone_at = INT64_MAX;      // from this time on, the process certainly does not run
+  Micros restarts_at = INT64_MAX;  // when the next process of the same writer started
 };
 
 class ServerLives {
@@ -57,6 +58,9 @@ class ServerLives {
   /// `quintet cluster` logs each start and end of its servers. For servers that were started by
   /// hand, this method returns equivalent log lines.
   std::vector<Step> unwatched() const;
+  /// A server buffers its log, so a process that ends without `stopped` loses its last lines.
+  /// Returns the time of those lines, or nothing if the process has stopped or may still run.
+  std::optional<Interval> gap_at_end_of(const ServerLife& life) const;
 
  private:
   struct Milestone {
@@ -78,7 +82,6 @@ class ServerLives {
   void number_stores(bool durable);
   bool serve_together(const ServerLife& one, const ServerLife& other) const;
   std::optional<std::size_t> predecessor_of(std::size_t life, bool durable) const;
-  bool is_watched(const ServerLife& life) const;
 
   std::map<LogWriterName, Lines> lines_;
   /// A cache: the entry of lines_ for the writer of the previous line.

@@ -9,9 +9,6 @@
 namespace kv::logs {
 namespace {
 
-/// A replica with peers logs a `totals` line once a second. If it logs none for this long, its
-/// process is taken to have ended.
-constexpr Micros totals_silence_max = 2'000'000;
 /// Writes after a process's last `totals` line are uncounted, so their cost is estimated from the
 /// counted writes. The estimate is made only if there are at most this many uncounted writes for
 /// each counted write.
@@ -33,18 +30,15 @@ constexpr std::pair<std::string_view, std::uint64_t Totals::*> counts[] = {
 }  // namespace
 
 void ServerTotals::started(Micros at, std::uint32_t node) {
-  nodes_[node].processes.push_back({.totals = {}, .counted = {at, at}, .start_logged = true});
-  nodes_[node].logged_at = at;
+  nodes_[node].push_back({.totals = {}, .counted = {at, at}, .start_logged = true});
 }
 
 void ServerTotals::line(Micros at, std::uint32_t node, std::string_view fields) {
   any_ = true;
-  Node& counted = nodes_[node];
-  if (at <= counted.logged_at) {
+  std::vector<Process>& processes = nodes_[node];
+  if (!processes.empty() && at <= processes.back().counted.end) {
     return;  // the line is a duplicate, from a copy of the log file
   }
-  counted.logged_at = at;
-  counts_writes_apart_ &= find_field(fields, "write_syncs").has_value();
   Totals now;
   for (const auto& [name, count] : counts) {
     now.*count = number_in(fields, name);
@@ -53,17 +47,17 @@ void ServerTotals::line(Micros at, std::uint32_t node, std::string_view fields) 
     return now.messages < before.messages || now.records < before.records ||
            now.syncs < before.syncs;
   };
-  if (counted.processes.empty() || is_less_than(counted.processes.back().totals)) {
-    counted.processes.push_back({.totals = {}, .counted = {at, at}});
+  if (processes.empty() || is_less_than(processes.back().totals)) {
+    processes.push_back({.totals = {}, .counted = {at, at}});
   }
-  counted.processes.back().totals = now;
-  counted.processes.back().counted.end = at;
+  processes.back().totals = now;
+  processes.back().counted.end = at;
 }
 
 Totals ServerTotals::sum() const {
   Totals sum;
-  for (const auto& [node, counted] : nodes_) {
-    for (const Process& process : counted.processes) {
+  for (const auto& [node, processes] : nodes_) {
+    for (const Process& process : processes) {
       for (const auto& [name, count] : counts) {
         sum.*count += process.totals.*count;
       }
@@ -74,8 +68,8 @@ Totals ServerTotals::sum() const {
 
 Micros ServerTotals::counted_time() const {
   std::vector<Interval> times;
-  for (const auto& [node, counted] : nodes_) {
-    for (const Process& process : counted.processes) {
+  for (const auto& [node, processes] : nodes_) {
+    for (const Process& process : processes) {
       times.push_back(process.counted);
     }
   }
@@ -87,7 +81,7 @@ Micros ServerTotals::counted_time() const {
 /// it is idle, so only a logged crash or restart shows its end.
 Interval ServerTotals::uncounted_time(std::uint32_t node, std::size_t process,
                                       const std::vector<Trouble>& troubles) const {
-  const std::vector<Process>& processes = nodes_.at(node).processes;
+  const std::vector<Process>& processes = nodes_.at(node);
   const Interval counted = processes[process].counted;
   Micros end = nodes_.size() > 1 ? counted.end + totals_silence_max : INT64_MAX;
   if (process + 1 < processes.size()) {
@@ -106,10 +100,10 @@ std::optional<WriteCosts> ServerTotals::write_costs(const OperationStats& operat
                                                     const std::vector<Trouble>& troubles) const {
   const std::uint64_t all = operations.sampled_acknowledgements({INT64_MIN, INT64_MAX});
   WriteCosts costs;
-  for (const auto& [node, counted] : nodes_) {
-    for (std::size_t i = 0; i < counted.processes.size(); ++i) {
-      const Process& process = counted.processes[i];
-      const Micros before = i > 0 ? counted.processes[i - 1].counted.end : INT64_MIN;
+  for (const auto& [node, processes] : nodes_) {
+    for (std::size_t i = 0; i < processes.size(); ++i) {
+      const Process& process = processes[i];
+      const Micros before = i > 0 ? processes[i - 1].counted.end : INT64_MIN;
       const std::uint64_t seen = operations.sampled_acknowledgements(
           {process.start_logged ? process.counted.begin : before, process.counted.end});
       const std::uint64_t missed =

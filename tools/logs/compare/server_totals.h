@@ -9,9 +9,13 @@
 #include <vector>
 
 #include "tools/logs/compare_stats.h"
-#include "tools/logs/slow_operations.h"
+#include "tools/logs/model/timeline.h"
 
 namespace kv::logs {
+
+/// A replica with peers logs a `totals` line once a second. If it logs none for this long, its
+/// process is taken to have ended.
+inline constexpr Micros totals_silence_max = 2'000'000;
 
 /// The servers' counts since their first start, over all replicas and restarts.
 struct Totals {
@@ -42,8 +46,6 @@ class ServerTotals {
 
   bool any() const { return any_; }
   Totals sum() const;
-  /// Whether all lines count the traffic of writes separately. Lines of release 0.3.0 don't.
-  bool counts_writes_apart() const { return counts_writes_apart_; }
   /// Returns for how long at least one server process was running and counting its messages.
   Micros counted_time() const;
 
@@ -61,17 +63,12 @@ class ServerTotals {
     Interval counted;
     bool start_logged = false;
   };
-  struct Node {
-    std::vector<Process> processes;
-    Micros logged_at = INT64_MIN;  // the time of the current process's last line
-  };
 
   Interval uncounted_time(std::uint32_t node, std::size_t process,
                           const std::vector<Trouble>& troubles) const;
 
-  std::map<std::uint32_t, Node> nodes_;
+  std::map<std::uint32_t, std::vector<Process>> nodes_;
   bool any_ = false;
-  bool counts_writes_apart_ = true;
 };
 
 }  // namespace kv::logs

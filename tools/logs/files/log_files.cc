@@ -9,6 +9,7 @@
 #include <string_view>
 #include <tuple>
 
+#include "common/core/text/capitals.h"
 #include "tools/logs/files/log_lines.h"
 
 namespace kv::logs {
@@ -16,11 +17,11 @@ namespace {
 
 namespace fs = std::filesystem;
 
-constexpr std::string_view log_ending = ".log";
-constexpr std::string_view history_ending = ".jsonl";
+constexpr std::string_view log_ending = ".LOG";
+constexpr std::string_view history_ending = ".JSONL";
 constexpr std::string_view digits = "0123456789";
 
-/// The parts of a file's name. `tcp.log.2.gz` has the stem `tcp`, the ending `.log` and the rest
+/// The parts of a file's name. `TCP.LOG.2.GZ` has the stem `TCP`, the ending `.LOG` and the rest
 /// `.2`.
 struct Name {
   std::string_view stem;
@@ -34,18 +35,10 @@ bool is_rotated(std::string_view rest) {
          rest.find_first_not_of("0123456789-_.T", 1) == rest.npos;
 }
 
-/// Returns the file's name in lower case, as parts_of() expects it. Windows programs and old file
-/// systems write names such as CLIENT.LOG.
-std::string lower_case_name(const fs::path& path) {
-  std::string name = path.filename();
-  std::ranges::transform(name, name.begin(),
-                         [](unsigned char each) { return static_cast<char>(std::tolower(each)); });
-  return name;
-}
-
+/// `name` must be in capitals. The case does not matter, because Windows writes CLIENT.LOG.
 std::optional<Name> parts_of(std::string_view name) {
   Name parts;
-  for (const std::string_view ending : {".gz", ".zst", ".xz", ".bz2"}) {
+  for (const std::string_view ending : {".GZ", ".ZST", ".XZ", ".BZ2"}) {
     name.remove_suffix(name.ends_with(ending) ? ending.size() : 0);
   }
   for (const std::string_view ending : {log_ending, history_ending}) {
@@ -65,14 +58,15 @@ std::optional<Name> parts_of(std::string_view name) {
 }
 
 bool has_ending(const std::string& path, std::string_view ending) {
-  return parts_of(lower_case_name(path)).value_or(Name{}).ending == ending;
+  return parts_of(in_capitals(fs::path{path}.filename().native())).value_or(Name{}).ending ==
+         ending;
 }
 
 /// Returns a sort key that puts the oldest part of a log first: .3, .2, .1, and then the log
 /// itself. Parts with a date in their names are sorted by that date.
 std::tuple<std::string, std::int64_t, std::string> order_of(const std::string& path) {
   const fs::path file{path};
-  const std::string name = lower_case_name(file);
+  const std::string name = in_capitals(file.filename().native());
   const Name parts = parts_of(name).value_or(Name{.stem = name});
   const std::string rest{parts.rest};
   const std::string log = file.parent_path() / (std::string{parts.stem}.append(parts.ending));
@@ -86,7 +80,9 @@ std::tuple<std::string, std::int64_t, std::string> order_of(const std::string& p
   return {log, counted ? -number : 0, rest};
 }
 
-Files files_below(const std::string& folder, bool any_depth) {
+}  // namespace
+
+Files files_in(const std::string& folder, Depth depth) {
   Files files;
   std::error_code failure;
   std::error_code unknown;
@@ -94,7 +90,7 @@ Files files_below(const std::string& folder, bool any_depth) {
   for (fs::recursive_directory_iterator entry{folder, options, failure};
        !failure && entry != fs::end(entry); entry.increment(failure)) {
     const fs::path& path = entry->path();
-    if (!any_depth && entry->is_directory(unknown)) {
+    if (depth == Depth::top && entry->is_directory(unknown)) {
       entry.disable_recursion_pending();
     } else if (entry->is_directory(unknown)) {
       // Open the folder only to find out whether it is readable.
@@ -102,7 +98,7 @@ Files files_below(const std::string& folder, bool any_depth) {
       if (unknown) {
         files.missed.push_back({path, path.string() + ": " + unknown.message()});
       }
-    } else if (parts_of(lower_case_name(path)) && entry->is_regular_file(unknown)) {
+    } else if (parts_of(in_capitals(path.filename().native())) && entry->is_regular_file(unknown)) {
       if (const Result<> probed = probe_file(path)) {
         files.readable.push_back(path);
       } else {
@@ -113,16 +109,6 @@ Files files_below(const std::string& folder, bool any_depth) {
   std::ranges::sort(files.readable, {}, order_of);
   std::ranges::sort(files.missed, {}, &MissedFile::path);
   return files;
-}
-
-}  // namespace
-
-Files files_in(const std::string& folder) {
-  return files_below(folder, true);
-}
-
-Files files_directly_in(const std::string& folder) {
-  return files_below(folder, false);
 }
 
 std::vector<std::string> logs_in(const std::string& folder) {

@@ -33,10 +33,9 @@ struct Files {
   std::vector<MissedFile> missed;
 };
 
-/// Lists the logs and histories in the folder and in all its sub-folders.
-Files files_in(const std::string& folder);
-/// Like files_in(), but skips sub-folders.
-Files files_directly_in(const std::string& folder);
+enum class Depth : bool { top, any };
+/// Lists the logs and histories in the folder, and by default in all its sub-folders.
+Files files_in(const std::string& folder, Depth depth = Depth::any);
 
 /// Lists the readable logs in the folder and in all its sub-folders. Histories are left out.
 std::vector<std::string> logs_in(const std::string& folder);

@@ -89,10 +89,6 @@ class LineSplitter {
   bool overlong_ = false;
 };
 
-int digit_of(char hex) {
-  return hex >= 'a' ? hex - 'a' + 10 : hex - '0';
-}
-
 /// The text after the first `mark`; empty if there is none.
 std::string_view after_first(char mark, std::string_view text) {
   const std::size_t at = text.find(mark);
@@ -146,12 +142,6 @@ Result<> read_lines(const std::string& path, const std::function<void(std::strin
   }
   lines.end();
   return {};
-}
-
-Result<> read_log_lines(const std::string& path, const std::function<void(std::string_view)>& take,
-                        FileTally& tally) {
-  return read_lines(
-      path, [&take](std::string_view line) { take(from_time(line)); }, tally);
 }
 
 Result<> read_timed_lines(const std::vector<std::string>& files,
@@ -249,30 +239,14 @@ std::string unquoted(std::string_view value) {
       text += value[i];
       continue;
     }
-    switch (value[++i]) {
-      case 'n':
-        text += '\n';
-        break;
-      case 'r':
-        text += '\r';
-        break;
-      case 't':
-        text += '\t';
-        break;
-      case 'x':
-        if (i + 2 < value.size()) {
-          text += static_cast<char>(digit_of(value[i + 1]) * 16 + digit_of(value[i + 2]));
-          i += 2;
-        }
-        break;
-      case 'u':  // the escape \u00NN stands for the byte with the hex value NN
-        if (i + 4 < value.size()) {
-          text += static_cast<char>(digit_of(value[i + 3]) * 16 + digit_of(value[i + 4]));
-          i += 4;
-        }
-        break;
-      default:
-        text += value[i];
+    const char kind = value[++i];
+    if (const std::size_t digits = kind == 'x' ? 2 : kind == 'u' ? 4 : 0; digits == 0) {
+      text += kind == 'n' ? '\n' : kind == 'r' ? '\r' : kind == 't' ? '\t' : kind;
+    } else if (i + digits < value.size()) {  // \xNN and \u00NN stand for the byte NN
+      i += digits;
+      unsigned char byte = 0;
+      std::from_chars(&value[i] - 1, &value[i] + 1, byte, 16);
+      text += static_cast<char>(byte);
     }
   }
   return text;

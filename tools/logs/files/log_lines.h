@@ -36,20 +36,9 @@ Result<> read_lines(const std::string& path, const std::function<void(std::strin
 /// Tries to read the first bytes of the file, and fails if it is unreadable or compressed. The
 /// error message begins with the path.
 Result<> probe_file(const std::string& path);
-/// Like probe_file(), but returns the error message, or an empty string on success. This function
-/// is kept for programs that were written against release 0.2.0.
-inline std::string why_unreadable(const std::string& path) {
-  const Result<> probed = probe_file(path);
-  return probed ? "" : probed.error().message;
-}
 
-/// Like read_lines(), but removes the prefix that grep, docker compose or journalctl put before the
-/// timestamp.
-Result<> read_log_lines(const std::string& path, const std::function<void(std::string_view)>& take,
-                        FileTally& tally);
-
-/// Like read_log_lines(), but reads several files, and passes on only the lines with a timestamp.
-/// Stops at the first file that can't be read.
+/// Like read_lines(), but reads several files, and passes on only the lines with a timestamp,
+/// without the prefix of grep, docker compose or journalctl. Stops at the first unreadable file.
 Result<> read_timed_lines(const std::vector<std::string>& files,
                           const std::function<void(std::int64_t, std::string_view)>& take);
 

@@ -172,7 +172,7 @@ function ratesOf(run, column) {
  */
 function drawRate(id, column) {
   const chart = newChart(id, 220), { draw, width } = chart, bottom = 190;
-  const points = runs.map(run => ratesOf(run, column));
+  const points = runs.map(run => run.by_hand ? [] : ratesOf(run, column));
   const values = points.flat().map(step => step.rate).filter(value => value > 0);
   const most = values.reduce((one, other) => Math.max(one, other), 10) * 1.15;
   const lowest = values.reduce((one, other) => Math.min(one, other), 20);

@@ -8,16 +8,18 @@
  * @typedef {[beginMs: number, endMs: number, node: number, what: string]} Trouble
  * @typedef {[atMs: number, tookMs: number, status: string, words: string,
  *            command: string]} SlowOperation
- * @typedef {SpaceTime & { command: string, usual: boolean }} CloseUp
+ * @typedef {SpaceTime & { command: string, usual: boolean, folder: string }} CloseUp
  * @typedef {{ call_ms: number, return_ms: number | null, label: string, wrong: boolean }} ProofBar
  * @typedef {[nodes: string, name: string, remark: string]} UsualStep
- * @typedef {{ messages: number, syncs: number, steps: UsualStep[], fault: string }} UsualOperation
+ * @typedef {{ messages: number, forwarding: number, syncs: number, steps: UsualStep[],
+ *             lines: string, fault: string, folder: string }} UsualOperation
  * @typedef {{ operations: ProofBar[], faults: Trouble[] }} ProofBars
  */
 
 /**
  * The data that the charts show for a run.
  * @typedef {object} Timeline
+ * @property {string} folder
  * @property {number} nodes
  * @property {number} length_ms
  * @property {number} width_ms the length of time that one bucket covers
@@ -57,7 +59,7 @@
  * @typedef {Timeline & Advice & Figures &
  *           { near: CloseUp[], proof: SpaceTime | null, proof_bars: ProofBars | null,
  *             one_write: UsualOperation | null, one_read: UsualOperation | null }} Run
- * @typedef {Timeline & { folder: string, words: string, dead: Trouble[] }} Lesson
+ * @typedef {Timeline & { words: string, dead: Trouble[] }} Lesson
  */
 
 /** The fields that the table of manually driven runs shows, with their headings. */

@@ -69,6 +69,8 @@ if (subject) {
   byId("details", HTMLElement).textContent = subject.details;
 } else {
   addTable("by-hand", allRuns.filter(run => run.by_hand), byHandColumns);
+  addSources();
+  addLines();
   addSteps();
   addOperations();
 }

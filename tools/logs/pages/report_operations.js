@@ -32,6 +32,7 @@ function drawChosenOperation() {
   const tell = words => tellWhy("step", words, chosen.data.command);
   drawSpaceTime(byId("space", SVGSVGElement), chosen.data, tell);
   tell(chosen.data.words);
+  byId("detail-source", HTMLElement).textContent = sourceText([chosen.data]);
 }
 
 /**
@@ -48,17 +49,19 @@ function untilAnswered(data) {
 /** Draws one write of each phase, side by side. The reader chooses typical or slowest writes. */
 function drawWrites() {
   const usual = byId("way", HTMLSelectElement).value === "usual";
-  byId("ways", HTMLElement).replaceChildren(...runs.flatMap(run => {
-    const writes = run.near.filter(data => !data.words.startsWith("get"));
-    if (!writes.length) return [];
-    const data = writes.find(each => each.usual || !usual);
-    if (!data) return [make("p", run.name + " logged no write while all replicas ran.", "soft")];
+  const writes = runs.flatMap(run => {
+    const data = run.near.find(each => each.usual === usual && !each.words.startsWith("get"));
+    return data ? [{ run, data }] : [];
+  });
+  byId("ways-source", HTMLElement).textContent =
+      sourceText(writes.map(each => each.data)) || "No run has logged the steps of such a write.";
+  byId("ways", HTMLElement).replaceChildren(...writes.map(({ run, data }) => {
     const box = make("div"), words = make("p", undefined, "soft"), diagram = newSvg();
     words.id = "way-" + run.name;
     box.append(make("b", run.name), words, diagram);
     requestAnimationFrame(() => tellWhy(words.id, data.words));
     drawSpaceTime(diagram, untilAnswered(data), text => tellWhy(words.id, text));
-    return [box];
+    return box;
   }));
 }
 
@@ -68,7 +71,11 @@ function addOperations() {
   closeUps.forEach(({ run, data }, i) =>
     choice.append(new Option(run.name + ": " + data.words.split(/[.] /)[0], String(i))));
   choice.onchange = drawChosenOperation;
-  byId("way", HTMLSelectElement).onchange = drawWrites;
+  const way = byId("way", HTMLSelectElement);
+  for (const option of [...way.options]) {
+    if (!closeUps.some(({ data }) => data.usual === (option.value === "usual"))) option.remove();
+  }
+  way.onchange = drawWrites;
   drawChosenOperation();
   drawWrites();
 }

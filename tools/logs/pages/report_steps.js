@@ -1,31 +1,56 @@
-// Shows the steps of one write and one read of each phase, with the phases side by side.
+// Shows one write and one read of each phase, with the phases side by side.
 
 /**
- * @param {string} name the name of the run
- * @param {UsualOperation} operation
+ * Adds a heading, and a column for each run that has this kind of operation.
+ * @param {string} id the ID of the section
+ * @param {string} title
+ * @param {"one_write" | "one_read"} kind
+ * @param {(operation: UsualOperation) => HTMLElement[]} itemsOf
  */
-function stepsColumn(name, operation) {
-  const list = make("ol");
-  for (const [nodes, step, remark] of operation.steps) {
-    list.appendChild(make("li")).append(make("b", step), make("span", nodes), make("small", remark));
+function addColumns(id, title, kind, itemsOf) {
+  const shown = runs.flatMap(run => run[kind] ? [{ name: run.name, ...run[kind] }] : []);
+  if (shown.length === 0) return;
+  const section = byId(id, HTMLElement), columns = make("div", undefined, "steps " + id);
+  section.hidden = false;
+  section.append(make("h2", title), make("p", sourceText(shown), "source"), columns);
+  for (const operation of shown) {
+    const { name, messages, forwarding, syncs, fault } = operation;
+    const column = columns.appendChild(make("div"));
+    column.append(make("h4", name), make("p", `${messages} messages` +
+        (forwarding ? ` +${forwarding} for forwarding` : "") + `, ${syncs} syncs`));
+    if (fault) column.append(make("p", `Not the usual cost: ${fault}.`, "soft"));
+    column.appendChild(make("ol")).append(...itemsOf(operation));
   }
-  const column = make("div");
-  column.append(make("h4", name),
-                make("p", `${operation.messages} messages, ${operation.syncs} syncs`));
-  if (operation.fault) column.append(make("p", `Not the usual cost: ${operation.fault}.`, "soft"));
-  column.append(list);
-  return column;
+}
+
+/**
+ * A column is too narrow for a line of server.txt, so the details go below the time, node and event.
+ * @param {string} line
+ */
+function lineItem(line) {
+  const item = make("li"), parts = line.match(/^(\S+)( +\S+(?: \d+)? +)(\S+(?: \S+)?) {2,}(.*)$/);
+  item.append(...(parts ? [make("small", parts[1]), parts[2], make("b", parts[3]),
+                           make("span", parts[4])] : [line]));
+  return item;
+}
+
+function addLines() {
+  addColumns("lines", "One write in each phase's server.txt", "one_write",
+             ({ lines }) => lines.split("\n").filter(Boolean).map(lineItem));
+}
+
+/** @param {UsualOperation} operation */
+function stepItems({ steps }) {
+  return steps.map(([nodes, step, remark]) => {
+    const item = make("li");
+    item.append(make("b", step), make("span", nodes), make("small", remark));
+    return item;
+  });
 }
 
 function addSteps() {
-  const section = byId("steps", HTMLElement);
-  for (const kind of /** @type {const} */ (["one_write", "one_read"])) {
-    const columns = runs.flatMap(run => run[kind] ? [stepsColumn(run.name, run[kind])] : []);
-    if (columns.length === 0) continue;
-    section.hidden = false;
-    section.append(make("h2", kind === "one_write" ? "One write, side by side" : "One read"));
-    section.appendChild(make("div", undefined, "steps")).append(...columns);
-  }
-  section.append(make("p", "Messages are those between replicas, with forwarding and late " +
-                      "answers. Idle traffic is in the table at the end.", "soft small"));
+  addColumns("steps", "The steps of that write", "one_write", stepItems);
+  addColumns("steps", "The steps of one read", "one_read", stepItems);
+  byId("steps", HTMLElement).append(make("p", "Messages are those between replicas, with late " +
+      "answers, but without idle traffic.", "soft small"));
 }

@@ -19,8 +19,7 @@ function fiveNumbers(run) {
     (run.costs_are_bounds && value !== null ? "≤ " : "") + numberText(value, 1);
   for (const [number, meaning] of [
     [numberText(run.no_writes_s, 1, " s"), "without writes"],
-    run.by_hand ? [numberText(run.writes, 0), "writes by hand"] :
-        [numberText(run.writes_per_second, 1), "writes a second"],
+    [numberText(run.writes_per_second, 1), "writes a second"],
     [numberText(run.write_p50_ms, 2, " ms"), "median write"],
     [cost(run.messages), "messages a write"],
     [cost(run.syncs), "syncs a write"]]) {
@@ -42,8 +41,9 @@ function addCards() {
     name.append(make("b", run.name), tag);
     const advice = make("details"), trust = make("summary");
     trust.append("Trust it with ", make("b", run.trust, "trust"), ".");
-    advice.append(trust, make("p", run.because), make("p", run.figures, "soft"));
-    card.append(name, fiveNumbers(run), advice);
+    advice.append(trust, make("p", run.because));
+    if (!run.by_hand) advice.append(make("p", run.figures, "soft"));
+    card.append(name, run.by_hand ? make("div", "By hand: " + run.figures) : fiveNumbers(run), advice);
     byId("cards", HTMLElement).append(card);
   });
   const ofRuns = runs.flatMap(({ name, verdict, why, notes }) =>
@@ -76,8 +76,40 @@ function addLegends() {
   for (const [state, text] of Object.entries(states)) {
     addToLegend("bar-legend", text, shades[state], []);
   }
-  runs.forEach((run, i) => addToLegend("phase-legend", run.name, [`var(${hueName(i)})`, 10, 2],
-                                       dashes[i % dashes.length]));
+  runs.forEach((run, i) => {
+    if (run.by_hand) return;
+    addToLegend("phase-legend", run.name, [`var(${hueName(i)})`, 10, 2], dashes[i % dashes.length]);
+  });
+}
+
+/**
+ * Returns a sentence that names the runs from which a section comes. It says so if they are not the
+ * runs of the cards, because their times would seem to contradict the cards.
+ * @param {{ folder: string }[]} shown
+ */
+function sourceText(shown) {
+  const folders = [...new Set(shown.map(each => each.folder))];
+  if (folders.length === 0) return "";
+  const above = folders[0].replace(/[^/]+\/?$/, "");
+  const names = folders.length > 1 && above && folders.every(each => each.startsWith(above)) ?
+      folders.map(each => each.slice(above.length)).join(", ") + " in " + above : folders.join(", ");
+  const areExtra = folders.some(folder => runs.every(run => run.folder !== folder));
+  return `From the ${folders.length > 1 ? "runs" : "run"} ${names}` +
+      (areExtra ? ". The cards show other runs, under load, and so have other times." : "");
+}
+
+/** Names the runs of each section, and hides the parts about loads if all runs were by hand. */
+function addSources() {
+  const kinds = { all: runs, byHand: runs.filter(run => run.by_hand),
+                  loads: runs.filter(run => !run.by_hand) };
+  for (const [kind, shown] of Object.entries(kinds)) {
+    for (const line of document.querySelectorAll(`[data-runs=${kind}]`)) {
+      line.textContent = sourceText(shown);
+    }
+  }
+  for (const part of document.querySelectorAll(".of-loads")) {
+    part.toggleAttribute("hidden", kinds.loads.length === 0);
+  }
 }
 
 /** @param {string | number | null} value */

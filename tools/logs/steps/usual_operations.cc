@@ -13,6 +13,7 @@
 #include "tools/logs/files/seen_lines.h"
 #include "tools/logs/model/intervals.h"
 #include "tools/logs/steps/operation_scene.h"
+#include "tools/logs/steps/server_text.h"
 #include "tools/logs/steps/step_words.h"
 #include "tools/logs/steps/wrapping.h"
 
@@ -63,6 +64,12 @@ std::string fault_text(const Scene& scene, const Interval& when, const RunLog& r
   }
   if (!clauses.empty()) {
     return joined(clauses, ", ");
+  }
+  for (const Trouble& next : run.timeline().faults({when.end, when.end + usual_trail_least})) {
+    if (scene.phase > 2 && next.fault.kind == Fault::Kind::crash) {
+      return fmt::format("node {} went down right after it, and may have lost log lines",
+                         next.node);
+    }
   }
   if (!scene.is_usual) {
     const auto silent = std::ranges::find(scene.claims, Fact::silent, &Claim::fact);
@@ -141,15 +148,23 @@ Result<> add_lines_around(const std::vector<Candidate>& candidates,
   return {};
 }
 
-constexpr int candidate_score_max = 3;
+constexpr int candidate_score_max = 7;
 
-/// Scores how typical an operation is: 2 points if no fault affected it, and 1 point if its client
-/// asked the leader or coordinator directly. In phase 2 that point is given for using RPC instead,
-/// because RPC is what the phase teaches.
-int candidate_score(const Scene& scene, std::string_view fault) {
-  const bool is_direct =
-      scene.phase == 2 ? scene.transport == "RPC" : scene.lead == 0 || scene.lead == scene.asked;
-  return (fault.empty() ? 2 : 0) + (is_direct ? 1 : 0);
+/// Scores how typical an operation is: 4 points if no fault affected it, 2 if it is a PUT or a GET,
+/// and 1 if its client asked the leader or coordinator directly. In phase 2 that point is given for
+/// using RPC instead, because RPC is what the phase teaches.
+int candidate_score(const UsualOperation& usual) {
+  const Scene& scene = usual.scene;
+  const bool is_plain = !scene.writes || scene.title.starts_with("PUT ");
+  const bool is_direct = scene.phase == 2 ? scene.transport == "RPC" : usual.forwarding == 0;
+  return (usual.fault.empty() ? 4 : 0) + (is_plain ? 2 : 0) + (is_direct ? 1 : 0);
+}
+
+/// Whether the message is needed only because the client did not ask the leader or coordinator.
+bool is_forwarding(const Claim& claim) {
+  using enum MessageKind;
+  return claim.fact == Fact::news || claim.message == forward || claim.message == forward_reply ||
+         claim.message == read_query || claim.message == read_grant;
 }
 
 /// Summarizes the scene's steps in a few words: "accept ×4, accepted ×4".
@@ -158,7 +173,8 @@ std::string outline_of(const Scene& scene) {
   std::vector<std::pair<std::string, std::uint32_t>> steps;
   for (const SceneRow& row : rows_of(scene)) {
     const bool is_told = scene.phase <= 2 || row.messages > 0 || row.name == "read";
-    if (!is_told || row.to.contains(0) || row.name == "connect") {
+    if (!is_told || row.to.contains(0) || row.name == "connect" ||
+        is_forwarding(row.claims.front())) {
       continue;
     }
     const auto same = std::ranges::find(steps, row.name, &decltype(steps)::value_type::first);
@@ -172,23 +188,23 @@ std::string outline_of(const Scene& scene) {
   return text;
 }
 
-std::string usual_lines(std::uint32_t phase, const std::optional<Scene>& scene,
-                        const std::string& fault) {
+std::string usual_lines(std::uint32_t phase, const std::optional<UsualOperation>& usual) {
   const std::string name = fmt::format("  phase {}  ", phase);
-  if (!scene) {
+  if (!usual) {
     return name + (phase > 2 ? "no such operation, or its steps are not logged (--log-steps)\n"
                              : "the run had no such operation\n");
   }
   // The numbers are narrower than their heading, so the steps may extend under that heading.
-  constexpr std::size_t overhang = 5;
+  constexpr std::size_t overhang = 2;
   const std::string outline =
-      wrapped(name, outline_of(*scene), outline_indent, outline_end + overhang);
+      wrapped(name, outline_of(usual->scene), outline_indent, outline_end + overhang);
   const std::size_t first_end = outline.find('\n');
-  std::string text =
-      fmt::format("{:<{}}{:>4}{:>6}{}", outline.substr(0, first_end), outline_end + overhang,
-                  scene->messages, scene->syncs, outline.substr(first_end));
-  if (!fault.empty()) {
-    text += wrapped(std::string(outline_indent, ' '), "not the usual cost: " + fault,
+  const std::string forwarding = usual->forwarding > 0 ? fmt::format("+{}", usual->forwarding) : "";
+  std::string text = fmt::format("{:<{}}{:>4} {:<3}{:>5}{}", outline.substr(0, first_end),
+                                 outline_end + overhang, usual->scene.messages - usual->forwarding,
+                                 forwarding, usual->scene.syncs, outline.substr(first_end));
+  if (!usual->fault.empty()) {
+    text += wrapped(std::string(outline_indent, ' '), "not the usual cost: " + usual->fault,
                     outline_indent, comparison_columns);
   }
   return text;
@@ -214,9 +230,8 @@ Result<UsualOperations> usual_operations_in(const std::vector<std::string>& file
   UsualOperations usual{.phase = run.facts().phase};
   std::size_t lines_tried = 0;
   for (Candidate& each : candidates) {
-    std::optional<Scene>& best = each.writes ? usual.write : usual.read;
-    std::string& best_fault = each.writes ? usual.write_fault : usual.read_fault;
-    const int best_score = best ? candidate_score(*best, best_fault) : -1;
+    std::optional<UsualOperation>& best = each.writes ? usual.write : usual.read;
+    const int best_score = best ? candidate_score(*best) : -1;
     const Interval when = each.operation.when;
     if (best_score == candidate_score_max || lines_tried > lines_tried_max ||
         run.has_gap(0, {when.begin, when.end + usual_trail_least})) {
@@ -226,11 +241,14 @@ Result<UsualOperations> usual_operations_in(const std::vector<std::string>& file
     // Begin earlier, because a server logs a request just before it starts to time it.
     each.operation.when.begin -= usual_lead;
     lines_tried += run.between(around(each.operation)).size();
-    Scene scene = scene_of(each.operation, run);
-    std::string fault = fault_text(scene, when, run);
-    if (scene.has_cost && candidate_score(scene, fault) > best_score) {
-      best_fault = std::move(fault);
-      best = std::move(scene);
+    UsualOperation found{.scene = scene_of(each.operation, run)};
+    found.fault = fault_text(found.scene, when, run);
+    for (const Claim& claim : found.scene.claims) {
+      found.forwarding += is_forwarding(claim) ? claim.cost : 0;
+    }
+    if (found.scene.has_cost && candidate_score(found) > best_score) {
+      found.lines = server_text_of(each.operation, run);
+      best = std::move(found);
     }
   }
   return usual;
@@ -241,20 +259,19 @@ std::string usual_operations_text(const std::vector<UsualOperations>& runs) {
   std::string reads;
   for (const UsualOperations& run : runs) {
     if (run.phase != 0) {
-      writes += usual_lines(run.phase, run.write, run.write_fault);
-      reads += usual_lines(run.phase, run.read, run.read_fault);
+      writes += usual_lines(run.phase, run.write);
+      reads += usual_lines(run.phase, run.read);
     }
   }
   const auto head = [](std::string_view title) {
     return fmt::format("{:<{}} messages syncs\n", title, outline_end);
   };
-  const bool differ = (writes + reads).find("forward") != std::string::npos ||
-                      reads.find("read_query") != std::string::npos;
+  const bool forwards = (writes + reads).find(" +") != std::string::npos;
   return writes.empty() ? ""
                         : head("one write") + writes + head("one read") + reads +
-                              (differ ? "forward, read_query: the client did not ask the leader, "
-                                        "which costs more\n\n"
-                                      : "\n");
+                              (forwards ? "+: forwarding, because the client did not ask the "
+                                          "leader or coordinator\n\n"
+                                        : "\n");
 }
 
 }  // namespace kv::logs

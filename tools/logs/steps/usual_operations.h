@@ -16,6 +16,17 @@ namespace kv::logs {
 /// The maximum line width of `quintet compare`.
 inline constexpr std::size_t comparison_columns = 80;
 
+struct UsualOperation {
+  Scene scene;
+  /// How many of the scene's messages only carried the request to the leader or coordinator, or
+  /// carried the result back. The protocol itself needs the others.
+  std::uint32_t forwarding = 0;
+  /// Why the operation did not have the usual number of messages and syncs, such as "the acceptor
+  /// of node 2 was dead". Empty if the cost is the usual one.
+  std::string fault;
+  std::string lines{};  // the operation's lines of server.txt
+};
+
 /// The typical write and read of a run. `write` or `read` is empty if the logs don't show the
 /// steps of any such operation.
 struct UsualOperations {
@@ -26,18 +37,15 @@ struct UsualOperations {
   static constexpr std::size_t lines_max = 100'000;
 
   std::uint32_t phase = 0;
-  std::optional<Scene> write;
-  std::optional<Scene> read;
-  // Why the write or read did not have the usual number of messages and syncs, such as "the
-  // acceptor of node 2 was dead". Empty if the cost is the usual one.
-  std::string write_fault{};
-  std::string read_fault{};
+  std::string folder{};  // the caller may name the run here
+  std::optional<UsualOperation> write{};
+  std::optional<UsualOperation> read{};
 };
 
 /// Picks a typical write and a typical read from these log files. `run` must already have seen all
 /// their lines. The search prefers operations that ran without a fault and in which all replicas
-/// took part, and among these, operations that were sent to the leader or coordinator. Fails if a
-/// file can't be read.
+/// took part, then a PUT to other writes, and then operations that were sent to the leader or
+/// coordinator. Fails if a file can't be read.
 Result<UsualOperations> usual_operations_in(const std::vector<std::string>& files, RunLog run);
 
 /// Formats one table of writes and one of reads, with a line for each run: the steps in a few
