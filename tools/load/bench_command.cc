@@ -13,6 +13,7 @@
 #include "common/os/json_object.h"
 #include "common/os/process/interrupts.h"
 #include "common/os/process/server_process.h"
+#include "common/os/process/standard_output.h"
 #include "tools/load/clients/load_connections.h"
 #include "tools/load/clients/load_udp.h"
 #include "tools/load/load_process.h"
