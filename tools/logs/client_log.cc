@@ -40,15 +40,15 @@ void widen_to_clock_grain(sim::Operation& operation) {
   }
 }
 
-ClientLog::Heard ClientLog::line(Micros at, std::string_view client, Event event,
-                                 std::string_view fields, std::size_t source) {
-  return event == Event::request    ? request(at, client, fields, source)
-         : ends_an_operation(event) ? end(at, line_, fields)
+ClientLog::Heard ClientLog::line(Micros at, std::uint64_t number, std::string_view client,
+                                 Event event, std::string_view fields, std::size_t source) {
+  return event == Event::request    ? request(at, number, client, fields, source)
+         : ends_an_operation(event) ? end(at, number, fields)
                                     : Heard::nothing;
 }
 
-ClientLog::Heard ClientLog::request(Micros at, std::string_view client, std::string_view fields,
-                                    std::size_t source) {
+ClientLog::Heard ClientLog::request(Micros at, std::uint64_t line, std::string_view client,
+                                    std::string_view fields, std::size_t source) {
   if (open_.size() >= alone_max) {
     return Heard::too_many_alone;
   }
@@ -61,7 +61,7 @@ ClientLog::Heard ClientLog::request(Micros at, std::string_view client, std::str
   ClientOperation& open = ended_.mapped();
   open.known = true;
   open.source = source;
-  open.line = line_;
+  open.line = line;
   open.client = last_client_;
   open.operation.key.clear();
   open.operation.value.clear();

@@ -45,15 +45,12 @@ class ClientLog {
 
   enum class Heard : std::uint8_t { nothing, an_end, not_understood, too_many_alone };
 
-  /// Sets the line number for the next call of line().
-  void at_line(std::uint64_t number) { line_ = number; }
-
-  /// Processes one log line of `client`. `fields` is the part of the line after `event`. Returns
-  /// `an_end` if the line completes an operation: then ended(), ended_op() and latency_ns()
-  /// describe that operation until the next call. Returns `not_understood` if a field is missing,
-  /// as in a truncated line.
-  Heard line(Micros at, std::string_view client, Event event, std::string_view fields,
-             std::size_t source = 0);
+  /// Processes the log line with this `number`, from `client`. `fields` is the part of the line
+  /// after `event`. Returns `an_end` if the line completes an operation: then ended(), ended_op()
+  /// and latency_ns() describe that operation until the next call. Returns `not_understood` if a
+  /// field is missing, as in a truncated line.
+  Heard line(Micros at, std::uint64_t number, std::string_view client, Event event,
+             std::string_view fields, std::size_t source);
 
   /// Call this instead of line() for a request that the caller ignores, because the request went to
   /// another cluster. The request's sequence number then still counts as seen, so run_with_gap()
@@ -106,7 +103,8 @@ class ClientLog {
   };
   using Open = std::unordered_map<std::string, ClientOperation, Hash, std::equal_to<>>;
 
-  Heard request(Micros at, std::string_view client, std::string_view fields, std::size_t source);
+  Heard request(Micros at, std::uint64_t line, std::string_view client, std::string_view fields,
+                std::size_t source);
   Heard end(Micros at, std::uint64_t line, std::string_view fields);
   Client& client_of(std::string_view name);
   Numbers* numbers_of(Client& client, std::string_view op);
@@ -117,7 +115,6 @@ class ClientLog {
   Open::node_type ended_;
   std::unordered_map<std::string, LoneEnd> lone_ends_;
   std::uint64_t latency_ns_ = 0;
-  std::uint64_t line_ = 0;
   std::string op_;
   std::map<std::string, Client, std::less<>> clients_;
   std::string_view last_client_;  // the name of the client that `last_` points to

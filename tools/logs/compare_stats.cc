@@ -48,7 +48,10 @@ void Moments::add(const Interval& interval) {
   added_ = {floor_divided(interval.begin, width_) * width_,
             (floor_divided(interval.end, width_) + 1) * width_ - 1};
   for (Micros at = interval.begin; at <= interval.end;) {
-    widen_to_fit(at);
+    while (chunks_.size() >= chunks_max &&
+           !chunks_.contains(floor_divided(floor_divided(at, width_), chunk_moments))) {
+      widen();
+    }
     const std::int64_t first = floor_divided(at, width_);
     const std::int64_t last =
         std::min(floor_divided(interval.end, width_), floor_divided(first, 64) * 64 + 63);
@@ -57,28 +60,16 @@ void Moments::add(const Interval& interval) {
   }
 }
 
-void Moments::widen_to_fit(Micros at) {
-  while (chunks_.size() >= chunks_max &&
-         !chunks_.contains(floor_divided(floor_divided(at, width_), chunk_moments))) {
-    widen();
-  }
-}
-
 /// Adds the times marked in the bit mask `bits`, whose lowest bit stands for `moment`. All these
 /// times must fall into one 64-bit word of the bitmap.
 void Moments::set(std::int64_t moment, std::uint64_t bits) {
   const std::int64_t number = floor_divided(moment, chunk_moments);
-  if (last_ == nullptr || number != last_number_) {
-    last_number_ = number;
-    last_ = &chunks_[number];
-  }
   const auto bit = static_cast<std::size_t>(moment - number * chunk_moments);
-  (*last_)[bit / 64] |= bits << (bit % 64);
+  chunks_[number][bit / 64] |= bits << (bit % 64);
 }
 
 void Moments::widen() {
   width_ *= 2;
-  last_ = nullptr;
   for (const auto& [number, chunk] : std::exchange(chunks_, {})) {
     for (std::size_t word = 0; word < chunk.size(); ++word) {
       const std::int64_t first = number * chunk_moments + static_cast<std::int64_t>(word * 64);
@@ -216,12 +207,7 @@ std::vector<Interval> Standstills::asked_within(const Interval& span) const {
 // --- the series ----------------------------------------------------------------------------------
 
 void Series::add(Micros at, bool write, bool good, std::uint64_t latency_ns) {
-  const std::int64_t number = floor_divided(at, width_);
-  if (last_ == nullptr || number != last_number_) {
-    last_number_ = number;
-    last_ = &buckets_[number];
-  }
-  Bucket& bucket = *last_;
+  Bucket& bucket = buckets_[floor_divided(at, width_)];
   if (!good) {
     ++bucket.refused;
   } else {
@@ -236,9 +222,8 @@ void Series::add(Micros at, bool write, bool good, std::uint64_t latency_ns) {
 
 void Series::widen() {
   width_ *= 2;
-  std::map<std::int64_t, Bucket> wider;
-  for (const auto& [number, bucket] : buckets_) {
-    Bucket& into = wider[floor_divided(number, 2)];
+  for (const auto& [number, bucket] : std::exchange(buckets_, {})) {
+    Bucket& into = buckets_[floor_divided(number, 2)];
     into.reads += bucket.reads;
     into.writes += bucket.writes;
     into.refused += bucket.refused;
@@ -247,13 +232,10 @@ void Series::widen() {
       into.latencies[i] += bucket.latencies[i];
     }
   }
-  buckets_ = std::move(wider);
-  last_ = nullptr;
 }
 
 Series Series::fitted(Micros length, std::int64_t most) const {
   Series copy = *this;
-  copy.last_ = nullptr;
   while (length / copy.width_ > most) {
     copy.widen();
   }

@@ -36,7 +36,6 @@ class Moments {
   using Chunk = std::array<std::uint64_t, chunk_moments / 64>;
 
   void set(std::int64_t moment, std::uint64_t bits = 1);
-  void widen_to_fit(Micros at);
   void widen();
 
   Micros width_ = 1000;  // the time that one bit stands for
@@ -44,8 +43,6 @@ class Moments {
   /// The last interval added, rounded outwards to the precision. The next interval often lies
   /// inside this one, and then needs no work.
   Interval added_{1, 0};
-  std::int64_t last_number_ = 0;
-  Chunk* last_ = nullptr;  // a cache of the last chunk used, which the next time usually falls into
 };
 
 /// Counts and latencies over time, in at most buckets_max buckets of the same width.
@@ -84,8 +81,6 @@ class Series {
 
   Micros width_ = width_least;
   std::map<std::int64_t, Bucket> buckets_;
-  std::int64_t last_number_ = 0;
-  Bucket* last_ = nullptr;
 };
 
 /// Whether the store has executed the operation: the status is `ok`, `not_found` or `conflict`.

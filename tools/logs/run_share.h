@@ -18,6 +18,8 @@ namespace kv::logs {
 struct RunShare {
   static constexpr std::uint32_t elsewhere = UINT32_MAX;
 
+  std::string name;
+  std::string folder;
   Files files;
   /// The paths in `files` that lie outside the run's folder. Such a file may also hold operations
   /// of other runs, so only the operations listed in `stores` are read from it.

@@ -30,7 +30,6 @@ class ClientJoin {
   /// At most this many operations are matched with servers, at about 100 bytes each. Each further
   /// operation is assigned to the run in whose folder its client's log lies.
   static constexpr std::size_t operations_max = 2'000'000;
-  static constexpr std::size_t foreign_writes_max = ForeignWriteReader::writes_max;
   /// All operations of a history file belong to one run. To find that run, this many of the file's
   /// first operation IDs are looked up in the servers' logs.
   static constexpr std::size_t history_ids_max = 100;

@@ -63,12 +63,12 @@ void read_all(std::vector<logs::Group>& runs) {
   work();
 }
 
-std::vector<logs::Group> groups_of(std::vector<logs::FoundRun> runs) {
+std::vector<logs::Group> groups_of(std::vector<logs::RunShare> runs) {
   std::vector<logs::Group> groups;
   groups.reserve(runs.size());
-  for (logs::FoundRun& run : runs) {
-    groups.emplace_back(std::move(run.name), std::move(run.folder))
-        .restrict_to(std::make_shared<const logs::RunShare>(std::move(run.share)));
+  for (logs::RunShare& run : runs) {
+    groups.emplace_back(run.name, run.folder);
+    groups.back().restrict_to(std::make_shared<const logs::RunShare>(std::move(run)));
   }
   return groups;
 }
@@ -179,9 +179,7 @@ int fail(const std::string& why) {
 
 std::vector<logs::Group> runs_in(const std::vector<std::string>& folders) {
   logs::FoundRuns found = logs::find_runs(folders);
-  const auto has_files = [](const logs::FoundRun& run) {
-    return !run.share.files.readable.empty();
-  };
+  const auto has_files = [](const logs::RunShare& run) { return !run.files.readable.empty(); };
   return found.passed_over.empty() || std::ranges::any_of(found.runs, has_files)
              ? groups_of(std::move(found.runs))
              : runs_in({found.passed_over.front()});

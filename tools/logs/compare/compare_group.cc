@@ -305,8 +305,8 @@ void Group::client_line(Micros at, std::string_view client, Event event, std::st
       store_of(op) == RunShare::elsewhere) {
     return event == Event::request ? client_log_.pass_over(client, op) : void();
   }
-  client_log_.at_line(tally_.lines);
-  const ClientLog::Heard heard = client_log_.line(at, client, event, fields, clients_.source());
+  const ClientLog::Heard heard =
+      client_log_.line(at, tally_.lines, client, event, fields, clients_.source());
   if (client_log_.set_back() > set_back_) {
     set_back_ = client_log_.set_back();
     clients_.begin_source();

@@ -145,8 +145,7 @@ bool is_excused(const Group& group, const Interval& outage, const HopelessTimes&
 NodeSet dispensable_nodes(const Group& group, const std::vector<Interval>& faults,
                           const HopelessTimes& hopeless) {
   const std::vector<Interval> outages = without(faults, hopeless.everywhere);
-  const std::vector<WritesMeanwhile> writes =
-      group.operations().writes_during(outages, hopeless.at_node);
+  const auto writes = group.operations().writes_during(outages, hopeless.at_node);
   NodeSet dispensable;
   for (std::size_t i = 0; i < outages.size(); ++i) {
     for (std::uint32_t node = 1; node < hopeless.at_node.size(); ++node) {

@@ -133,7 +133,7 @@ class RunFinder {
   void read();
   void classify_files();
   void add_runs_of(std::uint32_t folder);
-  void describe_servers(FoundRun& run, const ClientJoin::Servers& servers);
+  void describe_servers(RunShare& share, const ClientJoin::Servers& servers);
   bool stays_in_its_folder(std::uint32_t file) const;
   std::uint32_t run_of(const Operation& operation) const;
   void share_operations();
@@ -271,10 +271,10 @@ void RunFinder::add_runs_of(std::uint32_t number) {
   if (folder.kind != Kind::run) {
     return;
   }
-  const auto add = [&]() -> FoundRun& {
+  const auto add = [&]() -> RunShare& {
     folder.runs.push_back(static_cast<std::uint32_t>(found_.runs.size()));
     return found_.runs.emplace_back(
-        FoundRun{last_name_of(folder.path), folder.path, {.files = folder.files}});
+        RunShare{.name = last_name_of(folder.path), .folder = folder.path, .files = folder.files});
   };
   std::map<std::uint32_t, std::uint32_t> by_phase;
   for (std::uint32_t i = 0; i < join_.servers().size(); ++i) {
@@ -283,10 +283,10 @@ void RunFinder::add_runs_of(std::uint32_t number) {
     }
   }
   for (const auto& [phase, servers] : by_phase) {
-    FoundRun& run = add();
+    RunShare& run = add();
     run_of_servers_[servers] = folder.runs.back();
     if (by_phase.size() > 1) {
-      run.share.phase = phase;
+      run.phase = phase;
       run.name = phase <= static_cast<std::uint32_t>(host::Phase::raft)
                      ? host::folder_of(static_cast<host::Phase>(phase))
                      : run.name;
@@ -298,8 +298,7 @@ void RunFinder::add_runs_of(std::uint32_t number) {
   }
 }
 
-void RunFinder::describe_servers(FoundRun& run, const ClientJoin::Servers& servers) {
-  RunShare& share = run.share;
+void RunFinder::describe_servers(RunShare& share, const ClientJoin::Servers& servers) {
   share.switched_off = servers.lives.switched_off();
   share.unwatched = servers.lives.unwatched();
   for (const ServerLife& life : servers.lives.all()) {
@@ -312,7 +311,7 @@ void RunFinder::describe_servers(FoundRun& run, const ClientJoin::Servers& serve
     found_.notes.push_back(
         fmt::format("{}: its servers started {} times with an empty store or with other data; each "
                     "store is judged alone",
-                    run.name, servers.lives.stores()));
+                    share.name, servers.lives.stores()));
   }
 }
 
@@ -357,11 +356,11 @@ void RunFinder::share_operations() {
                          !join_.is_misaddressed(operation);
     const std::uint32_t run = at_home ? home.runs.front() : run_of(operation);
     for (const std::uint32_t other : home.runs) {
-      found_.runs[other].share.stores.try_emplace(operation.id, RunShare::elsewhere);
+      found_.runs[other].stores.try_emplace(operation.id, RunShare::elsewhere);
     }
     files_of_clients.emplace(operation.client, operation.file);
     if (run != no_run) {
-      found_.runs[run].share.stores[operation.id] = operation.store;
+      found_.runs[run].stores[operation.id] = operation.store;
       runs_of_clients.emplace(operation.client, run);
     } else if (home.kind == Kind::run) {
       left_out_.emplace(operation.id, operation.file);
@@ -393,7 +392,7 @@ void RunFinder::share_histories() {
     const std::uint32_t run = runs.contains(file) ? runs[file] : at_home;
     for (const std::uint32_t other : home.runs) {
       if (other != run) {
-        std::erase(found_.runs[other].share.files.readable, history.path);
+        std::erase(found_.runs[other].files.readable, history.path);
       }
     }
     if (run != no_run) {
@@ -404,7 +403,7 @@ void RunFinder::share_histories() {
 
 void RunFinder::borrow(std::uint32_t run, std::uint32_t file) {
   const std::string& path = join_.files()[file].path;
-  RunShare& share = found_.runs[run].share;
+  RunShare& share = found_.runs[run];
   if (std::ranges::find(share.files.readable, path) == share.files.readable.end()) {
     share.files.readable.push_back(path);
     share.borrowed.insert(path);
@@ -431,7 +430,7 @@ void RunFinder::report_left_out() {
     if (folder.has_servers || folder.runs.empty()) {
       continue;
     }
-    RunShare& share = found_.runs[folder.runs.front()].share;
+    RunShare& share = found_.runs[folder.runs.front()];
     const auto is_own = [](const auto& each) { return each.second != RunShare::elsewhere; };
     const auto is_own_history = [&](const ClientJoin::File& file) {
       return file.is_history && file.folder == number &&

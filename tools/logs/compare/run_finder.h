@@ -25,14 +25,8 @@ inline constexpr const char* examples_folder = "examples";
 /// The sub-folder with the runs of `make demo`.
 inline constexpr const char* demo_folder = "demo";
 
-struct FoundRun {
-  std::string name;
-  std::string folder;
-  RunShare share;
-};
-
 struct FoundRuns {
-  std::vector<FoundRun> runs;
+  std::vector<RunShare> runs;
   /// Notes for the user: which operations were left out, and in which runs the servers started with
   /// new data several times.
   std::vector<std::string> notes;

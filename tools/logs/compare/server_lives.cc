@@ -59,10 +59,7 @@ void take_start(ServerLife& life, std::string_view fields) {
 
 void ServerLives::line(Micros at, const LogWriterName& writer, Event event,
                        std::string_view fields) {
-  if (last_ == nullptr || last_->first != writer) {
-    last_ = &*lines_.try_emplace(writer).first;
-  }
-  Lines& lines = last_->second;
+  Lines& lines = lines_[writer];
   const Event kind = event == Event::cluster_started   ? Event::started
                      : event == Event::cluster_stopped ? Event::stopped
                      : event == Event::ready           ? Event::listening
@@ -81,7 +78,6 @@ void ServerLives::line(Micros at, const LogWriterName& writer, Event event,
 }
 
 void ServerLives::finish(bool durable) {
-  last_ = nullptr;
   for (auto& [writer, lines] : std::exchange(lines_, {})) {
     add_lives(writer, lines, durable);
   }

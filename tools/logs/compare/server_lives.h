@@ -84,8 +84,6 @@ class ServerLives {
   std::optional<std::size_t> predecessor_of(std::size_t life, bool durable) const;
 
   std::map<LogWriterName, Lines> lines_;
-  /// A cache: the entry of lines_ for the writer of the previous line.
-  std::pair<const LogWriterName, Lines>* last_ = nullptr;
   std::size_t events_ = 0;
   std::vector<ServerLife> lives_;
   /// Pairs of data folders that must belong to different clusters, because the same node number ran
