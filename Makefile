@@ -97,7 +97,7 @@ help: ## a student's targets; ALL=1: this list
 ifdef ALL
 	@$(explained_targets) | expand -t 18 | tools/fit.sh 18 100
 else
-	@echo "$$HELP_TEXT"
+	@echo "$$HELP_TEXT" | tools/fit.sh 4
 	@echo ' ' $$($(explained_targets) | cut -f 1 | grep -vxF $(course_targets:%=-e %)) | tools/fit.sh 2 80
 endif
 

@@ -58,13 +58,20 @@ def test_a_script_may_have_every_form_that_a_client_reads(box, encoding, line_en
 
 
 @pytest.mark.parametrize("rest, why", [
-    ("PUTT k v", "line 3: an unknown verb"), ("PUT k, v", "line 3: "), ("GET", "line 3: "), ("MULTI", "line 3: .*batch"),
-    ("KILL 2", "line 3: the choices are"), ("UDP 5555", "line 3: the choices are"),
+    ("PUTT k v", "line 3: an unknown verb"), ("PUT k, v", "line 3: "), ("GET", "line 3: "),
+    ("MULTI", "line 3: .*batch"), ("KILL 2", "line 3: the choices are"), ("UDP 5555", "line 3: the choices are"),
     ("KILL\nRESTART\nRESTART", "line 5: RESTART has no KILL"), ("EXIT\nKILL", "line 4: it comes after EXIT")])
 def test_a_wrong_line_is_refused_with_its_number_before_anything_starts(box, rest, why):
     box.write("s", f"PUT k v\n\n{rest}\n")
     assert re.match(f"quintet cluster: s: {why}", box.quintet("cluster", "--phase", 5, "--script", "s", status=2).err)
     assert not (box / "cluster").exists()
+
+
+@pytest.mark.ci
+def test_a_long_script_is_compared_as_an_experiment_and_not_as_a_load(box):
+    play(box, 1, box.write("s", "PUT k v\n" * 1000 + "KILL\nRESTART\nGET k\n"))
+    assert re.search(r" 1001 .* lost, as expected", box.quintet("compare", "run").out)
+    assert (box / "run/server.txt").read_text().count(" answer ") == 1001
 
 
 def test_a_script_without_an_operation_is_refused(box):
@@ -85,6 +92,7 @@ def test_with_held_locks_one_of_two_clients_waits_for_the_key(box):
     run = Run(box, 2, "--hold-locks", "1s")
     for name in "ann", "bob":
         with box.write(name, f"PUT colour {name}\n").open() as line:
-            box.start(box.program("rpc_client"), run.nodes[1].addresses["rpc"], "--no-demo", "--timeout", "10s", stdin=line)
+            box.start(box.program("rpc_client"), run.nodes[1].addresses["rpc"], "--no-demo", "--timeout", "10s",
+                      stdin=line)
     run.terminal.shows("it had to wait")
     assert "--log-steps" in box.run(box.program("phase2_server"), "--hold-locks", "1s", status=2).err

@@ -75,10 +75,11 @@ def test_by_default_the_compilers_fit_into_the_memory(student, target, compiler_
 
 
 @pytest.mark.parametrize("phase", range(1, 6))
-def test_a_phase_is_built_by_its_number_and_from_its_folder(box, student, phase):
+def test_a_phase_is_built_without_the_whole_quintet_by_its_number_and_from_its_folder(box, student, phase):
     folder, = (path.name for path in ROOT.glob(f"phase{phase}_*"))
     box.write(f"{folder}/Makefile", (ROOT / folder / "Makefile").read_text())
     jobs = {"CMAKE_BUILD_PARALLEL_LEVEL": 2}  # the default changes with the free memory
     build, = re.findall(f"cmake --build .* phase{phase}_server .*", student("make", folder, **jobs))
-    assert build in student("make", f"phase{phase}", status=2, **jobs)
-    assert build in student("make", "-C", folder, status=2, **jobs)
+    assert build.endswith(" quintet")
+    assert f"{build}_run\n" in student("make", f"phase{phase}", status=2, **jobs)
+    assert f"{build}_run\n" in student("make", "-C", folder, status=2, **jobs)

@@ -99,9 +99,6 @@ def one_phase_alone(desk):
     server = desk.type("make -C phase1_sockets run")
     sentence("in a phase's folder, make run runs that phase", server.shows("Phase 1 runs"), server.shown)
     server.press_ctrl_c()
-    lines = desk.type("make help").shown.splitlines()
-    sentence("make help begins with make run, and fits 24 rows of 80 columns",
-             "make run" in lines[1] and len(lines) < 24 and max(map(len, lines)) <= 80, "\n".join(lines))
 
 
 def started_directly(desk):

@@ -47,7 +47,7 @@ def watch_first_terminal(desk, page, line):
 
 
 def check_screens(desk):
-    """A terminal breaks a wider line wherever it reaches the edge. `diff -y` is not ours, and a prompt redraws its line."""
+    """A terminal breaks a wider line wherever it reaches the edge. `diff -y` is not ours. A prompt redraws itself."""
     for terminal in desk.terminals:
         name = f"{COURSE}: {claims_of(terminal.command)[0]}"
         wide = [line for line in terminal.shown.splitlines() if len(line) > COLUMNS and PROMPT not in line]

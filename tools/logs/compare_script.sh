@@ -16,6 +16,7 @@ build() { "$MAKE" --no-print-directory script_programs PROGRAMS="$*"; }
 
 [ -n "$script" ] || fail "say which script to play: make compare SCRIPT=docs/experiment.txt"
 [ -f "$script" ] || fail "$script is no file. An example is docs/experiment.txt"
+[[ $(realpath "$script") != "$(realpath -m "$logs")"/phase* ]] || fail "the new runs replace $script: play a copy of it"
 [[ $COMPARE_PHASES =~ ^[\ ,]*([1-5]([\ ,]+|$))+$ ]] || fail "PHASES must be numbers from 1 to 5, such as PHASES='3 4'"
 mapfile -t phases < <(grep -o '[1-5]' <<<"$COMPARE_PHASES" | sort -u)
 

@@ -2,8 +2,8 @@
 # play.sh PHASE SCRIPT FOLDER
 #
 # Plays a script (see logs/README.md) on a new cluster of this phase, and prints each line with its
-# result. FOLDER must not exist. It gets the logs, server.txt and steps.txt, but keeps no data.
-# QUINTET_BIN names the folder of the programs.
+# result. FOLDER must not exist. It gets the logs, server.txt, steps.txt and a copy of the script,
+# but keeps no data. QUINTET_BIN names the folder of the programs.
 set -euo pipefail
 [ $# -eq 3 ] || { echo "usage: $0 PHASE SCRIPT FOLDER (PHASE is 1 to 5, and FOLDER must not exist yet)" >&2; exit 2; }
 quintet=${QUINTET_BIN:-build/bin}/quintet
@@ -19,6 +19,7 @@ trap 'exit 143' TERM
 wait "$cluster"
 
 sed -i -E "s/ phase=[0-9]+ / phase=$phase /" "$folder/client.log" # clients don't know the phase
-umask 077 # both files quote the client's log
+umask 077 # these files have values
+cat "$script" >"$folder/script.txt" # by this, `quintet compare` knows that the run is no load
 "$quintet" trace "$folder" >"$folder/server.txt"
 "$quintet" trace --steps "$folder" >"$folder/steps.txt"
