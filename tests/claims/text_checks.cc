@@ -133,7 +133,12 @@ const char* TextCheck::broken_by(const Line& line) const {
     return truth_.is_decided(place, truth_.phase == 3 ? INT64_MAX : line.when.end);
   };
   if (line.word == "propose") {
-    return unless(has_place(line.text, [](const Place&) { return true; }),
+    // The simulator does not see a proposal that never leaves its node, as after a crash.
+    const auto is_now = [&](const Place& place) {
+      return line.when.has(truth_.proposals.at(place).at);
+    };
+    return unless(has_place(line.text, [](const Place&) { return true; }) ||
+                      !has_place(line.text.substr(line.text.rfind(',')), is_now),
                   "the_text_proposes_what_was_proposed");
   }
   if (line.word == "on disk") {

@@ -20,7 +20,7 @@ namespace {
 
 using Path = std::filesystem::path;
 
-/// An empty file. `make demo` uses the same folders, and its runs lack it.
+/// An empty file. `quintet cluster --dir` may use the same folders, and its runs lack it.
 constexpr std::string_view by_hand_mark = "by_hand";
 
 /// The opening lists so many nodes.

@@ -148,7 +148,7 @@ void Timeline::add_decisions(logs::RunLog& log) {
     } else if (step.duty == logs::Duty::decides) {
       const bool aborts = field_of(step, "decision") == "abort";
       logs::Claim claim = claim_of(aborts ? Fact::abort : Fact::decision, step, logs::Role::leader);
-      claim.last = place_in(type_of(step), step.rest).value_or(0);
+      claim.last = places_in(step).last;
       claim.first = std::exchange(decided[step.node], claim.last) + 1;
       add_claim(claim);
     }

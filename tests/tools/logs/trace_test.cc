@@ -252,7 +252,7 @@ BOOST_AUTO_TEST_CASE(a_trace_warns_of_a_clock_that_was_set_back) {
       "2026-11-20T12:00:00.500000Z info client=c event=answer op=c.1 result=ok\n";
   BOOST_TEST(to_text(steps_of("c.1", late + early), 1).find("a clock was set back") !=
              std::string::npos);
-  BOOST_TEST(wrong_clock(steps_of("c.7")).empty());
+  BOOST_TEST(to_text(steps_of("c.7"), 1).find("clock") == std::string::npos);
 }
 
 BOOST_AUTO_TEST_CASE(a_copy_of_a_log_does_not_duplicate_steps) {

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <map>
 #include <tuple>
-#include <utility>
 
 #include "phase3_2pc/catalogue/labels.h"
 #include "phase4_paxos/catalogue/labels.h"
@@ -179,7 +178,7 @@ bool Places::has(std::uint64_t index) const {
 
 Places places_in(const Step& step) {
   const EventType& type = type_of(step);
-  const std::uint64_t last = place_in(type, step.rest).value_or(0);
+  const std::uint64_t last = type.place.empty() ? 0 : number_in(step, type.place);
   return {type.covers ? number_in(step, "first") : last, last, field_of(step, "slots")};
 }
 

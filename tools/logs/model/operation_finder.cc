@@ -36,14 +36,14 @@ void OperationFinder::follow(const Step& step) {
   if (step.duty == Duty::leads || (step.phase == 3 && proposes)) {
     rounds_[step.round].try_emplace(step.at);
   }
-  const auto index = place_in(type_of(step), step.rest);
-  if (!proposes && (step.duty != Duty::applies || !index)) {
+  const std::uint64_t index = places_in(step).last;
+  if (!proposes && (step.duty != Duty::applies || index == 0)) {
     return;
   }
   const std::string name = step.op.empty() ? std::string{field_of(step, "key")} : step.op;
-  Attempt*& attempt = latest_[{name, index.value_or(0)}];
+  Attempt*& attempt = latest_[{name, index}];
   if (attempt == nullptr || proposes) {
-    attempt = &attempts_.emplace_back(Attempt{step, index.value_or(0)});
+    attempt = &attempts_.emplace_back(Attempt{step, index});
   }
   // Raft 5.4: the leader of a term has each entry that a replica applies in that term. A new leader
   // commits an inherited entry without proposing it again, and is then the first to apply it.

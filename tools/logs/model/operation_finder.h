@@ -10,7 +10,6 @@
 #include <cstdint>
 #include <deque>
 #include <map>
-#include <set>
 #include <string>
 #include <tuple>
 #include <utility>
@@ -39,6 +38,10 @@ class OperationFinder {
     /// The ballots or terms that have the attempt. The value says whether that round can decide it.
     std::map<std::string, bool> rounds{};
   };
+
+  OperationFinder() = default;
+  OperationFinder(const OperationFinder&) = delete;
+  OperationFinder& operator=(const OperationFinder&) = delete;
 
   /// Pass the lines that name the operations of interest, and all `leader` lines, in time order.
   /// Other lines are ignored.

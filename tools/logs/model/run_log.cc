@@ -111,8 +111,7 @@ void RunLog::see_gap(const Step& step) {
     // The line does not say when the server began to drop log lines. So assume that lines may be
     // missing since the server started.
     gaps_.push_back({{started_at_[step.node], step.at}, step.at, step.node});
-  } else if (step.id == Event::started || step.id == Event::listening) {
-    // The server has started. Phase 1 logs no `started` event, so `listening` counts too.
+  } else if (step.id == Event::started) {
     started_at_[step.node] = step.at;
     end_gaps({{0, step.at}, step.at, step.node});
   } else if (step.id == Event::replica_ended ||

@@ -111,10 +111,6 @@ const EventType& type_of(const Step& step) {
   return type == nullptr ? undeclared : *type;
 }
 
-std::optional<std::uint64_t> place_in(const EventType& type, std::string_view fields) {
-  return type.place.empty() ? std::nullopt : number_of(find_field(fields, type.place).value_or(""));
-}
-
 std::uint32_t node_at(OtherEnd end, std::string_view fields) {
   const auto value = [fields](std::string_view name) {
     return find_field(fields, name).value_or("");

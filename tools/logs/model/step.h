@@ -2,7 +2,6 @@
 #pragma once
 
 #include <cstdint>
-#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -58,8 +57,6 @@ StepWindow part_of(StepWindow steps, const Interval& when);
 /// Returns the row of the event table for this step. An event without a row counts as a step inside
 /// one node (EventKind::local).
 const EventType& type_of(const Step& step);
-/// Returns the slot or log index in these fields, if events of this type have one.
-std::optional<std::uint64_t> place_in(const EventType& type, std::string_view fields);
 /// Returns the node that these fields name as the other end of a message, or 0 if they name none.
 std::uint32_t node_at(OtherEnd end, std::string_view fields);
 

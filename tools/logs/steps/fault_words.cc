@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <utility>
 
 #include "common/core/joined.h"
@@ -28,81 +29,62 @@ std::string role_as_noun(Role role) {
                              : std::string{name_of(role)};
 }
 
-FaultSentence sentence_about_links(const Change& change) {
+struct ChangeWords {
+  Change::Kind kind;
+  std::string_view fact;
+  std::string_view advice{};
+};
+
+/// {0} is the node, {1} its role, {2} the start of a sentence about links, and {3} a fault's text.
+const ChangeWords& words_for(const Change& change) {
   using enum Change::Kind;
-  constexpr const char* heal = "`quintet ctl heal` ends it";
-  switch (change.kind) {
-    case cut:
-      return {links_fact(change.links, "cut"), heal};
-    case healing:
-      return {links_fact(change.links, "about to heal")};
-    case healed:
-      return {links_fact(change.links, "healed")};
-    case still_cut:
-      return {"one fault of the network ends, but another still cuts the same links"};
-    case slow:
-      return {links_fact(change.links, "slow"), heal};
-    case fast:
-      return {links_fact(change.links, "fast again")};
-    case storm:
-      return {"a storm delays messages on all links", heal};
-    case storm_over:
-      return {"the storm on the links is over"};
-    default:
-      return {"all links are healed"};
-  }
+  constexpr std::string_view heal = "`quintet ctl heal` ends it";
+  static constexpr ChangeWords all[] = {
+      {up, "node {0} is up"},
+      {down, "node {0} is down", "`quintet ctl restart {0}` starts it"},
+      {paused, "node {0} is paused", "`quintet ctl resume {0}` wakes it"},
+      {resumed, "node {0} is resumed"},
+      {added, "node {0} is a member, with a new disk"},
+      {removed, "node {0} is removed"},
+      {memory_lost, "node {0} has lost all data, which was only in its memory",
+       "phase 3 adds disks"},
+      {data_lost, "node {0} has lost its disk, and all data with it"},
+      {disk_lost, "node {0} has lost its disk", "`quintet ctl kill {0}`, then `replace {0}`"},
+      {disk_damaged, "node {0}: its disk has lost or damaged data"},
+      {disk_full, "node {0}: its disk is full", "free some space on that disk"},
+      {disk_has_room, "node {0}: its disk has space again"},
+      {role_stopped, "node {0}: its {1} stays down", "`quintet ctl restart {0} {1}` starts it"},
+      {role_died, "node {0}: its {1} failed"},
+      {role_born, "node {0}: its {1} restarted"},
+      {cut, "{2}cut", heal},
+      {healing, "{2}about to heal"},
+      {healed, "{2}healed"},
+      {still_cut, "one fault of the network ends, but another still cuts the same links"},
+      {slow, "{2}slow", heal},
+      {fast, "{2}fast again"},
+      {storm, "a storm delays messages on all links", heal},
+      {storm_over, "the storm on the links is over"},
+      {all_healed, "all links are healed"},
+      {fault_begins, "node {0}: a fault begins: {3}"},
+      {fault_ends, "node {0}: a fault ends: {3}"}};
+  static_assert(std::size(all) == static_cast<std::size_t>(fault_ends) + 1);
+  static constexpr ChangeWords all_stopped{role_stopped, "node {0}: its roles stay down",
+                                           "`quintet ctl restart {0} all` starts them"};
+  return change.kind == role_stopped && change.role == Role::all
+             ? all_stopped
+             : *std::ranges::find(all, change.kind, &ChangeWords::kind);
 }
 
 FaultSentence sentence_about(const Change& change) {
-  using enum Change::Kind;
-  const std::string node = fmt::format("node {}", change.node);
-  const auto ctl = [&change](std::string_view verb, std::string_view rest) {
-    return fmt::format("`quintet ctl {} {}{}", verb, change.node, rest);
+  const auto filled = [&change](std::string_view text, std::string_view role) {
+    return fmt::format(fmt::runtime(text), change.node, role, links_fact(change.links, ""),
+                       escaped(change.text));
   };
-  const bool is_all = change.role == Role::all;
-  switch (change.kind) {
-    case up:
-      return {node + " is up"};
-    case down:
-      return {node + " is down", change.ends_by_itself ? "" : ctl("restart", "` starts it")};
-    case paused:
-      return {node + " is paused",
-              change.ends_by_itself ? "it wakes by itself" : ctl("resume", "` wakes it")};
-    case resumed:
-      return {node + " is resumed"};
-    case added:
-      return {node + " is a member, with a new disk"};
-    case removed:
-      return {node + " is removed"};
-    case memory_lost:
-      return {node + " has lost all data, which was only in its memory", "phase 3 adds disks"};
-    case data_lost:
-      return {node + " has lost its disk, and all data with it"};
-    case disk_lost:
-      return {node + " has lost its disk",
-              ctl("kill", fmt::format("`, then `replace {}`", change.node))};
-    case disk_damaged:
-      return {node + ": its disk has lost or damaged data"};
-    case disk_full:
-      return {node + ": its disk is full", "free some space on that disk"};
-    case disk_has_room:
-      return {node + ": its disk has space again"};
-    case role_stopped:
-      return {
-          fmt::format("{}: its {} stay{} down", node, role_as_noun(change.role), is_all ? "" : "s"),
-          ctl("restart",
-              fmt::format(" {}` starts {}", name_of(change.role), is_all ? "them" : "it"))};
-    case role_died:
-      return {fmt::format("{}: its {} failed", node, role_as_noun(change.role))};
-    case role_born:
-      return {fmt::format("{}: its {} restarted", node, role_as_noun(change.role))};
-    case fault_begins:
-    case fault_ends:
-      return {fmt::format("{}: a fault {}: {}", node,
-                          change.kind == fault_begins ? "begins" : "ends", escaped(change.text))};
-    default:
-      return sentence_about_links(change);
-  }
+  const ChangeWords& words = words_for(change);
+  const std::string_view by_itself =
+      change.kind == Change::Kind::paused ? "it wakes by itself" : "";
+  return {filled(words.fact, role_as_noun(change.role)),
+          filled(change.ends_by_itself ? by_itself : words.advice, name_of(change.role))};
 }
 
 FaultSentence sentence_about(const Availability& state) {

@@ -2,7 +2,6 @@
 // cluster cannot recover, and the servers' warnings.
 #pragma once
 
-#include <cstddef>
 #include <cstdint>
 #include <map>
 #include <set>

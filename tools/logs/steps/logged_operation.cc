@@ -4,7 +4,6 @@
 #include <set>
 
 #include "tools/logs/model/operation_finder.h"
-#include "tools/logs/steps/operation_scene.h"
 
 namespace kv::logs {
 namespace {
@@ -78,6 +77,15 @@ void find_steps_of_attempts(OperationSteps& steps) {
 }
 
 }  // namespace
+
+bool is_write_verb(std::string_view verb) {
+  return verb == "put" || verb == "delete" || verb == "cas" || verb == "batch" || verb == "update";
+}
+
+bool is_stores_answer(const Step& answer) {
+  const std::string_view result = field_of(answer, "result");
+  return result == "ok" || result == "not_found" || result == "conflict";
+}
 
 const Step* LoggedAttempt::first(Duty duty, std::string_view round, std::uint32_t node) const {
   const auto found = std::ranges::find_if(lines, [&](const Step* each) {

@@ -53,6 +53,9 @@ struct OperationSteps {
   std::vector<LoggedAttempt> attempts{};  // those that began before the last answer
 };
 
+bool is_write_verb(std::string_view verb);
+/// Whether this `answer` line shows that the store has executed the operation.
+bool is_stores_answer(const Step& answer);
 OperationSteps steps_of(const LoggedOperation& operation, const RunLog& log);
 
 }  // namespace kv::logs

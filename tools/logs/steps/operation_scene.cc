@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <set>
 #include <utility>
-#include <vector>
 
 #include "common/core/text/capitals.h"
 #include "common/core/utf8.h"
@@ -15,10 +14,6 @@ namespace kv::logs {
 namespace {
 
 constexpr std::size_t value_bytes_max = 256;  // clients log values up to the same length
-
-std::string_view verb_of(const Step& request) {
-  return field_of(request, field_of(request, "verb").empty() ? "method" : "verb");
-}
 
 class OperationScene {
  public:
@@ -58,7 +53,7 @@ OperationScene::OperationScene(const LoggedOperation& operation, const RunLog& l
   const Step* const request =
       steps_.call != nullptr || steps_.requests.empty() ? steps_.call : steps_.requests.front();
   if (request != nullptr) {
-    verb_ = verb_of(*request);
+    verb_ = field_of(*request, "verb");
     scene_.writes = is_write_verb(verb_);
     scene_.title = scene_.title.empty() ? title_of(*request) : scene_.title;
   }
@@ -129,7 +124,7 @@ bool OperationScene::is_overwritten(const Step& answer) const {
   const StepWindow after_answer = part_of(steps_.window, {answer.at + 1, operation_.when.end});
   for (const Step& step : after_answer) {
     if (step.node != 0 && step.id == Event::request && step.op != operation_.id &&
-        is_write_verb(verb_of(step)) &&
+        is_write_verb(field_of(step, "verb")) &&
         field_of(step, "key") == field_of(*steps_.requests.front(), "key")) {
       later.insert(step.op);
     } else if (step.id == Event::repetition) {
@@ -238,17 +233,8 @@ Scene OperationScene::make() && {
 
 }  // namespace
 
-bool is_write_verb(std::string_view verb) {
-  return verb == "put" || verb == "delete" || verb == "cas" || verb == "batch" || verb == "update";
-}
-
-bool is_stores_answer(const Step& answer) {
-  const std::string_view result = field_of(answer, "result");
-  return result == "ok" || result == "not_found" || result == "conflict";
-}
-
 std::string title_of(const Step& request) {
-  const std::string_view verb = verb_of(request);
+  const std::string_view verb = field_of(request, "verb");
   std::string title = in_capitals(escaped(verb));
   for (const std::string_view name : {"key", "old", "value"}) {
     const auto field = find_field(request.rest, name);

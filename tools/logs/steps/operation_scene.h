@@ -1,11 +1,8 @@
 // Makes the scene of one operation from the logs.
 #pragma once
 
-#include <cstdint>
 #include <string>
-#include <string_view>
 
-#include "tools/logs/model/run_log.h"
 #include "tools/logs/steps/logged_operation.h"
 #include "tools/logs/steps/scene.h"
 
@@ -15,9 +12,6 @@ namespace kv::logs {
 /// the line of its connection.
 inline constexpr Micros operation_lead = 1'000'000;
 
-bool is_write_verb(std::string_view verb);
-/// Whether this `answer` line shows that the store has executed the operation.
-bool is_stores_answer(const Step& answer);
 /// Returns a title such as "PUT colour blue", from the request line of a client or a server.
 /// Servers log no values, so their titles have "…" instead.
 std::string title_of(const Step& request);

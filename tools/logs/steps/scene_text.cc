@@ -36,12 +36,7 @@ std::string counted(std::uint64_t count, std::string_view noun) {
 }
 
 std::string numbers_of(const NodeSet& nodes, std::uint32_t phase) {
-  std::string text;
-  for (const std::uint32_t node : nodes) {
-    text += text.empty() ? "" : " ";
-    text += node == 0 ? "client" : phase <= 2 ? "server" : std::to_string(node);
-  }
-  return text;
+  return nodes.contains(0) ? "client" : phase <= 2 ? "server" : joined(nodes, " ");
 }
 
 std::string joined_by_colon(const std::string& facts, const std::string& remark) {

@@ -77,7 +77,9 @@ class ServerText {
     std::vector<Record> records{};
   };
 
-  void add(const Step& step, std::string_view word, std::string text);
+  void add(const Step& step, std::string_view word, std::string text) {
+    lines_.emplace(step.at, Line{step.node, word, std::move(text)});
+  }
   void add_once(const Step& step, Line line, std::string_view about, std::uint32_t to = 0);
   void print_until(Micros until);
   std::string title(const Step& step) const;
@@ -114,7 +116,7 @@ void ServerText::learn(const Step& step) {
   Call& call = calls_[step.op];
   const std::string subject = fmt::format("{} {}", field_of(step, "verb"), field_of(step, "key"));
   if (step.author == Author::server && step.duty == Duty::request) {
-    call.asked = field_of(step, "verb").empty() ? "" : title_of(step);
+    call.asked = title_of(step);
     call.typed = call.subject == subject ? call.typed : "";
   } else if (step.author == Author::server) {
     call.results += field_of(step, "result") == "ok" ? 1 : 0;
@@ -131,10 +133,6 @@ void ServerText::learn(const Step& step) {
 }
 
 // --- lines ---------------------------------------------------------------------------------------
-
-void ServerText::add(const Step& step, std::string_view word, std::string text) {
-  lines_.emplace(step.at, Line{step.node, word, std::move(text)});
-}
 
 /// Leaves out the repetition of a line that is `about` the same thing, and joins the messages of a
 /// broadcast in one line.
@@ -271,6 +269,8 @@ void ServerText::tell_log(const Step& step) {
     if (node.runs) {  // a simulated start is a Change
       add(step, "up", "started");
     }
+  } else if (step.id == Event::role_born) {
+    node.applied_before_start = std::max(node.applied, node.applied_before_start);
   } else if (step.id == Event::recovered && count("records") > 0) {
     add(step, "up", fmt::format("has read {} records from its disk", count("records")));
   } else if (step.id == Event::stopped && std::exchange(node.runs, false)) {
@@ -325,7 +325,7 @@ void ServerText::tell_request(const Step& step) {
     add(step, "request",
         title(step) + (text("from").empty() ? "" : ", from " + text("from")) +
             (text("transport").empty() ? "" : " over " + in_capitals(text("transport"))));
-  } else if (step.duty == Duty::answer && calls_.contains(step.op)) {
+  } else if (step.duty == Duty::answer && !calls_[step.op].asked.empty()) {
     tell_answer(step);
   } else if (step.id == Event::dialect_write) {
     add(step, "request", title_of(step) + ", from a client of Redis or memcached");
@@ -356,9 +356,6 @@ void ServerText::tell_answer(const Step& step) {
   Call& call = calls_[step.op];
   const bool is_ok = field_of(step, "result") == "ok";
   const std::string_view verb = field_of(step, "verb");
-  if (call.asked.empty()) {
-    return;  // no client has asked, as when `quintet ctl` reads the server's state
-  }
   if (step.phase <= 2 && is_ok && is_write_verb(verb) &&
       std::exchange(call.executed_at, step.at) < nodes_[step.node].started_at) {
     // Two threads can answer in another order than that in which they held the lock.

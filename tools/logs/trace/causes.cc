@@ -5,13 +5,14 @@
 #include <algorithm>
 #include <functional>
 #include <iterator>
+#include <map>
 #include <numeric>
-#include <optional>
 #include <set>
 #include <utility>
 
 #include "common/core/joined.h"
 #include "common/core/utf8.h"
+#include "tools/logs/model/intervals.h"
 
 namespace kv::logs {
 namespace {
@@ -46,19 +47,10 @@ std::string length_text(Micros micros) {
 }
 
 std::string end_text(const Notable& operation) {
-  switch (operation.status) {
-    case Status::ok:
-    case Status::not_found:
-    case Status::conflict:
-      return "answered " + std::string{name_of(operation.status)};
-    case Status::aborted:
-    case Status::unavailable:
-    case Status::bad_request:
-      return std::string{name_of(operation.status)} + ": certainly not done";
-    case Status::unknown:
-      break;
-  }
-  return "unknown: it may or may not have been executed";
+  const std::string status{name_of(operation.status)};
+  return is_good(operation.status)             ? "answered " + status
+         : operation.status == Status::unknown ? "unknown: it may or may not have been executed"
+                                               : status + ": certainly not done";
 }
 
 /// Returns the key from the operation's description, which has the form "put KEY".
@@ -87,6 +79,62 @@ void add_to(std::vector<Part>& parts, Part part) {
   if (same->why.empty() || part.why_length > same->why_length - part.why_length) {
     same->why = std::move(part.why);
   }
+}
+
+using Stalls = std::vector<Interval>;
+
+bool fill_half_of(const Stalls& times, const Interval& when) {
+  Micros filled = 0;
+  for (auto each = std::ranges::upper_bound(times, when.begin, {}, &Interval::end);
+       each != times.end() && each->begin < when.end; ++each) {
+    filled += std::min(each->end, when.end) - std::max(each->begin, when.begin);
+  }
+  return filled >= (when.end - when.begin) / 2;
+}
+
+/// Returns the times in which all running nodes stalled together, sorted and without overlaps.
+/// Replicas on one machine share its disk and its cores, so during such a stall the node that
+/// answers last is not to blame.
+///
+/// A node stalls while it waits long for its disk, or has a long queue. Its stall counts as shared
+/// if at least one other node runs, and each other running node stalls for at least half of that
+/// time.
+std::vector<Interval> shared_stalls(const Timeline& timeline, std::uint32_t nodes,
+                                    const std::vector<Wait>& waits) {
+  std::map<std::uint32_t, Stalls> stalled;
+  std::map<std::uint32_t, Stalls> down;
+  for (const Wait& wait : waits) {
+    if (wait.kind == Wait::Kind::disk || wait.kind == Wait::Kind::queue) {
+      stalled[wait.node].push_back(wait.when);
+    }
+  }
+  for (const Trouble& trouble : timeline.faults()) {
+    if (trouble.fault.stops_node()) {
+      down[trouble.node].push_back(trouble.when);
+    }
+  }
+  const auto each_stall = stalled;
+  for (auto* const by_node : {&stalled, &down}) {
+    for (auto& [node, times] : *by_node) {
+      times = merged(std::move(times));
+    }
+  }
+  const auto is_shared = [&](const Interval& when) {
+    std::uint32_t stalling = 0;
+    for (const std::uint32_t node : timeline.members_at(when.begin, nodes)) {
+      if (fill_half_of(stalled[node], when)) {
+        ++stalling;
+      } else if (!fill_half_of(down[node], when)) {
+        return false;
+      }
+    }
+    return stalling >= 2;
+  };
+  Stalls shared;
+  for (const auto& [node, stalls] : each_stall) {
+    std::ranges::copy_if(stalls, std::back_inserter(shared), is_shared);
+  }
+  return merged(std::move(shared));
 }
 
 }  // namespace

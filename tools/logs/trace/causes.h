@@ -10,24 +10,12 @@
 #include <set>
 #include <string>
 #include <string_view>
-#include <utility>
 #include <vector>
 
 #include "tools/logs/slow_operations.h"
 #include "tools/logs/trace/operation_way.h"
-#include "tools/logs/trace/trace.h"
 
 namespace kv::logs {
-
-/// Returns the times in which all running nodes stalled together, sorted and without overlaps.
-/// Replicas on one machine share its disk and its cores, so during such a stall the node that
-/// answers last is not to blame.
-///
-/// A node stalls while it waits long for its disk, or has a long queue. Its stall counts as shared
-/// if at least one other node runs, and each other running node stalls for at least half of that
-/// time.
-std::vector<Interval> shared_stalls(const Timeline& timeline, std::uint32_t nodes,
-                                    const std::vector<Wait>& waits);
 
 class Causes {
  public:

@@ -4,12 +4,12 @@
 
 #include <algorithm>
 #include <iterator>
-#include <optional>
 #include <set>
 #include <tuple>
 #include <utility>
 
 #include "common/core/utf8.h"
+#include "tools/logs/model/message.h"
 #include "tools/logs/trace/trace_arrows.h"
 
 namespace kv::logs {
@@ -22,10 +22,10 @@ constexpr Micros trace_lead = 50'000;
 void sort_steps(std::vector<Step>& steps) {
   std::ranges::stable_sort(steps, {}, [](const Step& step) {
     const Duty duty = step.duty;
-    const int rank = duty == Duty::request   ? 0
-                     : duty == Duty::applies ? 2
-                     : duty == Duty::answer  ? 3
-                                             : 1;
+    const int rank = duty == Duty::request                            ? 0
+                     : duty == Duty::applies || step.event == "apply" ? 2
+                     : duty == Duty::answer                           ? 3
+                                                                      : 1;
     return std::tuple{step.at, rank, (step.author == Author::client) == (duty == Duty::answer)};
   });
 }
@@ -35,9 +35,8 @@ void sort_steps(std::vector<Step>& steps) {
 void drop_replays(std::vector<Step>& steps) {
   std::set<std::pair<std::uint32_t, std::uint64_t>> applied;
   std::erase_if(steps, [&applied](const Step& step) {
-    const EventType& type = type_of(step);
-    const auto index = place_in(type, step.rest);
-    return type.duty == Duty::applies && index && !applied.emplace(step.node, *index).second;
+    const std::uint64_t index = places_in(step).last;
+    return step.duty == Duty::applies && index != 0 && !applied.emplace(step.node, index).second;
   });
 }
 
@@ -173,17 +172,6 @@ std::vector<Step> Traces::steps_of(std::string_view op) const {
   return steps;
 }
 
-std::string wrong_clock(const std::vector<Step>& steps) {
-  const auto of_client = [](Duty duty) {
-    return [duty](const Step& step) { return step.author == Author::client && step.duty == duty; };
-  };
-  const auto request = std::ranges::find_if(steps, of_client(Duty::request));
-  const auto answer = std::ranges::find_if(steps, of_client(Duty::answer));
-  return request != steps.end() && answer < request
-             ? "the answer precedes its request: a clock was set back, so the order may be wrong\n"
-             : "";
-}
-
 std::string to_text(const std::vector<Step>& steps, std::uint32_t nodes) {
   std::string text = fmt::format("{:>12}  cl ", "ms");
   for (std::uint32_t node = 1; node <= nodes; ++node) {
@@ -206,7 +194,18 @@ std::string to_text(const std::vector<Step>& steps, std::uint32_t nodes) {
     text += fmt::format("{:>12.3f}  {} {} {}\n", static_cast<double>(step.at - zero) * 1e-3, marks,
                         escaped(step.event), escaped(step.rest));
   }
-  return text + wrong_clock(steps);
+  const auto first = std::ranges::find_if(steps, [](const Step& step) {
+    return step.author == Author::client &&
+           (step.duty == Duty::request || step.duty == Duty::answer);
+  });
+  const bool is_set_back = first != steps.end() && first->duty == Duty::answer &&
+                           std::any_of(first, steps.end(), [](const Step& step) {
+                             return step.author == Author::client && step.duty == Duty::request;
+                           });
+  return text +
+         (is_set_back
+              ? "the answer precedes its request: a clock was set back, so the order may be wrong\n"
+              : "");
 }
 
 }  // namespace kv::logs

@@ -14,7 +14,6 @@
 
 #include "common/core/result.h"
 #include "tools/logs/files/log_lines.h"
-#include "tools/logs/files/log_time.h"
 #include "tools/logs/files/seen_lines.h"
 #include "tools/logs/model/operation_finder.h"
 
@@ -32,8 +31,6 @@ class Traces {
   /// Prepares to trace the operations with the IDs `ops`. Lines of servers of another phase than
   /// `phase` are ignored, unless `phase` is 0.
   explicit Traces(const std::vector<std::string>& ops, std::uint32_t phase = 0);
-  Traces(const Traces&) = delete;
-  Traces& operator=(const Traces&) = delete;
 
   /// Reads each file twice, because any file can have the line that connects an operation to lines
   /// without its ID. Fails if a file can't be read.
@@ -62,11 +59,8 @@ class Traces {
   SeenLines seen_;
 };
 
-/// Formats the steps as text, with a line for each step and a column for each node.
+/// Formats the steps as text, with a line for each step and a column for each node. The text ends
+/// with a warning if a client's answer precedes its request, because a clock was set back.
 std::string to_text(const std::vector<Step>& steps, std::uint32_t nodes);
-
-/// Returns a warning if a client's answer comes before its request, which means that a clock was
-/// set back. Otherwise returns an empty string.
-std::string wrong_clock(const std::vector<Step>& steps);
 
 }  // namespace kv::logs
