@@ -66,6 +66,7 @@ def test_a_failed_request_fills_a_cell_only_if_it_went_to_an_address_of_the_run(
     fails_at(run, server)
     text, data = report_of(box, run)
     assert (data["read_while_down"], "1 operation is left out" in text) == (word, word == "not tried"), text
+    assert bool(data["read_outages"]) == bool(data["reads_asked"]) == (word == "no server"), "the chart agrees"
     assert ("kill 2`, then `GET a`" in text) == (phase == 4), "the cluster has not been asked yet"
 
 

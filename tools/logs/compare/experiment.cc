@@ -127,6 +127,7 @@ Experiment experiment_in(const Group& run) {
   const std::vector<Trouble> down_times = down_times_of(run);
   std::map<std::uint64_t, KeyState> keys;
   Experiment experiment;
+  Micros last_end = INT64_MIN;
   for (const Outcome& operation : operations) {
     KeyState& key = keys[operation.key];
     const bool writes = changes_something(operation.verb);
@@ -139,6 +140,11 @@ Experiment experiment_in(const Group& run) {
       reads_after_restart |= !writes && key.put != nullptr &&
                              Interval{key.put->when.end, operation.when.end}.has(down.restarts_at);
     }
+    if (outcome == Experiment::dead_replica) {
+      experiment.unasked.push_back(
+          {last_end, &operation == &operations.back() ? INT64_MAX : (&operation)[1].when.begin});
+    }
+    last_end = std::max(last_end, operation.when.end);
     const bool has_failed = !is_good(operation.status);
     if (!outcome.empty()) {
       ++(writes ? experiment.writes : experiment.reads)[outcome];

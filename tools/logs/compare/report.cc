@@ -129,22 +129,23 @@ json::array json_of(const std::vector<Interval>& times, const Interval& span) {
 }
 
 /// Adds to `object` the times in which clients sent requests, and the outages. Times in which the
-/// servers logged only a sample of the requests are left out of both lists.
-void add_availability(json::object& object, const Group& group) {
+/// servers logged only a sample, or the user asked only a dead replica, are left out of both lists.
+void add_availability(json::object& object, const Group& group, const Experiment& experiment) {
   const OperationStats& operations = group.operations();
   const Interval span = group.load_span();
   const std::vector<Interval> unseen = group.unseen_times();
+  const std::vector<Interval>& blank = unseen.empty() ? experiment.unasked : unseen;
   const auto asked = [&](const Standstills& requests) {
     std::vector<Interval> times;
     for (const Interval& busy : operations.spans()) {
       std::ranges::copy(requests.asked_within(busy), std::back_inserter(times));
     }
-    return json_of(without(united(std::move(times)), unseen), span);
+    return json_of(without(united(std::move(times)), blank), span);
   };
   object["reads_asked"] = asked(operations.reads());
   object["writes_asked"] = asked(operations.writes());
-  object["read_outages"] = json_of(without(operations.read_outages(), unseen), span);
-  object["write_outages"] = json_of(without(operations.write_outages(), unseen), span);
+  object["read_outages"] = json_of(without(operations.read_outages(), blank), span);
+  object["write_outages"] = json_of(without(operations.write_outages(), blank), span);
   object["unseen"] =
       json_of(without(unseen, {{INT64_MIN, span.begin}, {span.end, INT64_MAX}}), span);
 }
@@ -160,7 +161,7 @@ json::object json_of(const ReportedRun& run) {
   object["nodes"] = group.nodes();
   object["series"] = json_of(series, span);
   object["troubles"] = json_of(group.log().timeline().faults(), span);
-  add_availability(object, group);
+  add_availability(object, group, run.row.experiment);
   json::array leaders;
   for (const auto& [node, election] : group.log().timeline().leaders()) {
     if (span.has(election.end)) {

@@ -194,7 +194,8 @@ std::string figures_of(const Row& row) {
   }
   const std::uint64_t refused = row.aborted + row.unavailable;
   if (refused + row.unknown > 0) {
-    text += fmt::format(" · {} refused, {} ended unknown", refused, row.unknown);
+    text += fmt::format(" · {} {}, {} ended unknown", refused,
+                        row.is_by_hand ? "not done" : "refused", row.unknown);
   }
   return text;
 }
