@@ -108,7 +108,7 @@ Result<> add_usual_operations(logs::ReportedRun& reported, bool draws) {
   }
   logs::Group script{group.name(), close_up_of(group, "_steps")};
   const bool is_demo = group.has_history() && !logs::logs_in(script.folder()).empty();
-  if (const Result<> read = is_demo ? script.read_files() : Result<>{}; !read) {
+  if (Result<> read = is_demo ? script.read_files() : Result<>{}; !read) {
     return read;
   }
   const logs::Group& run = is_demo ? script : group;
