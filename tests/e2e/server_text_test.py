@@ -28,7 +28,8 @@ def test_a_run_leaves_what_each_server_did_for_a_write(box, phase):
     run.type(lead, "PUT colour deep blue")
     run.type(lead, "GET colour", "udp")
     if phase > 2:
-        eventually(lambda: [line for line in run.server_lines() if re.search("event=apply .*verb=put key=colour", line)],
+        applied = re.compile("event=apply .*verb=put key=colour")
+        eventually(lambda: list(filter(applied.search, run.server_lines())),
                    lambda lines: len(lines) == 5, what="not each replica logs the verb and key that it applies")
     assert run.nodes[lead].ask("\x01\x01").startswith("ERROR")
     text = text_at_end(run)
@@ -59,7 +60,8 @@ def test_the_text_has_a_crash_its_election_and_the_catch_up(box, phase):
     run.type(dead, "GET shape")
     text = text_at_end(run)
     assert re.search(rf"node {dead}  down     killed\n.*node {dead}  gap  (.*\n)*.*  leader   wins (.*\n)*"
-                     rf".*node {dead}  up       started\n(.*\n)*.*node {dead}  apply    PUT shape round, caught up\n", text)
+                     rf".*node {dead}  up       started\n(.*\n)*"
+                     rf".*node {dead}  apply    PUT shape round, caught up\n", text)
 
 
 def test_a_log_of_100000_operations_is_told_whole(box):
