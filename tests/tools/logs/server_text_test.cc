@@ -135,7 +135,7 @@ BOOST_AUTO_TEST_CASE(the_text_says_where_a_log_has_a_gap) {
              "node 1  gap      begins: under load, its log skips steps\n"
              "node 1  gap      ends: its log lacks 9 lines of steps\n"
              "node 1  gap      its log has lost 3 earlier lines\n"
-             "node 1  gap      its log has no stop, and may lack its last moments\n"
+             "node 1  gap      its log file has no stop, and may lack its last lines\n"
              "node 1  up       started\n"
              "node 2  up       started\n"
              "node 2  down     stopped\n"

@@ -170,6 +170,9 @@ void ServerText::print_until(Micros until) {
       print({0, "log",
              fmt::format("The date is {}-{:02}-{:02}, and times are in UTC.", int{date.year()},
                          unsigned{date.month()}, unsigned{date.day()})});
+      if (log_.facts().phase >= 4) {
+        print({0, "log", "Not shown: messages that only confirm reads or spread decisions."});
+      }
     }
     print(line);
   }
@@ -248,7 +251,7 @@ void ServerText::tell_changes(const Step& step) {
       lines_.emplace(step.at, std::move(line));
     }
     if (is(down) && std::exchange(node.runs, false)) {
-      lines_.emplace(step.at, Line{change.node, "gap", "its log may lack its last moments"});
+      lines_.emplace(step.at, Line{change.node, "gap", "its log file may lack its last lines"});
     }
     node.records.resize(is(down) ? 0 : node.records.size());
   }
@@ -260,7 +263,7 @@ void ServerText::tell_log(const Step& step) {
   const char* const lines = field_of(step, "of") == "debug" ? "steps" : "requests and answers";
   if (step.id == Event::started || step.id == Event::start) {
     if (node.runs) {
-      add(step, "gap", "its log has no stop, and may lack its last moments");
+      add(step, "gap", "its log file has no stop, and may lack its last lines");
     }
     node = {.runs = step.id == Event::started,
             .started_at = step.at,
@@ -427,7 +430,7 @@ void ServerText::tell_apply(const Step& step) {
   add(step, skipped.empty() ? "apply" : "skip",
       title(step) + (skipped == "repetition" ? ": it was executed earlier"
                      : !skipped.empty()      ? ": its ID is too old, or was used before"
-                     : index <= node.applied_before_start ? ", again after its restart"
+                     : index <= node.applied_before_start ? ", again, from its disk"
                      : first < std::max(node.started_at, step.at - behind_least) ? ", caught up"
                                                                                  : ""));
 }
