@@ -37,7 +37,7 @@ constexpr std::array subcommands = {
     Subcommand{for_course, "ctl",
                "shows and changes a running cluster; injects faults into a local one"},
     Subcommand{for_course, "compare", "compares the logs of several runs"},
-    Subcommand{for_course, "trace", "shows one operation's way through all nodes"},
+    Subcommand{for_course, "trace", "prints what a run's servers did, or one operation's way"},
     Subcommand{for_course, "check", "checks whether recorded histories are linearizable", 2},
     Subcommand{for_course, "judge",
                "plays load and faults on your own program, and judges its answers", 2},

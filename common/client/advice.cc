@@ -58,8 +58,8 @@ std::string advice_no_route() {
 std::string advice_silent(Protocol protocol, std::string_view server) {
   // A port that has accepted a connection is rarely the wrong one.
   return fmt::format(
-      "{} waits for other replicas (quintet ctl status shows which), or is silent, perhaps paused "
-      "(fg, quintet ctl resume){}",
+      "{} is busy or silent, perhaps paused (fg, quintet ctl resume), or in phases 3-5 awaits "
+      "replicas (quintet ctl status){}",
       server, protocol == Protocol::udp ? ". Or check " + port_to_check(protocol, server) : "");
 }
 

@@ -163,6 +163,14 @@ def test_a_cell_counts_different_outcomes_and_a_note_the_failures_at_other_times
     assert max(map(len, text.splitlines())) <= 80
 
 
+def test_the_run_of_a_script_is_named_so_and_its_advice_is_lines_of_a_script(box):
+    run = crashed(box, 5)
+    box.write(f"{run.folder}/script.txt", "PUT k v\n")
+    text = report_of(box, run)[0]
+    assert "by script" in text and "by hand" not in text
+    assert "PUT a 1, KILL, GET a, PUT b 2, RESTART, GET a" in text and "quintet ctl" not in text
+
+
 @pytest.mark.parametrize("phase, tried, steps", [
     (1, [], ["PUT a 1", "quintet ctl kill 1", "GET a", "PUT b 2", "quintet ctl restart 1", "GET a"]),
     (5, [(3000, "get"), (6000, "get")], ["quintet ctl kill 2", "PUT b 2"]),

@@ -306,6 +306,65 @@ def test_the_example_write_names_the_fault_that_it_met_unless_a_write_without_a_
     assert (f"not the usual cost: {words}" in text) != calm_one_follows
 
 
+def test_the_lines_side_by_side_are_of_a_put_that_the_runs_share(box):
+    one, two = Run(box, "phase1_sockets", 1), Run(box, "phase2_rpc", 2)
+    one.ask(1000, key="alone")
+    one.ask(2000, key="colour")
+    two.operations = 10
+    two.ask(5000, key="colour")
+    assert "PUT colour v" in report_of(box, one, two)[1]["shared_write"]["lines"]
+
+
+def raft_run(box):
+    run = Run(box, "phase5_raft", 5)
+    run.cluster(-1, "cluster_started replicas=3")
+    for node in 1, 2, 3:
+        run.server(0, "started steps=yes", node)
+    run.cluster(10, "cluster_ready")
+    run.server(20, "leader term=1 members=1,2,3")
+    run.stop(20_000, 3)
+    return run
+
+
+def exchange(run, ms, request, reply):
+    """Node 1 sends the request to both followers, and gets their replies."""
+    for node in 2, 3:
+        run.server(ms + 0.1, f"send msg={ms + node} to={node} name={request}")
+        run.server(ms + 0.2, f"send msg={ms + 10 * node} to=1 name={reply}", node)
+        run.server(ms + 0.3, f"receive msg={ms + 10 * node} from={node} name={reply}")
+
+
+def test_the_example_write_is_one_that_all_replicas_have_applied(box):
+    run = raft_run(box)
+    for index, key, nodes in (2, "cut", [1]), (3, "whole", [1, 2, 3]):
+        ms = index * 2000
+        op = run.ask(ms, key=key)
+        run.server(ms + 0.05, f"propose op={op} index={index} term=1")
+        exchange(run, ms, f"append_entries first={index} last={index} term=1", f"appended match={index} term=1")
+        run.server(ms + 0.4, f"commit term=1 index={index}")
+        for node in nodes:
+            run.server(ms + 0.5, f"apply op={op} index={index} term=1", node)
+    assert "PUT whole v" in report_of(box, run)[1]["one_write"]["lines"]
+
+
+def test_the_example_read_is_not_one_at_a_replica_that_catches_up(box):
+    run = raft_run(box)
+    for ms, key in (2000, "behind"), (4000, "usual"):
+        run.server(ms - 0.5, f"request op=c.{ms} transport=tcp verb=get key={key}", 2)
+        run.server(ms - 0.4, f"read_query op=c.{ms} to=1", 2)
+        run.server(ms - 0.3, f"send msg={ms} to=1 name=read_query", 2)
+        run.server(ms, f"receive msg={ms} from=2 name=read_query")
+        exchange(run, ms, f"heartbeat term=1 round={ms}", f"appended match=3 term=1 round={ms}")
+        run.server(ms + 0.4, f"send msg={ms + 1} to=2 name=read_grant index=3 term=1")
+        run.server(ms + 0.5, f"receive msg={ms + 1} from=1 name=read_grant index=3 term=1", 2)
+        run.server(ms + 0.6, f"read_grant op=c.{ms} from=1", 2)
+        run.server(ms + 0.7, f"answer op=c.{ms} transport=tcp verb=get result=not_found us=1200", 2)
+    run.server(1999.8, "append_refused term=1 for=1 previous=3 why=mismatch", 2)
+    run.server(1999.9, "send msg=7 to=1 name=appended mismatch=3 term=1 round=1", 2)
+    read = report_of(box, run)[1]["one_read"]
+    assert "GET usual" in read["lines"] and (read["messages"], read["forwarding"], read["fault"]) == (4, 2, "")
+
+
 # --- proofs and the last screen --------------------------------------------------------------------
 
 def forgets(box, folder, phase):

@@ -64,6 +64,19 @@ def test_the_text_has_a_crash_its_election_and_the_catch_up(box, phase):
                      rf".*node {dead}  apply    PUT shape round, caught up\n", text)
 
 
+def test_a_killed_run_leaves_no_text_of_an_earlier_run_but_a_refused_start_keeps_it(box):
+    first = Run(box, 5)
+    text = text_at_end(first)
+    box.quintet("run", "--phase", 5, "--base-port", 0, "--no-such-flag", status=2)
+    assert (first.folder / "server.txt").read_text() == text
+    second = Run(box, 5)
+    second.type(second.lead(), "PUT shape round")
+    second.process.signal(signal.SIGKILL)
+    second.process.wait()
+    assert not (second.folder / "server.txt").exists()
+    assert "request  PUT shape round" in box.quintet("trace", second.folder).out
+
+
 def test_a_log_of_100000_operations_is_told_whole(box):
     (box / "logs").mkdir()
     with open(box / "logs/server-1.log", "w") as log:

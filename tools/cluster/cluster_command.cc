@@ -345,6 +345,11 @@ int Run::fail_to_start(const std::string& why) const {
 }
 
 void Run::on_ready(const std::vector<NodeId>& silent) {
+  // Not earlier, so that a start that fails keeps the text of the last run.
+  if (const Result<> removed = narrator_ ? remove_server_text(cluster_->plan()) : Result<>{};
+      !removed) {
+    warn(settings_, removed.error().message);
+  }
   for (const NodeId node : silent) {
     warn(settings_, cluster::text_of(node) + " cannot serve yet; see " +
                         cluster::log_file(cluster_->plan(), node));

@@ -224,6 +224,13 @@ void Narrator::keep(Output& output, const std::string& text) {
   }
 }
 
+Result<> remove_server_text(const Plan& plan) {
+  const std::string path = fmt::format("{}/{}", plan.dir, logs::server_file_name);
+  std::error_code failure;
+  std::filesystem::remove(path, failure);
+  return failure ? Error{path + " is outdated, but stays: " + failure.message()} : Result<>{};
+}
+
 Result<> leave_server_text(const Plan& plan) {
   // The run's folder can also have the logs of other runs' clients, and of other servers.
   std::vector<std::string> files =

@@ -89,6 +89,10 @@ class Narrator {
   bool last_had_rows_ = false;
 };
 
+/// Removes the server.txt of an earlier run on the same data. If this run is killed, that text
+/// would seem to be its own.
+Result<> remove_server_text(const Plan& plan);
+
 /// Writes the run's server.txt from its logs, and says so at the terminal. Call it after the
 /// cluster's own log is closed.
 Result<> leave_server_text(const Plan& plan);

@@ -21,10 +21,12 @@ BOOST_AUTO_TEST_CASE(the_default_port_of_another_client_is_named) {
              "or start a server (make run, quintet ctl restart)");
 }
 
-BOOST_AUTO_TEST_CASE(a_silent_replica_most_likely_waits_for_the_others) {
+BOOST_AUTO_TEST_CASE(only_a_silent_server_of_phases_3_to_5_is_said_to_wait_for_replicas) {
   for (const Protocol protocol : {Protocol::tcp, Protocol::udp, Protocol::rpc}) {
-    BOOST_TEST(advice_silent(protocol, "host:9")
-                   .starts_with("host:9 waits for other replicas (quintet ctl status"));
+    BOOST_TEST(
+        advice_silent(protocol, "host:9")
+            .starts_with("host:9 is busy or silent, perhaps paused (fg, quintet ctl resume), "
+                         "or in phases 3-5 awaits replicas (quintet ctl status)"));
   }
   BOOST_TEST(advice_silent(Protocol::tcp, "127.0.0.1:1111").size() <= 130U);
 }

@@ -129,6 +129,17 @@ BOOST_AUTO_TEST_CASE(a_read_shows_only_the_heartbeat_round_that_confirms_it) {
   BOOST_TEST(times_in(text, "cost: 3 messages") == 1, text);
 }
 
+BOOST_AUTO_TEST_CASE(a_reads_cost_counts_a_round_that_also_carries_entries) {
+  const std::string text = narrated(
+      {"phase=5 node=1 event=leader term=1 members=1,2,3",
+       "phase=5 node=1 event=request op=c.1 verb=get key=k",
+       "phase=5 node=1 event=send msg=2 to=2 name=append_entries first=3 last=3 term=1 round=9",
+       "phase=5 node=1 event=send msg=3 to=3 name=heartbeat term=1 round=9",
+       "phase=5 node=1 event=receive msg=1 from=3 name=confirmed term=1 round=9",
+       "phase=5 node=1 event=answer op=c.1 verb=get result=not_found"});
+  BOOST_TEST(times_in(text, "cost: 3 messages") == 1, text);
+}
+
 // The list with five members applies from slot 20 on. A lagging node then logs the older list with
 // three members, which must apply only to the slots before 20.
 BOOST_AUTO_TEST_CASE(a_late_line_with_an_old_member_list_changes_no_paxos_voters) {

@@ -102,6 +102,25 @@ BOOST_AUTO_TEST_CASE(a_repeated_write_of_one_server_is_applied_once) {
   BOOST_TEST(has(text, "apply    PUT k blue, in memory\n"), text);
 }
 
+BOOST_AUTO_TEST_CASE(a_request_is_marked_as_repeated_if_its_client_has_sent_the_id_before) {
+  BOOST_TEST(text_of(3, {typed, "node=1 " + asked, "node=2 " + asked}) ==
+             "node 1  request  PUT k blue, from 10.0.0.1:5 over TCP\n"
+             "node 2  request  PUT k blue, repeated with the same ID, from 10.0.0.1:5 over TCP\n");
+  const std::string numbered = "event=request op=.7 verb=get key=k";
+  BOOST_TEST(!has(text_of(3, {"node=1 " + numbered, "node=2 " + numbered}), "repeated"));
+}
+
+BOOST_AUTO_TEST_CASE(a_replay_is_told_after_the_restart_of_a_process_but_not_of_a_role) {
+  const std::string first = "node=1 event=apply op=c.1 slot=1 verb=delete key=a";
+  const std::string second = "node=1 event=apply op=c.2 slot=2 verb=delete key=b";
+  const std::string born = "node=1 event=role_born role=acceptor";
+  const std::string text = text_of(4, {first, born, first, born, first, second});
+  BOOST_TEST(text.find("DELETE a") == text.rfind("DELETE a"), text);
+  BOOST_TEST(has(text, "apply    DELETE b\n"), text);
+  BOOST_TEST(has(text_of(4, {first, born, first, "node=1 event=started", first}),
+                 "started\nnode 1  apply    DELETE a, again, from its disk\n"));
+}
+
 BOOST_AUTO_TEST_CASE(two_threads_apply_their_writes_in_the_order_of_their_locks) {
   const std::string text = text_of(
       2, {typed, asked, "event=request op=d.1 verb=delete key=k", "event=lock op=c.1 shard=3",

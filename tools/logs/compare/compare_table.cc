@@ -149,7 +149,7 @@ std::string experiment_table(const std::vector<Row>& rows) {
     }
   }
   constexpr std::string_view down = "while a server was down";
-  return table_text("by hand",
+  return table_text(std::ranges::all_of(rows, &Row::is_script) ? "by script" : "by hand",
                     {{"", "ops"},
                      {down, "a write"},
                      {down, "a read"},
@@ -162,7 +162,7 @@ std::string experiment_table(const std::vector<Row>& rows) {
 /// runs with replicas if `of_clusters` is true, and otherwise the runs with a single server.
 std::string missing_steps_text(std::vector<Row> rows, bool of_clusters) {
   std::erase_if(rows, [of_clusters](const Row& row) {
-    return row.experiment.is_complete() || row.has_replicas != of_clusters;
+    return row.experiment.is_complete() || row.is_script || row.has_replicas != of_clusters;
   });
   const auto unless_tried = [&rows](Experiment::Cell Experiment::*cell, const std::string& steps) {
     const auto lacks = [cell](const Row& row) {
@@ -193,6 +193,8 @@ std::string by_hand_text(const std::vector<Row>& rows) {
   const auto legend = [&table](std::string_view word, std::string_view meaning) {
     return table.find(word) == table.npos ? "" : fmt::format("  {}: {}.\n", word, meaning);
   };
+  const char* const advice = "add the lines PUT a 1, KILL, GET a, PUT b 2, RESTART, GET a";
+  const auto lacks = [](const Row& row) { return row.is_script && !row.experiment.is_complete(); };
   return table +
          legend("linear", "linearizable, so one order of the operations explains all answers") +
          legend("as expected", "phases 1 and 2 have no disk, so they forget in a crash") +
@@ -200,6 +202,7 @@ std::string by_hand_text(const std::vector<Row>& rows) {
                 "the client asked the one that was down; others may serve") +
          legend("unknown", "the client cannot tell whether that write was done") +
          legend("waited", "the answer came only after the server's restart") +
+         (std::ranges::any_of(rows, lacks) ? legend("not tried", advice) : "") +
          missing_steps_text(rows, false) + missing_steps_text(rows, true);
 }
 

@@ -8,6 +8,7 @@
 #include <boost/json.hpp>
 
 #include "common/core/joined.h"
+#include "common/core/transformed.h"
 #include "common/core/utf8.h"
 #include "tools/logs/compare/run_words.h"
 #include "tools/logs/model/intervals.h"
@@ -304,6 +305,7 @@ bool ReportSubject::is_about(const Group& run) const {
 }
 
 std::string report_json(const std::vector<ReportedRun>& runs, const ReportExtras& extras) {
+  const std::string shared_put = shared_put_of(transformed(runs, &ReportedRun::usual));
   json::array list;
   for (const ReportedRun& run : runs) {
     json::object object = json_of(run);
@@ -318,6 +320,9 @@ std::string report_json(const std::vector<ReportedRun>& runs, const ReportExtras
     object["proof"] = run.around_proof.empty() ? json::value() : proof_json(run);
     object["proof_bars"] = proof_bars_json(run);
     object["one_write"] = usual_json(run.usual.write, run.usual.folder);
+    const auto shared = run.usual.puts.find(shared_put);
+    object["shared_write"] = usual_json(
+        shared == run.usual.puts.end() ? run.usual.write : shared->second, run.usual.folder);
     object["one_read"] = usual_json(run.usual.read, run.usual.folder);
     list.push_back(std::move(object));
   }

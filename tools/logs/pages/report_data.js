@@ -45,7 +45,7 @@
  * @property {string} figures
  * @property {string[]} notes
  * @property {boolean} forgot the server has no disk, and lost data when it was killed
- * @property {boolean} by_hand the operations were typed by hand, so the rates mean nothing
+ * @property {boolean} by_hand the operations were typed by hand or by a script, so the rates mean nothing
  * @property {string} write_while_down in a run by hand, how writes ended while a server was down
  * @property {string} read_while_down
  * @property {string} earlier_write
@@ -56,15 +56,15 @@
 
 /**
  * @typedef {Record<Exclude<keyof typeof columns, "name">, number | null>} Figures
- * @typedef {Timeline & Advice & Figures &
- *           { near: CloseUp[], proof: SpaceTime | null, proof_bars: ProofBars | null,
- *             one_write: UsualOperation | null, one_read: UsualOperation | null }} Run
+ * @typedef {Timeline & Advice & Figures & { near: CloseUp[], proof: SpaceTime | null,
+ *             proof_bars: ProofBars | null, one_write: UsualOperation | null,
+ *             shared_write: UsualOperation | null, one_read: UsualOperation | null }} Run
  * @typedef {Timeline & { words: string, dead: Trouble[] }} Lesson
  */
 
 /** The fields that the table of manually driven runs shows, with their headings. */
 const byHandColumns = {
-  name: "phase, by hand", operations: "operations",
+  name: "phase", operations: "operations",
   write_while_down: "a write while a server was down",
   read_while_down: "a read while a server was down",
   earlier_write: "the earlier write, after its restart" };

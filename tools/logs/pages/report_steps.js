@@ -4,7 +4,7 @@
  * Adds a heading, and a column for each run that has this kind of operation.
  * @param {string} id the ID of the section
  * @param {string} title
- * @param {"one_write" | "one_read"} kind
+ * @param {"shared_write" | "one_write" | "one_read"} kind
  * @param {(operation: UsualOperation) => HTMLElement[]} itemsOf
  */
 function addColumns(id, title, kind, itemsOf) {
@@ -35,7 +35,7 @@ function lineItem(line) {
 }
 
 function addLines() {
-  addColumns("lines", "One write in each phase's server.txt", "one_write",
+  addColumns("lines", "One write in each phase's server.txt", "shared_write",
              ({ lines }) => lines.split("\n").filter(Boolean).map(lineItem));
 }
 
@@ -49,7 +49,7 @@ function stepItems({ steps }) {
 }
 
 function addSteps() {
-  addColumns("steps", "The steps of that write", "one_write", stepItems);
+  addColumns("steps", "The steps of one write", "one_write", stepItems);
   addColumns("steps", "The steps of one read", "one_read", stepItems);
   byId("steps", HTMLElement).append(make("p", "Messages are those between replicas, with late " +
       "answers, but without idle traffic.", "soft small"));

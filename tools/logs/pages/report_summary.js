@@ -43,7 +43,7 @@ function addCards() {
     trust.append("Trust it with ", make("b", run.trust, "trust"), ".");
     advice.append(trust, make("p", run.because));
     if (!run.by_hand) advice.append(make("p", run.figures, "soft"));
-    card.append(name, run.by_hand ? make("div", "By hand: " + run.figures) : fiveNumbers(run), advice);
+    card.append(name, run.by_hand ? make("div", run.figures) : fiveNumbers(run), advice);
     byId("cards", HTMLElement).append(card);
   });
   const ofRuns = runs.flatMap(({ name, verdict, why, notes }) =>

@@ -155,9 +155,6 @@ bool ClaimFinder::add_confirmation(const Interval& when, bool is_granted) {
     Claim& claim = claims.emplace_back(claim_of(message));
     claim.message = asks ? MessageKind::heartbeat : MessageKind::confirmed;
     claim.sender = asks ? Role::leader : Role::follower;
-    // An append_entries that also serves as the heartbeat counts towards the cost of its write, not
-    // of this read.
-    claim.cost = first->kind == MessageKind::heartbeat ? 1 : 0;
     if (!asks && message.arrived_by(when.end)) {
       in_time.insert(message.from);
     } else if (!asks) {

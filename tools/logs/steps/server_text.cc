@@ -59,6 +59,7 @@ class ServerText {
     std::string asked{};    // the server's title
     std::optional<std::string> value{};
     std::uint32_t results = 0;  // how many answers had the result `ok`
+    bool has_arrived = false;   // a request was told; false for a server's number, such as .7
     Micros locked_at = 0;
     Micros executed_at = -1;
   };
@@ -74,6 +75,7 @@ class ServerText {
     Micros synced_at = 0;
     std::uint64_t applied = 0;
     std::uint64_t applied_before_start = 0;
+    std::uint64_t applied_before_role = 0;  // `applied` at the latest restart of a role
     std::vector<Record> records{};
   };
 
@@ -273,7 +275,7 @@ void ServerText::tell_log(const Step& step) {
       add(step, "up", "started");
     }
   } else if (step.id == Event::role_born) {
-    node.applied_before_start = std::max(node.applied, node.applied_before_start);
+    node.applied_before_role = node.applied;
   } else if (step.id == Event::recovered && count("records") > 0) {
     add(step, "up", fmt::format("has read {} records from its disk", count("records")));
   } else if (step.id == Event::stopped && std::exchange(node.runs, false)) {
@@ -325,8 +327,10 @@ void ServerText::tell_request(const Step& step) {
   const auto text = [&step](std::string_view name) { return escaped(text_in(step.rest, name)); };
   if (step.duty == Duty::request && !text("verb").empty()) {
     calls_[step.op].asked = title_of(step);
+    const bool repeats = std::exchange(calls_[step.op].has_arrived, !step.op.starts_with('.'));
     add(step, "request",
-        title(step) + (text("from").empty() ? "" : ", from " + text("from")) +
+        title(step) + (repeats ? ", repeated with the same ID" : "") +
+            (text("from").empty() ? "" : ", from " + text("from")) +
             (text("transport").empty() ? "" : " over " + in_capitals(text("transport"))));
   } else if (step.duty == Duty::answer && !calls_[step.op].asked.empty()) {
     tell_answer(step);
@@ -424,6 +428,9 @@ void ServerText::tell_write(const Step& step) {
 void ServerText::tell_apply(const Step& step) {
   Node& node = nodes_[step.node];
   const std::uint64_t index = places_in(step).last;
+  if (index <= node.applied_before_role) {  // a role's restart makes its replica replay the journal
+    return;
+  }
   const Micros first = first_applied_.try_emplace(index, step.at).first->second;
   const std::string_view skipped = field_of(step, "skipped");
   node.applied = index;

@@ -148,16 +148,20 @@ Result<> add_lines_around(const std::vector<Candidate>& candidates,
   return {};
 }
 
-constexpr int candidate_score_max = 7;
+constexpr int candidate_score_max = 15;
 
-/// Scores how typical an operation is: 4 points if no fault affected it, 2 if it is a PUT or a GET,
-/// and 1 if its client asked the leader or coordinator directly. In phase 2 that point is given for
-/// using RPC instead, because RPC is what the phase teaches.
-int candidate_score(const UsualOperation& usual) {
+/// Scores how typical an operation is: 8 points if no fault affected it, 4 if it is a PUT or a GET,
+/// 2 if no replica's `apply` is missing, and 1 if its client asked the leader or coordinator. In
+/// phase 2 that point is given for using RPC instead, because RPC is what the phase teaches.
+int candidate_score(const UsualOperation& usual, const NodeSet& members) {
   const Scene& scene = usual.scene;
   const bool is_plain = !scene.writes || scene.title.starts_with("PUT ");
   const bool is_direct = scene.phase == 2 ? scene.transport == "RPC" : usual.forwarding == 0;
-  return (usual.fault.empty() ? 4 : 0) + (is_plain ? 2 : 0) + (is_direct ? 1 : 0);
+  const bool is_whole = std::ranges::all_of(members, [&](std::uint32_t node) {
+    return !scene.writes || usual.lines.find(node_text(node) + "  apply  ") != std::string::npos;
+  });
+  const bool is_calm = usual.fault.empty();
+  return (is_calm ? 8 : 0) + (is_plain ? 4 : 0) + (is_whole ? 2 : 0) + (is_direct ? 1 : 0);
 }
 
 /// Whether the message is needed only because the client did not ask the leader or coordinator.
@@ -219,10 +223,9 @@ Result<UsualOperations> usual_operations_in(const std::vector<std::string>& file
       return read.error();
     }
   }
-  if (const Result<> read =
-          candidates.empty() ? Result<>{} : add_lines_around(candidates, files, run);
-      !read) {
-    return read.error();
+  const Result<> kept = candidates.empty() ? Result<>{} : add_lines_around(candidates, files, run);
+  if (!kept) {
+    return kept.error();
   }
   std::ranges::sort(candidates, {}, [](const Candidate& each) {
     return std::tuple{!each.is_calm, each.rank, each.operation.when.begin};
@@ -231,9 +234,10 @@ Result<UsualOperations> usual_operations_in(const std::vector<std::string>& file
   std::size_t lines_tried = 0;
   for (Candidate& each : candidates) {
     std::optional<UsualOperation>& best = each.writes ? usual.write : usual.read;
-    const int best_score = best ? candidate_score(*best) : -1;
     const Interval when = each.operation.when;
-    if (best_score == candidate_score_max || lines_tried > lines_tried_max ||
+    const bool seeks_puts = each.writes && lines_tried < UsualOperations::lines_max;
+    if ((best && best->score == candidate_score_max && !seeks_puts) ||
+        lines_tried > lines_tried_max ||
         run.has_gap(0, {when.begin, when.end + usual_trail_least})) {
       continue;
     }
@@ -246,12 +250,28 @@ Result<UsualOperations> usual_operations_in(const std::vector<std::string>& file
     for (const Claim& claim : found.scene.claims) {
       found.forwarding += is_forwarding(claim) ? claim.cost : 0;
     }
-    if (found.scene.has_cost && candidate_score(found) > best_score) {
-      found.lines = server_text_of(each.operation, run);
+    found.lines = server_text_of(each.operation, run);
+    found.score = candidate_score(found, run.timeline().members_at(when.end, 0));
+    if (found.scene.has_cost && found.scene.title.starts_with("PUT ") &&
+        found.score > usual.puts[found.scene.title].score) {
+      usual.puts[found.scene.title] = found;
+    }
+    if (found.scene.has_cost && (!best || found.score > best->score)) {
       best = std::move(found);
     }
   }
   return usual;
+}
+
+std::string shared_put_of(const std::vector<UsualOperations>& runs) {
+  std::map<std::string, std::pair<int, int>> ranks;  // how many runs, and the sum of their scores
+  for (const UsualOperations& run : runs) {
+    for (const auto& [title, put] : run.puts) {
+      ranks[title] = {ranks[title].first + 1, ranks[title].second + put.score};
+    }
+  }
+  const auto best = std::ranges::max_element(ranks, {}, &decltype(ranks)::value_type::second);
+  return best != ranks.end() && best->second.first > 1 ? best->first : "";
 }
 
 std::string usual_operations_text(const std::vector<UsualOperations>& runs) {
