@@ -1,6 +1,8 @@
 #include "tools/logs/client_log.h"
 
 #include <algorithm>
+#include <array>
+#include <optional>
 #include <utility>
 
 #include "common/kv/names.h"
@@ -21,13 +23,25 @@ sim::HistoryTime history_time(Micros at) {
   return sim::HistoryTime{std::chrono::microseconds{at}};
 }
 
+/// Like find_field() for each of `names`, but faster, because it reads `fields` only once.
+template <std::size_t count>
+auto find_fields(std::string_view fields, const std::string_view (&names)[count]) {
+  std::array<std::optional<std::string_view>, count> values;
+  for (Field field; next_field(fields, field);) {
+    if (const auto* const name = std::ranges::find(names, field.name); name != std::end(names)) {
+      values[static_cast<std::size_t>(name - names)] = field.value;
+    }
+  }
+  return values;
+}
+
 /// Stores a log field's value in `text`, without its quotes and escapes. For a value without
 /// quotes, `text` keeps its buffer, which saves an allocation.
-void assign_unquoted(std::string& text, std::string_view value) {
-  if (value.empty() || value.front() != '"') {
-    text.assign(value);
+void assign_unquoted(std::string& text, std::optional<std::string_view> value) {
+  if (value && value->starts_with('"')) {
+    text = unquoted(*value);
   } else {
-    text = unquoted(value);
+    text.assign(value.value_or(""));
   }
 }
 
@@ -59,43 +73,24 @@ ClientLog::Heard ClientLog::request(Micros at, std::uint64_t line, std::string_v
   }
   Client& asking = client_of(client);
   ClientOperation& open = ended_.mapped();
-  open.known = true;
   open.source = source;
   open.line = line;
   open.client = last_client_;
-  open.operation.key.clear();
-  open.operation.value.clear();
-  open.operation.expected.clear();
   open.operation.client = asking.number;
   open.operation.call = history_time(at);
   open.operation.returned = sim::never_returned;
   open.operation.result = Status::unknown;
-  std::optional<Verb> verb;
-  bool has_key = false;
-  bool has_value = false;
-  ended_.key().clear();
-  Field field;
-  while (next_field(fields, field)) {
-    if (field.name == "op") {
-      assign_unquoted(ended_.key(), field.value);
-    } else if (field.name == "verb") {
-      verb = named<Verb>(field.value);
-    } else if (field.name == "key") {
-      has_key = true;
-      assign_unquoted(open.operation.key, field.value);
-    } else if (field.name == "value") {
-      has_value = true;
-      assign_unquoted(open.operation.value, field.value);
-    } else if (field.name == "old") {
-      assign_unquoted(open.operation.expected, field.value);
-    } else if (field.name == "value_bytes" || field.name == "old_bytes") {
-      has_value |= field.name == "value_bytes";
-      open.known = false;  // the value was too long to be logged
-    }
-  }
+  const auto [op, verb_name, key, value, old, value_bytes, old_bytes] =
+      find_fields(fields, {"op", "verb", "key", "value", "old", "value_bytes", "old_bytes"});
+  const std::optional<Verb> verb = named<Verb>(verb_name.value_or(""));
+  open.known = !value_bytes && !old_bytes;  // otherwise the value was too long to be logged
+  assign_unquoted(ended_.key(), op);
+  assign_unquoted(open.operation.key, key);
+  assign_unquoted(open.operation.value, value);
+  assign_unquoted(open.operation.expected, old);
   const bool writes = verb == Verb::put || verb == Verb::compare_and_set;
-  if (!verb || ended_.key().empty() || (*verb != Verb::ping && *verb != Verb::batch && !has_key) ||
-      (writes && !has_value)) {
+  if (!verb || ended_.key().empty() || (*verb != Verb::ping && *verb != Verb::batch && !key) ||
+      (writes && !value && !value_bytes)) {
     return Heard::not_understood;
   }
   open.operation.verb = *verb;
@@ -111,25 +106,11 @@ ClientLog::Heard ClientLog::request(Micros at, std::uint64_t line, std::string_v
 }
 
 ClientLog::Heard ClientLog::end(Micros at, std::uint64_t line, std::string_view fields) {
-  std::optional<Status> status;
-  std::optional<std::string_view> value;
-  Micros us = 0;
-  bool known = true;
-  op_.clear();
-  Field field;
-  for (std::string_view rest = fields; next_field(rest, field);) {
-    if (field.name == "op") {
-      assign_unquoted(op_, field.value);
-    } else if (field.name == "result") {
-      status = named<Status>(field.value);
-    } else if (field.name == "us") {
-      us = static_cast<Micros>(number_of(field.value).value_or(0));
-    } else if (field.name == "value") {
-      value = field.value;
-    } else if (field.name == "value_bytes") {
-      known = false;
-    }
-  }
+  const auto [op, result, measured, value, value_bytes] =
+      find_fields(fields, {"op", "result", "us", "value", "value_bytes"});
+  const std::optional<Status> status = named<Status>(result.value_or(""));
+  const auto us = static_cast<Micros>(number_of(measured.value_or("")).value_or(0));
+  assign_unquoted(op_, op);
   if (op_.empty() || !status) {
     return Heard::not_understood;
   }
@@ -142,20 +123,20 @@ ClientLog::Heard ClientLog::end(Micros at, std::uint64_t line, std::string_view 
     return Heard::nothing;
   }
   const bool reads = found->second.operation.verb == Verb::get && status == Status::ok;
-  if (reads && known && !value) {  // the line was truncated before its value
+  if (reads && !value_bytes && !value) {  // the line was truncated before its value
     return Heard::not_understood;
   }
   ended_ = open_.extract(found);
   ClientOperation& ended = ended_.mapped();
   latency_ns_ = static_cast<std::uint64_t>(us) * 1000;
-  ended.known &= known;
+  ended.known &= !value_bytes;
   ended.line = line;
   ended.operation.result = *status;
   if (status != Status::unknown) {
     ended.operation.returned = std::max(history_time(at), ended.operation.call);
   }
   if (reads) {
-    assign_unquoted(ended.operation.value, value.value_or(""));
+    assign_unquoted(ended.operation.value, value);
   }
   if (const Micros took = at - micros_of(ended.operation.call);
       took + slewed_max < std::max<Micros>(us, 0)) {

@@ -4,7 +4,6 @@
 #include <cstdint>
 #include <functional>
 #include <map>
-#include <optional>
 #include <string>
 #include <string_view>
 #include <unordered_map>
@@ -76,12 +75,6 @@ class ClientLog {
   std::string finish(const std::function<void(const std::string& op, ClientOperation& open)>& take);
 
  private:
-  struct Hash {
-    using is_transparent = void;
-    std::size_t operator()(std::string_view text) const {
-      return std::hash<std::string_view>{}(text);
-    }
-  };
   /// A result line whose request line has not come yet.
   struct LoneEnd {
     Micros at = 0;
@@ -101,7 +94,7 @@ class ClientLog {
     std::uint64_t sequence = 0;
     Micros at = 0;
   };
-  using Open = std::unordered_map<std::string, ClientOperation, Hash, std::equal_to<>>;
+  using Open = std::unordered_map<std::string, ClientOperation>;
 
   Heard request(Micros at, std::uint64_t line, std::string_view client, std::string_view fields,
                 std::size_t source);

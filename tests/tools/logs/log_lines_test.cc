@@ -41,7 +41,6 @@ BOOST_AUTO_TEST_CASE(
   text += std::string(2'000'000, 'y');
   FileTally tally;
   BOOST_TEST((lengths_of_lines(text, tally) == wanted));
-  BOOST_TEST(tally.bytes == text.size());
   BOOST_TEST(tally.lines == wanted.size());
 }
 

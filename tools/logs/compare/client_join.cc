@@ -7,7 +7,6 @@
 #include "common/checker/plain_history.h"
 #include "common/core/hash.h"
 #include "common/kv/names.h"
-#include "tools/logs/client_log.h"
 #include "tools/logs/files/log_lines.h"
 
 namespace kv::logs {

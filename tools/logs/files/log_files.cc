@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <cctype>
-#include <charconv>
 #include <cstdint>
 #include <filesystem>
 #include <optional>
@@ -19,7 +18,6 @@ namespace fs = std::filesystem;
 
 constexpr std::string_view log_ending = ".LOG";
 constexpr std::string_view history_ending = ".JSONL";
-constexpr std::string_view digits = "0123456789";
 
 /// The parts of a file's name. `TCP.LOG.2.GZ` has the stem `TCP`, the ending `.LOG` and the rest
 /// `.2`.
@@ -31,13 +29,12 @@ struct Name {
 
 bool is_rotated(std::string_view rest) {
   return rest.size() > 1 && (rest.front() == '.' || rest.front() == '-') &&
-         digits.find(rest[1]) != digits.npos &&
+         std::isdigit(static_cast<unsigned char>(rest[1])) != 0 &&
          rest.find_first_not_of("0123456789-_.T", 1) == rest.npos;
 }
 
 /// `name` must be in capitals. The case does not matter, because Windows writes CLIENT.LOG.
 std::optional<Name> parts_of(std::string_view name) {
-  Name parts;
   for (const std::string_view ending : {".GZ", ".ZST", ".XZ", ".BZ2"}) {
     name.remove_suffix(name.ends_with(ending) ? ending.size() : 0);
   }
@@ -46,9 +43,7 @@ std::optional<Name> parts_of(std::string_view name) {
     if (at == name.npos) {
       continue;
     }
-    parts.stem = name.substr(0, at);
-    parts.ending = ending;
-    parts.rest = name.substr(at + ending.size());
+    const Name parts{name.substr(0, at), ending, name.substr(at + ending.size())};
     // No letter or digit may follow the ending, so that a name such as x.logic is rejected.
     if (parts.rest.empty() || std::isalnum(static_cast<unsigned char>(parts.rest.front())) == 0) {
       return parts;
@@ -73,11 +68,8 @@ std::tuple<std::string, std::int64_t, std::string> order_of(const std::string& p
   if (!is_rotated(rest)) {
     return {log, INT64_MAX, rest};
   }
-  std::int64_t number = 0;
-  const auto [end, failure] = std::from_chars(rest.data() + 1, rest.data() + rest.size(), number);
-  const bool counted =
-      failure == std::errc{} && end == rest.data() + rest.size() && number < 10'000;
-  return {log, counted ? -number : 0, rest};
+  const std::optional<std::uint64_t> number = number_of(parts.rest.substr(1));
+  return {log, number && *number < 10'000 ? -static_cast<std::int64_t>(*number) : 0, rest};
 }
 
 }  // namespace

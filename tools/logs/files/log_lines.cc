@@ -4,7 +4,6 @@
 #include <unistd.h>
 
 #include <algorithm>
-#include <array>
 #include <cerrno>
 #include <charconv>
 #include <cstring>
@@ -24,11 +23,8 @@ constexpr std::size_t timestamp_bytes = 27;  // 2026-11-20T12:00:00.123456Z
 
 /// Recognizes gzip, zstd, xz and bzip2 by their first bytes.
 bool is_compressed(std::string_view chunk) {
-  return std::ranges::any_of(std::array<std::string_view, 4>{"\x1f\x8b", "\x28\xb5\x2f\xfd",
-                                                             "\xfd"
-                                                             "7zXZ",
-                                                             "BZh"},
-                             [chunk](std::string_view magic) { return chunk.starts_with(magic); });
+  return chunk.starts_with("\x1f\x8b") || chunk.starts_with("\x28\xb5\x2f\xfd") ||
+         chunk.starts_with("\xfd\x37zXZ") || chunk.starts_with("BZh");
 }
 
 /// Splits text that arrives in chunks into lines. Only a line that spans two chunks is copied.
@@ -89,12 +85,6 @@ class LineSplitter {
   bool overlong_ = false;
 };
 
-/// The text after the first `mark`; empty if there is none.
-std::string_view after_first(char mark, std::string_view text) {
-  const std::size_t at = text.find(mark);
-  return at == std::string_view::npos ? std::string_view{} : text.substr(at + 1);
-}
-
 }  // namespace
 
 Result<> probe_file(const std::string& path) {
@@ -137,7 +127,6 @@ Result<> read_lines(const std::string& path, const std::function<void(std::strin
       break;
     }
     first = false;
-    tally.bytes += chunk.size();
     lines.add(decoder.decode(chunk));
   }
   lines.end();
@@ -191,6 +180,7 @@ std::size_t next_line_in(std::string_view line) {
 
 std::optional<std::int64_t> TimeReader::read(std::string_view line) {
   constexpr std::size_t second_bytes = 19;  // without the fraction
+  constexpr std::size_t fraction_bytes = 6;
   if (line.size() < timestamp_bytes || line[second_bytes] != '.' ||
       line[timestamp_bytes - 1] != 'Z') {
     return std::nullopt;
@@ -204,23 +194,19 @@ std::optional<std::int64_t> TimeReader::read(std::string_view line) {
       return std::nullopt;
     }
   }
-  std::int64_t fraction = 0;
-  for (std::size_t i = second_bytes + 1; i < timestamp_bytes - 1; ++i) {
-    if (line[i] < '0' || line[i] > '9') {
-      return std::nullopt;
-    }
-    fraction = fraction * 10 + (line[i] - '0');
-  }
-  return second_ * 1'000'000 + fraction;
+  const auto fraction = number_of(line.substr(second_bytes + 1, fraction_bytes));
+  return fraction ? std::optional{second_ * 1'000'000 + static_cast<std::int64_t>(*fraction)}
+                  : std::nullopt;
 }
 
 std::string_view fields_of(std::string_view line) {
-  return after_first(' ', after_first(' ', line));
+  take_item(line, ' ');
+  take_item(line, ' ');
+  return line;
 }
 
 std::optional<std::string_view> find_field(std::string_view fields, std::string_view name) {
-  Field field;
-  while (next_field(fields, field)) {
+  for (Field field; next_field(fields, field);) {
     if (field.name == name) {
       return field.value;
     }

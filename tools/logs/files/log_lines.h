@@ -21,7 +21,6 @@ namespace kv::logs {
 inline constexpr std::size_t line_bytes_max = std::size_t{16} * 1024 * 1024;
 
 struct FileTally {
-  std::uint64_t bytes = 0;
   std::uint64_t lines = 0;
   std::uint64_t overlong = 0;
   bool unfinished = false;  // the current line is the last one and has no line end
@@ -73,13 +72,15 @@ struct Field {
   std::string_view name;
   std::string_view value;  // as in the log, with its quotes and escapes
 };
-/// Removes the next field from the front of `fields`. Returns false if no field is left.
-inline bool next_field(std::string_view& fields, Field& field);
 
 /// Decodes a value that append_logfmt_value() wrote.
 std::string unquoted(std::string_view value);
 
 std::optional<std::uint64_t> number_of(std::string_view value);
+/// Parses the number of a node or a phase. Returns 0 if `value` is not a number.
+inline std::uint32_t small_number_of(std::string_view value) {
+  return static_cast<std::uint32_t>(number_of(value).value_or(0));
+}
 
 /// Removes the first item from a list such as "1,2,3", with its separator, and returns the item.
 inline std::string_view take_item(std::string_view& list, char separator) {
@@ -100,7 +101,8 @@ std::string_view json_behind(std::string_view line, std::string_view name);
 /// Returns the value of `name` in a JSON line. The value must be a string without escapes.
 std::string_view json_text_in(std::string_view line, std::string_view name);
 
-// Names and values are short, so this loop is faster than a call to memchr().
+/// Removes the next field from the front of `fields`. Returns false if no field is left. Names and
+/// values are short, so this loop is faster than a call to memchr().
 inline bool next_field(std::string_view& fields, Field& field) {
   const char* at = fields.data();
   const char* const end = at + fields.size();

@@ -5,6 +5,7 @@
 
 #include "common/core/quorum.h"
 #include "common/core/utf8.h"
+#include "common/kv/names.h"
 #include "tools/logs/files/log_lines.h"
 
 namespace kv::logs {
@@ -289,8 +290,6 @@ void ClusterState::on_server_step(const Step& step, Changes& out) {
     take_role(step.node, Role::follower, step.at);
   } else if (is_campaign(step.id, step.rest)) {
     take_role(step.node, Role::candidate, step.at);
-  } else if (step.id == Event::listening) {  // phase 1 logs no `started` event
-    timeline_.add_restart(step.at, step.node);
   } else if (step.id == Event::started) {
     timeline_.add_restart(step.at, step.node);
     take_role(step.node, Role::follower, step.at);
@@ -352,7 +351,7 @@ void ClusterState::on_leader(const Step& step) {
 }
 
 void ClusterState::on_role(const Step& step, bool dies, Changes& out) {
-  const Role role = role_named(field_of(step, "role"));
+  const Role role = named<Role>(field_of(step, "role")).value_or(Role::replica);
   Node& node = nodes_[step.node];
   const bool ends_leader =
       leads(step.node) && !run_.is_leaderless && (role == Role::proposer || role == Role::raft);

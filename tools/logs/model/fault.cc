@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 
+#include "common/kv/names.h"
 #include "tools/logs/files/log_lines.h"
 
 namespace kv::logs {
@@ -12,19 +13,8 @@ namespace {
 constexpr std::array<std::string_view, 12> role_names{
     "replica", "client", "coordinator", "participant", "proposer", "acceptor",
     "learner", "leader", "follower",    "candidate",   "raft",     "all"};
-constexpr std::array<std::string_view, 10> fault_kind_names{
-    "", "crash", "pause", "kill", "cut", "partition", "slow", "storm", "disk", "busy"};
-
-/// Returns the first enumerator if the name is unknown.
-template <typename Enum, std::size_t size>
-Enum enumerator_named(const std::array<std::string_view, size>& names, std::string_view name) {
-  const auto* const found = std::ranges::find(names, name);
-  return static_cast<Enum>(found == names.end() ? 0 : found - names.begin());
-}
-
-std::uint32_t node_named(std::string_view word) {
-  return static_cast<std::uint32_t>(number_of(word).value_or(0));
-}
+constexpr std::array<std::string_view, 8> fault_kind_names{"",    "crash",     "pause", "kill",
+                                                           "cut", "partition", "slow",  "storm"};
 
 }  // namespace
 
@@ -32,22 +22,21 @@ std::string_view name_of(Role role) {
   return role_names.at(static_cast<std::size_t>(role));
 }
 
-Role role_named(std::string_view name) {
-  return enumerator_named<Role>(role_names, name);
-}
-
 Fault fault_in(std::string_view fields) {
   const std::string what = text_in(fields, find_field(fields, "what") ? "what" : "fault");
   std::string_view words = what;  // "kill acceptor of 2"
-  Fault fault{.kind = enumerator_named<Fault::Kind>(fault_kind_names, take_item(words, ' ')),
+  const auto* const kind = std::ranges::find(fault_kind_names, take_item(words, ' '));
+  Fault fault{.kind = static_cast<Fault::Kind>(
+                  kind == fault_kind_names.end() ? 0 : kind - fault_kind_names.begin()),
               .node = static_cast<std::uint32_t>(number_in(fields, "on"))};
   if (fault.kind == Fault::Kind::kill) {
-    fault.role = role_named(find_field(fields, "role").value_or(take_item(words, ' ')));
+    fault.role = named<Role>(find_field(fields, "role").value_or(take_item(words, ' ')))
+                     .value_or(Role::replica);
   }
   for (std::string_view links = find_field(fields, "links").value_or(""); !links.empty();) {
     std::string_view link = take_item(links, ',');
-    const std::uint32_t from = node_named(take_item(link, '>'));
-    if (const std::uint32_t to = node_named(link); from != 0 && to != 0 && from != to) {
+    const std::uint32_t from = small_number_of(take_item(link, '>'));
+    if (const std::uint32_t to = small_number_of(link); from != 0 && to != 0 && from != to) {
       fault.links.emplace(from, to);
     }
   }
@@ -57,7 +46,7 @@ Fault fault_in(std::string_view fields) {
 NodeSet nodes_in_field(std::string_view field) {
   NodeSet nodes;
   while (!field.empty()) {
-    nodes.insert(node_named(take_item(field, ',')));
+    nodes.insert(small_number_of(take_item(field, ',')));
   }
   nodes.erase(0);
   return nodes;

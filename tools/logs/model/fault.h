@@ -29,12 +29,13 @@ enum class Role : std::uint8_t {
   all,
 };
 std::string_view name_of(Role role);
-/// Returns `Role::replica` for an unknown name.
-Role role_named(std::string_view name);
+constexpr Role last_of(Role /*any*/) {
+  return Role::all;
+}
 
 struct Fault {
   enum class Kind : std::uint8_t {
-    other,  // for example a wrong clock
+    other,  // for example a wrong clock or a faulty disk
     crash,
     pause,
     kill,  // kills one role of a node
@@ -42,8 +43,6 @@ struct Fault {
     partition,
     slow,
     storm,
-    disk,
-    busy,
   };
   Kind kind = Kind::other;
   std::uint32_t node = 0;  // 0: the fault names no node
