@@ -1,18 +1,11 @@
 #include "tools/logs/slow_operations.h"
 
 #include <algorithm>
-#include <cstdint>
+#include <functional>
 
 #include "common/core/text/shell_word.h"
 
 namespace kv::logs {
-namespace {
-
-bool faster(const Notable& one, const Notable& other) {
-  return one.latency_ns > other.latency_ns;  // puts the fastest operation on the heap's top
-}
-
-}  // namespace
 
 void SlowOperations::add(const Finished& finished, std::string_view op,
                          const sim::Operation& operation) {
@@ -35,11 +28,11 @@ void SlowOperations::add(const Finished& finished, std::string_view op,
     return failed_.push_back(std::move(notable));
   }
   if (slowest_.size() == slowest_max) {
-    std::ranges::pop_heap(slowest_, faster);
+    std::ranges::pop_heap(slowest_, std::ranges::greater{}, &Notable::latency_ns);
     slowest_.pop_back();
   }
   slowest_.push_back(std::move(notable));
-  std::ranges::push_heap(slowest_, faster);
+  std::ranges::push_heap(slowest_, std::ranges::greater{}, &Notable::latency_ns);
 }
 
 std::vector<Notable> SlowOperations::all() const {

@@ -20,6 +20,7 @@
 #include "phase4_paxos/sim/sim_protocol.h"
 #include "phase5_raft/sim/sim_protocol.h"
 #include "tools/logs/compare/close_up.h"
+#include "tools/logs/trace/causes.h"
 
 namespace kv::logs {
 namespace {
@@ -142,11 +143,15 @@ void play(std::uint32_t phase, const Delay& delay, std::uint64_t seed, const std
   group.end_reading();
   const auto close_ups = look_closely(group, log.operations);
   BOOST_TEST_REQUIRE(close_ups.has_value(), close_ups.error().message);
+  const Causes causes{
+      {group.phase(), group.nodes(), group.log().timeline(), group.doubts(), group.waits()}};
   for (const CloseUp& each : *close_ups) {
+    const std::vector<Part> parts = causes.divide(each.operation, each.steps);
+    const std::uint32_t blamed = parts.empty() ? 0 : parts.front().node;
     ++score.slow;
-    const bool right = log.guilty.contains(each.cause.node);
+    const bool right = log.guilty.contains(blamed);
     score.named += right ? 1 : 0;
-    if (!right && each.cause.node != 0) {
+    if (!right && blamed != 0) {
       score.wrong.push_back(delay.fault + ", seed " + std::to_string(seed) + ": " + each.words);
       BOOST_TEST_MESSAGE("wrong: " << score.wrong.back());
     }

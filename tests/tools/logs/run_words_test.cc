@@ -9,7 +9,7 @@ namespace {
 /// Returns the row of a linearizable run with three replicas and two seconds of faults.
 Row replicated(double without_writes_s) {
   Row row{.name = "phase5_raft", .operations = 10};
-  row.elections = 1;
+  row.has_replicas = true;
   row.troubled_s = 2;
   row.outages_with_writes = row.outages_survived = 1;
   row.wrote_without_replica = row.read_after_crash = true;
@@ -53,7 +53,7 @@ BOOST_AUTO_TEST_CASE(a_run_without_faults_or_without_a_verdict_gets_no_recommend
 BOOST_AUTO_TEST_CASE(
     after_a_crash_loses_data_only_a_single_server_is_still_recommended_for_caches) {
   Row one = replicated(1.5);
-  one.elections.reset();
+  one.has_replicas = false;
   BOOST_TEST(says(advice_of(one), "one process", "no copy"));
   one.linearizable.verdict = Verdict::no;
   one.went_down = true;

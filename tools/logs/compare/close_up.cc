@@ -6,6 +6,7 @@
 #include <string_view>
 #include <utility>
 
+#include "common/core/transformed.h"
 #include "common/kv/names.h"
 #include "tools/logs/files/log_files.h"
 #include "tools/logs/trace/causes.h"
@@ -60,10 +61,8 @@ Notable seen_by_servers(const std::string& op, const std::vector<Step>& steps) {
 
 Result<std::vector<CloseUp>> look_closely(const Group& run, const std::vector<Notable>& operations,
                                           std::optional<Micros> zero) {
-  std::vector<std::string> ops;
-  for (const Notable& each : operations) {
-    each.op.empty() ? void() : ops.push_back(each.op);
-  }
+  std::vector<std::string> ops = transformed(operations, &Notable::op);
+  std::erase(ops, "");
   Traces traces{ops, run.phase()};
   if (!ops.empty()) {
     if (const Result<> read = traces.read(logs_among(run.files().readable)); !read) {
@@ -80,9 +79,7 @@ Result<std::vector<CloseUp>> look_closely(const Group& run, const std::vector<No
   for (const Notable& each : operations) {
     std::vector<Step> steps = traces.steps_of(each.op);
     Notable known = each.what.empty() ? seen_by_servers(each.op, steps) : each;
-    const std::vector<Part> parts = causes.divide(known, steps);
     close_ups.push_back({.operation = known,
-                         .cause = parts.empty() ? Part{} : parts.front(),
                          .words = causes.explain(known, steps),
                          .command = each.op.empty() ? "" : trace_command_for(run.folder(), each.op),
                          .nodes = run.nodes(),

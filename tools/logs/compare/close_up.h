@@ -10,14 +10,12 @@
 
 #include "common/core/result.h"
 #include "tools/logs/compare/compare_group.h"
-#include "tools/logs/trace/operation_way.h"
 #include "tools/logs/trace/trace.h"
 
 namespace kv::logs {
 
 struct CloseUp {
   Notable operation;
-  Part cause;           // the longest of the operation's waits, and its reason
   std::string words;    // a description of all waits of the operation
   std::string command;  // the command that prints its trace; empty if the operation has no ID
   std::uint32_t nodes = 1;

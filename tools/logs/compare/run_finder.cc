@@ -307,11 +307,11 @@ void RunFinder::describe_servers(RunShare& share, const ClientJoin::Servers& ser
     }
   }
   add_foreign_writes(servers, share);
-  if (servers.lives.stores() > 1) {
+  if (share.store_starts.size() > 1) {
     found_.notes.push_back(
         fmt::format("{}: its servers started {} times with an empty store or with other data; each "
                     "store is judged alone",
-                    share.name, servers.lives.stores()));
+                    share.name, share.store_starts.size()));
   }
 }
 

@@ -9,10 +9,6 @@ std::string times_text(std::uint64_t count) {
   return count == 1 ? "once" : std::to_string(count) + " times";
 }
 
-bool is_one_process(const Row& row) {
-  return !row.has_replicas && !row.elections;
-}
-
 bool writes_stopped(const Row& row) {
   return row.majority_stood_still || 2 * row.outages_survived < row.outages_with_writes;
 }
@@ -83,7 +79,7 @@ Advice advice_of_right_answers(const Row& row) {
                               times_text(row.acceptors_failed)),
             "no replica or link failed under load"};
   }
-  if (is_one_process(row)) {
+  if (!row.has_replicas) {
     return {"data that may depend on one process",
             "Every answer was right, but there is no copy on another server that could take over" +
                 (stopped.empty() ? "." : ": writes were impossible" + stopped + ".")};
@@ -101,7 +97,7 @@ Advice advice_of_right_answers(const Row& row) {
 constexpr std::uint32_t last_phase_in_memory = 2;
 
 bool keeps_data_in_memory(const Row& row) {
-  return is_one_process(row) && row.phase <= last_phase_in_memory;
+  return !row.has_replicas && row.phase <= last_phase_in_memory;
 }
 
 std::string speed_text(const Row& row, const Speed& speed, std::string_view what) {

@@ -6,7 +6,8 @@
 #include <cstdlib>
 #include <filesystem>
 #include <iterator>
-#include <numeric>
+
+#include <boost/pending/disjoint_sets.hpp>
 
 #include "common/os/log.h"
 #include "tools/logs/compare/server_totals.h"
@@ -36,8 +37,7 @@ std::string folder_above(const std::string& data) {
 }
 
 void take_addresses(ServerLife& life, std::string_view fields) {
-  Field field;
-  while (next_field(fields, field)) {
+  for (Field field; next_field(fields, field);) {
     std::string value = unquoted(field.value);
     if (const std::size_t rpc = value.rfind(" rpc="); rpc != std::string::npos) {
       // A replica's `ready` line ends with its RPC address, so keep only that part.
@@ -48,11 +48,6 @@ void take_addresses(ServerLife& life, std::string_view fields) {
       life.doors.emplace_back(field.name == "at" ? "rpc" : field.name);
     }
   }
-}
-
-void take_start(ServerLife& life, std::string_view fields) {
-  const std::filesystem::path data = text_in(fields, "data");
-  life.data = data.empty() ? "" : (data / "").lexically_normal().parent_path().string();
 }
 
 }  // namespace
@@ -105,8 +100,7 @@ Micros ServerLives::latest_end_of(const ServerLife& life) const {
 
 void ServerLives::add_lives(const LogWriterName& writer, Lines& lines, bool durable) {
   std::ranges::sort(lines.events);
-  const auto copies = std::unique(lines.events.begin(), lines.events.end());
-  lines.events.erase(copies, lines.events.end());
+  lines.events.erase(std::unique(lines.events.begin(), lines.events.end()), lines.events.end());
   std::ranges::sort(lines.times);
   std::vector<ServerLife> lives{{.writer = writer, .when = {lines.times.front(), 0}}};
   bool has_door = false;
@@ -117,7 +111,7 @@ void ServerLives::add_lives(const LogWriterName& writer, Lines& lines, bool dura
     if (failed) {
       continue;  // the start failed, usually because the previous process still had the ports
     }
-    // Phase 1 logs no `started` event: its first line says where it listens.
+    // Each process listens once, so that line shows a start whose `started` line was missed.
     const bool is_door = event.kind == Event::listening && find_field(event.fields, "tcp");
     if (event.kind == Event::started || (is_door && (has_door || !lives.back().start_logged))) {
       if (lives.back().when.begin == event.at) {
@@ -129,7 +123,8 @@ void ServerLives::add_lives(const LogWriterName& writer, Lines& lines, bool dura
     has_door |= is_door;
     ServerLife& life = lives.back();
     if (event.kind == Event::started) {
-      take_start(life, event.fields);
+      const std::filesystem::path data = text_in(event.fields, "data");
+      life.data = data.empty() ? "" : (data / "").lexically_normal().parent_path().string();
     } else if (event.kind == Event::listening) {
       take_addresses(life, event.fields);
     } else if (event.kind == Event::recovered) {
@@ -169,28 +164,17 @@ void ServerLives::number_stores(bool durable) {
       }
     }
   }
-  // A union-find structure. For each life (server process), `earlier` holds the index of an earlier
-  // life that served the same store, or else the life's own index.
-  std::vector<std::size_t> earlier(lives_.size());
-  std::iota(earlier.begin(), earlier.end(), 0);
-  const auto first_of = [&earlier](std::size_t life) {
-    while (earlier[life] != life) {
-      life = earlier[life] = earlier[earlier[life]];
-    }
-    return life;
-  };
-  const auto unite = [&](std::size_t one, std::size_t other) {
-    const auto [first, second] = std::minmax({first_of(one), first_of(other)});
-    earlier[second] = first;
-  };
+  boost::disjoint_sets_with_storage<> same_store{lives_.size()};
   for (std::size_t i = 0; i < lives_.size(); ++i) {
-    unite(i, predecessor_of(i, durable).value_or(i));
+    same_store.union_set(i, predecessor_of(i, durable).value_or(i));
     for (std::size_t j = 0; j < i; ++j) {
-      unite(i, serve_together(lives_[j], lives_[i]) ? j : i);
+      same_store.union_set(i, serve_together(lives_[j], lives_[i]) ? j : i);
     }
   }
+  std::map<std::size_t, std::uint32_t> stores;  // the number of each set, in the order of time
   for (std::size_t i = 0; i < lives_.size(); ++i) {
-    lives_[i].store = first_of(i) == i ? stores_++ : lives_[first_of(i)].store;
+    const auto next = static_cast<std::uint32_t>(stores.size());
+    lives_[i].store = stores.try_emplace(same_store.find_set(i), next).first->second;
   }
 }
 

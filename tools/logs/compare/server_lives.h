@@ -52,7 +52,6 @@ class ServerLives {
 
   /// Returns all lives, sorted by their starts.
   const std::vector<ServerLife>& all() const { return lives_; }
-  std::uint32_t stores() const { return stores_; }
   /// Returns the sorted times in which all servers were stopped on purpose, or not yet started.
   std::vector<Interval> switched_off() const;
   /// `quintet cluster` logs each start and end of its servers. For servers that were started by
@@ -89,7 +88,6 @@ class ServerLives {
   /// Pairs of data folders that must belong to different clusters, because the same node number ran
   /// in both at the same time.
   std::vector<std::pair<std::string, std::string>> rivals_;
-  std::uint32_t stores_ = 0;
 };
 
 }  // namespace kv::logs

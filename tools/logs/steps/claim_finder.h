@@ -72,7 +72,7 @@ class ClaimFinder {
   void add_vote(const Message& vote, const std::vector<Message>& items,
                 const LoggedAttempt& attempt);
   void add_outcome(const Step& decision, const std::vector<Message>& items,
-                   const LoggedAttempt& attempt);
+                   const LoggedAttempt& attempt, NodeSet unsure);
   bool is_on_disk(const Message& reply, const Step* record);
 
   // round_claims.cc: Paxos and Raft

@@ -10,16 +10,13 @@
 namespace kv::logs {
 namespace {
 
-bool has_all(const NodeSet& nodes, const NodeSet& part) {
-  return std::ranges::includes(nodes, part);
-}
-
 bool can_join(const SceneRow& row, const SceneRow& other) {
   if (row.name != other.name || row.facts != other.facts || row.remark != other.remark ||
       row.round != other.round || row.attempt != other.attempt || row.is_late != other.is_late) {
     return false;
   }
-  const bool leaves_with_it = other.at - row.at < broadcast_time_max || has_all(row.to, other.to);
+  const bool leaves_with_it =
+      other.at - row.at < broadcast_time_max || std::ranges::includes(row.to, other.to);
   return row.to == other.to || (row.from == other.from && row.from.size() == 1 && leaves_with_it);
 }
 
@@ -144,7 +141,8 @@ void add_row(std::vector<SceneRow>& rows, SceneRow row) {
     rows.push_back(std::move(row));
     return;
   }
-  const bool is_copy = has_all(same->from, row.from) && has_all(same->to, row.to);
+  const bool is_copy =
+      std::ranges::includes(same->from, row.from) && std::ranges::includes(same->to, row.to);
   same->resent += is_copy ? row.messages : row.resent;
   same->messages += row.messages;
   same->sender = same->sender == row.sender ? row.sender : Role::replica;

@@ -35,6 +35,12 @@ std::string counted(std::uint64_t count, std::string_view noun) {
   return fmt::format("{} {}{}", count, noun, count == 1 ? "" : "s");
 }
 
+/// Returns a line such as "cost: 8 messages between replicas, 5 syncs".
+std::string cost_line(std::uint32_t messages, std::uint32_t syncs) {
+  return fmt::format("  cost: {} between replicas, {}\n", counted(messages, "message"),
+                     counted(syncs, "sync"));
+}
+
 std::string numbers_of(const NodeSet& nodes, std::uint32_t phase) {
   return nodes.contains(0) ? "client" : phase <= 2 ? "server" : joined(nodes, " ");
 }
@@ -137,10 +143,6 @@ NodeSet take_numbers(std::string_view& text) {
 
 }  // namespace
 
-std::string cost_text(const Scene& scene) {
-  return counted(scene.messages, "message") + " between replicas, " + counted(scene.syncs, "sync");
-}
-
 std::string rows_text(const std::vector<SceneRow>& rows, std::uint32_t phase, std::size_t width) {
   std::string text;
   for (const SceneRow& row : rows) {
@@ -156,9 +158,8 @@ std::string terminal_text(const Scene& scene, std::size_t width) {
     return wrapped(time, scene.title + scene.postscript, time.size(), columns.end);
   }
   std::string text = title_lines(scene, location_text_of(scene), columns, width != 0);
-  const std::vector<SceneRow> rows = rows_of(scene);
   const bool is_sent_again = std::ranges::count(scene.claims, Fact::resend, &Claim::fact) > 0;
-  for (const SceneRow& row : rows) {
+  for (const SceneRow& row : rows_of(scene)) {
     // Phases 3 to 5 hide the row of the client's request, unless the client resent it. The title
     // already names the node, and these phases teach what happens after the request.
     if (scene.phase <= 2 || row.name != "request" || is_sent_again) {
@@ -166,7 +167,7 @@ std::string terminal_text(const Scene& scene, std::size_t width) {
     }
   }
   text += left_out_line(scene);
-  return scene.has_cost && scene.phase > 2 ? text + "  cost: " + cost_text(scene) + "\n" : text;
+  return scene.has_cost && scene.phase > 2 ? text + cost_line(scene.messages, scene.syncs) : text;
 }
 
 // --- steps.txt -----------------------------------------------------------------------------------
@@ -281,16 +282,16 @@ std::string StepsText::text_of_rows(const Scene& scene) const {
     text += line.remark.empty() ? "" : wrapped("      ", line.remark, 6, columns_max);
   }
   text += left_out_line(scene);
-  Scene without_copies{.title = {}, .syncs = scene.syncs};
+  std::uint32_t without_copies = 0;
   for (const SceneRow& row : rows_of(scene)) {
     // A row without a receiver holds the messages with which blocked participants of 2PC ask each
     // other for the decision. Their number differs from run to run, so the cost is left out.
     if (row.to.empty() && row.messages > 0) {
       return text;
     }
-    without_copies.messages += row.messages - row.resent;
+    without_copies += row.messages - row.resent;
   }
-  return scene.has_cost ? text + "  cost: " + cost_text(without_copies) + "\n" : text;
+  return scene.has_cost ? text + cost_line(without_copies, scene.syncs) : text;
 }
 
 std::string StepsText::of(const Scene& scene) {

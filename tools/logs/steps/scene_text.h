@@ -21,9 +21,6 @@ std::string terminal_text(const Scene& scene, std::size_t width = 0);
 /// Like terminal_text(), but formats only these rows.
 std::string rows_text(const std::vector<SceneRow>& rows, std::uint32_t phase, std::size_t width);
 
-/// Returns a text such as "8 messages between replicas, 5 syncs".
-std::string cost_text(const Scene& scene);
-
 /// Formats the scenes of one run so that another run of the same operations gives the same text.
 /// The text has no times or IDs, names nodes by their roles, and joins replies in one row,
 /// regardless of their order. Resent messages are neither shown nor counted in the cost.

@@ -93,14 +93,14 @@ void ClaimFinder::add_transaction(const LoggedAttempt& attempt) {
     add_silent(asked, voters, {.at = until, .sender = Role::participant, .shown_at = until - 1});
   }
   if (decision != nullptr) {
-    add_outcome(*decision, items, attempt);
+    add_outcome(*decision, items, attempt, std::move(asked));
   }
 }
 
 /// Adds the decision. An abort needs no record at the coordinator, and is certain once all other
-/// replicas have recorded it.
+/// replicas have recorded it. `unsure` starts with the replicas that were asked to vote.
 void ClaimFinder::add_outcome(const Step& decision, const std::vector<Message>& items,
-                              const LoggedAttempt& attempt) {
+                              const LoggedAttempt& attempt, NodeSet unsure) {
   const bool commits = field_of(decision, "decision") == "commit";
   const Message* const told = first_of(items, [&decision](const Message& item) {
     return item.kind == MessageKind::commit && item.from == decision.node;
@@ -118,12 +118,6 @@ void ClaimFinder::add_outcome(const Step& decision, const std::vector<Message>& 
     return step.node != 0 && step.duty == Duty::answer && step.op == scene_.op &&
            field_of(step, "result") == "unknown";
   });
-  NodeSet unsure;
-  for (const Message& item : items) {
-    if (item.kind == MessageKind::vote_request) {
-      unsure.insert(item.to);
-    }
-  }
   for (const Message& item : items) {
     if (item.kind == MessageKind::ack && item.arrived_at) {
       unsure.erase(item.from);

@@ -3,10 +3,8 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <functional>
 #include <iterator>
 #include <map>
-#include <numeric>
 #include <set>
 #include <utility>
 
@@ -28,10 +26,6 @@ constexpr std::string_view raft_leader_rule =
     "only a leader takes writes, and a majority must elect it: Raft, 5.2";
 constexpr std::string_view doubt_rule =
     "a replica that has voted yes must wait for the outcome: Mohan, Lindsay and Obermarck 1986";
-
-bool lasts_at(const Interval& when, Micros at) {
-  return when.begin <= at && at < when.end;
-}
 
 /// Formats a time since the start of the run. The time can be negative, because a fault, or the
 /// request of a client without a log, can precede that start.
@@ -81,9 +75,7 @@ void add_to(std::vector<Part>& parts, Part part) {
   }
 }
 
-using Stalls = std::vector<Interval>;
-
-bool fill_half_of(const Stalls& times, const Interval& when) {
+bool fill_half_of(const std::vector<Interval>& times, const Interval& when) {
   Micros filled = 0;
   for (auto each = std::ranges::upper_bound(times, when.begin, {}, &Interval::end);
        each != times.end() && each->begin < when.end; ++each) {
@@ -101,11 +93,12 @@ bool fill_half_of(const Stalls& times, const Interval& when) {
 /// time.
 std::vector<Interval> shared_stalls(const Timeline& timeline, std::uint32_t nodes,
                                     const std::vector<Wait>& waits) {
-  std::map<std::uint32_t, Stalls> stalled;
-  std::map<std::uint32_t, Stalls> down;
+  std::map<std::uint32_t, std::vector<Interval>> stalled;
+  std::map<std::uint32_t, std::vector<Interval>> down;
+  std::vector<Interval> stalls;
   for (const Wait& wait : waits) {
     if (wait.kind == Wait::Kind::disk || wait.kind == Wait::Kind::queue) {
-      stalled[wait.node].push_back(wait.when);
+      stalled[wait.node].push_back(stalls.emplace_back(wait.when));
     }
   }
   for (const Trouble& trouble : timeline.faults()) {
@@ -113,7 +106,6 @@ std::vector<Interval> shared_stalls(const Timeline& timeline, std::uint32_t node
       down[trouble.node].push_back(trouble.when);
     }
   }
-  const auto each_stall = stalled;
   for (auto* const by_node : {&stalled, &down}) {
     for (auto& [node, times] : *by_node) {
       times = merged(std::move(times));
@@ -130,21 +122,17 @@ std::vector<Interval> shared_stalls(const Timeline& timeline, std::uint32_t node
     }
     return stalling >= 2;
   };
-  Stalls shared;
-  for (const auto& [node, stalls] : each_stall) {
-    std::ranges::copy_if(stalls, std::back_inserter(shared), is_shared);
-  }
-  return merged(std::move(shared));
+  std::erase_if(stalls, [&](const Interval& when) { return !is_shared(when); });
+  return merged(std::move(stalls));
 }
 
 }  // namespace
 
 // --- the state of the cluster --------------------------------------------------------------------
 
-Causes::Causes(Run run) : run_(std::move(run)), troubles_(run_.timeline.troubles()) {
-  for (const Interval& when : shared_stalls(run_.timeline, run_.nodes, run_.waits)) {
-    stalls_.push_back({when});
-  }
+Causes::Causes(Run run) : run_(std::move(run)) {
+  stalls_ = shared_stalls(run_.timeline, run_.nodes, run_.waits);
+  events_ = {run_.timeline.troubles(), {}, run_.doubts, run_.waits};
   if (run_.phase >= 4) {
     find_elections();
   }
@@ -163,7 +151,7 @@ void Causes::find_elections() {
     }
     election.what +=
         node_text(next.node) + " led from " + at_text(next.election.end - run_.zero) + " on";
-    elections_.push_back(std::move(election));
+    events_.elections.push_back(std::move(election));
     last = next;
   }
 }
@@ -173,7 +161,7 @@ void Causes::find_elections() {
 /// over by then, because the other nodes notice it late.
 const Trouble* Causes::trouble_of_leader(const Leadership& leader, Micros campaign) const {
   const Trouble* latest = nullptr;
-  for (const Trouble& trouble : troubles_) {
+  for (const Trouble& trouble : events_.troubles) {
     const bool ends_it = trouble.fault.stops_node() || trouble.fault.kills(Role::proposer) ||
                          trouble.fault.kills(Role::raft) || trouble.fault.kills(Role::leader);
     const bool meant =
@@ -189,11 +177,9 @@ const Trouble* Causes::trouble_of_leader(const Leadership& leader, Micros campai
 
 bool Causes::keeps_from_majority(const Trouble& trouble, std::uint32_t node) const {
   const NodeSet members = run_.timeline.members_at(trouble.when.begin, run_.nodes);
-  std::size_t reached = 0;
-  for (const std::uint32_t other : members) {
-    reached += trouble.fault.is_between(node, other) ? 0 : 1;
-  }
-  return trouble.fault.kind == Fault::Kind::partition && 2 * reached <= members.size();
+  const auto reaches = [&](std::uint32_t other) { return !trouble.fault.is_between(node, other); };
+  const auto reached = std::ranges::count_if(members, reaches);
+  return trouble.fault.kind == Fault::Kind::partition && 2 * reached <= std::ssize(members);
 }
 
 std::uint32_t Causes::leader_at(Micros at) const {
@@ -203,21 +189,15 @@ std::uint32_t Causes::leader_at(Micros at) const {
   return next == leaders.begin() ? 0 : std::prev(next)->node;
 }
 
-Causes::Meanwhile Causes::during(const Interval& when) const {
-  Meanwhile meanwhile;
-  const auto pick = [&when](const auto& from, auto& to) {
-    for (const auto& each : from) {
-      if (each.when.begin < when.end && each.when.end > when.begin) {
-        to.push_back(&each);
-      }
-    }
+Causes::Events Causes::Events::during(const Interval& when) const {
+  const auto pick = [&when]<typename Item>(const std::vector<Item>& all) {
+    std::vector<Item> some;
+    std::ranges::copy_if(all, std::back_inserter(some), [&when](const Item& each) {
+      return each.when.begin < when.end && each.when.end > when.begin;
+    });
+    return some;
   };
-  pick(troubles_, meanwhile.troubles);
-  pick(elections_, meanwhile.elections);
-  pick(run_.doubts, meanwhile.doubts);
-  pick(run_.waits, meanwhile.waits);
-  pick(stalls_, meanwhile.stalls);
-  return meanwhile;
+  return {pick(troubles), pick(elections), pick(doubts), pick(waits)};
 }
 
 std::string Causes::interval_text(const Interval& when) const {
@@ -243,19 +223,16 @@ std::string Causes::state_of(const Trouble& trouble) const {
 /// empty string if the logs show no reason.
 std::string Causes::reason(const Moment& moment, std::uint32_t waits,
                            std::uint32_t for_node) const {
-  for (const Trouble* const trouble : moment.meanwhile.troubles) {
-    const Fault& fault = trouble->fault;
+  for (const Trouble& trouble : moment.now.troubles) {
+    const Fault& fault = trouble.fault;
     const bool of_link = fault.kind != Fault::Kind::partition && fault.is_between(waits, for_node);
-    const bool of_role = trouble->node == for_node && fault.kind == Fault::Kind::kill;
-    if (!lasts_at(trouble->when, moment.at) || for_node == 0) {
-      continue;
-    }
+    const bool of_node = fault.kind == Fault::Kind::kill || fault.stops_node();
     if (of_link) {
       return ": the link between them was " + std::string{fault.cuts() ? "cut " : "slow "} +
-             interval_text(trouble->when);
+             interval_text(trouble.when);
     }
-    if (of_role || (trouble->node == for_node && trouble->fault.stops_node())) {
-      return ": " + node_text(for_node) + " " + state_of(*trouble);
+    if (of_node && for_node != 0 && trouble.node == for_node) {
+      return ": " + node_text(for_node) + " " + state_of(trouble);
     }
   }
   return disk_reason(moment, for_node);
@@ -263,9 +240,9 @@ std::string Causes::reason(const Moment& moment, std::uint32_t waits,
 
 std::set<std::uint32_t> Causes::slow_disks(const Moment& moment) {
   std::set<std::uint32_t> slow;
-  for (const Wait* const wait : moment.meanwhile.waits) {
-    if (wait->kind == Wait::Kind::disk && lasts_at(wait->when, moment.at)) {
-      slow.insert(wait->node);
+  for (const Wait& wait : moment.now.waits) {
+    if (wait.kind == Wait::Kind::disk) {
+      slow.insert(wait.node);
     }
   }
   return slow;
@@ -291,16 +268,15 @@ std::string Causes::disk_reason(const Moment& moment, std::uint32_t node) {
 bool Causes::by_stall(const Moment& moment, bool despite_stopped, Part& part) const {
   std::set<std::uint32_t> stopped;
   std::set<std::uint32_t> paused;
-  for (const Trouble* const trouble : moment.meanwhile.troubles) {
-    if (trouble->fault.stops_node() && lasts_at(trouble->when, moment.at)) {
-      (trouble->fault.kind == Fault::Kind::crash ? stopped : paused).insert(trouble->node);
+  for (const Trouble& trouble : moment.now.troubles) {
+    if (trouble.fault.stops_node()) {
+      (trouble.fault.kind == Fault::Kind::crash ? stopped : paused).insert(trouble.node);
     }
   }
   const bool all_run = stopped.empty() && paused.empty();
-  const auto lasts = [&moment](const Stall* stall) { return lasts_at(stall->when, moment.at); };
   if (run_.nodes > 1 && paused.size() >= run_.timeline.members_at(moment.at, run_.nodes).size()) {
     part.what = "while all nodes were paused together";
-  } else if ((all_run || despite_stopped) && std::ranges::any_of(moment.meanwhile.stalls, lasts)) {
+  } else if ((all_run || despite_stopped) && covers(stalls_, {moment.at, moment.at + 1})) {
     part.what =
         all_run ? "while all nodes stalled together" : "while all running nodes stalled together";
   }
@@ -308,18 +284,16 @@ bool Causes::by_stall(const Moment& moment, bool despite_stopped, Part& part) co
 }
 
 bool Causes::by_asked_node(const Moment& moment, Part& part) const {
-  for (const Trouble* const trouble : moment.meanwhile.troubles) {
-    if (moment.asked == 0 || !lasts_at(trouble->when, moment.at)) {
-      continue;
-    }
-    const bool stopped = trouble->node == moment.asked &&
-                         (trouble->fault.stops_node() || trouble->fault.kills(Role::learner));
-    if (!stopped && (run_.phase < 4 || !keeps_from_majority(*trouble, moment.asked))) {
+  for (const Trouble& trouble : moment.now.troubles) {
+    const bool stopped = trouble.node == moment.asked &&
+                         (trouble.fault.stops_node() || trouble.fault.kills(Role::learner));
+    if (moment.asked == 0 ||
+        (!stopped && (run_.phase < 4 || !keeps_from_majority(trouble, moment.asked)))) {
       continue;
     }
     part.rule = stopped ? std::string_view{} : agreement_rule(run_.phase);
     part.what = "for " + node_text(moment.asked) + ", which had been sent the request and " +
-                state_of(*trouble);
+                state_of(trouble);
     part.node = moment.asked;
     return true;
   }
@@ -327,14 +301,11 @@ bool Causes::by_asked_node(const Moment& moment, Part& part) const {
 }
 
 bool Causes::by_election(const Moment& moment, Part& part) const {
-  const auto& elections = moment.meanwhile.elections;
-  const auto election = std::ranges::find_if(
-      elections, [&](const Election* each) { return lasts_at(each->when, moment.at); });
-  if (election == elections.end()) {
+  if (moment.now.elections.empty()) {
     return false;
   }
-  part.what = (*election)->what;
-  part.node = (*election)->lost;
+  part.what = moment.now.elections.front().what;
+  part.node = moment.now.elections.front().lost;
   part.rule = run_.phase == 4 ? paxos_leader_rule : raft_leader_rule;
   return true;
 }
@@ -342,20 +313,18 @@ bool Causes::by_election(const Moment& moment, Part& part) const {
 /// Two-phase commit needs the vote of every node, so any stopped node, dead role or cut link delays
 /// a write.
 bool Causes::by_vote(const Moment& moment, Part& part) const {
-  const auto& troubles = moment.meanwhile.troubles;
-  const auto missing = std::ranges::find_if(troubles, [&](const Trouble* each) {
-    return lasts_at(each->when, moment.at) &&
-           (each->fault.stops_node() || each->fault.kind == Fault::Kind::kill ||
-            each->fault.cuts());
+  const auto& troubles = moment.now.troubles;
+  const auto missing = std::ranges::find_if(troubles, [](const Trouble& each) {
+    return each.fault.stops_node() || each.fault.kind == Fault::Kind::kill || each.fault.cuts();
   });
   if (run_.phase != 3 || !moment.writes || missing == troubles.end()) {
     return false;
   }
-  part.node = (*missing)->node;
+  part.node = missing->node;
   const std::string node = node_text(part.node);
-  part.what = part.node == 0 ? "for votes that did not get through: " + (*missing)->what + " " +
-                                   interval_text((*missing)->when)
-                             : "for " + node + "'s vote: " + node + " " + state_of(**missing);
+  part.what = part.node == 0 ? "for votes that did not get through: " + missing->what + " " +
+                                   interval_text(missing->when)
+                             : "for " + node + "'s vote: " + node + " " + state_of(*missing);
   part.rule = agreement_rule(run_.phase);
   return true;
 }
@@ -363,31 +332,31 @@ bool Causes::by_vote(const Moment& moment, Part& part) const {
 /// Tests whether the key was locked by an earlier write that was still undecided. That write's
 /// coordinator may itself have waited for the vote of a node that had a fault or was slow.
 bool Causes::by_doubt(const Moment& moment, Part& part) const {
-  const auto& doubts = moment.meanwhile.doubts;
-  const auto doubt = std::ranges::find_if(doubts, [&](const KeyInDoubt* each) {
-    return each->key == moment.key && each->op != moment.op && lasts_at(each->when, moment.at) &&
-           (moment.writes || each->node == moment.asked);
+  const auto& doubts = moment.now.doubts;
+  const auto doubt = std::ranges::find_if(doubts, [&](const KeyInDoubt& each) {
+    return each.key == moment.key && each.op != moment.op &&
+           (moment.writes || each.node == moment.asked);
   });
   if (doubt == doubts.end()) {
     return false;
   }
-  part.node = (*doubt)->coordinator;
+  part.node = doubt->coordinator;
   part.what = "for an earlier write of the key, whose outcome " + node_text(part.node) +
               " had not announced";
   part.rule = doubt_rule;
   part.why = reason(moment, moment.asked, part.node);
   Part vote;
   if (part.why.empty() &&
-      by_vote({moment.meanwhile, moment.at, moment.asked, true, {}, {}}, vote)) {
+      by_vote({moment.meanwhile, moment.now, moment.at, moment.asked, true}, vote)) {
     part.node = vote.node;
     part.why = ", because that earlier write waited " + vote.what;
   }
   const auto& waits = moment.meanwhile.waits;
-  const auto last = std::ranges::find_if(waits, [&](const Wait* wait) {
-    return wait->kind == Wait::Kind::votes && !wait->op.empty() && wait->op == (*doubt)->op;
+  const auto last = std::ranges::find_if(waits, [&](const Wait& wait) {
+    return wait.kind == Wait::Kind::votes && !wait.op.empty() && wait.op == doubt->op;
   });
   if (part.why.empty() && last != waits.end()) {
-    part.node = (*last)->last;
+    part.node = last->last;
     part.why = ", because that earlier write waited for the vote of " + node_text(part.node);
   }
   return true;
@@ -396,29 +365,25 @@ bool Causes::by_doubt(const Moment& moment, Part& part) const {
 /// Tests whether a server has logged a long wait that explains this moment: in its queue, for its
 /// disk, for another write of the key, or for votes.
 bool Causes::by_wait(const Moment& moment, Part& part) const {
-  for (const Wait* const wait : moment.meanwhile.waits) {
-    const bool mine = wait->op.empty() ? run_.phase != 3 : wait->op == moment.op;
-    if (!lasts_at(wait->when, moment.at)) {
-      continue;
-    }
-    if (wait->kind == Wait::Kind::queue && wait->node == moment.asked) {
-      part = {.what = "in the queue of " + node_text(wait->node),
-              .node = wait->node,
-              .waits = wait->node};
+  for (const Wait& wait : moment.now.waits) {
+    const bool mine = wait.op.empty() ? run_.phase != 3 : wait.op == moment.op;
+    if (wait.kind == Wait::Kind::queue && wait.node == moment.asked) {
+      part = {
+          .what = "in the queue of " + node_text(wait.node), .node = wait.node, .waits = wait.node};
       return true;
     }
-    if (wait->kind == Wait::Kind::disk && wait->node == moment.asked && !moment.writes) {
-      part = {.what = "for the disk of " + node_text(wait->node) +
+    if (wait.kind == Wait::Kind::disk && wait.node == moment.asked && !moment.writes) {
+      part = {.what = "for the disk of " + node_text(wait.node) +
                       ", because an answer is sent only after earlier records are synced",
-              .node = wait->node};
+              .node = wait.node};
       return true;
     }
-    if (wait->kind == Wait::Kind::turn && mine) {
-      part = {.what = "for its turn at the key", .node = wait->node, .waits = wait->node};
+    if (wait.kind == Wait::Kind::turn && mine) {
+      part = {.what = "for its turn at the key", .node = wait.node, .waits = wait.node};
       return true;
     }
-    if (wait->kind == Wait::Kind::votes && mine && moment.writes) {
-      part = last_vote(run_.phase, wait->node, wait->last);
+    if (wait.kind == Wait::Kind::votes && mine && moment.writes) {
+      part = last_vote(run_.phase, wait.node, wait.last);
       return true;
     }
   }
@@ -504,18 +469,20 @@ Part Causes::cause_at(const Moment& moment, const Stretch& stretch) const {
 
 std::vector<Part> Causes::divide(const Notable& operation, const std::vector<Step>& steps) const {
   const Interval whole = time_of(operation, steps);
-  const Meanwhile meanwhile = during(whole);
+  const Events meanwhile = events_.during(whole);
   std::vector<Micros> changes;
   const auto add_changes = [&changes](const auto& list) {
-    for (const auto* const each : list) {
-      changes.insert(changes.end(), {each->when.begin, each->when.end});
+    for (const auto& each : list) {
+      changes.insert(changes.end(), {each.when.begin, each.when.end});
     }
   };
   add_changes(meanwhile.troubles);
   add_changes(meanwhile.elections);
   add_changes(meanwhile.doubts);
   add_changes(meanwhile.waits);
-  add_changes(meanwhile.stalls);
+  for (const Interval& calm : without({whole}, stalls_)) {
+    changes.insert(changes.end(), {calm.begin, calm.end});
+  }
   std::ranges::sort(changes);
   std::vector<Part> parts;
   for (const Stretch& stretch : way_of(run_.phase, whole, steps)) {
@@ -529,6 +496,7 @@ std::vector<Part> Causes::divide(const Notable& operation, const std::vector<Ste
       const auto change = std::ranges::upper_bound(changes, moment.at);
       const Micros end =
           change == changes.end() ? stretch.when.end : std::min(*change, stretch.when.end);
+      moment.now = meanwhile.during({moment.at, moment.at + 1});
       Part part = cause_at(moment, stretch);
       part.length = end - moment.at;
       part.why_length = part.why.empty() ? 0 : part.length;
@@ -555,13 +523,11 @@ std::string Causes::explain(const Notable& operation, const std::vector<Step>& s
   Micros not_logged = 0;
   std::size_t shown = 0;
   std::string_view rule;
-  const std::vector<Part> parts = divide(operation, steps);
-  const Micros whole = std::transform_reduce(parts.begin(), parts.end(), Micros{0}, std::plus{},
-                                             [](const Part& part) { return part.length; });
-  for (const Part& part : parts) {
+  const Interval whole = time_of(operation, steps);
+  for (const Part& part : divide(operation, steps)) {
     if (!part.logged) {
       not_logged += part.length;
-    } else if (shown == parts_shown_max || part.length < whole / 100) {
+    } else if (shown == parts_shown_max || part.length < (whole.end - whole.begin) / 100) {
       rest += part.length;
     } else {
       text += (shown++ == 0 ? " It waited " : "; ") + length_text(part.length) + " " + part.what;

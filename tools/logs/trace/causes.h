@@ -43,18 +43,17 @@ class Causes {
     std::string what;
     std::uint32_t lost = 0;  // the leader whose failure caused the election; 0: not known
   };
-  struct Stall {  // a time in which all nodes stalled
-    Interval when;
+  struct Events {
+    std::vector<Trouble> troubles;
+    std::vector<Election> elections;
+    std::vector<KeyInDoubt> doubts;
+    std::vector<Wait> waits;
+
+    Events during(const Interval& when) const;
   };
-  struct Meanwhile {  // the events that overlap an operation in time
-    std::vector<const Trouble*> troubles;
-    std::vector<const Election*> elections;
-    std::vector<const KeyInDoubt*> doubts;
-    std::vector<const Wait*> waits;
-    std::vector<const Stall*> stalls;
-  };
-  struct Moment {  // a part of an operation's time in which nothing changed
-    const Meanwhile& meanwhile;
+  struct Moment {             // a part of an operation's time in which nothing changed
+    const Events& meanwhile;  // the events that overlap the operation in time
+    Events now;               // those that last at this moment
     Micros at = 0;
     std::uint32_t asked = 0;  // the node that has the request, or gets it next; 0: not known
     bool writes = false;
@@ -66,7 +65,6 @@ class Causes {
   const Trouble* trouble_of_leader(const Leadership& leader, Micros campaign) const;
   bool keeps_from_majority(const Trouble& trouble, std::uint32_t node) const;
   std::uint32_t leader_at(Micros at) const;
-  Meanwhile during(const Interval& when) const;
   std::string interval_text(const Interval& when) const;
   std::string state_of(const Trouble& trouble) const;
   std::string reason(const Moment& moment, std::uint32_t waits, std::uint32_t for_node) const;
@@ -88,9 +86,8 @@ class Causes {
   Part cause_at(const Moment& moment, const Stretch& stretch) const;
 
   Run run_;
-  std::vector<Trouble> troubles_;
-  std::vector<Election> elections_;
-  std::vector<Stall> stalls_;
+  Events events_;
+  std::vector<Interval> stalls_;  // the times in which all nodes stalled
 };
 
 }  // namespace kv::logs
