@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <bit>
 #include <cmath>
+#include <functional>
 #include <iterator>
 #include <utility>
 
@@ -228,9 +229,7 @@ void Series::widen() {
     into.writes += bucket.writes;
     into.refused += bucket.refused;
     into.latency_max_ns = std::max(into.latency_max_ns, bucket.latency_max_ns);
-    for (std::size_t i = 0; i < latency_steps; ++i) {
-      into.latencies[i] += bucket.latencies[i];
-    }
+    std::ranges::transform(into.latencies, bucket.latencies, into.latencies.begin(), std::plus{});
   }
 }
 
@@ -348,12 +347,6 @@ std::uint64_t OperationStats::sampled_acknowledgements(const Interval& time) con
       std::ranges::count_if(sampled_writes_, [&time](const SampledWrite& write) {
         return write.acknowledged && write.when.end > time.begin && write.when.end <= time.end;
       }));
-}
-
-load::Histogram OperationStats::latency() const {
-  load::Histogram all = read_latency_;
-  all.merge(write_latency_);
-  return all;
 }
 
 std::vector<Interval> OperationStats::spans() const {

@@ -169,7 +169,6 @@ class OperationStats {
     return of(Status::ok) + of(Status::not_found) + of(Status::conflict);
   }
   std::uint64_t writes_answered() const { return write_latency_.count(); }
-  load::Histogram latency() const;
   const load::Histogram& read_latency() const { return read_latency_; }
   const load::Histogram& write_latency() const { return write_latency_; }
   const Series& series() const { return series_; }

@@ -12,8 +12,10 @@ bool has(const std::string& text, std::string_view part) {
 
 std::string json_of(const Row& row, std::vector<CloseUp> close_ups = {}) {
   const Group group{"x"};
-  return report_json(
-      {{.group = &group, .row = row, .slow = {}, .close_ups = std::move(close_ups)}});
+  const std::string page =
+      report_html({{.group = &group, .row = row, .slow = {}, .close_ups = std::move(close_ups)}});
+  const std::size_t begin = page.find(R"({"runs":)");
+  return page.substr(begin, page.find("</script>\n", begin) - begin);
 }
 
 Row row() {

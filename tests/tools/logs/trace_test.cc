@@ -8,6 +8,7 @@
 
 #include <boost/test/unit_test.hpp>
 
+#include "tools/logs/pages/page_text.h"
 #include "tools/logs/trace/space_time.h"
 #include "tools/logs/trace/trace_arrows.h"
 
@@ -267,7 +268,7 @@ BOOST_AUTO_TEST_CASE(an_operation_that_is_in_no_log_has_no_steps) {
 BOOST_AUTO_TEST_CASE(log_text_cannot_close_the_script_element_of_a_trace_page) {
   std::vector<Step> steps = steps_of("c.7");
   steps.front().rest = "value=</script><script>";
-  const std::string page = trace_html("c.7", "why", steps, 3);
+  const std::string page = fill_page(trace_page, space_time_data("c.7", "why", steps, 3));
   std::size_t ends = 0;
   for (std::size_t at = page.find("</script>"); at != std::string::npos;
        at = page.find("</script>", at + 1)) {

@@ -5,7 +5,6 @@
 #include <cstdio>
 #include <filesystem>
 #include <iterator>
-#include <memory>
 #include <thread>
 
 #include "common/core/text/shell_word.h"
@@ -33,15 +32,14 @@ constexpr std::size_t readers_max = 4;
 /// Reads one run's files, and checks whether the run is linearizable. For each file that can't be
 /// read, the run gets a note.
 void read_one(logs::Group& run) {
-  const logs::Files files = run.files();
-  for (const std::string& file : files.readable) {
+  for (const std::string& file : run.files().readable) {
     if (const Result<> read = run.read(file); !read) {
       run.miss({file, read.error().message});
     } else if (!run.odd_line().empty() && logs::has_history_name(file)) {
       run.miss({file, run.odd_line()});
     }
   }
-  for (const logs::MissedFile& file : files.missed) {
+  for (const logs::MissedFile& file : run.files().missed) {
     run.miss(file);
   }
   run.finish();
@@ -64,13 +62,7 @@ void read_all(std::vector<logs::Group>& runs) {
 }
 
 std::vector<logs::Group> groups_of(std::vector<logs::RunShare> runs) {
-  std::vector<logs::Group> groups;
-  groups.reserve(runs.size());
-  for (logs::RunShare& run : runs) {
-    groups.emplace_back(run.name, run.folder);
-    groups.back().restrict_to(std::make_shared<const logs::RunShare>(std::move(run)));
-  }
-  return groups;
+  return transformed(runs, [](logs::RunShare& run) { return logs::Group{std::move(run)}; });
 }
 
 /// Returns the folder of the extra run that `make demo` records for a phase to show single
@@ -195,13 +187,9 @@ Result<JudgedRuns> read_groups(const std::vector<std::string>& folders) {
   logs::FoundRuns found = logs::find_runs(folders);
   Result<JudgedRuns> judged = JudgedRuns{groups_of(std::move(found.runs)), std::move(found.notes)};
   read_all(judged->groups);
-  std::vector<logs::Group> used;
-  for (logs::Group& run : judged->groups) {
-    if (run.operations().asked() > 0 || !run.notes().empty()) {
-      used.push_back(std::move(run));
-    }
-  }
-  judged->groups = std::move(used);
+  std::erase_if(judged->groups, [](const logs::Group& run) {
+    return run.operations().asked() == 0 && run.notes().empty();
+  });
   if (judged->groups.empty() && found.passed_over.empty()) {
     return no_operations_in(folders, judged->notes);
   }

@@ -85,7 +85,7 @@ Result<> Group::read(const std::string& path) {
   clients_.begin_source();
   file_ = {.path = path, .lines_before = tally_.lines};
   file_.is_default_log = is_default_client_log(path);
-  file_.is_borrowed = share_ && share_->borrowed.contains(path);
+  file_.is_borrowed = share_.borrowed.contains(path);
   histories_.begin_file(path, tally_.lines);
   logged_.begin_file(path, tally_.lines);
   wall_ns_ = wall_time_of(path).value_or(wall_ns_);
@@ -132,11 +132,9 @@ void Group::finish(const sim::CheckLimits& limits) {
 
 void Group::end_reading() {
   file_.is_borrowed = false;
-  if (share_) {
-    clients_.switch_off(share_->switched_off);
-    servers_.switch_off(share_->switched_off);
-    std::ranges::for_each(share_->unwatched, [this](const Step& step) { keep(step); });
-  }
+  clients_.switch_off(share_.switched_off);
+  servers_.switch_off(share_.switched_off);
+  std::ranges::for_each(share_.unwatched, [this](const Step& step) { keep(step); });
   log_.finish();
   end_doubts();
   // Add the requests that have no answer in any file, as operations with an unknown outcome.
@@ -275,7 +273,7 @@ void Group::log_line(Micros at, std::string_view text) {
 /// from a simulated client. Lines of simulated clients are ignored.
 void Group::run_line(Micros at, std::string_view text, const LineHead& head) {
   if (file_.is_borrowed || head.author == Author::client ||
-      (share_ && share_->phase != 0 && head.phase != share_->phase)) {
+      (share_.phase != 0 && head.phase != share_.phase)) {
     return;
   }
   const bool changes_model = log_.skim(head);
@@ -301,8 +299,7 @@ void Group::run_line(Micros at, std::string_view text, const LineHead& head) {
 // --- clients' lines ------------------------------------------------------------------------------
 
 void Group::client_line(Micros at, std::string_view client, Event event, std::string_view fields) {
-  if (const std::string op = share_ ? text_in(fields, "op") : "";
-      store_of(op) == RunShare::elsewhere) {
+  if (const std::string op = text_in(fields, "op"); store_of(op) == RunShare::elsewhere) {
     return event == Event::request ? client_log_.pass_over(client, op) : void();
   }
   const ClientLog::Heard heard =
@@ -453,32 +450,16 @@ void Group::doubt_line(Micros at, std::uint32_t node, Event event, std::string_v
 }
 
 void Group::server_answer(Micros at, std::string_view fields) {
-  std::optional<Status> status;
-  std::optional<Verb> verb;
-  bool at_door = false;
-  std::uint64_t us = 0;
-  std::string_view op;
-  Field field;
-  while (next_field(fields, field)) {
-    if (field.name == "transport") {
-      at_door = true;
-    } else if (field.name == "op") {
-      op = field.value;
-    } else if (field.name == "verb") {
-      verb = named<Verb>(field.value);
-    } else if (field.name == "result") {
-      status = named<Status>(field.value);
-    } else if (field.name == "us") {
-      us = number_of(field.value).value_or(0);
-    }
-  }
-  if (!at_door || !verb || !status) {  // not a client's operation on the store
+  const std::optional<Status> status = named<Status>(find_field(fields, "result").value_or(""));
+  const std::optional<Verb> verb = named<Verb>(find_field(fields, "verb").value_or(""));
+  if (!find_field(fields, "transport") || !verb || !status) {  // not a client's store operation
     return;
   }
+  const std::uint64_t us = number_in(fields, "us");
   const Micros call = at - static_cast<Micros>(us);
   const Finished finished{
       .verb = *verb, .status = *status, .call = call, .end = at, .latency_ns = us * 1000};
-  if (outcomes_.add_answer(op, finished)) {
+  if (outcomes_.add_answer(find_field(fields, "op").value_or(""), finished)) {
     servers_.add(finished);
   }
 }

@@ -9,7 +9,6 @@
 
 #include <cstdint>
 #include <map>
-#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -40,18 +39,18 @@ class Group {
   static constexpr std::size_t doubts_max = 20'000;
   static constexpr std::size_t waits_max = 100'000;
 
-  explicit Group(std::string name, std::string folder = {}, std::size_t held_max = judged_max)
-      : name_(std::move(name)),
-        folder_(std::move(folder)),
+  /// The run has the files and log lines that `share` assigns to it.
+  explicit Group(RunShare share, std::size_t held_max = judged_max)
+      : share_(std::move(share)),
         histories_(JudgedHistory::Before::nothing, held_max),
         logged_(JudgedHistory::Before::unknown, held_max) {}
+  /// The run has all files and lines in the folder.
+  explicit Group(const std::string& name, const std::string& folder = {},
+                 std::size_t held_max = judged_max)
+      : Group({.name = name, .folder = folder, .files = files_in(folder)}, held_max) {}
 
-  /// Limits the run to the files and log lines that `share` assigns to it. Without this call, all
-  /// lines in the folder count. Call this before reading the first file.
-  void restrict_to(std::shared_ptr<const RunShare> share) { share_ = std::move(share); }
-  const std::shared_ptr<const RunShare>& share() const { return share_; }
-  /// Returns the files to read: the files given to restrict_to(), or else all files in the folder.
-  Files files() const;
+  const RunShare& share() const { return share_; }
+  const Files& files() const { return share_.files; }
 
   /// Reads a log or a history. Fails if the file can't be read.
   Result<> read(const std::string& path);
@@ -68,8 +67,8 @@ class Group {
   /// Calls end_reading(), judges the operations, and frees them. Call this after the last file.
   void finish(const sim::CheckLimits& limits = {});
 
-  const std::string& name() const { return name_; }
-  const std::string& folder() const { return folder_; }
+  const std::string& name() const { return share_.name; }
+  const std::string& folder() const { return share_.folder; }
   /// The operations that the clients logged, or those of the servers if the clients logged none.
   const OperationStats& operations() const { return seen_by_clients() ? clients_ : servers_; }
   bool seen_by_clients() const { return clients_.asked() > 0; }
@@ -153,9 +152,7 @@ class Group {
   static std::string key_in_store(std::string key, std::uint32_t store);
   void allow_for_foreign_writes();
 
-  std::string name_;
-  std::string folder_;
-  std::shared_ptr<const RunShare> share_;
+  RunShare share_;
   FileTally tally_;
   TimeReader time_;
   std::uint64_t not_understood_ = 0;

@@ -15,10 +15,6 @@ constexpr Micros shutdown_max_us = 2'000'000;
 
 }  // namespace
 
-Files Group::files() const {
-  return share_ ? share_->files : files_in(folder_);
-}
-
 Result<> Group::read_files() {
   for (const std::string& file : files().readable) {
     if (Result<> done = read(file); !done) {
@@ -30,20 +26,12 @@ Result<> Group::read_files() {
 }
 
 std::uint32_t Group::store_of(std::string_view op) const {
-  if (!share_) {
-    return 0;
-  }
-  const auto found = share_->stores.find(hash_of(op));
-  return found != share_->stores.end() ? found->second
-         : file_.is_borrowed           ? RunShare::elsewhere
-                                       : 0;
+  const auto found = share_.stores.find(hash_of(op));
+  return found != share_.stores.end() ? found->second : file_.is_borrowed ? RunShare::elsewhere : 0;
 }
 
 std::uint32_t Group::store_at(Micros at) const {
-  if (!share_) {
-    return 0;
-  }
-  const std::vector<Micros>& starts = share_->store_starts;
+  const std::vector<Micros>& starts = share_.store_starts;
   const auto begun = std::ranges::upper_bound(starts, at) - starts.begin();
   return static_cast<std::uint32_t>(std::max<std::ptrdiff_t>(begun - 1, 0));
 }
@@ -61,8 +49,8 @@ void Group::keep(Step step) {
   const auto is_near = [&step](const Interval& off) {
     return step.at + shutdown_max_us >= off.begin && step.at < off.end;
   };
-  if (step.id != Event::replica_ended || text_in(step.rest, "how") != "exit status 0" || !share_ ||
-      std::ranges::none_of(share_->switched_off, is_near)) {
+  if (step.id != Event::replica_ended || text_in(step.rest, "how") != "exit status 0" ||
+      std::ranges::none_of(share_.switched_off, is_near)) {
     log_.keep(std::move(step));
   }
 }
@@ -77,9 +65,6 @@ void Group::allow_for_foreign_writes() {
     logged_.allow_for(
         {.source = ForeignWrite::Source::gap, .visible_from = gap.begin, .done_at = gap.end});
   }
-  if (!share_) {
-    return;
-  }
   // Redis and memcached writes normally count as writes of other clients, which can explain a
   // wrong-looking answer. But if the history's own clients used these protocols, the writes are
   // already in the history, and must not excuse any answer. Servers log no `request` line for Redis
@@ -88,7 +73,7 @@ void Group::allow_for_foreign_writes() {
   const bool history_speaks_dialect =
       gaps.empty() && 2 * servers_.writes_asked() < clients_.writes_answered();
   const Micros offset = std::max<Micros>(wall_ns_ / 1000, 0);
-  for (auto [write, store] : share_->written_by_others) {
+  for (auto [write, store] : share_.written_by_others) {
     write.key = write.key.empty() ? "" : key_in_store(write.key, store);
     if (write.concerns_logs) {
       logged_.allow_for(write);

@@ -4,9 +4,7 @@
 
 #include <algorithm>
 #include <filesystem>
-#include <iterator>
 #include <set>
-#include <utility>
 
 #include "common/core/quorum.h"
 #include "common/core/transformed.h"
@@ -310,7 +308,8 @@ void add_notes_on_missing_lines(const Group& group, Row& row) {
 
 Row row_of(const Group& group) {
   const OperationStats& operations = group.operations();
-  const load::Histogram latency = operations.latency();
+  load::Histogram latency = operations.read_latency();
+  latency.merge(operations.write_latency());
   const auto seconds = [](const std::optional<Micros>& time) {
     return time ? std::optional{static_cast<double>(*time) * 1e-6} : std::nullopt;
   };

@@ -4,7 +4,6 @@
 
 #include <algorithm>
 #include <iterator>
-#include <utility>
 
 #include "common/core/joined.h"
 #include "common/core/transformed.h"

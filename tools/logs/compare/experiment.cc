@@ -32,7 +32,7 @@ struct KeyState {
 std::vector<Trouble> down_times_of(const Group& run) {
   std::vector<Trouble> times = run.log().timeline().faults();
   std::erase_if(times, [](const Trouble& each) { return !each.fault.crashes(each.node); });
-  for (const Interval& off : run.share() ? run.share()->switched_off : std::vector<Interval>{}) {
+  for (const Interval& off : run.share().switched_off) {
     times.push_back({.when = off, .restarts_at = off.end});
   }
   return times;
@@ -88,7 +88,7 @@ bool is_explained_by_others(const Group& run, const Outcome& put, const Outcome&
            write.visible_from <= read.when.end && write.done_at >= put.when.begin;
   };
   return run.log().has_gap(0, {put.when.begin, read.when.end}) ||
-         (run.share() && std::ranges::any_of(run.share()->written_by_others, explains));
+         std::ranges::any_of(run.share().written_by_others, explains);
 }
 
 /// Says whether the key's last put was kept or lost, judging by a read after a restart. Returns an
@@ -107,8 +107,7 @@ std::string_view fate_of_put(const Group& run, const KeyState& key, const Outcom
     return Experiment::lost_as_expected;
   }
   const auto is_between = [&](Micros at) { return Interval{put.when.end, read.when.end}.has(at); };
-  const bool has_other_data =
-      run.share() && std::ranges::any_of(run.share()->store_starts, is_between);
+  const bool has_other_data = std::ranges::any_of(run.share().store_starts, is_between);
   return has_other_data ? "" : "lost";
 }
 

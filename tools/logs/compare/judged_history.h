@@ -100,8 +100,8 @@ class JudgedHistory {
   std::string leave_out_doubtful();
   std::string leave_out_explained(const std::vector<sim::Operation>& piece);
 
-  const Before before_;
-  const std::size_t held_max_;
+  Before before_;
+  std::size_t held_max_;
   std::vector<sim::Operation> held_;
   /// The line number of each operation in held_, or 0 for a put that assume_values_from_before()
   /// added.

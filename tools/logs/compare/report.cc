@@ -5,6 +5,7 @@
 #include <filesystem>
 #include <iterator>
 
+#include <boost/algorithm/string/replace.hpp>
 #include <boost/json.hpp>
 
 #include "common/core/joined.h"
@@ -31,10 +32,6 @@ double milliseconds_from(Micros at, Micros zero) {
   return static_cast<double>(at - zero) * 1e-3;
 }
 
-json::value optional_number(const std::optional<double>& number) {
-  return number ? json::value(*number) : json::value();
-}
-
 void add_speed(json::object& object, const std::string& kind, const Speed& speed) {
   const auto milliseconds = [&speed](double us) {
     return speed.answered > 0 ? json::value(us * 1e-3) : json::value();
@@ -57,16 +54,16 @@ json::object json_of(const Row& row) {
   add_speed(object, "write", row.writes);
   add_speed(object, "read", row.reads);
   object["retried"] = row.retried;
-  object["messages"] = optional_number(row.messages_per_write);
-  object["bytes"] = optional_number(row.bytes_per_write);
-  object["syncs"] = optional_number(row.syncs_per_write);
+  object["messages"] = json::value_from(row.messages_per_write);
+  object["bytes"] = json::value_from(row.bytes_per_write);
+  object["syncs"] = json::value_from(row.syncs_per_write);
   object["aborted"] = row.aborted;
   object["unavailable"] = row.unavailable;
   object["unknown"] = row.unknown;
-  object["elections"] = row.elections ? json::value(*row.elections) : json::value();
+  object["elections"] = json::value_from(row.elections);
   object["stall_s"] = row.longest_stall_s;
-  object["no_writes_s"] = optional_number(row.without_writes_s);
-  object["no_reads_s"] = optional_number(row.without_reads_s);
+  object["no_writes_s"] = json::value_from(row.without_writes_s);
+  object["no_reads_s"] = json::value_from(row.without_reads_s);
   object["verdict"] = static_cast<int>(row.linearizable.verdict);
   object["why"] = row.linearizable.why;
   const Advice advice = advice_of(row);
@@ -75,7 +72,7 @@ json::object json_of(const Row& row) {
   object["figures"] = figures_of(row);
   object["forgot"] = forgot_as_expected(row);
   object["costs_are_bounds"] = row.costs_are_bounds;
-  object["other_messages_per_second"] = optional_number(row.other_messages_per_second);
+  object["other_messages_per_second"] = json::value_from(row.other_messages_per_second);
   object["notes"] = json::array(row.notes.begin(), row.notes.end());
   object["by_hand"] = row.is_by_hand;
   object["write_while_down"] = joined(words_of(row.experiment.writes), ", ");
@@ -286,25 +283,13 @@ json::value subject_json(const std::vector<ReportedRun>& runs, const ReportExtra
 }
 
 /// Also escapes '@', so that the text can't be taken for a placeholder.
-std::string html_text_of(std::string_view text) {
-  std::string html;
-  for (const char byte : text) {
-    html += byte == '<'   ? "&lt;"
-            : byte == '&' ? "&amp;"
-            : byte == '@' ? "&#64;"
-                          : std::string{byte};
-  }
-  return html;
+std::string html_text_of(std::string text) {
+  boost::replace_all(text, "&", "&amp;");
+  boost::replace_all(text, "<", "&lt;");
+  return boost::replace_all_copy(text, "@", "&#64;");
 }
 
-}  // namespace
-
-bool ReportSubject::is_about(const Group& run) const {
-  std::error_code unknown;
-  return std::filesystem::equivalent(folder, run.folder(), unknown);
-}
-
-std::string report_json(const std::vector<ReportedRun>& runs, const ReportExtras& extras) {
+json::object report_json(const std::vector<ReportedRun>& runs, const ReportExtras& extras) {
   const std::string shared_put = shared_put_of(transformed(runs, &ReportedRun::usual));
   json::array list;
   for (const ReportedRun& run : runs) {
@@ -326,26 +311,25 @@ std::string report_json(const std::vector<ReportedRun>& runs, const ReportExtras
     object["one_read"] = usual_json(run.usual.read, run.usual.folder);
     list.push_back(std::move(object));
   }
-  json::array lessons;
-  for (const ReportedRun& lesson : extras.lessons) {
-    lessons.push_back(lesson_json(lesson));
-  }
-  return script_json(
-      json::object{{"runs", std::move(list)},
-                   {"lessons", std::move(lessons)},
-                   {"subject", subject_json(runs, extras)},
-                   {"notes", json::array(extras.notes.begin(), extras.notes.end())}});
+  return {{"runs", std::move(list)},
+          {"lessons", json::value_from(transformed(extras.lessons, lesson_json))},
+          {"subject", subject_json(runs, extras)},
+          {"notes", json::array(extras.notes.begin(), extras.notes.end())}};
+}
+
+}  // namespace
+
+bool ReportSubject::is_about(const Group& run) const {
+  std::error_code unknown;
+  return std::filesystem::equivalent(folder, run.folder(), unknown);
 }
 
 std::string report_html(const std::vector<ReportedRun>& runs, const ReportExtras& extras) {
   if (subject_json(runs, extras).is_null()) {
     return fill_page(report_page, report_json(runs, extras));
   }
-  constexpr std::string_view mark = "@TITLE@";
-  std::string page{judged_page};
-  for (std::size_t at = page.find(mark); at != page.npos; at = page.find(mark)) {
-    page.replace(at, mark.size(), html_text_of(extras.subject->title));
-  }
+  const std::string page = boost::replace_all_copy(std::string{judged_page}, "@TITLE@",
+                                                   html_text_of(extras.subject->title));
   return fill_page(page, report_json(runs, extras));
 }
 

@@ -48,7 +48,4 @@ struct ReportExtras {
 
 std::string report_html(const std::vector<ReportedRun>& runs, const ReportExtras& extras = {});
 
-/// Returns the page's data as a JSON object that is safe inside a script element.
-std::string report_json(const std::vector<ReportedRun>& runs, const ReportExtras& extras = {});
-
 }  // namespace kv::logs

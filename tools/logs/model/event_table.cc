@@ -1,6 +1,5 @@
 #include "tools/logs/model/event_table.h"
 
-#include <algorithm>
 #include <initializer_list>
 #include <map>
 
@@ -11,7 +10,7 @@
 namespace kv::logs {
 namespace {
 
-using EventRows = std::multimap<std::string_view, EventType>;
+using EventRows = std::map<std::string_view, EventType>;
 
 void declare(EventRows& rows, std::initializer_list<EventType> types) {
   for (const EventType& type : types) {
@@ -77,19 +76,15 @@ EventRows events_of_all_servers() {
   declare(rows, local,
           "started not_started listening ready stopped recovered no_sync dropped_lines "
           "dropped_messages slow_queue disk_full disk_has_room no_snapshot snapshot_damaged "
-          "spare_copy_damaged "
-          "disk_too_small spare_copy_dropped "
-          "snapshot_dropped snapshot_kept data_disputed data_damaged dispute_ended mark_not_stored "
-          "connected closed refused tls_refused unsendable descriptors_exhausted accept_failed "
-          "connection_refused rpc_dropped rpc_unreachable peer_connected peer_lost "
-          "peer_unreachable peer_refused message_too_large waits removed divergence "
-          "contradicted second_cluster clock_skew advice start crash resume disk_rot disk_wiped "
-          "disk_older time_ahead "
-          "no_successor clients_dismissed dialect_write dialect_done read_ahead_full");
-  declare(
-      rows, local,
-      "port_open reloaded reload_failed certificate_end certificate_unusable "
-      "certificate_usable certificate_doubt certificate_name_dropped skips_lines skipped_lines");
+          "spare_copy_damaged disk_too_small spare_copy_dropped snapshot_dropped snapshot_kept "
+          "data_disputed data_damaged dispute_ended mark_not_stored connected closed refused "
+          "tls_refused unsendable descriptors_exhausted accept_failed connection_refused "
+          "rpc_dropped rpc_unreachable peer_connected peer_lost peer_unreachable peer_refused "
+          "message_too_large waits removed divergence contradicted second_cluster clock_skew "
+          "advice start crash resume disk_rot disk_wiped disk_older time_ahead no_successor "
+          "clients_dismissed dialect_write dialect_done read_ahead_full port_open reloaded "
+          "reload_failed certificate_end certificate_unusable certificate_usable "
+          "certificate_doubt certificate_name_dropped skips_lines skipped_lines");
   return rows;
 }
 
@@ -106,7 +101,6 @@ EventRows events_of_two_phase_commit() {
      .sender = OtherEnd::coordinator, .sent_at = "begin"},
     {.name = "vote", .kind = message, .duty = Duty::agrees,
      .sender = OtherEnd::from, .sent_at = "prepare"},
-    {.name = "decide", .only_with = "decision=abort", .kind = local, .duty = Duty::decides},
     {.name = "decide", .kind = sync, .duty = Duty::decides},
     {.name = "commit", .kind = message, .duty = Duty::applies,
      .sender = OtherEnd::coordinator, .sent_at = "decide"},
@@ -181,16 +175,9 @@ EventRows events_of_raft() {
   return rows;
 }
 
-/// Returns the first row for the event `name` that fits the line, or null. A row with `only_with`
-/// fits only if `fields` contains that field.
-const EventType* row_in(const EventRows& rows, std::string_view name, std::string_view fields) {
-  const auto [begin, end] = rows.equal_range(name);
-  const auto found = std::find_if(begin, end, [fields](const auto& row) {
-    const std::string_view needs = row.second.only_with;
-    const std::size_t equals = needs.find('=');
-    return needs.empty() || find_field(fields, needs.substr(0, equals)) == needs.substr(equals + 1);
-  });
-  return found == end ? nullptr : &found->second;
+const EventType* row_in(const EventRows& rows, std::string_view name) {
+  const auto found = rows.find(name);
+  return found == rows.end() ? nullptr : &found->second;
 }
 
 }  // namespace
@@ -204,20 +191,19 @@ Event event_named(std::string_view name) {
   return found == events.end() ? Event::other : found->second;
 }
 
-const EventType* declared_event(Author author, std::uint32_t phase, std::string_view name,
-                                std::string_view fields) {
+const EventType* declared_event(Author author, std::uint32_t phase, std::string_view name) {
   static const EventRows clients = events_of_clients();
   static const EventRows clusters = events_of_clusters();
   static const EventRows servers = events_of_all_servers();
   static const std::map<std::uint32_t, EventRows> protocols{
       {3, events_of_two_phase_commit()}, {4, events_of_paxos()}, {5, events_of_raft()}};
   if (author != Author::server) {
-    return row_in(author == Author::client ? clients : clusters, name, fields);
+    return row_in(author == Author::client ? clients : clusters, name);
   }
   const auto protocol = protocols.find(phase);
   const EventType* const own =
-      protocol == protocols.end() ? nullptr : row_in(protocol->second, name, fields);
-  return own != nullptr ? own : row_in(servers, name, fields);
+      protocol == protocols.end() ? nullptr : row_in(protocol->second, name);
+  return own != nullptr ? own : row_in(servers, name);
 }
 
 }  // namespace kv::logs

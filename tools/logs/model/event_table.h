@@ -57,7 +57,6 @@ enum class OtherEnd : std::uint8_t {
 
 struct EventType {
   std::string_view name;
-  std::string_view only_with;  // the row applies only to lines with this field: "decision=abort"
   EventKind kind = EventKind::local;
   Duty duty = Duty::none;
   /// For an event at which a message arrives: `sender` says how to find the sending node. `sent_at`
@@ -72,9 +71,8 @@ struct EventType {
   bool covers = false;     // the event concerns all entries up to that slot or index
 };
 
-/// Looks up the event of a line with these `fields`. `phase` matters only for lines of servers.
+/// Looks up an event. `phase` matters only for lines of servers.
 /// Returns null if the event is not declared.
-const EventType* declared_event(Author author, std::uint32_t phase, std::string_view name,
-                                std::string_view fields = {});
+const EventType* declared_event(Author author, std::uint32_t phase, std::string_view name);
 
 }  // namespace kv::logs

@@ -22,10 +22,10 @@ void RunLog::add(std::string_view line) {
 
 bool RunLog::skim(const LineHead& head) {
   using enum Event;
-  constexpr Event changing[] = {
-      started,    start,       crash,         listening,     role_died,     role_born,
-      leader,     step_down,   follow,        follower,      members,       membership,
-      raft_start, skips_lines, skipped_lines, dropped_lines, append_refused};
+  constexpr Event changing[] = {started,     start,         crash,         role_died,
+                                role_born,   leader,        step_down,     follow,
+                                follower,    members,       membership,    raft_start,
+                                skips_lines, skipped_lines, dropped_lines, append_refused};
   facts_.see(head, head.rest);
   return head.author == Author::cluster || std::ranges::count(changing, head.id) > 0 ||
          is_campaign(head.id, head.rest);

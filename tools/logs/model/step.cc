@@ -7,10 +7,6 @@
 namespace kv::logs {
 namespace {
 
-std::uint32_t small_number(std::string_view text) {
-  return static_cast<std::uint32_t>(number_of(text).value_or(0));
-}
-
 bool is_of_head(std::string_view name) {
   return name == "phase" || name == "node" || name == "client" || name == "process";
 }
@@ -19,15 +15,14 @@ bool is_of_head(std::string_view name) {
 
 LineHead head_of(std::string_view fields) {
   LineHead head;
-  Field field;
-  while (head.event.empty() && next_field(fields, field)) {
+  for (Field field; head.event.empty() && next_field(fields, field);) {
     if (field.name == "event") {
       head.event = field.value;
       head.id = event_named(field.value);
     } else if (field.name == "phase") {
-      head.phase = small_number(field.value);
+      head.phase = small_number_of(field.value);
     } else if (field.name == "node") {
-      head.node = small_number(field.value);
+      head.node = small_number_of(field.value);
     } else if (field.name == "process" && field.value == "cluster") {
       head.author = Author::cluster;
     } else if (field.name == "client") {
@@ -71,8 +66,7 @@ Step step_of(Micros at, std::string_view fields) {
              : head.name.empty()             ? "client"
                                              : "client " + std::string{head.name};
   bool in_head = true;
-  Field field;
-  while (next_field(fields, field)) {
+  for (Field field; next_field(fields, field);) {
     in_head = in_head && field.name != "event";
     if (field.name == "term" || field.name == "ballot" || field.name == "txn") {
       step.round = field.value;
@@ -107,7 +101,7 @@ StepWindow part_of(StepWindow steps, const Interval& when) {
 
 const EventType& type_of(const Step& step) {
   static constexpr EventType undeclared;
-  const EventType* const type = declared_event(step.author, step.phase, step.event, step.rest);
+  const EventType* const type = declared_event(step.author, step.phase, step.event);
   return type == nullptr ? undeclared : *type;
 }
 
@@ -115,16 +109,18 @@ std::uint32_t node_at(OtherEnd end, std::string_view fields) {
   const auto value = [fields](std::string_view name) {
     return find_field(fields, name).value_or("");
   };
-  const auto first_part = [](std::string_view text) { return small_number(take_item(text, '.')); };
+  const auto first_part = [](std::string_view text) {
+    return small_number_of(take_item(text, '.'));
+  };
   switch (end) {
     case OtherEnd::from:
-      return small_number(value("from"));
+      return small_number_of(value("from"));
     case OtherEnd::to:
-      return small_number(value("to"));
+      return small_number_of(value("to"));
     case OtherEnd::leader:
-      return small_number(value("leader"));
+      return small_number_of(value("leader"));
     case OtherEnd::candidate:
-      return small_number(value("for"));
+      return small_number_of(value("for"));
     case OtherEnd::coordinator:
       return first_part(value("txn"));
     case OtherEnd::proposer:

@@ -2,7 +2,8 @@
 
 #include <algorithm>
 #include <array>
-#include <optional>
+
+#include <boost/algorithm/string/replace.hpp>
 
 #include "common/core/utf8.h"
 #include "tools/logs/pages/page_text.h"
@@ -42,23 +43,15 @@ std::string label_of(const Step& step) {
   return label;
 }
 
-json::value index_json(const std::optional<std::size_t>& index) {
-  return index ? json::value(*index) : json::value();
-}
-
 }  // namespace
 
-std::string fill_page(std::string_view page, const std::string& data) {
+std::string fill_page(std::string_view page, const json::value& data) {
   std::string text{page};
-  const auto put = [&text](std::string_view mark, std::string_view content) {
-    if (const std::size_t at = text.find(mark); at != std::string::npos) {
-      text.replace(at, mark.size(), content);
-    }
-  };
-  put("@STYLE@", page_style);
-  put("@SPACE_TIME@", space_time_script);
-  put("@LEGEND@", space_time_legend);
-  put("@DATA@", data);
+  boost::replace_first(text, "@STYLE@", page_style);
+  boost::replace_first(text, "@SPACE_TIME@", space_time_script);
+  boost::replace_first(text, "@LEGEND@", space_time_legend);
+  boost::replace_first(text, "@DATA@",
+                       boost::replace_all_copy(json::serialize(data), "<", "\\u003c"));
   return text;
 }
 
@@ -67,13 +60,16 @@ json::object space_time_data(const std::string& op, const std::string& words,
   json::array list;
   for (const Step& step : steps) {
     const EventType& type = type_of(step);
+    // The coordinator syncs only a decision to commit.
+    const bool aborts = type.duty == Duty::decides && field_of(step, "decision") == "abort";
+    const EventKind kind = aborts ? EventKind::local : type.kind;
     list.push_back(json::object{{"at", step.at},
                                 {"node", step.node},
                                 {"who", escaped(step.who)},
                                 {"event", escaped(step.event)},
                                 {"rest", escaped(step.rest)},
                                 {"from", step.from},
-                                {"kind", kind_names.at(static_cast<std::size_t>(type.kind))},
+                                {"kind", kind_names.at(static_cast<std::size_t>(kind))},
                                 {"label", escaped(label_of(step))},
                                 {"fault", type.duty == Duty::fault},
                                 {"election", concerns_all(type.duty) && type.duty != Duty::fault}});
@@ -82,8 +78,8 @@ json::object space_time_data(const std::string& op, const std::string& words,
   for (const Arrow& arrow : arrows_of(steps)) {
     arrows.push_back(json::object{{"from", arrow.from},
                                   {"to", arrow.to},
-                                  {"sent", index_json(arrow.sent)},
-                                  {"arrived", index_json(arrow.arrived)},
+                                  {"sent", json::value_from(arrow.sent)},
+                                  {"arrived", json::value_from(arrow.arrived)},
                                   {"unseen", arrow.unseen}});
   }
   return {{"op", escaped(op)},
@@ -91,19 +87,6 @@ json::object space_time_data(const std::string& op, const std::string& words,
           {"nodes", std::max(nodes, nodes_in(steps))},
           {"steps", std::move(list)},
           {"arrows", std::move(arrows)}};
-}
-
-std::string script_json(const json::value& value) {
-  std::string safe;
-  for (const char byte : json::serialize(value)) {
-    safe += byte == '<' ? std::string{"\\u003c"} : std::string{byte};
-  }
-  return safe;
-}
-
-std::string trace_html(const std::string& op, const std::string& words,
-                       const std::vector<Step>& steps, std::uint32_t nodes) {
-  return fill_page(trace_page, script_json(space_time_data(op, words, steps, nodes)));
 }
 
 }  // namespace kv::logs

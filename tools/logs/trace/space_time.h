@@ -14,18 +14,11 @@ namespace kv::logs {
 
 /// Fills in the placeholders of a page. @STYLE@ becomes its colours and basic styles, @SPACE_TIME@
 /// the script that defines drawSpaceTime(svg, data, tell), @LEGEND@ the words that explain the
-/// diagram, and @DATA@ the data from script_json().
-std::string fill_page(std::string_view page, const std::string& data);
+/// diagram, and @DATA@ the data, with every `<` escaped so that it is safe inside a script element.
+std::string fill_page(std::string_view page, const boost::json::value& data);
 
 /// Returns the JSON data from which drawSpaceTime() in pages/space_time.js draws the diagram.
 boost::json::object space_time_data(const std::string& op, const std::string& words,
                                     const std::vector<Step>& steps, std::uint32_t nodes);
-
-/// Serializes JSON so that it is safe inside a script element: every `<` is escaped.
-std::string script_json(const boost::json::value& value);
-
-/// Returns a page with the diagram of one operation. `words` explains the operation's latency.
-std::string trace_html(const std::string& op, const std::string& words,
-                       const std::vector<Step>& steps, std::uint32_t nodes);
 
 }  // namespace kv::logs

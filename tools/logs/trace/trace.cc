@@ -100,7 +100,7 @@ void Traces::own_line(Micros at, std::string_view text) {
   if (head.event.empty() || (phase_ != 0 && head.phase != 0 && head.phase != phase_)) {
     return;
   }
-  const EventType* const type = declared_event(head.author, head.phase, head.event, fields);
+  const EventType* const type = declared_event(head.author, head.phase, head.event);
   if (op && !seen_.again(text)) {
     keep(step_of(at, fields), found->second.own);
   } else if (!op && type != nullptr && concerns_all(type->duty) &&
@@ -112,7 +112,7 @@ void Traces::own_line(Micros at, std::string_view text) {
 void Traces::other_line(Micros at, std::string_view text) {
   const std::string_view fields = fields_of(text);
   const LineHead head = find_field(fields, "op") ? LineHead{} : head_of(fields);
-  const EventType* const type = declared_event(head.author, head.phase, head.event, fields);
+  const EventType* const type = declared_event(head.author, head.phase, head.event);
   if ((type == nullptr || type->place.empty()) && (head.phase != 3 || !find_field(fields, "txn"))) {
     return;
   }
@@ -145,12 +145,9 @@ void Traces::add_meanwhile(const Way& way, std::vector<Step>& steps) const {
   const std::uint32_t phase = std::ranges::max_element(way.own, {}, &Step::phase)->phase;
   const Interval faults{way.own.front().at - trace_lead, way.own.back().at};
   const Interval elections{way.own.front().at, answer == way.own.rend() ? faults.end : answer->at};
-  for (const Step& step : meanwhile_) {
-    if (step.at < faults.begin || step.at > faults.end || steps.size() >= way_steps_max ||
-        (phase != 0 && step.phase != 0 && step.phase != phase)) {
-      continue;
-    }
-    if (step.duty == Duty::fault || (step.at >= elections.begin && step.at <= elections.end)) {
+  for (const Step& step : part_of(meanwhile_, faults)) {
+    if (steps.size() < way_steps_max && (phase == 0 || step.phase == 0 || step.phase == phase) &&
+        (step.duty == Duty::fault || elections.has(step.at))) {
       steps.push_back(step);
     }
   }

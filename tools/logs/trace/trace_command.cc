@@ -1,9 +1,8 @@
 #include "tools/logs/trace/trace_command.h"
 
-#include <fmt/format.h>
+#include <fmt/chrono.h>
 
 #include <algorithm>
-#include <array>
 #include <cstdio>
 #include <ctime>
 #include <filesystem>
@@ -15,6 +14,7 @@
 #include <vector>
 
 #include "common/core/result.h"
+#include "common/core/transformed.h"
 #include "common/core/utf8.h"
 #include "common/os/flags.h"
 #include "tools/logs/compare/close_up.h"
@@ -22,6 +22,7 @@
 #include "tools/logs/compare/run_finder.h"
 #include "tools/logs/files/log_files.h"
 #include "tools/logs/files/private_file.h"
+#include "tools/logs/pages/page_text.h"
 #include "tools/logs/slow_operations.h"
 #include "tools/logs/steps/scene_text.h"
 #include "tools/logs/steps/server_text.h"
@@ -57,11 +58,7 @@ std::string zero_text(const logs::Group& run) {
   if (zero <= 0 || ::localtime_r(&whole, &local) == nullptr) {
     return {};
   }
-  std::array<char, 64> time{};
-  std::array<char, 64> zone{};
-  std::strftime(time.data(), time.size(), "%F %T", &local);
-  std::strftime(zone.data(), zone.size(), "%Z", &local);
-  return fmt::format("0 s is {}.{:03} {}.\n", time.data(), zero % second / 1000, zone.data());
+  return fmt::format("0 s is {0:%F %T}.{1:03} {0:%Z}.\n", local, zero % second / 1000);
 }
 
 // --- one operation, by its ID --------------------------------------------------------------------
@@ -154,8 +151,9 @@ int trace_one(const std::vector<std::string>& folders, const std::string& op,
   }
   if (!html.empty()) {
     const Found& first = all.front();
-    const std::string page =
-        logs::trace_html(op, first.close_up.words + " " + first.zero, first.close_up.steps, 1);
+    const std::string page = logs::fill_page(
+        logs::trace_page,
+        space_time_data(op, first.close_up.words + " " + first.zero, first.close_up.steps, 1));
     if (const Result<> written = logs::write_private_file(html, page); !written) {
       return fail_trace(written.error().message);
     }
@@ -174,23 +172,20 @@ struct Search {
 };
 
 /// Parses the value of --between, such as "2s 3s". The times count from the start of the load.
-Result<logs::Interval> read_interval(std::string_view text) {
+/// Returns what is wrong with the text, or an empty string, as the flag parser expects.
+std::string read_interval(std::string_view text, logs::Interval& interval) {
   const std::size_t blank = text.find(' ');
   if (blank == std::string_view::npos) {
-    return Error{"give two times, such as --between 2s 3s"};
+    return "give two times, such as --between 2s 3s";
   }
   Duration begin{};
   Duration end{};
-  if (std::string why = host::read_duration(text.substr(0, blank), begin); !why.empty()) {
-    return Error{std::move(why)};
-  }
-  if (std::string why = host::read_duration(text.substr(blank + 1), end); !why.empty()) {
-    return Error{std::move(why)};
-  }
-  if (end < begin) {
-    return Error{"the second time is before the first: give the earlier time first"};
-  }
-  return logs::Interval{begin.count(), end.count()};
+  std::string why = host::read_duration(text.substr(0, blank), begin);
+  why = why.empty() ? host::read_duration(text.substr(blank + 1), end) : why;
+  interval = {begin.count(), end.count()};
+  return why.empty() && end < begin
+             ? "the second time is before the first: give the earlier time first"
+             : why;
 }
 
 /// The flag parser takes one value for each flag, so `--between 2s 3s` becomes `--between "2s 3s"`.
@@ -232,8 +227,7 @@ int list_slowest(const std::vector<std::string>& folders, const Search& search) 
     }
     // The times of --between count from the start of the load, which is known only after the files
     // have been read once. So --between needs a second pass over the files.
-    logs::Group part{run.name(), run.folder()};
-    part.restrict_to(run.share());
+    logs::Group part{run.share()};
     if (search.within) {
       const logs::Micros zero = run.load_span().begin;
       part.look_for({zero + search.within->begin, zero + search.within->end}, {});
@@ -302,14 +296,7 @@ int trace_command(int argc, const char* const* argv) {
             "instead of --op: list this many of the slowest operations, and why they were slow");
   flags.add_value(
       "--between", "FROM TO", "",
-      [&search](std::string_view text) {
-        const Result<logs::Interval> interval = read_interval(text);
-        if (!interval) {
-          return interval.error().message;
-        }
-        search.within = *interval;
-        return std::string{};
-      },
+      [&search](std::string_view text) { return read_interval(text, search.within.emplace()); },
       "list only operations in progress between these times after the first request, e.g. 2s 3s");
   bool steps = false;
   flags.add_switch(
@@ -331,8 +318,7 @@ int trace_command(int argc, const char* const* argv) {
                                          : ""};
   });
   const std::vector<std::string> arguments = with_intervals_joined(argc, argv);
-  std::vector<const char*> pointers;
-  std::ranges::transform(arguments, std::back_inserter(pointers), &std::string::c_str);
+  const std::vector<const char*> pointers = transformed(arguments, &std::string::c_str);
   if (const auto exit_code = flags.parse(static_cast<int>(pointers.size()), pointers.data())) {
     return *exit_code;
   }
