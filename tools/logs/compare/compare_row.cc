@@ -341,10 +341,10 @@ Row row_of(const Group& group) {
     row.without_writes_s = row.without_reads_s = std::nullopt;
   }
   std::error_code unknown;  // play.sh leaves a copy of its script in the folder
-  row.is_script = std::filesystem::exists(group.folder() + "/script.txt", unknown);
-  row.is_by_hand =
-      !group.has_history() && !row.is_sample && (row.is_script || !is_load(operations));
+  const bool is_script = std::filesystem::exists(group.folder() + "/script.txt", unknown);
+  row.is_by_hand = !group.has_history() && !row.is_sample && (is_script || !is_load(operations));
   row.experiment = row.is_by_hand ? experiment_in(group) : Experiment{};
+  row.experiment.is_script = is_script;
   const bool has_costs = !row.is_by_hand && group.server_totals().any();
   if (const std::string_view why = has_costs ? count_costs(group, row) : ""; !why.empty()) {
     row.notes.push_back("no average cost of a write: " + std::string{why});

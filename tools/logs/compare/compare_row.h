@@ -67,7 +67,6 @@ struct Row {
   /// True if a user typed the requests by hand. Then the row has no costs, and its rates and
   /// standstills depend on how fast the user typed.
   bool is_by_hand = false;
-  bool is_script = false;  // a script has typed them
   /// The outcomes of the user's operations during and after a crash. Set only if `is_by_hand`.
   Experiment experiment{};
   /// True if a majority was running and connected, but acknowledged no write during an outage that

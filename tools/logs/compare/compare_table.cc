@@ -147,11 +147,11 @@ std::string experiment_table(const std::vector<Row>& rows) {
       ++column;
     }
   }
-  constexpr std::string_view down = "while a server was down";
-  return table_text(std::ranges::all_of(rows, &Row::is_script) ? "by script" : "by hand",
+  const bool are_scripts = std::ranges::all_of(rows, &Experiment::is_script, &Row::experiment);
+  return table_text(are_scripts ? "by script" : "by hand",
                     {{"", "ops"},
-                     {down, "a write"},
-                     {down, "a read"},
+                     {"while a server was down", "a write"},
+                     {"while a server was down", "a read"},
                      {"after its restart", "the earlier write"},
                      {"", "linear"}},
                     lines, Side::left);
@@ -160,8 +160,8 @@ std::string experiment_table(const std::vector<Row>& rows) {
 /// Returns the commands that the user should type to fill the table's "not tried" cells. Covers the
 /// runs with replicas if `of_clusters` is true, and otherwise the runs with a single server.
 std::string missing_steps_text(std::vector<Row> rows, bool of_clusters) {
-  std::erase_if(rows, [of_clusters](const Row& row) {
-    return row.experiment.is_complete() || row.is_script || row.has_replicas != of_clusters;
+  std::erase_if(rows, [of_clusters](const Row& it) {
+    return it.experiment.is_complete() || it.experiment.is_script || it.has_replicas != of_clusters;
   });
   const auto unless_tried = [&rows](Experiment::Cell Experiment::*cell, const std::string& steps) {
     const auto lacks = [cell](const Row& row) {
@@ -193,7 +193,7 @@ std::string by_hand_text(const std::vector<Row>& rows) {
     return table.find(word) == table.npos ? "" : fmt::format("  {}: {}.\n", word, meaning);
   };
   const char* const advice = "add the lines PUT a 1, KILL, GET a, PUT b 2, RESTART, GET a";
-  const auto lacks = [](const Row& row) { return row.is_script && !row.experiment.is_complete(); };
+  const auto lacks = [](const Experiment& each) { return each.is_script && !each.is_complete(); };
   return table +
          legend("linear", "linearizable, so one order of the operations explains all answers") +
          legend("as expected", "phases 1 and 2 have no disk, so they forget in a crash") +
@@ -201,7 +201,7 @@ std::string by_hand_text(const std::vector<Row>& rows) {
                 "the client asked the one that was down; others may serve") +
          legend("unknown", "the client cannot tell whether that write was done") +
          legend("waited", "the answer came only after the server's restart") +
-         (std::ranges::any_of(rows, lacks) ? legend("not tried", advice) : "") +
+         (std::ranges::any_of(rows, lacks, &Row::experiment) ? legend("not tried", advice) : "") +
          missing_steps_text(rows, false) + missing_steps_text(rows, true);
 }
 

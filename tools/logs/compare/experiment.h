@@ -27,6 +27,7 @@ struct Experiment {
   /// Whether earlier writes survived a restart. Each read of a key that was written before the
   /// restart counts once.
   Cell earlier_writes;
+  bool is_script = false;  // a script has played the run
   /// The sorted times in which the user asked only a dead replica. The chart leaves them blank.
   std::vector<Interval> unasked;
   std::uint64_t other_failures = 0;  // operations that failed while no server was down
