@@ -5,6 +5,7 @@ COURSE is typed at a small terminal, which its screens must fit.
 """
 import re
 import sys
+import time
 
 from desk import Desk
 from pages import FIVE_MACHINES, all_pages, blocks_of, claims_of, finish, first_terminal_claims_of, sentence
@@ -77,6 +78,10 @@ def type_page(page):
                 else:
                     type_line(desk, page, line, following.startswith("> ") and re.match(r"\S*_client ", line))
                 watch_first_terminal(desk, page, line)
+                if " ctl kill " in line and following.startswith("> "):
+                    # A reader needs a moment to reach the client's terminal. A client that has not yet seen its
+                    # connection end would send the request, and could not say that it was not done.
+                    time.sleep(1)
             desk.stop_servers()
         if page == COURSE:
             check_screens(desk)
