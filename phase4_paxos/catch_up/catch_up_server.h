@@ -1,6 +1,7 @@
 // Answers other learners that have missed slots: with the values, or with a snapshot if the values
-// are gone. It sends one snapshot at a time, and forgets a learner after image_patience. A learner
-// that has not confirmed the first chunk after half that time loses its transfer to the next one.
+// are gone. The server sends one snapshot at a time. It ends a transfer if the receiver is silent
+// for the transfer timeout (5 s by default). If the receiver has not confirmed the first chunk
+// within half of that timeout, the server gives the transfer to the next learner that asks.
 #pragma once
 
 #include <cstddef>

@@ -85,7 +85,7 @@ std::vector<NodeId> PaxosReplica::peers() const {
 }
 
 /// A waiting node asks to join. The request waits for the disk, so a node whose disk hangs is not
-/// admitted. The node also sends it to itself, to learn when it has left.
+/// admitted. The node also sends itself a copy, whose arrival shows that the request was sent.
 void PaxosReplica::ask_to_join(Instant now) {
   if (!disk_.waits() || now < join_request_at_) {
     return;
@@ -100,7 +100,9 @@ void PaxosReplica::ask_to_join(Instant now) {
     output_.send_after_sync(peer, request);
   }
   output_.send_after_sync(self_, request);
-  join_request_at_ = now + options_.command_patience;  // unless the request leaves earlier
+  // While the disk holds the request back, the node repeats it only after this long timeout.
+  // on_join_request() shortens the wait as soon as the node's own copy arrives.
+  join_request_at_ = now + options_.command_patience;
 }
 
 /// A node has caught up if it reports the slots that its peer had when the previous request
