@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "common/store/changes/resuming_watch.h"
 #include "quintet/embedded_server.h"
 
 namespace quintet {
@@ -28,11 +29,16 @@ kv::ResumingWatch::Calls calls_to(const std::shared_ptr<EmbeddedServer>& server)
 }  // namespace
 
 Watch::Watch(const std::shared_ptr<EmbeddedServer>& server, const WatchOptions& options)
-    : watch_(calls_to(server), options.key, options.is_prefix,
-             options.loads ? kv::ResumingWatch::beginning : options.after) {}
+    : watch_(std::make_unique<kv::ResumingWatch>(
+          calls_to(server), options.key, options.is_prefix,
+          options.loads ? kv::ResumingWatch::beginning : options.after)) {}
+
+Watch::Watch(Watch&&) noexcept = default;
+Watch& Watch::operator=(Watch&&) noexcept = default;
+Watch::~Watch() = default;
 
 WatchReply Watch::next(std::chrono::milliseconds timeout) {
-  return watch_.next(static_cast<std::uint64_t>(std::max<std::int64_t>(timeout.count(), 0)));
+  return watch_->next(static_cast<std::uint64_t>(std::max<std::int64_t>(timeout.count(), 0)));
 }
 
 }  // namespace quintet

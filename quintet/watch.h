@@ -13,7 +13,11 @@
 #include <optional>
 #include <string>
 
-#include "common/store/changes/resuming_watch.h"
+#include "common/store/changes/watch.h"
+
+namespace kv {
+class ResumingWatch;
+}  // namespace kv
 
 namespace quintet {
 
@@ -34,6 +38,10 @@ class EmbeddedServer;
 /// Use it from one thread at a time. It may outlive its node.
 class Watch {
  public:
+  Watch(Watch&&) noexcept;
+  Watch& operator=(Watch&&) noexcept;
+  ~Watch();
+
   /// Waits for changes, at most so long and at most a minute. It may return earlier without any.
   /// Without `after` and `loads`, the watch begins with the first call that returns ok.
   /// `unavailable`: call it again after a pause; nothing is lost. `bad_request`: the options are
@@ -44,7 +52,7 @@ class Watch {
   friend class Node;
   Watch(const std::shared_ptr<EmbeddedServer>& server, const WatchOptions& options);
 
-  kv::ResumingWatch watch_;
+  std::unique_ptr<kv::ResumingWatch> watch_;
 };
 
 }  // namespace quintet

@@ -6,11 +6,14 @@
 #include <cstdint>
 #include <optional>
 
+#include "common/sim/observation.h"
 #include "common/sim/scenario/scenario.h"
-#include "common/sim/world.h"
 #include "common/store/backup/restored_state.h"
 
 namespace kv::sim {
+
+class World;
+struct Event;
 
 /// The client number that all guests share. Their requests carry it, and events for them have it as
 /// their target.

@@ -13,7 +13,7 @@
 #include "common/core/ids.h"
 #include "common/kv/replica.h"
 #include "common/sim/guests.h"
-#include "common/sim/world.h"
+#include "common/sim/observation.h"
 #include "common/store/backup/restored_state.h"
 
 namespace kv {

@@ -9,11 +9,15 @@
 #include "common/kv/items/budget.h"
 #include "common/replica/members/introduction.h"
 #include "common/replica/members/members.h"
+#include "common/sim/clients.h"
 #include "common/sim/machine/ailments.h"
 #include "common/sim/machine/flood.h"
+#include "common/sim/machine/node.h"
 #include "common/sim/machine/volumes.h"
 #include "common/sim/operator/operator_driver.h"
 #include "common/sim/scenario/scenario_values.h"
+#include "common/sim/triggers.h"
+#include "common/sim/world.h"
 #include "common/wire/logfmt.h"
 
 namespace kv::sim {
@@ -101,12 +105,13 @@ Scenario playable(Scenario scenario) {
 Simulator::Simulator(Protocol& protocol, Scenario scenario, std::uint64_t seed, NoteSink* notes,
                      Progress* progress)
     : scenario_(playable(std::move(scenario))),
-      triggers_(notes),
-      world_(scenario_, seed, has_triggers(scenario_) ? &triggers_ : notes),
+      triggers_(std::make_unique<Triggers>(notes)),
+      world_(std::make_unique<World>(scenario_, seed,
+                                     has_triggers(scenario_) ? triggers_.get() : notes)),
       protocol_(protocol),
       progress_(progress),
-      random_(world_.random_for("faults", 0)),
-      clients_(world_, scenario_),
+      random_(world_->random_for("faults", 0)),
+      clients_(std::make_unique<Clients>(*world_, scenario_)),
       replicas_(scenario_.nodes),
       active_(scenario_.faults.size()) {
   if (has_triggers(scenario_)) {
@@ -116,15 +121,47 @@ Simulator::Simulator(Protocol& protocol, Scenario scenario, std::uint64_t seed, 
     protocol.scale_down(scale_of(scenario_.disk));
   }
   prepare_ailments();
-  world_.trace({0}, Level::debug, first_line_of(protocol, scenario_));
+  world_->trace({0}, Level::debug, first_line_of(protocol, scenario_));
   for (std::uint32_t i = 1; i <= scenario_.nodes; ++i) {
-    nodes_.push_back(std::make_unique<Node>(world_, protocol, scenario_, NodeId{i}));
-    world_.plan(Duration{}, {.kind = EventKind::start, .target = i}, i);
+    nodes_.push_back(std::make_unique<Node>(*world_, protocol, scenario_, NodeId{i}));
+    world_->plan(Duration{}, {.kind = EventKind::start, .target = i}, i);
   }
   scenario_.follows_restore ? begin_restore(seed) : begin_scenario(seed);
 }
 
 Simulator::~Simulator() = default;
+
+Instant Simulator::now() const {
+  return world_->now();
+}
+
+const std::optional<Violation>& Simulator::violation() const {
+  return world_->violation();
+}
+
+const Counts& Simulator::counts() const {
+  return world_->counts;
+}
+
+const Marks& Simulator::marks() const {
+  return world_->marks;
+}
+
+std::uint64_t Simulator::fingerprint() const {
+  return world_->fingerprint();
+}
+
+const std::vector<Operation>& Simulator::history() const {
+  return clients_->history();
+}
+
+const Replica* Simulator::replica(NodeId node) const {
+  return nodes_.at(node.value - 1)->replica();
+}
+
+Instant Simulator::time_of(NodeId node, Instant local) const {
+  return now() + nodes_.at(node.value - 1)->until(local);
+}
 
 void Simulator::prepare_ailments() {
   if (scenario_.has_default_timeouts) {
@@ -144,7 +181,7 @@ void Simulator::prepare_ailments() {
   // Replicas notice damaged memory by comparing their stores' checksums. Only the results of
   // commands with a timestamp enter that checksum. So these runs give each command a timestamp.
   if (std::ranges::count(scenario_.faults, FaultKind::damage, &Fault::kind) > 0) {
-    world_.stamp = [](auto&&...) { return Stamp{.now_ms = 1'000'000}; };
+    world_->stamp = [](auto&&...) { return Stamp{.now_ms = 1'000'000}; };
   }
 }
 
@@ -153,7 +190,7 @@ void Simulator::prepare_ailments() {
 /// members still have their disks.
 void Simulator::restore(const RestoredState* backup) {
   const auto harms_disk = [](const Fault& fault) { return fault.damage != DiskDamage::none; };
-  if (backup == nullptr || world_.has_operator ||
+  if (backup == nullptr || world_->has_operator ||
       std::ranges::any_of(scenario_.faults, harms_disk)) {
     return;
   }
@@ -181,7 +218,7 @@ void Simulator::plan_scenario() {
     plan_ask(i);
   }
   if (!scenario_.ends || waiting_scenario_) {
-    world_.after(
+    world_->after(
         scenario_.faults.empty() ? time_to_begin : Instant{} + calm_after(scenario_) - now(),
         {.kind = EventKind::calm});
   }
@@ -191,17 +228,17 @@ void Simulator::plan_fault(std::uint32_t index) {
   const Fault& fault = scenario_.faults[index];
   const Event begins{.kind = EventKind::fault_begins, .item = index};
   if (!fault.when.empty()) {
-    return triggers_.arm(fault.when, Instant{} + fault.at, begins);
+    return triggers_->arm(fault.when, Instant{} + fault.at, begins);
   }
-  world_.plan(fault.at, begins, first_fault + 2 * std::uint64_t{index});
+  world_->plan(fault.at, begins, first_fault + 2 * std::uint64_t{index});
   plan_end(index);
 }
 
 void Simulator::plan_end(std::uint32_t index) {
   const Fault& fault = scenario_.faults[index];
   if (fault.lasts) {
-    world_.plan(fault.at + *fault.lasts, {.kind = EventKind::fault_ends, .item = index},
-                first_fault + 2 * std::uint64_t{index} + 1);
+    world_->plan(fault.at + *fault.lasts, {.kind = EventKind::fault_ends, .item = index},
+                 first_fault + 2 * std::uint64_t{index} + 1);
   }
 }
 
@@ -209,16 +246,16 @@ void Simulator::plan_ask(std::uint32_t index) {
   const Asked& asked = scenario_.asked[index];
   const Event asks{.kind = EventKind::ask, .item = index};
   if (!asked.when.empty()) {
-    return triggers_.arm(asked.when, Instant{} + asked.at, asks);
+    return triggers_->arm(asked.when, Instant{} + asked.at, asks);
   }
-  world_.plan(asked.at, asks, first_asked + index);
+  world_->plan(asked.at, asks, first_asked + index);
 }
 
 /// Schedules the events whose triggers have fired. In the scenario, each such trigger is replaced
 /// by the time at which its event is due. So the run is the same as if the scenario had contained
 /// these times from the beginning.
 void Simulator::plan_triggered() {
-  for (const Event& event : triggers_.take_fired()) {
+  for (const Event& event : triggers_->take_fired()) {
     const Duration at = event.at.time_since_epoch();
     if (event.kind == EventKind::ask) {
       scenario_.asked[event.item].at = at;
@@ -272,11 +309,11 @@ void Simulator::add(const Asked& asked) {
 Outcome Simulator::run() {
   const bool over = run_until(scenario_.ends ? Instant{} + *scenario_.ends : never);
   if (over && scenario_.ends) {
-    world_.counts.operations_left_out += clients_.operations_left();
-    world_.counts.faults_skipped += static_cast<std::uint64_t>(std::ranges::count_if(
+    world_->counts.operations_left_out += clients_->operations_left();
+    world_->counts.faults_skipped += static_cast<std::uint64_t>(std::ranges::count_if(
         scenario_.faults,
         [this](const Fault& fault) { return fault.at > *scenario_.ends || !fault.when.empty(); }));
-    world_.counts.operations_left_out += static_cast<std::uint64_t>(std::ranges::count_if(
+    world_->counts.operations_left_out += static_cast<std::uint64_t>(std::ranges::count_if(
         scenario_.asked, [](const Asked& asked) { return !asked.when.empty(); }));
   }
   if (has_volumes(scenario_.disk) && !scenario_.ends) {
@@ -287,31 +324,31 @@ Outcome Simulator::run() {
   }
   if (auto wrong = !violation() && protocol_.guests && !is_void() ? protocol_.guests->judge()
                                                                   : std::nullopt) {
-    world_.fail(wrong->invariant, std::move(wrong->detail));
+    world_->fail(wrong->invariant, std::move(wrong->detail));
   }
   return {.violation = violation(),
           .ended = now(),
           .counts = counts(),
-          .fingerprint = world_.fingerprint(),
+          .fingerprint = world_->fingerprint(),
           .excuse = operated_ ? operated_->excuse() : Excuse::none};
 }
 
 bool Simulator::run_until(Instant end) {
   while (!ended_) {
-    const std::optional<Event> event = world_.next(end);
+    const std::optional<Event> event = world_->next(end);
     if (!event) {
       return true;
     }
     step(*event);
-    if (triggers_.has_fired()) {
+    if (triggers_->has_fired()) {
       plan_triggered();
     }
     if (progress_ != nullptr) {
-      *progress_ = {.now = now(), .steps = world_.counts.steps};
+      *progress_ = {.now = now(), .steps = world_->counts.steps};
     }
-    ended_ = (clients_.done() && (!flood_ || flood_->is_over()) &&
+    ended_ = (clients_->done() && (!flood_ || flood_->is_over()) &&
               (!protocol_.guests || protocol_.guests->wind_down())) ||
-             world_.violation().has_value() || is_void();
+             world_->violation().has_value() || is_void();
   }
   return false;
 }
@@ -324,7 +361,7 @@ void Simulator::step(const Event& event) {
     return flood_->handle(event);
   }
   if (event.target == ailing_client) {
-    return event.kind == EventKind::issue ? expose_damage() : world_.tells.give(event.item);
+    return event.kind == EventKind::issue ? expose_damage() : world_->tells.give(event.item);
   }
   switch (event.kind) {
     case EventKind::message:
@@ -342,10 +379,10 @@ void Simulator::step(const Event& event) {
     case EventKind::operate:
       return operated_->handle(event);
     case EventKind::answer:
-      return event.target == operator_client ? operated_->handle(event) : clients_.handle(event);
+      return event.target == operator_client ? operated_->handle(event) : clients_->handle(event);
     case EventKind::issue:
     case EventKind::patience:
-      return clients_.handle(event);
+      return clients_->handle(event);
     case EventKind::fault_begins:
       return begin_fault(event.item);
     case EventKind::fault_ends:
@@ -365,12 +402,12 @@ void Simulator::ask(std::uint32_t index) {
   const Asked& asked = scenario_.asked[index];
   const NodeId node = resolve(asked.who);
   if (node.value != 0) {
-    if (world_.noting()) {
-      world_.notes().asks(now(), index, node);
+    if (world_->noting()) {
+      world_->notes().asks(now(), index, node);
     }
-    return clients_.ask(node, asked);
+    return clients_->ask(node, asked);
   }
-  ++world_.counts.operations_left_out;
+  ++world_->counts.operations_left_out;
 }
 
 void Simulator::step_node(const Event& event) {
@@ -394,13 +431,13 @@ void Simulator::check_cluster(NodeId stepped) {
   if (operated_) {
     operated_->see(stepped);
   }
-  if (world_.violation() ||
+  if (world_->violation() ||
       (operated_ && (operated_->is_void() || !operated_->has_one_cluster()))) {
     return;
   }
   check_damage(node(stepped));
   if (auto violation = ended_drill_ ? std::nullopt : check_sound_replicas(stepped)) {
-    world_.fail(violation->invariant, std::move(violation->detail));
+    world_->fail(violation->invariant, std::move(violation->detail));
   }
   check_leader();
 }
@@ -416,7 +453,7 @@ void Simulator::check_leader() {
   }
   for (const auto& each : nodes_) {
     if (each->plays("leader") != (each->id() == lasting_leader_)) {
-      world_.fail(
+      world_->fail(
           "the_leader_stays",
           "node " + std::to_string(each->id().value) +
               (each->plays("leader") ? " has become leader, although the leader must not change"
@@ -437,7 +474,7 @@ void Simulator::connect(NodeId one, NodeId other) {
   for (const auto& [from, to] : {std::pair{one, other}, std::pair{other, one}}) {
     const Introduction introduction = introduction_of(node(from).replica());
     if (from != to && introduction.disk != 0) {
-      world_.send(from, {.to = to, .message = wire::encode_introduction(introduction)});
+      world_->send(from, {.to = to, .message = wire::encode_introduction(introduction)});
     }
   }
 }
@@ -464,26 +501,26 @@ void Simulator::become_calm() {
     each->lift_hidden_quota();
   }
   if (operated_ && now() < began_ + operated_least) {
-    return world_.after(began_ + operated_least - now(), {.kind = EventKind::calm});
+    return world_->after(began_ + operated_least - now(), {.kind = EventKind::calm});
   }
   if (operated_) {
     return operated_->begin_repair(scenario_.expect.answers_within.value_or(Duration{}));
   }
   const bool serves = protocol_.serves_with(nodes_up(), scenario_.nodes);
   if (!serves && now() < began_ + time_to_begin) {  // the nodes may still be starting
-    return world_.after(began_ + time_to_begin - now(), {.kind = EventKind::calm});
+    return world_->after(began_ + time_to_begin - now(), {.kind = EventKind::calm});
   }
   demand_answers(serves);
 }
 
 void Simulator::demand_answers(bool serves) {
-  world_.note({0}, Level::info,
-              wire::LogFields{}
-                  .add("event", "calm")
-                  .add("up", nodes_up())
-                  .add("serves", serves ? "yes" : "no")
-                  .text());
-  clients_.calm(serves, scenario_.expect.answers_within);
+  world_->note({0}, Level::info,
+               wire::LogFields{}
+                   .add("event", "calm")
+                   .add("up", nodes_up())
+                   .add("serves", serves ? "yes" : "no")
+                   .text());
+  clients_->calm(serves, scenario_.expect.answers_within);
 }
 
 /// Lets the nodes run without clients for a while (a rest), and then checks their disk usage. A
@@ -503,7 +540,7 @@ void Simulator::judge_volumes() {
   const auto rest = [&](Duration length) {
     const std::uint64_t syncs = count_syncs();
     const Instant end = now() + length;
-    while (const std::optional<Event> event = is_running() ? world_.next(end) : std::nullopt) {
+    while (const std::optional<Event> event = is_running() ? world_->next(end) : std::nullopt) {
       step(*event);
     }
     return count_syncs() != syncs;
@@ -520,7 +557,7 @@ void Simulator::judge_volumes() {
     }
   }
   if (wrong && is_running()) {
-    world_.fail(wrong->invariant, wrong->detail);
+    world_->fail(wrong->invariant, wrong->detail);
   }
   // Check that idle nodes take no more space. Once all disks are idle, assume that another program
   // needs the rest of the shared quota. The run fails if the nodes' files grow after that.
@@ -542,13 +579,14 @@ void Simulator::judge_volumes() {
 }
 
 void Simulator::judge_history() {
-  const CheckResult result = check_history(clients_.history(), {.steps_max = judging_steps_max});
+  const CheckResult result = check_history(clients_->history(), {.steps_max = judging_steps_max});
   if (result.verdict == Verdict::not_linearizable) {
-    world_.fail("the_history_is_linearizable", "\n" + prove(clients_.history(), result.piece).text);
+    world_->fail("the_history_is_linearizable",
+                 "\n" + prove(clients_->history(), result.piece).text);
   } else if (result.verdict == Verdict::cannot_tell) {
-    ++world_.counts.histories_not_judged;  // too many unknown results to decide
-    world_.note({0}, Level::warn,
-                wire::LogFields{}.add("event", "not_judged").add("why", result.why).text());
+    ++world_->counts.histories_not_judged;  // too many unknown results to decide
+    world_->note({0}, Level::warn,
+                 wire::LogFields{}.add("event", "not_judged").add("why", result.why).text());
   }
 }
 

@@ -12,18 +12,22 @@
 #include <string>
 #include <vector>
 
-#include "common/sim/clients.h"
-#include "common/sim/machine/node.h"
+#include "common/checker/operation.h"
+#include "common/core/random.h"
+#include "common/sim/observation.h"
 #include "common/sim/operator/excuse.h"
 #include "common/sim/protocol.h"
 #include "common/sim/scenario/scenario.h"
-#include "common/sim/triggers.h"
-#include "common/sim/world.h"
 
 namespace kv::sim {
 
+class Clients;
 class Flood;
+class Node;
 class OperatorDriver;
+class Triggers;
+class World;
+struct Event;
 
 struct Outcome {
   std::optional<Violation> violation;
@@ -78,18 +82,16 @@ class Simulator {
   void end(std::uint32_t fault, Duration at);
   void add(const Asked& asked);
 
-  Instant now() const { return world_.now(); }
-  const std::optional<Violation>& violation() const { return world_.violation(); }
-  const Counts& counts() const { return world_.counts; }
-  const Marks& marks() const { return world_.marks; }
-  std::uint64_t fingerprint() const { return world_.fingerprint(); }
-  const std::vector<Operation>& history() const { return clients_.history(); }
+  Instant now() const;
+  const std::optional<Violation>& violation() const;
+  const Counts& counts() const;
+  const Marks& marks() const;
+  std::uint64_t fingerprint() const;
+  const std::vector<Operation>& history() const;
   /// Returns null while the node is down.
-  const Replica* replica(NodeId node) const { return nodes_.at(node.value - 1)->replica(); }
+  const Replica* replica(NodeId node) const;
   /// Returns the run's time at which that node's clock will show `local`.
-  Instant time_of(NodeId node, Instant local) const {
-    return now() + nodes_.at(node.value - 1)->until(local);
-  }
+  Instant time_of(NodeId node, Instant local) const;
 
  private:
   struct Active {  // the state that is needed to undo a fault when it ends
@@ -156,13 +158,13 @@ class Simulator {
   void log_fault(const char* event, const Fault& fault, const Active& active);
 
   Scenario scenario_;  // declared first, because the other members refer to it
-  Triggers triggers_;
-  World world_;
+  std::unique_ptr<Triggers> triggers_;
+  std::unique_ptr<World> world_;
   Protocol& protocol_;
   Progress* progress_;
   Random random_;  // the generator for the random choices of faults
   std::vector<std::unique_ptr<Node>> nodes_;
-  Clients clients_;
+  std::unique_ptr<Clients> clients_;
   /// A run may begin with a restore drill, which loses a cluster and restores it from a backup.
   /// This field keeps the run's real scenario until the drill has ended.
   std::unique_ptr<Scenario> waiting_scenario_;

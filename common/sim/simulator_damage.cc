@@ -8,7 +8,9 @@
 
 #include "common/core/quorum.h"
 #include "common/sim/machine/ailments.h"
+#include "common/sim/machine/node.h"
 #include "common/sim/simulator.h"
+#include "common/sim/world.h"
 
 namespace kv::sim {
 namespace {
@@ -25,7 +27,7 @@ bool Simulator::begin_damage(Node& victim) {
   for (const auto& each : nodes_) {
     each->expect_damage_of(victim);
   }
-  world_.after(dependent_write_interval, {.kind = EventKind::issue, .target = ailing_client});
+  world_->after(dependent_write_interval, {.kind = EventKind::issue, .target = ailing_client});
   return true;
 }
 
@@ -38,13 +40,13 @@ void Simulator::expose_damage() {
   };
   if (std::ranges::none_of(nodes_, has_met_write)) {
     std::ranges::for_each(nodes_, &Node::repeat_dependent_write);
-    world_.after(dependent_write_interval, {.kind = EventKind::issue, .target = ailing_client});
+    world_->after(dependent_write_interval, {.kind = EventKind::issue, .target = ailing_client});
   }
 }
 
 void Simulator::check_damage(const Node& stepped) {
   const auto fail = [&](const char* invariant, const char* fault) {
-    world_.fail(invariant, "node " + std::to_string(stepped.id().value) + " " + fault);
+    world_->fail(invariant, "node " + std::to_string(stepped.id().value) + " " + fault);
   };
   if (may_be_damaged_.empty() && stepped.verdict() >= DataVerdict::questioned) {
     fail("sound_replicas_raise_no_alarm", "suspects damage, although no node's data is damaged");
@@ -58,7 +60,7 @@ void Simulator::check_damage(const Node& stepped) {
   }
   for (const auto& peer : nodes_) {
     if (stepped.may_spread_damage() && peer->up() &&
-        world_.network.open({stepped.id(), peer->id()})) {
+        world_->network.open({stepped.id(), peer->id()})) {
       may_be_damaged_.insert(peer->id());
     }
   }
@@ -95,16 +97,17 @@ void Simulator::judge_damage() {
     }
     const bool is_disputed = each->verdict() == DataVerdict::disputed;
     if (is_tie && !is_disputed) {
-      world_.fail("in_a_tie_nobody_serves", name +
-                                                " does not treat its data as disputed, although no "
-                                                "majority of the nodes has undamaged data");
+      world_->fail("in_a_tie_nobody_serves",
+                   name +
+                       " does not treat its data as disputed, although no "
+                       "majority of the nodes has undamaged data");
     } else if (!is_tie && is_disputed) {
-      world_.fail("a_majority_ends_a_dispute", name +
-                                                   " still treats its data as disputed, although "
-                                                   "the nodes can tell whose data is right");
+      world_->fail("a_majority_ends_a_dispute", name +
+                                                    " still treats its data as disputed, although "
+                                                    "the nodes can tell whose data is right");
     } else if (!is_tie && each->is_damaged() && each->verdict() != DataVerdict::damaged) {
-      world_.fail("the_majority_stops_a_damaged_replica",
-                  name + " has damaged data, but the majority has not marked it as damaged");
+      world_->fail("the_majority_stops_a_damaged_replica",
+                   name + " has damaged data, but the majority has not marked it as damaged");
     }
   }
 }

@@ -5,10 +5,13 @@
 #include "common/core/check.h"
 #include "common/core/check_argument.h"
 #include "common/sim/machine/flood.h"
+#include "common/sim/machine/node.h"
 #include "common/sim/operator/operator_driver.h"
 #include "common/sim/scenario/fault_fields.h"
 #include "common/sim/scenario/scenario_values.h"
 #include "common/sim/simulator.h"
+#include "common/sim/triggers.h"
+#include "common/sim/world.h"
 
 namespace kv::sim {
 
@@ -19,17 +22,17 @@ void Simulator::begin_fault(std::uint32_t index) {
     active.node = resolve(fault.who);
     if (active.node.value == 0) {
       active.skipped = true;  // no node has that role now
-      ++world_.counts.faults_skipped;
+      ++world_->counts.faults_skipped;
       return log_fault("fault_skipped", fault, active);
     }
   }
   find_links(fault, active);
   log_fault("fault_begins", fault, active);
-  if (world_.noting()) {
-    world_.notes().strikes(now(), index, active.node, true);
+  if (world_->noting()) {
+    world_->notes().strikes(now(), index, active.node, true);
   }
   if (!fault.until.empty()) {
-    triggers_.arm(fault.until, now(), {.kind = EventKind::fault_ends, .item = index});
+    triggers_->arm(fault.until, now(), {.kind = EventKind::fault_ends, .item = index});
   }
   switch (fault.kind) {
     case FaultKind::crash:
@@ -48,7 +51,7 @@ void Simulator::begin_fault(std::uint32_t index) {
     case FaultKind::slow:
       return begin_link_fault(index, active);
     case FaultKind::storm:
-      return world_.network.set_weather(fault.weather);
+      return world_->network.set_weather(fault.weather);
   }
 }
 
@@ -91,14 +94,14 @@ bool Simulator::begin_flood(const Fault& fault, NodeId first) {
     return false;
   }
   const bool has_leader = resolve("leader") != NodeId{};
-  flood_ = std::make_unique<Flood>(world_, fault, first, scenario_.nodes, has_leader);
+  flood_ = std::make_unique<Flood>(*world_, fault, first, scenario_.nodes, has_leader);
   return true;
 }
 
 void Simulator::skip_unless(bool has_struck, const Fault& fault, Active& active) {
   if (!has_struck) {
     active.skipped = true;
-    ++world_.counts.faults_skipped;
+    ++world_->counts.faults_skipped;
     log_fault("fault_skipped", fault, active);
   }
 }
@@ -129,13 +132,13 @@ void Simulator::begin_link_fault(std::uint32_t index, Active& active) {
   const Fault& fault = scenario_.faults[index];
   for (const Link& link : active.links) {
     if (fault.kind == FaultKind::slow) {
-      world_.network.slow(link, fault.delay, fault.per_kib);
+      world_->network.slow(link, fault.delay, fault.per_kib);
       continue;
     }
-    world_.network.cut(link);
-    world_.refuse_redial(link, fault.refusals);
-    if (world_.noting()) {
-      world_.notes().cuts(now(), index, link, true);
+    world_->network.cut(link);
+    world_->refuse_redial(link, fault.refusals);
+    if (world_->noting()) {
+      world_->notes().cuts(now(), index, link, true);
     }
   }
 }
@@ -147,8 +150,8 @@ void Simulator::end_fault(std::uint32_t index) {
     return;
   }
   log_fault("fault_ends", fault, active);
-  if (world_.noting()) {
-    world_.notes().strikes(now(), index, active.node, false);
+  if (world_->noting()) {
+    world_->notes().strikes(now(), index, active.node, false);
   }
   switch (fault.kind) {
     case FaultKind::crash:
@@ -167,11 +170,11 @@ void Simulator::end_fault(std::uint32_t index) {
       return heal(index);
     case FaultKind::slow:
       for (const Link& link : active.links) {
-        world_.network.hasten(link, fault.delay, fault.per_kib);
+        world_->network.hasten(link, fault.delay, fault.per_kib);
       }
       return;
     case FaultKind::storm:
-      return world_.network.set_weather(scenario_.weather);
+      return world_->network.set_weather(scenario_.weather);
   }
 }
 
@@ -220,21 +223,21 @@ void Simulator::heal(std::uint32_t index) {
     }
     const auto item = static_cast<std::uint32_t>(healing_.size());
     healing_.push_back({.fault = index, .link = link});
-    world_.after(random_.between(Duration{}, over - Duration{1}),
-                 {.kind = EventKind::link_heals, .item = item});
+    world_->after(random_.between(Duration{}, over - Duration{1}),
+                  {.kind = EventKind::link_heals, .item = item});
   }
 }
 
 void Simulator::heal_late(const Healing& healing) {
-  world_.trace({0}, Level::debug,
-               fault_fields("link_healed", scenario_.faults[healing.fault], {}, {healing.link}));
+  world_->trace({0}, Level::debug,
+                fault_fields("link_healed", scenario_.faults[healing.fault], {}, {healing.link}));
   heal_link(healing);
 }
 
 void Simulator::heal_link(const Healing& healing) {
-  world_.network.heal(healing.link);
-  if (world_.noting()) {
-    world_.notes().cuts(now(), healing.fault, healing.link, false);
+  world_->network.heal(healing.link);
+  if (world_->noting()) {
+    world_->notes().cuts(now(), healing.fault, healing.link, false);
   }
   connect(healing.link.from, healing.link.to);
 }
@@ -262,7 +265,7 @@ void Simulator::log_fault(const char* event, const Fault& fault, const Active& a
   // must still equal that of a run in which the length was known.
   Fault without_end = fault;
   without_end.lasts.reset();
-  world_.note({0}, Level::warn, fault_fields(event, without_end, active.node, active.links));
+  world_->note({0}, Level::warn, fault_fields(event, without_end, active.node, active.links));
 }
 
 }  // namespace kv::sim

@@ -4,9 +4,12 @@
 #include <utility>
 
 #include "common/core/check.h"
+#include "common/sim/clients.h"
+#include "common/sim/machine/node.h"
 #include "common/sim/operator/operated_cluster.h"
 #include "common/sim/operator/restore_drill.h"
 #include "common/sim/simulator.h"
+#include "common/sim/world.h"
 
 namespace kv::sim {
 namespace {
@@ -46,10 +49,10 @@ void postpone(Scenario& scenario, Duration by) {
 void Simulator::begin_scenario(std::uint64_t seed) {
   began_ = now();
   plan_scenario();
-  clients_.start();
+  clients_->start();
   start_operator(seed);
   if (protocol_.guests) {
-    protocol_.guests->start(world_, scenario_);
+    protocol_.guests->start(*world_, scenario_);
     restore(protocol_.guests->backup());
   }
 }
@@ -59,7 +62,7 @@ void Simulator::start_operator(std::uint64_t seed) {
   if (protocol == nullptr || !(protocol->restores() || protocol->changes_members())) {
     return;
   }
-  world_.has_operator = true;
+  world_->has_operator = true;
   const auto after_repair = [this, seed](bool serves) {
     waiting_scenario_ ? end_restore(seed) : demand_answers(serves);
   };
@@ -68,11 +71,11 @@ void Simulator::start_operator(std::uint64_t seed) {
       .after_repair = after_repair,
       .add_fault = [this](const Fault& fault) { add(fault); }};
   if (protocol->restores()) {
-    operated_ = std::make_unique<RestoreDrill>(world_, *protocol, nodes_, scenario_, callbacks);
+    operated_ = std::make_unique<RestoreDrill>(*world_, *protocol, nodes_, scenario_, callbacks);
     return;
   }
   auto cluster = std::make_unique<OperatedCluster>(
-      world_, *protocol, nodes_, habits_for(*protocol, scenario_, seed), callbacks);
+      *world_, *protocol, nodes_, habits_for(*protocol, scenario_, seed), callbacks);
   if (ended_drill_) {
     cluster->take_over(dynamic_cast<RestoreDrill&>(*ended_drill_));
   }
@@ -100,8 +103,8 @@ void Simulator::end_restore(std::uint64_t seed) {
   scenario_ = *std::exchange(waiting_scenario_, nullptr);
   postpone(scenario_, now().time_since_epoch());
   active_.assign(scenario_.faults.size(), {});
-  world_.network.set_weather(scenario_.weather);
-  world_.hosts_drop_messages = true;
+  world_->network.set_weather(scenario_.weather);
+  world_->hosts_drop_messages = true;
   begin_scenario(seed);
   for (const auto& each : nodes_) {
     each->lift(stopped_by_operator);

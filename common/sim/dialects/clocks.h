@@ -13,7 +13,7 @@
 #include <vector>
 
 #include "common/replica/members/cluster_clock.h"
-#include "common/sim/guests.h"
+#include "common/sim/world.h"
 
 namespace kv::commands_sim {
 

@@ -14,6 +14,7 @@
 #include "common/dialects/resp_conversation.h"
 #include "common/sim/dialects/clocks.h"
 #include "common/sim/guests.h"
+#include "common/sim/world.h"
 
 namespace kv::commands_sim {
 

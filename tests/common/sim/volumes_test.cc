@@ -14,6 +14,7 @@
 #include "common/sim/scenario/scenario_text.h"
 #include "common/sim/simulator.h"
 #include "common/sim/swarm.h"
+#include "common/storage/snapshot_files.h"
 
 namespace kv::sim::volumes_test {
 namespace {
