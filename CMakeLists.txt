@@ -11,7 +11,6 @@ include(cmake/dependencies.cmake)
 include(cmake/cold_sources.cmake)
 include(cmake/targets.cmake)
 include(cmake/embed.cmake)
-include(cmake/old_headers.cmake)
 
 include(cmake/libraries.cmake)
 quintet_add_libraries()
@@ -48,9 +47,6 @@ if(PROJECT_IS_TOP_LEVEL)
   include(cmake/allocator.cmake)
   get_property(programs GLOBAL PROPERTY quintet_programs)
   add_custom_target(programs DEPENDS ${programs})
-  add_custom_command(TARGET layout_check POST_BUILD  # its name in release 0.1
-    COMMAND ${CMAKE_COMMAND} -E create_symlink layout_check $<TARGET_FILE_DIR:layout_check>/house_check)
-  add_custom_target(house_check DEPENDS layout_check)
   target_link_libraries(quintet_lib_etcd PUBLIC grpc++ grpc gpr absl_synchronization)  # `make gateway` installs them
   enable_testing()
   add_subdirectory(tests)

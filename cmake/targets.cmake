@@ -36,7 +36,7 @@ endfunction()
 
 # quintet_library(NAME HAS FOLDER... [USES NAME...] [FAST] [OPTIONAL]): quintet_add_libraries() makes its target.
 # HAS names a single source only if it stands in another library's folder for its readers' sake.
-# FAST: it is on the path of a request. OPTIONAL: it is built only for a target that needs it, and not installed.
+# FAST: it is on the path of a request. OPTIONAL: it is built only for a target that needs it.
 function(quintet_library name)
   cmake_parse_arguments(PARSE_ARGV 1 arg "FAST;OPTIONAL" "" "HAS;USES")
   set_property(GLOBAL APPEND PROPERTY quintet_library_names ${name})
@@ -78,8 +78,6 @@ function(add_declared_library name)
   endif()
   if(arg_OPTIONAL OR NOT PROJECT_IS_TOP_LEVEL)  # a project that contains Quintet builds only what it links
     set_target_properties(${library} PROPERTIES EXCLUDE_FROM_ALL ON)
-  else()
-    set_property(GLOBAL APPEND PROPERTY quintet_libraries ${library})
   endif()
 endfunction()
 
@@ -129,19 +127,14 @@ function(quintet_program program main)
   endif()
 endfunction()
 
-# quintet_package_target(NAME [HAS LIBRARY...] [USES NAME...]): Quintet::NAME, also called quintet_NAME.
+# quintet_package_target(NAME LIBRARY...): Quintet::NAME, also called quintet_NAME.
 function(quintet_package_target name)
-  cmake_parse_arguments(PARSE_ARGV 1 arg "" "" "HAS;USES")
-  library_targets(libraries ${arg_HAS})
-  list(TRANSFORM arg_USES PREPEND quintet_)
+  library_targets(libraries ${ARGN})
   # With a file of its own, it can be named in `cmake --build --target`.
   add_library(quintet_${name} INTERFACE EXCLUDE_FROM_ALL ${CMAKE_CURRENT_LIST_FILE})
   add_library(Quintet::${name} ALIAS quintet_${name})
-  add_dependencies(quintet_${name} ${libraries} ${arg_USES})
-  target_link_libraries(quintet_${name} INTERFACE ${libraries} ${arg_USES})
+  add_dependencies(quintet_${name} ${libraries})
+  target_link_libraries(quintet_${name} INTERFACE ${libraries})
   set_target_properties(quintet_${name} PROPERTIES EXPORT_NAME ${name})
   set_property(GLOBAL APPEND PROPERTY quintet_package_targets quintet_${name})
-  if(NOT PROJECT_IS_TOP_LEVEL)  # that project may include headers by their old paths
-    target_include_directories(quintet_${name} INTERFACE $<BUILD_INTERFACE:${old_headers}>)
-  endif()
 endfunction()

@@ -1,28 +1,36 @@
 # What `cmake --install`, `make install` and `make package` install, and where.
 include(CMakePackageConfigHelpers)
 
-get_property(libraries GLOBAL PROPERTY quintet_libraries)
 get_property(package_targets GLOBAL PROPERTY quintet_package_targets)
 get_property(programs GLOBAL PROPERTY quintet_programs)
 list(FILTER programs EXCLUDE REGEX "^bench_|^quintet_|layout_check|trivial_sim|claims_sim|node_user|library_user|phase4_search")
+
+# The libraries that the package's targets need. libraries.cmake declares each one after those that it uses.
+get_property(names GLOBAL PROPERTY quintet_library_names)
+list(REVERSE names)
+library_targets(from_the_top ${names})
+set(needed ${package_targets})
+set(libraries "")
+foreach(target ${package_targets} ${from_the_top})
+  if(target IN_LIST needed)
+    list(APPEND libraries ${target})
+    get_target_property(used ${target} INTERFACE_LINK_LIBRARIES)
+    list(APPEND needed ${used})
+  endif()
+endforeach()
 
 install(TARGETS ${programs})
 # A component of its own, so that the package does not depend on gRPC.
 install(PROGRAMS $<TARGET_FILE:etcd_gateway> TYPE BIN COMPONENT gateway EXCLUDE_FROM_ALL OPTIONAL)
 install(PROGRAMS ../../deploy/certificates.sh TYPE BIN RENAME quintet-certificates)
-install(TARGETS ${libraries} ${package_targets} quintet_dependencies
+install(TARGETS ${libraries} quintet_dependencies
   EXPORT Quintet ARCHIVE DESTINATION lib INCLUDES DESTINATION include/quintet)
-set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS headers.txt)
-file(STRINGS headers.txt headers REGEX "^[^#]")
-foreach(header ${headers})
-  cmake_path(GET header PARENT_PATH folder)
-  install(FILES ${PROJECT_SOURCE_DIR}/${header} DESTINATION include/quintet/${folder})
-endforeach()
-install(DIRECTORY ${old_headers}/ DESTINATION include/quintet)
+install(CODE "set(sources [=[${PROJECT_SOURCE_DIR}]=])" CODE "set(headers include/quintet)"
+  CODE [[include("${sources}/cmake/packaging/public_headers.cmake")]])
 
 # For find_package(Quintet) and pkg-config.
 install(EXPORT Quintet NAMESPACE Quintet:: DESTINATION lib/cmake/Quintet FILE QuintetConfig.cmake)
-# What an earlier release offered keeps working, so a request for one is accepted.
+# A project that asks for an earlier release gets this one.
 write_basic_package_version_file(QuintetConfigVersion.cmake COMPATIBILITY SameMajorVersion)
 install(FILES ${CMAKE_CURRENT_BINARY_DIR}/QuintetConfigVersion.cmake DESTINATION lib/cmake/Quintet)
 set(link "")
@@ -30,7 +38,7 @@ foreach(library ${libraries})
   get_target_property(type ${library} TYPE)
   if(type STREQUAL STATIC_LIBRARY)  # others are headers only
     get_target_property(name ${library} OUTPUT_NAME)
-    list(PREPEND link -l${name})
+    list(APPEND link -l${name})
   endif()
 endforeach()
 list(TRANSFORM dependency_folders PREPEND -L)
@@ -70,8 +78,7 @@ foreach(page README.md CONTRIBUTING.md LICENSE phase1_sockets/README.md phase2_r
   # OPTIONAL: a container is built without logs/.
   install(FILES ${PROJECT_SOURCE_DIR}/${page} DESTINATION ${manual}/${folder} OPTIONAL)
 endforeach()
-install(CODE "set(sources [=[${PROJECT_SOURCE_DIR}]=])" CODE "set(manual ${manual})" CODE "set(headers include/quintet)"
-  CODE [[include("${sources}/cmake/packaging/manual_links.cmake")]])
+install(CODE "set(manual ${manual})" CODE [[include("${sources}/cmake/packaging/manual_links.cmake")]])
 
 # The units name the programs where they are installed.
 find_files(units GLOB ../../deploy/*.service ../../deploy/*.timer)

@@ -5,7 +5,7 @@ import shutil
 import pytest
 
 from harness.programs import ROOT
-from releases import BUILD_TIMEOUT_S, build_released_examples, configure, listing_of_missing, run_example, targets
+from releases import BUILD_TIMEOUT_S, build_released_examples, configure, run_example
 
 pytestmark = [pytest.mark.deep, pytest.mark.busy, pytest.mark.timeout(BUILD_TIMEOUT_S)]
 
@@ -14,8 +14,7 @@ pytestmark = [pytest.mark.deep, pytest.mark.busy, pytest.mark.timeout(BUILD_TIME
 def programs(module_box):
     env = {"CMAKE_CXX_COMPILER_LAUNCHER": f"{ROOT}/cmake/ccache.sh;{module_box.folder}",
            "CXXFLAGS": f"-fmacro-prefix-map={module_box.folder}="}
-    return build_released_examples(module_box, f"-DQUINTET_GIT=file://{ROOT}", env=env,
-                                   then=listing_of_missing(targets()))
+    return build_released_examples(module_box, f"-DQUINTET_GIT=file://{ROOT}", env=env)
 
 
 @pytest.fixture
@@ -23,7 +22,7 @@ def build_folder(module_box, programs):
     return module_box / "build"
 
 
-def test_the_examples_of_the_releases_build_and_run(box, programs):
+def test_the_examples_of_the_last_release_build_and_run(box, programs):
     for program in programs:
         run_example(box, program)
 
@@ -39,11 +38,3 @@ def test_an_example_compiles_only_its_part_of_quintet(box, name, needless):
     configure(folder, "-G", "Ninja", f"-DQUINTET_GIT=file://{ROOT}")
     libraries = re.findall(r"quintet_lib_(\w+)\.dir", box.run("ninja", "-C", folder / "build", "-t", "commands").out)
     assert "store" in libraries and needless not in libraries
-
-
-def test_the_project_has_the_old_paths_of_headers(build_folder):
-    assert (build_folder / "_deps/quintet-build/old_headers/common/host/disk.h").read_text()
-
-
-def test_the_project_has_every_target_of_the_releases(build_folder):
-    assert (build_folder / "missing.txt").read_text() == ""

@@ -1,15 +1,17 @@
 """`make install`, and projects that use find_package(Quintet)."""
+import re
 import shutil
 
 import pytest
 
 from harness.programs import ROOT
-from releases import (BUILD_TIMEOUT_S, PROJECT, RELEASES, build, build_released_examples, check_manual, configure,
-                      examples_in, listing_of_missing, run_example, targets, unpack_examples)
+from releases import (BUILD_TIMEOUT_S, PROJECT, build, build_released_examples, check_manual, configure, examples_in,
+                      run_example, unpack_released_examples)
 
 pytestmark = [pytest.mark.ci, pytest.mark.busy, pytest.mark.timeout(BUILD_TIMEOUT_S)]
 
-VERSIONS = ["0.1", "0.2", "0.3", "0.4", "0.5", "0.6", "0.7", "0.8"]
+VERSION = re.search(r"^project\(Quintet VERSION (\S+)", (ROOT / "CMakeLists.txt").read_text(), re.M)[1]
+LIBRARY = (ROOT / "docs/LIBRARY.md").read_text()
 EXAMPLES = examples_in(ROOT / "examples")
 
 
@@ -22,27 +24,41 @@ def test_no_link_or_anchor_in_the_manual_is_dead(prefix):
     check_manual(prefix)
 
 
-def test_the_examples_of_the_releases_build_and_run(box, prefix):
+def test_the_examples_of_the_last_release_build_and_run(box, prefix):
     for program in build_released_examples(box, f"-DCMAKE_PREFIX_PATH={prefix}"):
         run_example(box, program)
 
 
 @pytest.mark.parametrize("name", EXAMPLES)
 def test_an_example_of_today_is_a_project_of_its_own(box, prefix, name):
-    """It is built and run too, unless a release has the same."""
+    """It is built and run too, unless the last release has the same."""
     folder = shutil.copytree(ROOT / "examples" / name, box / name, ignore=shutil.ignore_patterns("build"))
     configure(folder, f"-DCMAKE_PREFIX_PATH={prefix}")
-    if all(examples_in(unpack_examples(box, release)).get(name) != EXAMPLES[name] for release in RELEASES):
+    if examples_in(unpack_released_examples(box)).get(name) != EXAMPLES[name]:
         build(folder)
         run_example(box, folder / "build" / name)
 
 
-def test_every_target_of_the_releases_exists(box, prefix):
-    ask_for(box, prefix, then=listing_of_missing([*targets(), "Quintet::dependencies"]))
-    assert (box / "build/missing.txt").read_text() == ""
+@pytest.mark.parametrize("name", EXAMPLES)
+def test_the_manual_lists_each_header_that_an_example_includes(name):
+    headers = re.findall(r'^#include "(.*/.*)"', b"".join(EXAMPLES[name].values()).decode(), re.M)
+    assert headers and [header for header in headers if f"](../{header})" not in LIBRARY] == []
 
 
-@pytest.mark.parametrize("version", VERSIONS)
+@pytest.mark.parametrize("header", ["common/sim/world.h", "common/sim/machine/node.h", "phase5_raft/messages.h",
+                                    "common/store/changes/resuming_watch.h"])
+def test_an_internal_header_is_not_installed(prefix, header):
+    assert (ROOT / header).exists() and not (prefix / "include/quintet" / header).exists()
+
+
+def test_the_package_has_the_targets_that_the_manual_lists(box, prefix):
+    listing = 'get_directory_property(all IMPORTED_TARGETS)\nfile(WRITE targets.txt "${all}")\n'
+    ask_for(box, prefix, then=listing)
+    targets = re.findall(r"Quintet::(?!internal_|dependencies)\w+", (box / "targets.txt").read_text())
+    assert set(targets) == set(re.findall(r"Quintet::\w+", LIBRARY))
+
+
+@pytest.mark.parametrize("version", ["0.7", VERSION])
 def test_a_project_that_asks_for_this_or_an_earlier_version_gets_it(box, prefix, version):
     ask_for(box, prefix, version)
 

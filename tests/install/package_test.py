@@ -107,6 +107,6 @@ def test_its_quintet_cluster_starts_five_replicas_which_serve_its_client(box, us
     assert cluster.process.stop(signal.SIGINT) == 0
 
 
-def test_the_examples_of_the_releases_build_against_it_and_run(box, usr):
+def test_the_examples_of_the_last_release_build_against_it_and_run(box, usr):
     for program in build_released_examples(box, f"-DCMAKE_PREFIX_PATH={usr}"):
         run_example(box, program)

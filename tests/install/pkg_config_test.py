@@ -1,5 +1,4 @@
 """`make install`, and programs that are compiled with the flags of pkg-config."""
-import re
 import shlex
 
 import pytest
@@ -12,7 +11,6 @@ pytestmark = [pytest.mark.deep, pytest.mark.busy, pytest.mark.timeout(BUILD_TIME
 
 needs("pkg-config")
 
-NEED_GRPC = ["gateway/grpc/call_queue.h", "gateway/grpc/members.h"]
 CALLER = "int run(int, char**); int main(int count, char** words) { return run(count, words); }\n"
 
 
@@ -22,10 +20,6 @@ def flags(prefix, *kinds):
 
 def compiler(box, *words):
     return box.run("g++", "-std=c++20", *words, timeout_s=BUILD_TIMEOUT_S)
-
-
-def including(headers):
-    return "".join(f'#include "{header}"\n' for header in headers)
 
 
 @pytest.fixture
@@ -45,13 +39,8 @@ def test_it_links_into_a_shared_library_which_runs_five_replicas(box, prefix, em
     run_example(box, box / "caller", "embedded")
 
 
-def test_the_installed_headers_lack_nothing(box, prefix):
-    headers = re.findall(r"^[^#\s]+", (ROOT / "cmake/packaging/headers.txt").read_text(), re.M)
-    source = box.write("all.cc", including(header for header in headers if "/grpc/" not in header))
-    compiler(box, "-fsyntax-only", source, *flags(prefix, "--cflags"))
-
-
-def test_the_headers_that_need_grpc_lack_nothing_else(box, prefix):
-    """-M names each header that it finds by its whole path, and -MG any other as it was included."""
-    rule = compiler(box, "-M", "-MG", box.write("old.cc", including(NEED_GRPC)), *flags(prefix, "--cflags")).out
-    assert [word for word in rule.split() if word.endswith(".h") and not word.startswith(("/", "grpcpp/"))] == []
+def test_each_installed_header_compiles_on_its_own(box, prefix):
+    folder = prefix / "include/quintet"
+    sources = [box.write(f"{number}.cc", f'#include "{header.relative_to(folder)}"\n')
+               for number, header in enumerate(folder.rglob("*.h"))]
+    compiler(box, "-fsyntax-only", *sources, *flags(prefix, "--cflags"))

@@ -1,4 +1,4 @@
-"""What the releases offered to programs, from git: examples and CMake targets. And how a user builds them."""
+"""The examples of the last release, from git, and how a user builds and runs an example."""
 import contextlib
 import re
 import socket
@@ -7,49 +7,12 @@ from harness.needs import needs
 from harness.programs import ROOT, run
 from harness.waiting import eventually
 
-# The oldest first.
-RELEASES = {"0.2.0": "f15df69", "0.3.0": "49409c47", "0.4.0": "f6b28493", "0.5.0": "7f02fc03", "0.6.0": "1b9f239f",
-            "0.7.0": "78ce72a3"}
+# Its commit, from the table of releases.
+LAST_RELEASE = re.findall(r"^\| [0-9.]+ \| `([0-9a-f]+)` \|", (ROOT / "CONTRIBUTING.md").read_text(), re.M)[-1]
 BUILD_TIMEOUT_S = 1400
 RUN_TIMEOUT_S = 120
 PROJECT = "cmake_minimum_required(VERSION 3.25)\nproject(user CXX)\n"
 EMBEDDED_REPLICAS = 5
-
-
-def git(*words):
-    needs("git")
-    return run("git", "-C", ROOT, *words)
-
-
-def folders_of(release):
-    """Until 0.3.0, each was a library, and was installed with all headers below it."""
-    return re.findall(r"^quintet_folder\(([\w/]+)", git("show", f"{RELEASES[release]}:CMakeLists.txt").out, re.M)
-
-
-def text_in(release, path):
-    """Empty if the release lacks that file."""
-    return git("show", f"{RELEASES[release]}:{path}").out if git("ls-tree", RELEASES[release], path).out else ""
-
-
-def targets():
-    """Of all releases."""
-    names = set()
-    for release in RELEASES:
-        names.update(folder.replace("/", "_") for folder in folders_of(release))
-        names.update(re.findall(r"quintet_package_target\((\w+)", text_in(release, "cmake/package_targets.cmake")))
-    return sorted("Quintet::" + name for name in names)
-
-
-def listing_of_missing(names):
-    """CMake code that writes those of the targets that don't exist into missing.txt, in the build folder."""
-    return f"""set(missing "")
-foreach(name {" ".join(names)})
-  if(NOT TARGET ${{name}})
-    list(APPEND missing ${{name}})
-  endif()
-endforeach()
-file(WRITE ${{CMAKE_BINARY_DIR}}/missing.txt "${{missing}}")
-"""
 
 
 def examples_in(folder):
@@ -58,13 +21,13 @@ def examples_in(folder):
             for lists in sorted(folder.glob("*/CMakeLists.txt"))}
 
 
-def unpack_examples(box, release):
+def unpack_released_examples(box):
     """Returns their folder."""
-    folder = box / release
-    folder.mkdir()
-    git("archive", "--output", box / "examples.tar", f"{RELEASES[release]}:examples")
-    box.run("tar", "-xf", "examples.tar", "-C", folder)
-    return folder
+    needs("git")
+    run("git", "-C", ROOT, "archive", "--prefix=released/", "--output",
+        box / "examples.tar", f"{LAST_RELEASE}:examples")
+    box.run("tar", "-xf", "examples.tar")
+    return box / "released"
 
 
 def make(*words):
@@ -80,27 +43,19 @@ def build(folder, **how):
         timeout_s=BUILD_TIMEOUT_S, **how)
 
 
-def build_released_examples(box, *flags, env=None, then=""):
-    """Builds them unchanged in box / "build", and returns the programs that must run. `then` is more CMake code.
+def build_released_examples(box, *flags, env=None):
+    """Builds them unchanged in box / "build", and returns the programs that must run.
 
-    An example that a later release has too is built only there. The releases' targets have the same names, so they take
-    turns in one project. Thus a fetched Quintet is built once.
-
+    They share one project, so a fetched Quintet is built once.
     An `embedded` that does not found its cluster must only build, because its nodes refuse their empty folders.
     """
-    programs, seen = [], []
-    for release in reversed(RELEASES):
-        examples = examples_in(unpack_examples(box, release))
-        assert examples, f"release {release} has examples"
-        if names := [name for name, files in examples.items() if files not in seen]:
-            folders = "".join(f"add_subdirectory({release}/{name})\n" for name in names)
-            box.write("CMakeLists.txt", PROJECT + folders + then)
-            configure(box.folder, "-G", "Ninja", *flags, env=env)
-            build(box.folder, env=env)
-            programs += [box / "build" / release / name / name for name in names
-                         if name != "embedded" or b"Node::found" in examples[name]["main.cc"]]
-        seen += examples.values()
-    return programs
+    examples = examples_in(unpack_released_examples(box))
+    assert examples
+    box.write("CMakeLists.txt", PROJECT + "".join(f"add_subdirectory(released/{name})\n" for name in examples))
+    configure(box.folder, "-G", "Ninja", *flags, env=env)
+    build(box.folder, env=env)
+    return [box / "build/released" / name / name for name, files in examples.items()
+            if name != "embedded" or b"Node::found" in files["main.cc"]]
 
 
 def free_ports_in_a_row(box, count):
