@@ -95,10 +95,11 @@ explained_targets = sed -nE 's/^([a-z0-9_]+):.*\#\# /\1\t/p' $(MAKEFILE_LIST)
 help: export HELP_TEXT = $(help_text)
 help: ## a student's targets; ALL=1: this list
 ifdef ALL
-	@$(explained_targets) | expand -t 18 | tools/fit.sh 18 100
+	@$(explained_targets) | while read -r name text; do printf '%-18s' "$$name"; \
+	  printf '%s\n' "$$text" | fold -s -w 62; done | sed '/^[a-z0-9_]*  /!s/^/                  /'
 else
-	@echo "$$HELP_TEXT" | tools/fit.sh 4
-	@echo ' ' $$($(explained_targets) | cut -f 1 | grep -vxF $(course_targets:%=-e %)) | tools/fit.sh 2 80
+	@echo "$$HELP_TEXT" | tools/fit.sh
+	@echo $$($(explained_targets) | cut -f 1 | grep -vxF $(course_targets:%=-e %)) | fold -s -w 78 | sed 's/^/  /'
 endif
 
 setup: ## installs the packages that are missing, by name; nothing if all are there

@@ -105,7 +105,7 @@ def test_make_help_begins_with_a_students_targets_and_fits_24_rows():
     assert "make run" in lines[1] and len(lines) < 24 and max(map(len, lines)) <= 80
 
 
-def test_the_list_of_all_targets_fits_100_columns():
+def test_the_list_of_all_targets_fits_80_columns():
     lines = run("make", "--no-print-directory", "-C", ROOT, "help", "ALL=1").out.splitlines()
     assert any(line.startswith("demo ") for line in lines)
-    assert [line for line in lines if len(line) > COLUMNS_MAX] == []
+    assert [line for line in lines if len(line) > 80] == []

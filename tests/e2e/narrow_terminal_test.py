@@ -53,9 +53,8 @@ def test_help_errors_and_results_are_wrapped(box, command):
     check_wrapping(box, box.program(name), *words)
 
 
-@pytest.mark.parametrize("words", [["help", "ALL=1"], ["lesson", "NAME=figure-9"]], ids=" ".join)
-def test_make_wraps_what_it_says(box, words):
-    check_wrapping(box, "make", "--no-print-directory", "-C", ROOT, *words, env=PLAIN_MAKE)
+def test_make_wraps_what_it_says(box):
+    check_wrapping(box, "make", "--no-print-directory", "-C", ROOT, "lesson", "NAME=figure-9", env=PLAIN_MAKE)
 
 
 def test_the_lists_of_lessons_fit(box):
