@@ -10,11 +10,11 @@
 
 namespace kv::client {
 
-constexpr std::size_t next_character(std::string_view text, std::size_t at) {
+inline std::size_t next_character(std::string_view text, std::size_t at) {
   return std::min(at + std::max<std::size_t>(utf8_length(text.substr(at)), 1), text.size());
 }
 
-constexpr std::size_t previous_character(std::string_view text, std::size_t at) {
+inline std::size_t previous_character(std::string_view text, std::size_t at) {
   for (std::size_t length = 2; length <= std::min<std::size_t>(at, 4); ++length) {
     if (utf8_length(text.substr(at - length)) == length) {
       return at - length;

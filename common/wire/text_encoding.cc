@@ -1,73 +1,46 @@
 #include "common/wire/text_encoding.h"
 
 #include <algorithm>
+#include <string>
+
+#include <boost/locale/utf.hpp>
 
 #include "common/core/utf8.h"
 
 namespace kv::wire {
-namespace {
-
-constexpr ByteView utf8_mark = "\xef\xbb\xbf";
-constexpr ByteView little_mark = "\xff\xfe";
-constexpr ByteView big_mark = "\xfe\xff";
-constexpr std::uint32_t replacement = 0xfffd;  // for invalid characters
-
-}  // namespace
-
-/// Sets encoding_, and returns the text after the byte-order mark.
-ByteView TextDecoder::begin(ByteView piece) {
-  // Without a mark: the first character is ASCII, so its other byte is 0.
-  const bool little = piece.size() > 1 && piece[0] != '\0' && piece[1] == '\0';
-  const bool big = piece.size() > 1 && piece[0] == '\0' && piece[1] != '\0';
-  if (piece.starts_with(little_mark) || little) {
-    encoding_ = Encoding::utf16_little;
-    return piece.substr(little ? 0 : little_mark.size());
-  }
-  if (piece.starts_with(big_mark) || big) {
-    encoding_ = Encoding::utf16_big;
-    return piece.substr(big ? 0 : big_mark.size());
-  }
-  encoding_ = Encoding::utf8;
-  return piece.substr(piece.starts_with(utf8_mark) ? utf8_mark.size() : 0);
-}
 
 ByteView TextDecoder::decode(ByteView piece) {
   if (encoding_ == Encoding::unknown && !piece.empty()) {
-    piece = begin(piece);
+    encoding_ = Encoding::utf8;
+    if (piece.starts_with("\xff\xfe") || piece.starts_with("\xfe\xff")) {
+      encoding_ = piece[0] == '\xff' ? Encoding::utf16_little : Encoding::utf16_big;
+      piece.remove_prefix(2);
+    } else if (piece.starts_with("\xef\xbb\xbf")) {
+      piece.remove_prefix(3);
+    }
   }
-  if (encoding_ == Encoding::utf8 || piece.empty()) {
+  if (encoding_ == Encoding::utf8) {
     return piece;
   }
+  undecoded_ += piece;
+  const std::size_t high = encoding_ == Encoding::utf16_little ? 1 : 0;
+  std::u16string units(undecoded_.size() / 2, 0);
+  for (std::size_t i = 0; i < units.size(); ++i) {
+    units[i] = static_cast<char16_t>(static_cast<unsigned char>(undecoded_[2 * i + high]) << 8 |
+                                     static_cast<unsigned char>(undecoded_[2 * i + 1 - high]));
+  }
+  // utf_to_utf() would drop half a surrogate pair, and with it the next character or line end.
+  namespace utf = boost::locale::utf;
   decoded_.clear();
-  for (const char byte : piece) {
-    if (odd_.empty()) {
-      odd_ += byte;
-      continue;
+  for (auto at = units.begin();;) {
+    auto end = at;
+    const utf::code_point code = utf::utf_traits<char16_t>::decode(end, units.end());
+    if (code == utf::incomplete) {
+      undecoded_.erase(0, 2 * static_cast<std::size_t>(at - units.begin()));
+      return decoded_;
     }
-    const std::uint32_t first = static_cast<unsigned char>(odd_.front());
-    const std::uint32_t second = static_cast<unsigned char>(byte);
-    odd_.clear();
-    const bool little = encoding_ == Encoding::utf16_little;
-    take_unit(little ? first | second << 8U : first << 8U | second);
-  }
-  return decoded_;
-}
-
-/// RFC 2781, section 2.2.
-void TextDecoder::take_unit(std::uint32_t unit) {
-  const bool high = unit >= 0xd800 && unit < 0xdc00;
-  const bool low = unit >= 0xdc00 && unit < 0xe000;
-  if (first_ != 0 && low) {
-    append_utf8(decoded_, 0x10000 + ((first_ - 0xd800) << 10 | (unit - 0xdc00)));
-    first_ = 0;
-    return;
-  }
-  if (first_ != 0) {
-    append_utf8(decoded_, replacement);
-  }
-  first_ = high ? unit : 0;
-  if (!high) {
-    append_utf8(decoded_, low ? replacement : unit);
+    append_utf8(decoded_, code == utf::illegal ? replacement_character : code);
+    at = code == utf::illegal ? at + 1 : end;
   }
 }
 

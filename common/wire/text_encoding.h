@@ -1,8 +1,7 @@
-// Reads text files as UTF-8, however they were saved: with or without a byte-order mark, or as
-// UTF-16, which some Windows programs write.
+// Reads text files as UTF-8. A byte-order mark names the encoding: UTF-8, or UTF-16, which some
+// Windows programs write. A file without a mark is UTF-8.
 #pragma once
 
-#include <cstddef>
 #include <cstdint>
 
 #include "common/core/bytes.h"
@@ -21,12 +20,8 @@ class TextDecoder {
  private:
   enum class Encoding : std::uint8_t { unknown, utf8, utf16_little, utf16_big };
 
-  ByteView begin(ByteView piece);
-  void take_unit(std::uint32_t unit);
-
   Encoding encoding_ = Encoding::unknown;
-  Bytes odd_;                // the first byte of a UTF-16 unit
-  std::uint32_t first_ = 0;  // the first unit of a surrogate pair
+  Bytes undecoded_;  // between two calls: the start of a UTF-16 character
   Bytes decoded_;
 };
 

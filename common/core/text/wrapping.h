@@ -11,7 +11,7 @@
 namespace kv {
 
 /// Removes the first character, or one invalid byte.
-constexpr std::string_view take_character(std::string_view& text) {
+inline std::string_view take_character(std::string_view& text) {
   const std::string_view character = text.substr(0, std::max<std::size_t>(utf8_length(text), 1));
   text.remove_prefix(character.size());
   return character;
@@ -19,7 +19,7 @@ constexpr std::string_view take_character(std::string_view& text) {
 
 /// Letters of East Asia and emoji take two columns. When unsure, this counts two, because a line
 /// that is too short does no harm. wcwidth() would need a locale.
-constexpr std::size_t columns_of(std::string_view text) {
+inline std::size_t columns_of(std::string_view text) {
   std::size_t columns = 0;
   while (!text.empty()) {
     const std::string_view character = take_character(text);
@@ -39,10 +39,10 @@ inline void pad_to(std::size_t column, std::string& line) {
 }
 
 /// Returns `line` and then `words`, in whole lines of at most `columns`. Further lines begin with
-/// `indent` blanks. A line ends only after `separator`, whose last character is a blank, or inside
-/// a word that is longer than a line. Bytes that are not printable are escaped.
+/// `indent` blanks. A line ends only at a blank, or inside a word that is longer than a line.
+/// Bytes that are not printable are escaped.
 inline std::string wrapped(std::string line, std::string_view words, std::size_t indent,
-                           std::size_t columns, std::string_view separator = " ") {
+                           std::size_t columns) {
   std::string text;
   line = escaped(line);
   std::size_t used = columns_of(line);
@@ -53,9 +53,7 @@ inline std::string wrapped(std::string line, std::string_view words, std::size_t
   };
   const std::string printable = escaped(words);
   for (std::string_view rest = printable; !rest.empty();) {
-    const std::size_t found = rest.find(separator);
-    std::string_view word =
-        found == rest.npos ? rest : rest.substr(0, found + separator.size() - 1);
+    std::string_view word = rest.substr(0, rest.find(' '));
     rest.remove_prefix(std::min(word.size() + 1, rest.size()));
     if (const std::size_t width = columns_of(word);
         used + width > columns && (indent + width <= columns || used >= columns)) {

@@ -133,16 +133,12 @@ Bytes from_frame_text(ByteView text) {
 Bytes to_frame_text(ByteView text) {
   Bytes java;
   while (!text.empty()) {
-    const std::size_t length = utf8_length(text);
+    const auto [code, length] = first_character(text);
     if (length == 4) {
-      const std::uint32_t code =
-          ((static_cast<unsigned char>(text[0]) & 7U) << 18 | six_bits(text[1]) << 12 |
-           six_bits(text[2]) << 6 | six_bits(text[3])) -
-          0x10000;
-      append_surrogate(java, 0xd800 | code >> 10);
+      append_surrogate(java, 0xd800 | (code - 0x10000) >> 10);
       append_surrogate(java, 0xdc00 | (code & 0x3ff));
     } else if (length == 0) {
-      java += "\xef\xbf\xbd";
+      append_utf8(java, replacement_character);
     } else if (text.front() == '\0') {
       java += "\xc0\x80";
     } else {

@@ -24,11 +24,12 @@ Bytes utf16(bool little) {
 
 BOOST_AUTO_TEST_SUITE(wire_text_encoding)
 
-BOOST_AUTO_TEST_CASE(utf_8_and_utf_16_give_the_same_text_with_and_without_a_mark) {
-  for (const Bytes& file : {text, "\xef\xbb\xbf" + text, utf16(true), "\xff\xfe" + utf16(true),
-                            utf16(false), "\xfe\xff" + utf16(false)}) {
+BOOST_AUTO_TEST_CASE(the_byte_order_mark_names_the_encoding) {
+  for (const Bytes& file :
+       {text, "\xef\xbb\xbf" + text, "\xff\xfe" + utf16(true), "\xfe\xff" + utf16(false)}) {
     BOOST_TEST(plain_text(file) == text);
   }
+  BOOST_TEST(plain_text(utf16(true)) == utf16(true));
 }
 
 BOOST_AUTO_TEST_CASE(a_character_may_stand_across_pieces) {
