@@ -11,10 +11,8 @@
 #include <boost/json/parse.hpp>
 #include <boost/json/serialize.hpp>
 
-#include "common/checker/plain_history.h"
 #include "common/core/utf8.h"
 #include "common/kv/names.h"
-#include "common/wire/text_encoding.h"
 
 namespace kv::sim {
 namespace {
@@ -62,10 +60,10 @@ class Fields {
     return found == nullptr || found->is_null() ? nullptr : found;
   }
 
-  void read(std::string_view name, std::string& text, const std::string& what) {
+  void read(std::string_view name, std::string& text, std::string_view what) {
     const json::value* const found = find(name);
     if (found == nullptr || !found->is_string()) {
-      return wrong(name, (found == nullptr ? "is missing: " : "must be ") + what);
+      return wrong(name, (found == nullptr ? "is missing: " : "must be ") + std::string{what});
     }
     text = std::string_view{found->get_string()};
   }
@@ -124,7 +122,7 @@ class Fields {
 };
 
 /// It should be one of `names`, in any case, with or without blanks around it.
-std::string read_name(Fields& fields, std::string_view field, const std::string& names) {
+std::string read_name(Fields& fields, std::string_view field, std::string_view names) {
   std::string name;
   fields.read(field, name, names);
   std::erase(name, ' ');
@@ -150,7 +148,8 @@ void read_result(Fields& fields, Operation& operation) {
   const std::optional<Status> status = named<Status>(read_name(fields, "result", results));
   if (!status) {
     fields.wrong("result", "must be " + std::string{results});
-  } else if (!can_end(operation.verb, *status)) {
+  } else if ((status == Status::not_found && operation.verb == Verb::put) ||
+             (status == Status::conflict && operation.verb != Verb::compare_and_set)) {
     fields.wrong("result", "is not possible for this op");
   }
   if (!status || *status == Status::unknown) {
@@ -221,16 +220,13 @@ void append_json(Bytes& out, const Operation& operation) {
 }
 
 Result<> read_operation(ByteView line, Operation& operation) {
-  if (const auto plain = read_plain(line); plain && take(*plain, operation)) {
-    return {};
-  }
   unsigned char buffer[4096];
   json::monotonic_resource memory{buffer, sizeof buffer};
   boost::system::error_code error;
   const json::value read = json::parse({line.data(), line.size()}, error, &memory);
   if (error || !read.is_object()) {
     return Error{
-        is_utf8(line)
+        is_utf8(line) && line.find('\0') == ByteView::npos  // UTF-16 has many zeros
             ? R"(no JSON object: a history is one JSON object a line, as {"op":"get","key":"k",)"
               R"("value":"v","call":10,"return":20,"result":"ok"})"
             : "is not UTF-8: save the file as UTF-8"};

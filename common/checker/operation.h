@@ -33,6 +33,11 @@ struct Operation {
   bool operator==(const Operation&) const = default;
 };
 
+/// Histories have no other operations.
+constexpr bool is_about_one_key(Verb verb) {
+  return verb < Verb::batch;
+}
+
 /// Whether it may take effect at any later time, or never.
 inline bool is_unknown(const Operation& operation) {
   return operation.result == Status::unknown || operation.returned == never_returned;

@@ -4,7 +4,7 @@
 #include <cstring>
 #include <filesystem>
 
-#include "common/checker/plain_history.h"
+#include "common/checker/operation.h"
 #include "common/core/hash.h"
 #include "common/kv/names.h"
 #include "tools/logs/files/log_lines.h"

@@ -9,7 +9,6 @@
 #include <system_error>
 #include <utility>
 
-#include "common/checker/plain_history.h"
 #include "common/kv/names.h"
 
 namespace kv::logs {
@@ -472,7 +471,7 @@ std::uint64_t Group::hidden_aborts() const {
 // --- histories -----------------------------------------------------------------------------------
 
 void Group::history_line(std::string_view text) {
-  if (const Result<> read = read_operation(text); !read) {
+  if (const Result<> read = sim::read_operation(text, operation_); !read) {
     ++not_understood_;
     return histories_.doubt(
         {.why = file_and_line() + (tally_.unfinished ? " is cut off before its end, and was left "
@@ -480,10 +479,12 @@ void Group::history_line(std::string_view text) {
                                                      : ": " + read.error().message),
          .hides = !tally_.unfinished});
   }
+  const std::string_view id = json_text_in(text, R"("id")");
+  wall_ns_ = wall_in(text).value_or(wall_ns_);
   has_history_ = file_.is_history = true;
   if (seen_.again(text)) {
     ++repeated_;
-    if (id_.empty()) {  // without an ID, the line may be another operation that looks the same
+    if (id.empty()) {  // without an ID, the line may be another operation that looks the same
       histories_.doubt({.why = file_.path + ": lines appear twice and have no ID, so they may be "
                                             "copies or separate operations. Remove the copies, or "
                                             "give each operation an \"id\""});
@@ -505,23 +506,7 @@ void Group::history_line(std::string_view text) {
     finished.latency_ns =
         static_cast<std::uint64_t>((operation_.returned - operation_.call).count());
   }
-  add_clients(finished, clients_.source(), operation_, id_);
-}
-
-/// Parses a history line into operation_ and id_. Lines in the load generator's exact format take a
-/// fast path without the JSON parser.
-Result<> Group::read_operation(std::string_view text) {
-  if (const auto plain = sim::read_plain(text); plain && sim::take(*plain, operation_)) {
-    id_.assign(plain->id);
-    wall_ns_ = plain->wall_ns.value_or(wall_ns_);
-    return {};
-  }
-  if (Result<> read = sim::read_operation(text, operation_); !read) {
-    return read;
-  }
-  id_.assign(json_text_in(text, R"("id")"));
-  wall_ns_ = wall_in(text).value_or(wall_ns_);
-  return {};
+  add_clients(finished, clients_.source(), operation_, id);
 }
 
 void Group::add_clients(const Finished& finished, std::size_t source,

@@ -142,7 +142,6 @@ class Group {
   void end_jepsen();
   void add_jepsen(sim::Operation operation, std::uint64_t line);
   void history_line(std::string_view text);
-  Result<> read_operation(std::string_view text);
   void add_clients(const Finished& finished, std::size_t source, const sim::Operation& operation,
                    std::string_view id, bool has_value = true);
   void hold_logged(ClientOperation& logged, std::string_view op);
@@ -180,7 +179,6 @@ class Group {
   Micros set_back_ = 0;       // the largest backward jump of the clock that client_log_ has found
   std::int64_t wall_ns_ = 0;  // the wall-clock time at which the current history's clock is 0
   sim::Operation operation_;  // the operation of the current line
-  std::string id_;            // the ID of that operation
 
   JudgedHistory histories_;
   JudgedHistory logged_;

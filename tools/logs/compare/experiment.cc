@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "common/checker/plain_history.h"
+#include "common/checker/operation.h"
 #include "common/core/hash.h"
 #include "tools/logs/model/intervals.h"
 
