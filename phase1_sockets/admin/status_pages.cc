@@ -7,7 +7,7 @@
 #include <functional>
 #include <iterator>
 
-#include "common/os/json_object.h"
+#include "common/wire/json_object.h"
 
 namespace kv::sockets {
 namespace {
@@ -126,7 +126,7 @@ std::string to_json(const std::vector<Metric>& all) {
   std::vector<Metric> metrics;
   std::ranges::copy_if(all, std::back_inserter(metrics),
                        [](const Metric& metric) { return metric.kind != Metric::Kind::histogram; });
-  host::JsonObject page;
+  wire::JsonObject page;
   for (auto next = metrics.begin(); next != metrics.end();) {
     const std::string& name = next->name;
     if (next->label.empty()) {
@@ -134,7 +134,7 @@ std::string to_json(const std::vector<Metric>& all) {
       ++next;
       continue;
     }
-    host::JsonObject by_label;
+    wire::JsonObject by_label;
     for (; next != metrics.end() && next->name == name; ++next) {
       by_label.add_shortest(label_value(next->label), next->value);
     }

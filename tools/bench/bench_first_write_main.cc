@@ -18,7 +18,7 @@
 
 #include "common/os/clock.h"
 #include "common/os/flags.h"
-#include "common/os/json_object.h"
+#include "common/wire/json_object.h"
 #include "tools/bench/etcd_calls.h"
 #include "tools/bench/give_up.h"
 #include "tools/load/clients/load_socket.h"
@@ -186,7 +186,7 @@ int main(int argc, char** argv) {
   if (taken.count() == 0) {
     give_up("no write succeeded within 30 s");
   }
-  kv::host::JsonObject json;
+  kv::wire::JsonObject json;
   json.add("first_write_ms", static_cast<double>(taken.count()) * 1e-6);
   std::printf("%s\n", json.text().c_str());
   return EXIT_SUCCESS;

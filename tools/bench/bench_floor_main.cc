@@ -18,8 +18,8 @@
 #include "common/core/bytes.h"
 #include "common/os/disk/disk.h"
 #include "common/os/flags.h"
-#include "common/os/json_object.h"
 #include "common/os/process/descriptor.h"
+#include "common/wire/json_object.h"
 #include "tools/bench/give_up.h"
 #include "tools/load/clients/load_socket.h"
 #include "tools/load/histogram/load_histogram.h"
@@ -190,7 +190,7 @@ int main(int argc, char** argv) {
   const Histogram far = round_trips(times, bytes, 1);
   const Histogram alone = syncs_at_once(directory, times, bytes, 1);
   const Histogram together = syncs_at_once(directory, times, bytes, writers);
-  kv::host::JsonObject json;
+  kv::wire::JsonObject json;
   json.add("round_trip_us", microseconds(far.quantile(0.5)));
   json.add("round_trip_p99_us", microseconds(far.quantile(0.99)));
   json.add("same_core_round_trip_us", microseconds(near.quantile(0.5)));

@@ -7,9 +7,9 @@
 #include <cstdlib>
 
 #include "common/os/flags.h"
-#include "common/os/json_object.h"
 #include "common/sim/journaling_protocol.h"
 #include "common/sim/simulator.h"
+#include "common/wire/json_object.h"
 #include "tools/load/load_pacer.h"
 
 namespace kv::sim {
@@ -65,7 +65,7 @@ int main(int argc, char** argv) {
   simulator.run_until(kv::never);
   const double seconds = kv::load::processor_seconds() - begin;
   const kv::sim::Counts& counts = simulator.counts();
-  kv::host::JsonObject json;
+  kv::wire::JsonObject json;
   json.add("bench", "sim").add("steps", counts.steps).add("cpu_s", seconds);
   json.add("steps_per_s", std::llround(static_cast<double>(counts.steps) / seconds));
   json.add("operations", counts.operations).add("crashes", counts.crashes);

@@ -16,7 +16,7 @@
 
 #include "common/os/clock.h"
 #include "common/os/flags.h"
-#include "common/os/json_object.h"
+#include "common/wire/json_object.h"
 #include "common/wire/text/resp_reader.h"
 #include "tools/bench/etcd_calls.h"
 #include "tools/bench/give_up.h"
@@ -31,7 +31,7 @@ using namespace kv::load;
 using kv::Bytes;
 using kv::ByteView;
 using kv::host::Endpoint;
-using kv::host::JsonObject;
+using kv::wire::JsonObject;
 
 constexpr std::chrono::milliseconds pause_between_writes{2};  // so the watcher is waiting again
 constexpr std::chrono::seconds lock_life{600};

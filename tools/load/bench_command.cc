@@ -10,10 +10,10 @@
 
 #include "common/kv/command.h"
 #include "common/os/flags.h"
-#include "common/os/json_object.h"
 #include "common/os/process/interrupts.h"
 #include "common/os/process/server_process.h"
 #include "common/os/process/standard_output.h"
+#include "common/wire/json_object.h"
 #include "tools/load/clients/load_connections.h"
 #include "tools/load/clients/load_udp.h"
 #include "tools/load/load_process.h"
@@ -21,11 +21,11 @@
 namespace kv::tools {
 namespace {
 
-using host::JsonObject;
 using load::Dialect;
 using load::Outcome;
 using load::Plan;
 using load::Transport;
+using wire::JsonObject;
 
 constexpr int exit_failed = 1;
 constexpr double seconds_max = 1e6;

@@ -44,7 +44,7 @@ void Outcome::count_wrong_answer(Dialect dialect, ByteView got, ByteView wanted)
   }
 }
 
-void Outcome::add_to(host::JsonObject& json) const {
+void Outcome::add_to(wire::JsonObject& json) const {
   const auto microseconds = [](Histogram::Nanoseconds time) {
     return static_cast<double>(time.count()) * 1e-3;
   };

@@ -6,7 +6,7 @@
 
 #include "common/core/bytes.h"
 #include "common/kv/command.h"
-#include "common/os/json_object.h"
+#include "common/wire/json_object.h"
 #include "tools/load/histogram/load_histogram.h"
 #include "tools/load/load_target.h"
 
@@ -43,7 +43,7 @@ struct Outcome {
   void count_status(Status status);
 
   /// From `seconds` to `errors`, with the latencies.
-  void add_to(host::JsonObject& json) const;
+  void add_to(wire::JsonObject& json) const;
 };
 
 }  // namespace kv::load

@@ -31,6 +31,10 @@ std::uint64_t micros(Instant at) {
   return static_cast<std::uint64_t>(at.time_since_epoch().count());
 }
 
+wire::JsonObject event_at(Instant at, std::string_view what) {
+  return wire::JsonObject{}("t", micros(at))("e", what);
+}
+
 }  // namespace
 
 /// Reports each replica after its step, then runs the protocol's own checks.
@@ -150,8 +154,8 @@ void Run::run_until(Duration at) {
   simulator_->run_until(now_);
   const std::optional<sim::Violation>& broken = simulator_->violation();
   if (broken && !std::exchange(told_broken_, true)) {
-    JsonObject event = begin(simulator_->now(), "broken");
-    event("invariant", broken->invariant)("detail", broken->detail).end();
+    wire::JsonObject event = event_at(simulator_->now(), "broken");
+    report(event("invariant", broken->invariant)("detail", broken->detail));
   }
 }
 
@@ -165,11 +169,9 @@ std::string Run::fingerprint() const {
 
 // --- events
 
-JsonObject Run::begin(Instant at, const char* what) {
+void Run::report(const wire::JsonObject& event) {
   events_ += events_.empty() ? "" : ",\n";
-  JsonObject event{events_};
-  event("t", micros(at))("e", what);
-  return event;
+  events_ += event.text();
 }
 
 void Run::line(Instant at, NodeId node, Level level, std::string_view fields) {
@@ -177,11 +179,11 @@ void Run::line(Instant at, NodeId node, Level level, std::string_view fields) {
       fields.starts_with("event=sync") || (node.value == 0 && level == Level::debug)) {
     return;  // departs(), writes(), cuts() and asks() report more
   }
-  begin(at, "line")("node", node.value)("text", fields).end();
+  report(event_at(at, "line")("node", node.value)("text", fields));
 }
 
 void Run::departs(const sim::Departure& departure) {
-  JsonObject event = begin(departure.at, "send");
+  wire::JsonObject event = event_at(departure.at, "send");
   event("from", departure.from.value)("to", departure.to.value)("msg", departure.msg);
   event("arrives", departure.arrives ? std::optional{micros(*departure.arrives)} : std::nullopt);
   if (const std::optional<MessageLabel> label = host::label_of_shared(departure.message)) {
@@ -190,24 +192,24 @@ void Run::departs(const sim::Departure& departure) {
     event("name", view_->message_name(departure.message));
     view_->message(departure.from, departure.to, departure.message, event);
   }
-  event.end();
+  report(event);
 }
 
 void Run::writes(Instant at, NodeId node, std::uint64_t written, std::uint64_t synced) {
-  begin(at, "disk")("node", node.value)("written", written)("synced", synced).end();
+  report(event_at(at, "disk")("node", node.value)("written", written)("synced", synced));
 }
 
 void Run::strikes(Instant at, std::uint32_t fault, NodeId node, bool begins) {
-  begin(at, "fault")("fault", fault)("node", node.value)("begins", begins).end();
+  report(event_at(at, "fault")("fault", fault)("node", node.value)("begins", begins));
 }
 
 void Run::cuts(Instant at, std::uint32_t fault, sim::Link link, bool begins) {
-  JsonObject event = begin(at, "cut");
-  event("fault", fault)("from", link.from.value)("to", link.to.value)("begins", begins).end();
+  wire::JsonObject event = event_at(at, "cut");
+  report(event("fault", fault)("from", link.from.value)("to", link.to.value)("begins", begins));
 }
 
 void Run::asks(Instant at, std::uint32_t asked, NodeId node) {
-  begin(at, "ask")("asked", asked)("node", node.value).end();
+  report(event_at(at, "ask")("asked", asked)("node", node.value));
 }
 
 void Run::see_timer(NodeId node, const Replica* replica) {
@@ -217,26 +219,23 @@ void Run::see_timer(NodeId node, const Replica* replica) {
   }
   const auto due =
       local == never ? std::nullopt : std::optional{micros(simulator_->time_of(node, local))};
-  begin(simulator_->now(), "timer")("node", node.value)("due", due).end();
+  report(event_at(simulator_->now(), "timer")("node", node.value)("due", due));
 }
 
 void Run::see(NodeId node, const Replica* replica) {
   see_timer(node, replica);
-  std::string state;
-  JsonObject shown{state};
+  wire::JsonObject shown;
   shown("node", node.value)("up", replica != nullptr);
   if (replica != nullptr) {
     view_->replica(*replica, keys_, shown);
   }
-  shown.end();
+  const std::string state = shown.text();
   std::string& before = seen_[node.value - 1];
   if (state == before) {
     return;
   }
   before = state;
-  JsonObject event = begin(simulator_->now(), "node");
-  event.key("state") += state;
-  event.end();
+  report(event_at(simulator_->now(), "node")("state", shown));
 }
 
 void Run::know_key(const std::string& key) {

@@ -72,7 +72,7 @@ class Run final : private sim::NoteSink {
   void see_timer(NodeId node, const Replica* replica);
   void see(NodeId node, const Replica* replica);
   void know_key(const std::string& key);
-  JsonObject begin(Instant at, const char* what);
+  void report(const wire::JsonObject& event);
   Result<> admit(const sim::Scenario& added) const;
 
   const std::uint32_t nodes_;

@@ -11,8 +11,8 @@
 
 #include "common/core/text/wrapping.h"
 #include "common/core/transformed.h"
-#include "common/os/json_object.h"
 #include "common/replica/members/member_rules.h"
+#include "common/wire/json_object.h"
 #include "tools/remote/change_checks.h"
 
 namespace kv::remote {
@@ -182,23 +182,18 @@ std::string remark_on_level(const ClusterView& view) {
 
 // --- JSON ----------------------------------------------------------------------------------------
 
-void add_text_or_null(host::JsonObject& json, std::string_view name, std::string_view text) {
-  text.empty() ? json.add_null(name) : json.add(name, text);
-}
-
-void add_count_or_null(host::JsonObject& json, std::string_view name,
-                       std::optional<std::int64_t> count) {
-  count ? json.add(name, *count) : json.add_null(name);
+void add_text_or_null(wire::JsonObject& json, std::string_view name, std::string_view text) {
+  json.add(name, text.empty() ? std::nullopt : std::optional{text});
 }
 
 std::optional<std::int64_t> unless_zero(std::uint32_t number) {
   return number == 0 ? std::nullopt : std::optional<std::int64_t>{number};
 }
 
-host::JsonObject json_of(const MemberView& member, const ClusterView& view) {
+wire::JsonObject json_of(const MemberView& member, const ClusterView& view) {
   const ServerStatus* const status = member.probe.status.get();
   const std::string problem = problem_of(member);
-  host::JsonObject json;
+  wire::JsonObject json;
   json.add("node", member.node.value);
   add_text_or_null(json, "address", shown_address(member));
   json.add("role", view.role_of(member))
@@ -209,15 +204,14 @@ host::JsonObject json_of(const MemberView& member, const ClusterView& view) {
   add_text_or_null(json, "version", status != nullptr ? status->version : "");
   add_text_or_null(json, "disk", id_text(status != nullptr ? status->disk : member.listed_disk));
   json.add("disk_refused", member.is_refused());
-  add_count_or_null(json, "lag_entries", lag_of(member, view));
+  json.add("lag_entries", lag_of(member, view));
   for (const char* const metric :
        {"applied_entries", "feature_level_max", "store_items", "store_bytes", "disk_bytes",
         "disk_free_bytes", "disk_needed_bytes", "disk_missing_bytes"}) {
-    add_count_or_null(json, metric, count_at(member, metric));
+    json.add(metric, count_at(member, metric));
   }
-  status != nullptr
-      ? json.add("clock_skew_seconds", static_cast<double>(member.clock_skew_ms) / 1000)
-      : json.add_null("clock_skew_seconds");
+  const double skew = static_cast<double>(member.clock_skew_ms) / 1000;
+  json.add("clock_skew_seconds", status != nullptr ? std::optional{skew} : std::nullopt);
   return json;
 }
 
@@ -287,21 +281,21 @@ std::string status_text(const ClusterView& view, std::size_t columns) {
 std::string status_json(const ClusterView& view) {
   const Result<> one = view.check_one_cluster();
   const Result<> writes = one ? view.check_writes() : one;
-  host::JsonObject json;
+  wire::JsonObject json;
   json.add("writable", writes.has_value());
   add_text_or_null(json, "why", writes ? "" : writes.error().message);
   add_text_or_null(json, "cluster", view.name);
   add_text_or_null(json, "cluster_id", id_text(view.id));
-  add_count_or_null(json, "phase", unless_zero(view.phase));
-  add_count_or_null(json, "leader", unless_zero(view.leader.value));
-  add_count_or_null(json, "feature_level", unless_zero(view.feature_level));
-  const std::vector<host::JsonObject> members = transformed(
+  json.add("phase", unless_zero(view.phase));
+  json.add("leader", unless_zero(view.leader.value));
+  json.add("feature_level", unless_zero(view.feature_level));
+  const std::vector<wire::JsonObject> members = transformed(
       view.members, [&view](const MemberView& member) { return json_of(member, view); });
-  std::vector<host::JsonObject> others;
+  std::vector<wire::JsonObject> others;
   for (const Probe& other : view.others) {
     others.emplace_back().add("address", other.address).add("why", why_no_member(other, view));
   }
-  return json.add_list("members", members).add_list("others", others).text();
+  return json.add("members", members).add("others", others).text();
 }
 
 Result<> status_result(const ClusterView& view) {

@@ -171,14 +171,14 @@ BOOST_AUTO_TEST_CASE(a_broken_invariant_is_told_once) {
              "at 850ms ask 1 put colour blue\nat 882ms for 70ms cut 1 to 2\nend 9s\n",
              2);
   run->run_until(milliseconds{900});
-  BOOST_TEST(run->events().find(R"("e":"broken")") == std::string::npos);
+  BOOST_TEST(run->events().find(R"("e": "broken")") == std::string::npos);
   run->run_until(milliseconds{1000});
   run->run_until(milliseconds{1001});
   const std::string& events = run->events();
-  const std::size_t broken = events.find(R"("e":"broken")");
+  const std::size_t broken = events.find(R"("e": "broken")");
   BOOST_TEST_REQUIRE(broken != std::string::npos);
   BOOST_TEST(events.find("learners_learn_only_what_is_chosen", broken) != std::string::npos);
-  BOOST_TEST(events.find(R"("e":"broken")", broken + 1) == std::string::npos);
+  BOOST_TEST(events.find(R"("e": "broken")", broken + 1) == std::string::npos);
 }
 
 BOOST_AUTO_TEST_SUITE_END()

@@ -91,11 +91,9 @@ class Recorder final : public sim::Protocol, public sim::NoteSink {
 
   void departs(const sim::Departure& sent) override {
     if (shown_.view->message_name(sent.message) == "accept") {
-      std::string text;
-      playground::JsonObject fields{text};
+      wire::JsonObject fields;
       shown_.view->message(sent.from, sent.to, sent.message, fields);
-      fields.end();
-      run_.proposals[sent.msg] = json::parse(text).at("text").as_string().c_str();
+      run_.proposals[sent.msg] = json::parse(fields.text()).at("text").as_string().c_str();
     }
   }
 
@@ -116,11 +114,9 @@ class Recorder final : public sim::Protocol, public sim::NoteSink {
     ReplicaState state = states_[node];
     state.is_up = false;
     if (replica != nullptr) {
-      std::string text;
-      playground::JsonObject fields{text};
+      wire::JsonObject fields;
       shown_.view->replica(*replica, keys_, fields);
-      fields.end();
-      state = state_in(json::parse(text).as_object());
+      state = state_in(json::parse(fields.text()).as_object());
     }
     if (std::exchange(states_[node], state) != state) {
       run_.changes.push_back({logged_time(simulator_->now()), node, std::move(state)});

@@ -14,7 +14,7 @@
 #include "common/kv/command.h"
 #include "common/kv/replica.h"
 #include "common/sim/protocol.h"
-#include "tools/playground/views/json.h"
+#include "common/wire/json_object.h"
 
 namespace kv::playground {
 
@@ -32,13 +32,13 @@ class View {
   /// and from its `store` the values of `keys`. Paxos adds its `running` roles and its proposer's
   /// `ballot`, and two-phase commit the `homes` of the keys.
   virtual void replica(const Replica& replica, const std::set<std::string>& keys,
-                       JsonObject& out) = 0;
+                       wire::JsonObject& out) = 0;
   /// When, by its own clock, the replica will try to become leader unless it hears one.
   virtual Instant election_at(const Replica&) const { return never; }
   /// As in the log.
   virtual std::string_view message_name(ByteView message) const = 0;
   /// Adds `text`, `fields`, and `quiet` for heartbeats and the like.
-  virtual void message(NodeId from, NodeId to, ByteView message, JsonObject& out) = 0;
+  virtual void message(NodeId from, NodeId to, ByteView message, wire::JsonObject& out) = 0;
 };
 
 /// A protocol for the simulator, with its view. Both are null if a flag is not offered.
@@ -74,14 +74,14 @@ struct EntryShown {
 };
 
 /// `value_of(key)` returns an optional.
-void add_store(JsonObject& out, const std::set<std::string>& keys, auto value_of) {
-  JsonObject store{out.key("store")};
+void add_store(wire::JsonObject& out, const std::set<std::string>& keys, auto value_of) {
+  wire::JsonObject store;
   for (const std::string& key : keys) {
     if (const std::optional<ByteView> value = value_of(key)) {
       store(key, *value);
     }
   }
-  store.end();
+  out("store", store);
 }
 
 }  // namespace kv::playground

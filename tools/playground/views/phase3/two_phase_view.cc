@@ -10,7 +10,7 @@
 namespace kv::two_phase {
 namespace {
 
-using playground::JsonObject;
+using wire::JsonObject;
 
 std::string text_of_part(const Part& part) {
   return part.change == Change::put ? part.key + " = " + part.value : "delete " + part.key;
@@ -90,11 +90,11 @@ class TwoPhaseView final : public playground::View {
     }
     out("locks", locks);
     if (member.takes_part()) {
-      JsonObject homes{out.key("homes")};  // by key: the node that coordinates its writes
+      JsonObject homes;  // by key: the node that coordinates its writes
       for (const std::string& key : keys) {
         homes(key, member.home_of(key).value);
       }
-      homes.end();
+      out("homes", homes);
     }
     playground::add_store(out, keys, [&](const std::string& key) {
       return member.participant().state().value_of(key);

@@ -11,7 +11,7 @@ namespace kv::paxos {
 namespace {
 
 using playground::EntryShown;
-using playground::JsonObject;
+using wire::JsonObject;
 
 void append(std::string& list, std::string_view item) {
   (list += list.empty() ? "" : ", ") += item;
@@ -80,7 +80,7 @@ class FieldsWithoutBallots {
 /// Adds `fields`, with each ballot as the logs write it.
 template <typename M>
 void add_fields(JsonObject& out, const M& message) {
-  JsonObject fields{out.key("fields")};
+  JsonObject fields;
   if constexpr (requires { message.ballot; }) {
     fields("ballot", to_text(message.ballot));
   }
@@ -89,7 +89,7 @@ void add_fields(JsonObject& out, const M& message) {
   }
   FieldsWithoutBallots rest{fields};
   M::fields(message, rest);
-  fields.end();
+  out("fields", fields);
 }
 
 class PaxosView final : public playground::View {

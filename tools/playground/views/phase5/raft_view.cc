@@ -14,7 +14,7 @@ namespace kv::raft {
 namespace {
 
 using playground::EntryShown;
-using playground::JsonObject;
+using wire::JsonObject;
 
 std::string text_of_entry(const EntryView& view) {
   Entry entry;

@@ -1,14 +1,16 @@
-#include "common/os/json_object.h"
+#include "common/wire/json_object.h"
 
 #include <cstdint>
 #include <limits>
+#include <optional>
 #include <string>
+#include <vector>
 
 #include <boost/test/unit_test.hpp>
 
-namespace kv::host {
+namespace kv::wire {
 
-BOOST_AUTO_TEST_SUITE(host_json_object)
+BOOST_AUTO_TEST_SUITE(wire_json_object)
 
 BOOST_AUTO_TEST_CASE(members_stand_in_the_order_in_which_they_were_added) {
   JsonObject json;
@@ -28,7 +30,17 @@ BOOST_AUTO_TEST_CASE(an_object_can_be_a_member) {
 }
 
 BOOST_AUTO_TEST_CASE(text_is_escaped_where_json_wants_it) {
-  BOOST_TEST(JsonObject{}.add("a\"b", "c\\d\ne\x01").text() == R"({"a\"b": "c\\d\ne\u0001"})");
+  BOOST_TEST(JsonObject{}.add("a\"b", "c\\d\ne\x01").text() == R"({"a\"b": "c\\d\u000ae\u0001"})");
+}
+
+BOOST_AUTO_TEST_CASE(bytes_that_are_not_utf8_are_replaced) {
+  BOOST_TEST(JsonObject{}.add("\xff", "\xc3\xa9\xc3").text() == "{\"\ufffd\": \"\u00e9\ufffd\"}");
+}
+
+BOOST_AUTO_TEST_CASE(a_number_that_javascript_would_round_is_a_text) {
+  const std::vector<std::optional<std::uint64_t>> numbers{1ULL << 53, (1ULL << 53) + 1, {}};
+  BOOST_TEST(JsonObject{}.add("a", numbers).text() ==
+             R"({"a": [9007199254740992, "9007199254740993", null]})");
 }
 
 BOOST_AUTO_TEST_CASE(empty_and_long_texts_stay_whole) {
@@ -51,4 +63,4 @@ BOOST_AUTO_TEST_CASE(what_is_no_number_is_null) {
 
 BOOST_AUTO_TEST_SUITE_END()
 
-}  // namespace kv::host
+}  // namespace kv::wire
