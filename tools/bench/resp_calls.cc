@@ -1,29 +1,25 @@
 #include "tools/bench/resp_calls.h"
 
-#include <fmt/format.h>
-
 #include <string>
 #include <utility>
 
 #include "common/wire/text/resp_reader.h"
+#include "common/wire/text/resp_writer.h"
 #include "tools/load/clients/load_dialect.h"
 
 namespace kv::load {
 
 RespCalls::Stream RespCalls::put(ByteView key, ByteView value) {
-  Bytes expected;
-  append_put(Dialect::resp, {key, value}, output_, expected);
+  wire::RespWriter{output_}.bulks({"SET", key, value});
   if (replicas_ == 0) {
     return begin(1);
   }
-  const std::string count = std::to_string(replicas_);
-  output_ += fmt::format("*3\r\n$4\r\nWAIT\r\n${}\r\n{}\r\n$1\r\n0\r\n", count.size(), count);
+  wire::RespWriter{output_}.bulks({"WAIT", std::to_string(replicas_), "0"});
   return begin(2);
 }
 
 RespCalls::Stream RespCalls::get(ByteView key) {
-  Bytes expected;
-  append_get(Dialect::resp, {key, {}}, output_, expected);
+  wire::RespWriter{output_}.bulks({"GET", key});
   return begin(1);
 }
 

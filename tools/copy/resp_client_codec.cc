@@ -11,14 +11,7 @@ namespace kv::copy {
 
 Requests& Requests::add(std::initializer_list<ByteView> words,
                         std::span<const ByteView> more_words) {
-  wire::RespWriter writer{bytes_};
-  writer.array(words.size() + more_words.size());
-  for (const ByteView word : words) {
-    writer.bulk(word);
-  }
-  for (const ByteView word : more_words) {
-    writer.bulk(word);
-  }
+  wire::RespWriter{bytes_}.bulks(words, more_words);
   ++count_;
   return *this;
 }

@@ -46,6 +46,14 @@ void RespWriter::bulk(ByteView bytes) {
   append_joined(out_, ByteView{"$"}, NumberText{bytes.size()}.text(), line_end, bytes, line_end);
 }
 
+void RespWriter::bulks(std::initializer_list<ByteView> words,
+                       std::span<const ByteView> more_words) {
+  array(words.size() + more_words.size());
+  const auto write = [this](ByteView word) { bulk(word); };
+  std::ranges::for_each(words, write);
+  std::ranges::for_each(more_words, write);
+}
+
 void RespWriter::null() {
   out_ += version_ == 3 ? "_\r\n" : "$-1\r\n";
 }

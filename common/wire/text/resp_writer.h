@@ -3,6 +3,8 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <initializer_list>
+#include <span>
 #include <string_view>
 
 #include "common/core/bytes.h"
@@ -20,6 +22,8 @@ class RespWriter {
   void error(std::string_view text);
   void integer(std::int64_t number);
   void bulk(ByteView bytes);
+  /// An array of bulk strings, which is also the form of a client's request.
+  void bulks(std::initializer_list<ByteView> words, std::span<const ByteView> more_words = {});
   void null();
   void null_array();
   /// Begins an array, a set or a map. So many elements or pairs must follow.

@@ -5,23 +5,12 @@
 #include <utility>
 
 #include "common/wire/text/resp_reader.h"
+#include "common/wire/text/resp_writer.h"
 
 namespace kv::load {
 namespace {
 
 constexpr std::string_view line_end = "\r\n";
-
-void append_bulk(Bytes& out, std::string_view text) {
-  out.append("$").append(std::to_string(text.size())).append(line_end);
-  out.append(text).append(line_end);
-}
-
-void append_words(Bytes& out, std::initializer_list<std::string_view> words) {
-  out.append("*").append(std::to_string(words.size())).append(line_end);
-  for (const std::string_view word : words) {
-    append_bulk(out, word);
-  }
-}
 
 /// The length of the first line of `stream`, with its end.
 std::size_t line_bytes(ByteView stream, std::string_view end) {
@@ -83,7 +72,7 @@ void append_put(Dialect dialect, const Item& item, Bytes& request, Bytes& answer
       answer.append(dialect == Dialect::line ? "OK\n" : request.substr(begin));
       return;
     case Dialect::resp:
-      append_words(request, {"SET", item.key, item.value});
+      wire::RespWriter{request}.bulks({"SET", item.key, item.value});
       answer.append("+OK\r\n");
       return;
     case Dialect::memcache:
@@ -107,8 +96,8 @@ void append_get(Dialect dialect, const Item& item, Bytes& request, Bytes& answer
       answer.append(request, begin);
       return;
     case Dialect::resp:
-      append_words(request, {"GET", item.key});
-      append_bulk(answer, item.value);
+      wire::RespWriter{request}.bulks({"GET", item.key});
+      wire::RespWriter{answer}.bulk(item.value);
       return;
     case Dialect::memcache:
       request.append("get ").append(item.key).append(line_end);

@@ -14,7 +14,7 @@ constexpr Nanoseconds tick = std::chrono::milliseconds{10};
 }  // namespace
 
 Driver::Driver(const Plan& plan, Descriptor epoll)
-    : plan_(plan), workload_(plan.mix), epoll_(std::move(epoll)), events_(events_max) {}
+    : plan_(plan), epoll_(std::move(epoll)), events_(events_max) {}
 
 Outcome Driver::fill() {
   filling_ = true;
@@ -75,16 +75,13 @@ bool Driver::start_one(ClientIndex client, Moment now) {
   // In the open loop, due requests are distributed over all idle clients.
   const std::uint64_t share =
       pacer_->is_open_loop() && depth_ > 1 ? pacer_->due(now) / (idle_.size() + 1) + 1 : depth_;
-  ClientState& state = state_of(client);
-  const std::uint64_t room = filling_ ? depth_ : workload_.drawable(state);
+  const std::uint64_t room = filling_ ? depth_ : drawable(client);
   const Pacer::Leave leave = pacer_->take(now, std::min<std::uint64_t>({share, depth_, room}));
   if (leave.count == 0) {
     return false;
   }
   ++under_way_;
-  const Batch batch = filling_ ? workload_.fill(state, leave.first, leave.count)
-                               : workload_.draw(state, leave.count);
-  start(client, batch, leave, now);
+  start(client, leave, now);
   return true;
 }
 

@@ -1,5 +1,5 @@
-// The loop of the TCP and UDP clients. It gives idle clients new batches when the pacer allows it,
-// waits for sockets, and ends when everything is answered or the time is up.
+// The loop of the TCP and UDP clients, and of bench_peer. It lets idle clients start a batch when
+// the pacer allows it, waits for sockets, and ends when everything is answered or the time is up.
 #pragma once
 
 #include <sys/epoll.h>
@@ -26,16 +26,16 @@ class Driver : public Load {
  protected:
   using ClientIndex = std::uint32_t;
 
-  /// Sends `batch`. Later call finished() when it is answered, or ended() if it will not be.
-  virtual void start(ClientIndex client, const Batch& batch, const Pacer::Leave& leave,
-                     Moment now) = 0;
+  /// Sends a batch of `leave.count` requests. Later call finished() when it is answered, or ended()
+  /// if it will not be.
+  virtual void start(ClientIndex client, const Pacer::Leave& leave, Moment now) = 0;
   virtual void on_ready(ClientIndex client, std::uint32_t events) = 0;
   virtual void on_tick(Moment now) = 0;
   /// Gives up all batches that are under way.
   virtual void abandon() = 0;
 
-  virtual ClientState& state_of(ClientIndex client) = 0;
-
+  /// The most requests that the client's next batch of the mix can have.
+  virtual std::size_t drawable(ClientIndex client) const = 0;
   /// How many requests each client may send at once when it fills the store.
   virtual std::uint32_t fill_depth() const = 0;
 
@@ -55,7 +55,7 @@ class Driver : public Load {
                                      ClientIndex client, std::uint32_t events);
 
   const Plan& plan() const { return plan_; }
-  Workload& workload() { return workload_; }
+  bool is_filling() const { return filling_; }
   Outcome& outcome() { return outcome_; }
 
  private:
@@ -67,7 +67,6 @@ class Driver : public Load {
   bool is_done(Moment now);
 
   Plan plan_;
-  Workload workload_;
   Descriptor epoll_;
   Outcome outcome_;
 

@@ -34,6 +34,7 @@ sockets::ClientChannel::Dialect channel_dialect_of(Dialect dialect) {
 
 TcpLoad::TcpLoad(const Plan& plan, Descriptor epoll, std::vector<host::SocketAddress> addresses)
     : Driver(plan, std::move(epoll)),
+      workload_(plan.mix),
       addresses_(std::move(addresses)),
       clients_(plan.clients),
       buffer_(receive_bytes, '\0') {}
@@ -41,7 +42,7 @@ TcpLoad::TcpLoad(const Plan& plan, Descriptor epoll, std::vector<host::SocketAdd
 Result<> TcpLoad::connect_all() {
   for (ClientIndex index = 0; index < clients_.size(); ++index) {
     Client& client = clients_[index];
-    client.state = workload().client(index);
+    client.state = workload_.client(index);
     if (const Result<> opened = open_socket(index, Waiting::yes); !opened) {
       return opened.error();
     }
@@ -94,14 +95,14 @@ std::uint32_t TcpLoad::fill_depth() const {
   return static_cast<std::uint32_t>(std::clamp<std::size_t>(fitting, 1, fill_depth_max));
 }
 
-void TcpLoad::start(ClientIndex index, const Batch& batch, const Pacer::Leave& leave, Moment) {
+void TcpLoad::start(ClientIndex index, const Pacer::Leave& leave, Moment) {
   Client& client = clients_[index];
   client.playing = true;
-  client.batch = batch;
+  client.batch = is_filling() ? workload_.fill(client.state, leave.first, leave.count)
+                              : workload_.draw(client.state, leave.count);
   client.leave = leave;
-  client.leave.count = batch.count;
-  client.unsent = batch.requests();
-  client.awaited = batch.answers();
+  client.unsent = client.batch.requests();
+  client.awaited = client.batch.answers();
   send_rest(index);
 }
 

@@ -38,11 +38,13 @@ class TcpLoad final : public Driver {
     std::size_t examined_answers = 0;
   };
 
-  void start(ClientIndex index, const Batch& batch, const Pacer::Leave& leave, Moment now) override;
+  void start(ClientIndex index, const Pacer::Leave& leave, Moment now) override;
   void on_ready(ClientIndex index, std::uint32_t events) override;
   void on_tick(Moment now) override;
   void abandon() override;
-  ClientState& state_of(ClientIndex client) override { return clients_[client].state; }
+  std::size_t drawable(ClientIndex client) const override {
+    return workload_.drawable(clients_[client].state);
+  }
   std::uint32_t fill_depth() const override;
 
   const host::SocketAddress& address_of(ClientIndex index) const;
@@ -60,6 +62,7 @@ class TcpLoad final : public Driver {
   void give_up_batch(Client& client, const std::string& why);
   void reconnect(ClientIndex index, Moment now);
 
+  Workload workload_;
   std::vector<host::SocketAddress> addresses_;
   std::vector<Client> clients_;
   Bytes buffer_;

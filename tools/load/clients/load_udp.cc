@@ -14,6 +14,7 @@ constexpr std::size_t nowhere = static_cast<std::size_t>(-1);
 
 UdpLoad::UdpLoad(const Plan& plan, Descriptor epoll, std::vector<host::SocketAddress> addresses)
     : Driver(plan, std::move(epoll)),
+      workload_(plan.mix),
       marked_(plan.mix.with_ids || plan.mix.dialect == Dialect::memcache),
       addresses_(std::move(addresses)),
       clients_(plan.clients),
@@ -23,7 +24,7 @@ UdpLoad::UdpLoad(const Plan& plan, Descriptor epoll, std::vector<host::SocketAdd
 
 Result<> UdpLoad::connect_all() {
   for (ClientIndex index = 0; index < clients_.size(); ++index) {
-    clients_[index].state = workload().client(index);
+    clients_[index].state = workload_.client(index);
     if (const Result<> opened = open_socket(index); !opened) {
       return opened.error();
     }
@@ -42,12 +43,13 @@ Result<> UdpLoad::open_socket(ClientIndex index) {
   return {};
 }
 
-void UdpLoad::start(ClientIndex index, const Batch& batch, const Pacer::Leave& leave, Moment now) {
+void UdpLoad::start(ClientIndex index, const Pacer::Leave& leave, Moment now) {
   Client& client = clients_[index];
-  client.batch = batch;
+  client.batch = is_filling() ? workload_.fill(client.state, leave.first, leave.count)
+                              : workload_.draw(client.state, leave.count);
   client.leave = leave;
-  client.answered.assign(batch.count, false);
-  client.open = batch.count;
+  client.answered.assign(leave.count, false);
+  client.open = leave.count;
   client.retransmit_at = now + plan().retransmit_after;
   client.give_up_at = now + plan().patience;
   send_open(client);

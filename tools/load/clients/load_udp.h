@@ -37,11 +37,13 @@ class UdpLoad final : public Driver {
     Moment give_up_at;
   };
 
-  void start(ClientIndex index, const Batch& batch, const Pacer::Leave& leave, Moment now) override;
+  void start(ClientIndex index, const Pacer::Leave& leave, Moment now) override;
   void on_ready(ClientIndex index, std::uint32_t events) override;
   void on_tick(Moment now) override;
   void abandon() override;
-  ClientState& state_of(ClientIndex client) override { return clients_[client].state; }
+  std::size_t drawable(ClientIndex client) const override {
+    return workload_.drawable(clients_[client].state);
+  }
   std::uint32_t fill_depth() const override { return 1; }
 
   Result<> open_socket(ClientIndex index);
@@ -53,6 +55,7 @@ class UdpLoad final : public Driver {
   void retransmit(ClientIndex index, Moment now);
   void give_up(ClientIndex index, const std::string& why);
 
+  Workload workload_;
   bool marked_;
   std::vector<host::SocketAddress> addresses_;
   std::vector<Client> clients_;
