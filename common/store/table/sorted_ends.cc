@@ -32,7 +32,6 @@ void SortedEnds::add(const End& end) {
     run.reserve(run.size() + std::min(run.size() + 1, run_growth));
   }
   run.insert(std::ranges::upper_bound(run, packed), packed);
-  ++size_;
   split_if_long(runs, place);
 }
 
@@ -46,7 +45,6 @@ void SortedEnds::remove(const End& end) {
   const auto found = std::ranges::lower_bound(run, packed);
   check(found != run.end() && *found == packed);
   run.erase(found);
-  --size_;
   if (run.size() < run_ends_least && runs.size() > 1) {
     const auto left = place == runs.begin() ? place : std::prev(place);
     const auto right = std::next(left);

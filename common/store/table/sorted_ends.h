@@ -8,10 +8,7 @@
 #include <compare>
 #include <cstddef>
 #include <cstdint>
-#include <iterator>
 #include <map>
-#include <set>
-#include <utility>
 #include <vector>
 
 namespace kv {
@@ -53,33 +50,6 @@ class SortedEnds {
     }
   }
 
-  /// It can also be read like a std::multiset, as programs of release 0.4.0 do. An iterator
-  /// returns copies, and is valid until the next add() or remove().
-  class Iterator;
-  using iterator = Iterator;
-  using const_iterator = Iterator;
-  using const_reverse_iterator = std::reverse_iterator<Iterator>;
-  using value_type = End;
-  using size_type = std::size_t;
-
-  std::size_t size() const { return size_; }
-  Iterator begin() const;
-  Iterator end() const;
-  Iterator cbegin() const;
-  Iterator cend() const;
-  const_reverse_iterator rbegin() const;
-  const_reverse_iterator rend() const;
-  const_reverse_iterator crbegin() const;
-  const_reverse_iterator crend() const;
-  Iterator lower_bound(const End& wanted) const;
-  Iterator upper_bound(const End& wanted) const;
-  std::pair<Iterator, Iterator> equal_range(const End& wanted) const;
-  Iterator find(const End& wanted) const;
-  std::size_t count(const End& wanted) const;
-  bool contains(const End& wanted) const { return count(wanted) != 0; }
-  bool operator==(const SortedEnds& other) const;
-  operator std::multiset<End>() const;
-
  private:
   struct [[gnu::packed]] Packed {
     std::uint32_t ms;  // since the start of its era
@@ -104,41 +74,7 @@ class SortedEnds {
   static void split_if_long(Runs& runs, Runs::iterator place);
 
   Eras eras_;  // no era and no run is empty
-  std::size_t size_ = 0;
   unsigned space_ = 0;
-};
-
-class SortedEnds::Iterator {
- public:
-  struct Arrow {
-    End end;
-    const End* operator->() const { return &end; }
-  };
-  using iterator_category = std::bidirectional_iterator_tag;
-  using difference_type = std::ptrdiff_t;
-  using value_type = End;
-  using reference = const End;  // const, so that `auto&` binds to it
-  using pointer = Arrow;
-
-  Iterator() = default;
-
-  reference operator*() const { return ends_->unpack(era_->first, run_->second[index_]); }
-  Arrow operator->() const { return {**this}; }
-  Iterator& operator++();
-  Iterator& operator--();
-  Iterator operator++(int) { return std::exchange(*this, std::next(*this)); }
-  Iterator operator--(int) { return std::exchange(*this, std::prev(*this)); }
-  bool operator==(const Iterator&) const = default;
-
- private:
-  friend SortedEnds;
-  /// At the beginning of the era.
-  Iterator(const SortedEnds& ends, Eras::const_iterator era);
-
-  const SortedEnds* ends_ = nullptr;
-  Eras::const_iterator era_{};
-  Runs::const_iterator run_{};
-  std::size_t index_ = 0;  // in the run
 };
 
 }  // namespace kv

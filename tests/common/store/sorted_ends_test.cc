@@ -1,7 +1,5 @@
 #include "common/store/table/sorted_ends.h"
 
-#include <algorithm>
-#include <ranges>
 #include <set>
 #include <vector>
 
@@ -15,30 +13,6 @@ BOOST_AUTO_TEST_SUITE(kv_sorted_ends)
 namespace {
 
 using End = SortedEnds::End;
-
-static_assert(std::ranges::bidirectional_range<const SortedEnds>);
-
-void compare_searches(const SortedEnds& ends, const std::multiset<End>& model, const End& wanted) {
-  const auto is_same = [&](SortedEnds::const_iterator ours, std::multiset<End>::iterator its) {
-    return std::distance(ends.cbegin(), ours) == std::distance(model.begin(), its);
-  };
-  const auto [lower, upper] = ends.equal_range(wanted);
-  BOOST_REQUIRE(is_same(lower, model.lower_bound(wanted)));
-  BOOST_REQUIRE(is_same(upper, model.upper_bound(wanted)));
-  BOOST_REQUIRE(ends.find(wanted) == (model.contains(wanted) ? lower : ends.cend()));
-  BOOST_REQUIRE(ends.count(wanted) == model.count(wanted));
-}
-
-void read_like_a_set(const SortedEnds& ends, const std::multiset<End>& model, const End& near) {
-  const std::multiset<End>& converted = ends;
-  BOOST_REQUIRE(converted == model && ends.size() == model.size());
-  BOOST_REQUIRE((ends == SortedEnds{}) == model.empty());
-  BOOST_REQUIRE(std::equal(ends.crbegin(), ends.crend(), model.rbegin(), model.rend()));
-  BOOST_REQUIRE(model.empty() || ends.rbegin()->ms == model.rbegin()->ms);
-  for (const unsigned space : {near.space - 1, near.space, near.space + 1}) {
-    compare_searches(ends, model, {near.ms, near.hash, space, near.is_item});
-  }
-}
 
 /// Adds ends with times from `first_ms` on, and removes them all again, beside a std::multiset.
 void compare_with_a_set(std::uint64_t first_ms, std::uint64_t span_ms, std::uint64_t hashes) {
@@ -66,7 +40,6 @@ void compare_with_a_set(std::uint64_t first_ms, std::uint64_t span_ms, std::uint
         return true;
       });
       BOOST_REQUIRE(all == std::vector<End>(model.begin(), model.end()));
-      read_like_a_set(ends, model, end);
     }
   }
   BOOST_TEST(ends.empty());
