@@ -126,26 +126,6 @@ class Connection : public ConnectionProtocol,
   std::unique_ptr<ReadAhead> read_ahead_;  // mostly null
   ConnectionTimeouts timeouts_{*this};
   GracefulClose closer_{*this};
-
-  // Names of release 0.3.0.
- public:
-  void refuse(std::string_view line) { closer_.refuse(line); }
-  void drain() { closer_.drain(); }
-  void stop_executing() { closer_.stop_executing(); }
-  void check_client() { closer_.check_client(); }
-  void abandon() { closer_.close_now(); }
-  bool refused() const { return closer_.is_refused(); }
-
- protected:
-  Bytes& unsent() { return late_output(); }
-  void pass_on(std::uint64_t n, const Reply& r, Room room) { late_replies_.hand_over(n, r, room); }
-  void go_on_later() { late_replies_.schedule_send(); }
-  void feed_again() { late_replies_.schedule_feed(); }
-  void publish_held() { budget_.publish(); }
-  bool open_still() const { return socket_.open(); }
-  std::size_t held() const { return budget_.published_bytes(); }
-  LoggedClient speaker() const { return logged_client(); }
-  bool& is_stranger_ = needs_auth_;
 };
 
 }  // namespace kv::sockets

@@ -101,11 +101,6 @@ class FrontDoor {
   /// bound. `service` and `log` must outlive the door.
   static Result<std::unique_ptr<FrontDoor>> open(Service& service, host::Log& log,
                                                  FrontDoorOptions options);
-  /// The form of earlier releases: null, with the reason in `why`.
-  static std::unique_ptr<FrontDoor> open(Service& service, host::Log& log, FrontDoorOptions options,
-                                         std::string& why) {
-    return open(service, log, std::move(options)).value_or_why(why);
-  }
   FrontDoor(const FrontDoor&) = delete;
   FrontDoor& operator=(const FrontDoor&) = delete;
   /// Stops the door. By then the service must have answered every submitted request. So first call
@@ -124,7 +119,6 @@ class FrontDoor {
 
   /// Returns the content of /metrics and /status. Any thread may call it if `more_figures` allows.
   std::vector<host::Metric> metrics() const;
-  std::vector<host::Metric> figures() const { return metrics(); }  // its name in release 0.2.0
 
   // Any thread may call these four.
 

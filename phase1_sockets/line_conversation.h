@@ -39,7 +39,6 @@ class LineConversation {
     paused,      // the owner wanted to stop; call feed() again, with or without bytes
     full,        // the next request must wait for late replies; call feed() again after an answer
     finished,    // it reads no more: close when all answers are sent
-    hungry = need_input,  // its name in release 0.2.0
   };
   enum class Ending : std::uint8_t { none, exit, oversized, input_ended, http, no_password };
 
@@ -149,39 +148,6 @@ class LineConversation {
   const PasswordCheck* password_ = nullptr;  // null after the client has given it
   std::unique_ptr<OpenBatch> batch_;         // between MULTI and EXEC
   AnswerQueue queue_;
-
-  // Names of releases up to 0.5.0.
- public:
-  using Shortcut = LookAhead::Shortcut;
-  using Served = LookAhead::Served;
-  using Place = AnswerQueue::Place;
-  static constexpr std::size_t in_flight_max = AnswerQueue::in_flight_max;
-  static constexpr std::size_t in_flight_least = AnswerQueue::in_flight_least;
-  static constexpr std::size_t in_flight_first = AnswerQueue::in_flight_first;
-  static constexpr std::size_t stranger_request_bytes_max = request_before_auth_bytes_max;
-  template <typename Owner, std::enable_if_t<!std::is_base_of_v<LineOwner, Owner>, int> = 0>
-  State feed(ByteView bytes, Instant now, Scratch& scratch, Bytes& out, Owner& owner) {
-    LineOwnerOf<Owner> adapted{owner};
-    return feed(bytes, now, scratch, out, adapted);
-  }
-  void resubmit_deferred(std::size_t bytes, auto& owner) {
-    queue_.resubmit_deferred(bytes, [&owner](auto&&... get) { owner.submit_again(get...); });
-  }
-  void ask_again(std::size_t bytes, auto& owner) { resubmit_deferred(bytes, owner); }
-  void see_order(Service::Order order) { queue_.see_order(order); }
-  void defer(std::uint64_t number) { queue_.defer(number); }
-  void put_off(std::uint64_t number) { queue_.defer(number); }
-  bool overtakes(std::uint64_t number) const { return queue_.overtakes(number); }
-  bool needs_replies_in_order() const { return queue_.needs_replies_in_order(); }
-  bool quiet() const { return queue_.empty(); }
-  std::size_t unanswered() const { return queue_.unanswered(); }
-  std::size_t parked_bytes() const { return queue_.parked_bytes(); }
-  bool holds_input() const { return held_bytes() > 0; }
-  bool is_stranger() const { return needs_auth(); }
-  void take_for_line() { assume_line_dialect(); }
 };
-
-// Its name in release 0.2.0.
-using Session = LineConversation;
 
 }  // namespace kv::sockets

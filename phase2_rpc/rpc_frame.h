@@ -66,11 +66,6 @@ void append_frame(Bytes& out, FrameHeader header, ByteView metadata, ByteView bo
 
 /// Decodes header_bytes bytes. Fails if they are not a valid header.
 Result<FrameHeader> read_header(ByteView bytes);
-/// The form of earlier releases. On failure it returns nothing, and sets `why`.
-inline std::optional<FrameHeader> read_header(ByteView bytes, std::string& why) {
-  const Result<FrameHeader> header = read_header(bytes);
-  return header.succeeded(why) ? std::optional{*header} : std::nullopt;
-}
 
 struct Frame {
   FrameHeader header;
@@ -218,11 +213,5 @@ std::uint32_t timeout_us(Instant now, Instant deadline);
 
 /// Returns the deadline for a header's timeout that arrived at `now`.
 Instant deadline_of(Instant now, std::uint32_t timeout);
-
-// Names of release 0.3.0.
-inline constexpr std::uint32_t patience_unlimited_us = timeout_unlimited_us;
-inline std::uint32_t patience_us(Instant now, Instant deadline) {
-  return timeout_us(now, deadline);
-}
 
 }  // namespace kv::rpc

@@ -149,10 +149,6 @@ class Coordinator {
   std::size_t unacknowledged() const;
   void check_invariants() const;
 
-  // Names of release 0.3.0.
-  void see_clock(std::uint64_t clock) { advance_clock(clock); }
-  std::size_t unsecured() const { return persisting(); }
-
  private:
   /// A commit passes these in order. An abort skips `persisting`. The presumed decision skips
   /// `announcing`.

@@ -31,8 +31,6 @@ enum class RecordKind : std::uint8_t {
   configured,       // Configured: a member list has become valid
   snapshot_chunks,  // the chunks of the snapshot that a new member receives, in order
   processes,        // ProcessOfNodes: the members' processes (see KnownProcesses)
-  // The name of version 0.2.0:
-  copied = snapshot_chunks,
 };
 
 struct Booted {

@@ -156,13 +156,6 @@ class Participant {
   std::size_t tombstones() const { return coordinators_.tombstones(); }
   void check_invariants() const;
 
-  // Names of release 0.3.0.
-  void see_room(bool has_room) { set_disk_space(has_room); }
-  void hold_still(Instant now, bool still, Effects& out) { set_paused(now, still, out); }
-  void settle_left(Instant now, const std::vector<NodeId>& left, Effects& out) {
-    commit_for_removed(now, left, out);
-  }
-
  private:
   /// The participant asks only the coordinator at this many timeouts, and then all members.
   static constexpr unsigned timeouts_before_doubt = 1;

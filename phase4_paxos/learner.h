@@ -132,13 +132,6 @@ class Learner final : public Role {
   }
   void check_invariants() const override { log_.check_invariants(); }
 
-  // The form of release 0.4.0, which lacks the time.
-  void on_read_now(const ReadNow& reads, RoleOutput& output) {
-    on_read_now(Instant{}, reads, output);
-  }
-  // Names of release 0.3.0.
-  void reach(Instant now, Slot slot) { catch_up_to(now, slot); }
-
  private:
   struct Chosen {  // the leader of `ballot` says that all slots up to `slot` are chosen
     Ballot ballot;

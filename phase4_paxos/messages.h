@@ -32,15 +32,3 @@
 #include "phase4_paxos/messages/leadership.h"
 #include "phase4_paxos/messages/records.h"
 #include "phase4_paxos/paper_messages.h"
-
-namespace kv::paxos {
-
-// Names of release 0.3.0.
-using Met = DiskRecord;
-
-// Names in release 0.2.0.
-using Beat = Heartbeat;
-using ImageAsk = SnapshotAsk;
-using ImagePiece = SnapshotChunk;
-
-}  // namespace kv::paxos

@@ -99,9 +99,6 @@ class Proposer final : public Role {
   void digest_to(Bytes& out) const;
   void check_invariants() const override;
 
-  // Names of release 0.3.0.
-  void on_deciders(const VotersChanged& changed) { on_voters_changed(changed); }
-
  private:
   enum class Stage : std::uint8_t { following, preparing, leading };
 

@@ -65,12 +65,6 @@ class Quorums {
     return configurations.latest().number == last_configuration_;
   }
 
-  // Names of release 0.3.0.
-  using Seat = VoterId;
-  const std::vector<VoterId>& seats() const { return voters(); }
-  bool decide(Slot slot, VoterSet set) const { return is_majority(slot, set); }
-  bool decide_from(Slot slot, VoterSet set) const { return is_majority_from(slot, set); }
-
  private:
   /// The acceptors of the slots from `from` on, until the next set begins.
   struct AcceptorSet {
@@ -85,14 +79,5 @@ class Quorums {
   std::vector<AcceptorSet> sets_;  // sorted by `from`
   std::uint64_t last_configuration_ = 0;
 };
-
-// Names of release 0.3.0.
-using Seats = VoterSet;
-constexpr VoterSet seat_bit(std::size_t index) {
-  return voter_bit(index);
-}
-constexpr std::size_t seat_index(VoterSet voters) {
-  return voter_index(voters);
-}
 
 }  // namespace kv::paxos

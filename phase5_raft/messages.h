@@ -222,7 +222,4 @@ Bytes encode_record(const EntriesRecord& head, ByteView entries);
 Bytes encode_record(const EntriesRecord& head, const RaftLog& log, Index last);
 Bytes encode_message(const AppendEntries& head, const RaftLog& log, Index last);
 
-// Names of release 0.3.0.
-using Met = DiskRecord;
-
 }  // namespace kv::raft

@@ -255,19 +255,6 @@ class Raft {
   /// Raft calls `tuning` from now on. The constructor of Tuning calls this.
   TunableParts attach(Tuning& tuning);
 
-  // Names of releases 0.2.0 and 0.3.0.
-  bool sending_image() const { return sending_snapshot(); }
-  bool receiving_image(Instant now) const { return receiving_snapshot(now); }
-  void hold_images_back() { defer_incoming_snapshots(); }
-  void let_go_of_image() { drop_incoming_snapshot(); }
-  void beat(Instant now, NodeId to) { schedule_heartbeat(now, to); }
-  void live_on(Instant now, std::uint64_t disk, bool speaks, Effects& out) {
-    set_disk_identity(now, disk, speaks, out);
-  }
-  bool know_disks(std::uint64_t cluster, std::vector<MemberFacts> disks) {
-    return set_member_disks(cluster, std::move(disks));
-  }
-
  private:
   const NodeId self_;
   const RaftOptions options_;

@@ -50,7 +50,11 @@ Result<std::unique_ptr<Node>> Node::open(const Options& options) {
 
 std::unique_ptr<Node> Node::open(const Options& options, std::string& why) {
   auto opened = open(options);
-  return opened.succeeded(why) ? std::move(*opened) : nullptr;
+  if (!opened) {
+    why = opened.error().message;
+    return nullptr;
+  }
+  return std::move(*opened);
 }
 
 Result<> Node::found(const Options& options) {

@@ -25,7 +25,4 @@ std::optional<std::size_t> lag_gauge_among(const std::vector<host::ReplicaGauge>
 /// Appends `store_full` and `clock_skew_seconds`. `skew` is the result of ClockWatch::skew().
 void append_store_metrics(bool is_full, Duration skew, std::vector<host::Metric>& metrics);
 
-// The name of append_replica_metrics() in release 0.2.0.
-inline constexpr auto& append_replica_figures = append_replica_metrics;
-
 }  // namespace kv::rpc

@@ -40,11 +40,6 @@ class ReplicaServer {
   /// replica.
   static Result<std::unique_ptr<ReplicaServer>> start(const ReplicaProgram& program,
                                                       const ReplicaFlags& flags);
-  /// The overload of earlier releases. On failure it returns null, and puts the reason into `why`.
-  static std::unique_ptr<ReplicaServer> start(const ReplicaProgram& program,
-                                              const ReplicaFlags& flags, std::string& why) {
-    return start(program, flags).value_or_why(why);
-  }
   ReplicaServer() = default;
   ReplicaServer(const ReplicaServer&) = delete;
   ReplicaServer& operator=(const ReplicaServer&) = delete;

@@ -1,6 +1,7 @@
-// The value of a Result that a test can't continue without.
+// How tests read a Result.
 #pragma once
 
+#include <string>
 #include <utility>
 
 #include <boost/test/unit_test.hpp>
@@ -14,6 +15,12 @@ template <typename T>
 T must(Result<T> result) {
   BOOST_REQUIRE_MESSAGE(result.has_value(), result.error().message);
   return std::move(*result);
+}
+
+/// Returns the message of the Error, or the empty string after a success.
+template <typename T>
+std::string error_text(const Result<T>& result) {
+  return result ? "" : result.error().message;
 }
 
 }  // namespace kv

@@ -19,15 +19,9 @@ void append_json(Bytes& out, const Operation& operation);
 /// Parses one line into `operation`, whose memory it reuses. An error names the wrong field and
 /// what would be right.
 Result<> read_operation(ByteView line, Operation& operation);
-inline bool read_operation(ByteView line, Operation& operation, std::string& why) {
-  return read_operation(line, operation).succeeded(why);
-}
 
 /// Parses all lines of `text` and appends them to `history`. Empty lines are skipped. An error has
 /// the number of the line.
 Result<> read_history(ByteView text, std::vector<Operation>& history);
-inline bool read_history(ByteView text, std::vector<Operation>& history, std::string& why) {
-  return read_history(text, history).succeeded(why);
-}
 
 }  // namespace kv::sim

@@ -37,17 +37,6 @@ class [[nodiscard]] Result : public boost::system::result<T, Error> {
   Result(Error error) : Base(boost::system::in_place_error, std::move(error)) {}
   template <std::convertible_to<T> Value>
   Result(Value value) : Base(boost::system::in_place_value, std::move(value)) {}
-
-  /// For functions of earlier releases, which return false and a reason.
-  bool succeeded(std::string& why) const {
-    if (this->has_error()) {
-      why = this->error().message;
-    }
-    return this->has_value();
-  }
-
-  /// For those that return an empty value and a reason.
-  T value_or_why(std::string& why) && { return succeeded(why) ? std::move(**this) : T(); }
 };
 
 }  // namespace kv

@@ -71,11 +71,10 @@ class Conversation {
   static constexpr std::size_t short_most = 16;
 
   enum class State : std::uint8_t {
-    need_input,           // all complete requests have begun; ready for more bytes
-    paused,               // the owner wanted to stop; call feed() again
-    full,                 // the next request must wait; call feed() again after an answer
-    finished,             // reads no more: close when quiet() and the output is sent
-    hungry = need_input,  // its name in release 0.2.0
+    need_input,  // all complete requests have begun; ready for more bytes
+    paused,      // the owner wanted to stop; call feed() again
+    full,        // the next request must wait; call feed() again after an answer
+    finished,    // reads no more: close when quiet() and the output is sent
   };
 
   /// What a client's wait for changes means for its next request.

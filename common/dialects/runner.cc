@@ -182,10 +182,6 @@ bool Runner::run_alone(Job& job) {
 /// Gives the first job of a pipeline the keys of all its jobs. Returns whether it will likely
 /// write.
 bool Runner::collect_keys(Job& first) {
-  if (!first.key.empty()) {
-    first.keys.push_back(first.key);
-    first.may_share = true;
-  }
   bool writes = false;
   for (const Job* job = &first; job != nullptr; job = job->next) {
     writes = writes || (job->is_eval ? writer_like(*job) == job->script : !job->keys.empty());

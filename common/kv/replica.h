@@ -200,7 +200,4 @@ inline constexpr std::size_t snapshot_piece_bytes_max = 256 * 1024;
 /// kinds. 3: stamps, revisions and programs.
 inline constexpr std::uint32_t commands_version = 3;
 
-// Its name in release 0.2.0.
-using Note = LogEvent;
-
 }  // namespace kv

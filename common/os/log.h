@@ -66,9 +66,6 @@ class Log {
 
   /// It fails if the file can't be opened.
   static Result<std::unique_ptr<Log>> open(const Options& options);
-  static std::unique_ptr<Log> open(const Options& options, std::string& why) {
-    return open(options).value_or_why(why);
-  }
 
   Log(const Log&) = delete;
   Log& operator=(const Log&) = delete;

@@ -19,7 +19,4 @@ struct Metric {
   double value = 0;
 };
 
-// Its name in release 0.2.0.
-using Figure = Metric;
-
 }  // namespace kv::host

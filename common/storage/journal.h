@@ -130,10 +130,6 @@ class Journal {
   /// Marks an orderly stop, and unlocks the directory. Call it after both jobs have ended.
   void close_files();
 
-  // Names of release 0.3.0.
-  using Room = Space;
-  Space room() const { return space(); }
-
  private:
   /// The next step of DiskJob::segments.
   enum class Chore : std::uint8_t {

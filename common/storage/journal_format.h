@@ -83,10 +83,6 @@ Bytes encode_segment_header(const SegmentHeader& header);
 
 /// Decodes the segment's first block. An error is worded to follow the segment's path.
 Result<SegmentHeader> decode_segment_header(ByteView block);
-inline std::optional<SegmentHeader> decode_segment_header(ByteView block, std::string& why) {
-  const auto header = decode_segment_header(block);
-  return header.succeeded(why) ? std::optional{*header} : std::nullopt;
-}
 
 /// The length of a batch with these records: whole units.
 std::size_t journal_batch_bytes(std::span<const Bytes> records);

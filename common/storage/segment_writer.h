@@ -56,9 +56,6 @@ class SegmentWriter {
 
   void close() { file_.reset(); }
 
-  // Names of release 0.3.0.
-  std::uint64_t room_bytes() const { return bytes_left(); }
-
  private:
   static constexpr std::align_val_t alignment{direct_memory_alignment};
   struct FreeAligned {

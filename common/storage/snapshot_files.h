@@ -50,7 +50,6 @@ class SnapshotFiles {
 
   /// Lists the snapshots.
   Result<> find();
-  bool find(std::string& why) { return find().succeeded(why); }
   /// Removes the unfinished snapshot of an earlier run. Call it only after the replica has
   /// recovered without it: if the file system has lost a rename, it is the newest snapshot.
   Result<> remove_unfinished();

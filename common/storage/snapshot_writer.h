@@ -56,9 +56,6 @@ class SnapshotWriter {
   /// Ends the job. An unfinished snapshot stays unfinished.
   void end();
 
-  // Names of release 0.3.0.
-  bool wants_piece() const { return wants_chunk(); }
-
  private:
   struct Task {
     enum class Kind : std::uint8_t { begin, chunk, finish, abandon, drop } kind = Kind::begin;

@@ -45,10 +45,4 @@ inline std::string hop_fields(std::string_view event, const Command& command, st
   return std::move(fields.add(side, peer.value)).text();
 }
 
-/// Its form in release 0.4.0.
-inline std::string hop_fields(std::string_view event, const Origin& origin, std::string_view side,
-                              NodeId peer) {
-  return hop_fields(event, Command{.origin = origin}, side, peer);
-}
-
 }  // namespace kv::wire

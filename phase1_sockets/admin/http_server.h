@@ -1,6 +1,9 @@
 // The HTTP pages for operators: /metrics (Prometheus), /status (JSON), /healthz and /livez.
 //
-// It is deliberately small: only GET and HEAD, and each connection closes after its answer. A
+// We don't use libevent's evhttp. It can't be drained at a shutdown. It also closes connections
+// that have unread input, and the reset that follows can destroy the answer.
+//
+// This server is small: it has only GET and HEAD, and each connection closes after its answer. A
 // connection has one deadline from accept to close, so slow clients can't hold it. At the limit, a
 // new connection replaces the oldest one, so silent clients can't block others. It also has
 // reserved descriptors that clients of other ports don't get.
@@ -29,13 +32,6 @@ class HttpServer {
   static Result<std::unique_ptr<HttpServer>> listen(
       event_base* base, const host::Endpoint& endpoint, HttpPages pages,
       const HttpLimits& limits = {}, std::shared_ptr<boost::asio::ssl::context> tls = {});
-  /// The form of earlier releases: null, with the reason in `why`.
-  static std::unique_ptr<HttpServer> listen(event_base* base, const host::Endpoint& endpoint,
-                                            HttpPages pages, std::string& why,
-                                            const HttpLimits& limits = {},
-                                            std::shared_ptr<boost::asio::ssl::context> tls = {}) {
-    return listen(base, endpoint, std::move(pages), limits, std::move(tls)).value_or_why(why);
-  }
 
   HttpServer() = default;
   HttpServer(const HttpServer&) = delete;

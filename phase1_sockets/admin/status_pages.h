@@ -9,7 +9,6 @@
 
 namespace kv::sockets {
 
-using host::Figure;  // its name in release 0.2.0
 using host::Metric;
 
 /// Returns the totals over all loops. Any thread may call it.

@@ -37,10 +37,6 @@ class AnswerFilter {
   /// It logs this many lines for one operation, so a peer that sends garbage can't fill the disk.
   static constexpr std::uint64_t logged_max = 20;
 
-  // Names of release 0.3.0.
-  void settle() { stop_waiting(); }
-  const std::string& complaint() const { return server_error(); }
-
  private:
   void ignore(std::string_view event, std::string_view why, ByteView line, std::string_view from);
 

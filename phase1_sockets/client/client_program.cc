@@ -1,6 +1,6 @@
 #include "phase1_sockets/client/client_program.h"
 
-#include <fmt/format.h>
+#include <fmt/chrono.h>
 #include <sys/signalfd.h>
 #include <unistd.h>
 
@@ -46,10 +46,7 @@ class LogEvents final : public client::EventSink {
 /// its IDs apart from those of other runs.
 std::string draw_run() {
   static constexpr char letters[] = "abcdefghijklmnopqrstuvwxyz234567";
-  const std::time_t now = std::time(nullptr);
-  std::tm utc{};
-  ::gmtime_r(&now, &utc);
-  std::string run = fmt::format("{:02}{:02}{:02}-", utc.tm_hour, utc.tm_min, utc.tm_sec);
+  std::string run = fmt::format("{:%H%M%S}-", fmt::gmtime(std::time(nullptr)));
   Random random{host::seed_or_drawn({})};
   for (int i = 0; i < 5; ++i) {
     run += letters[random.below(sizeof letters - 1)];
@@ -92,22 +89,9 @@ int fail(const ClientProgram& program, std::string_view why) {
   return 1;
 }
 
-TransportResult transport_of(const ClientProgram& program, client::EventSink& events,
-                             const SetupLimit& limit) {
-  if (program.open_transport) {
-    return program.open_transport(events, limit);
-  }
-  std::string why;
-  auto transport = program.connect(events, limit, why);
-  if (!transport) {
-    return Error{std::move(why)};
-  }
-  return transport;
-}
-
 int run_console(const ClientProgram& program, const ClientFlags& flags, client::EventSink& events,
                 int stop) {
-  const auto opened = transport_of(program, events, {.time = flags.console.timeout, .stop = stop});
+  const auto opened = program.open_transport(events, {.time = flags.console.timeout, .stop = stop});
   if (!opened) {
     const std::string& why = opened.error().message;
     events.event(Level::error,

@@ -37,12 +37,6 @@ struct ClientProgram {
   /// Declares the arguments for the server, and the program's own flags.
   std::function<void(host::Flags&)> add_arguments;
 
-  /// The form of earlier releases for open_transport, used if that is empty. It returns null on
-  /// failure.
-  std::function<std::unique_ptr<client::Transport>(client::EventSink&, const SetupLimit&,
-                                                   std::string& why)>
-      connect = {};
-
   /// run_client() calls it once, after the flags. Fails if there is no such server.
   std::function<TransportResult(client::EventSink&, const SetupLimit&)> open_transport = {};
 
@@ -100,8 +94,5 @@ int run_socket_client(ClientProgram program, int socket_type, int argc, char** a
   };
   return run_client(program, argc, argv);
 }
-
-// Its name in release 0.2.0.
-using Patience = SetupLimit;
 
 }  // namespace kv::sockets

@@ -25,16 +25,6 @@ Error socket_error(int error);
 /// connection_error() says so.
 Result<Descriptor> begin_connect(const host::SocketAddress& to, int socket_type);
 
-/// The form of earlier releases: after a failure the socket is closed, and `error` has the number.
-inline Descriptor begin_connect(const host::SocketAddress& to, int socket_type, int& error) {
-  auto socket = begin_connect(to, socket_type);
-  if (!socket) {
-    error = socket.error().code.value();
-    return {};
-  }
-  return std::move(*socket);
-}
-
 /// Waits until the socket is connected. Fails with ETIMEDOUT at the deadline or at `until`.
 Result<> await_connection(const Descriptor& socket, CallDeadline& deadline, Instant until = never);
 

@@ -24,9 +24,6 @@ class OpenBatch {
   /// string, or the reason why it can't be executed.
   std::string_view take(Command& command);
 
-  // Names of release 0.3.0.
-  void spoil() { mark_failed(); }
-
  private:
   bool fits(const Command& part);
 

@@ -90,9 +90,6 @@ struct LoopContext {
   Bytes output;                     // empty between turns
   LineConversation::Scratch lines;  // the connection that is being served parses into it
   Alarm shrink{*loop, [this] { free_buffers(); }};
-
-  // Names of release 0.3.0.
-  void name(Command& command) { name_for_log(command); }
 };
 
 }  // namespace kv::sockets

@@ -49,9 +49,6 @@ class RequestLog {
   /// Passes all lines on. After the loop's thread has ended, any thread may call it.
   void flush() { writer_.flush(); }
 
-  // Names of release 0.3.0.
-  Instant look_at_clock() { return read_clock(); }
-
  private:
   class LineWriter;
   LineWriter begin(Level level, std::size_t more_bytes);
@@ -64,8 +61,5 @@ class RequestLog {
   std::string quoted_;                         // a buffer for a key or an ID
   Alarm flush_;
 };
-
-// Names of release 0.3.0.
-using Speaker = LoggedClient;
 
 }  // namespace kv::sockets

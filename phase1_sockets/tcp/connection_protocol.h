@@ -38,9 +38,6 @@ struct TcpLimits {
   /// While a stop still executes requests, the kernel queues no more than this for a client. So the
   /// server is never further ahead of a slow reader than the rest of the stop can deliver.
   static constexpr int draining_queue_bytes = 128 * 1024;
-
-  // Names of release 0.3.0.
-  static constexpr std::size_t stranger_output_bytes_max = output_before_auth_bytes_max;
 };
 
 class Connection;
@@ -111,30 +108,17 @@ class ConnectionProtocol {
   /// Returns the size of the input that is incomplete or not parsed yet.
   virtual std::size_t held_bytes() const = 0;
   /// Says why the protocol ended the conversation, such as `exit`. It is empty if it did not.
-  virtual std::string_view close_reason() const { return why_over(); }
+  virtual std::string_view close_reason() const { return {}; }
 
   /// Returns true if the input so far fits two dialects. If no further byte comes in time, the
   /// connection calls decide_dialect().
-  virtual bool dialect_undecided() const { return hesitates(); }
-  virtual void decide_dialect() { decide(); }
+  virtual bool dialect_undecided() const { return false; }
+  virtual void decide_dialect() {}
 
   /// The turn is over, and the output budget has space for `bytes` more.
-  virtual void on_output_space(std::size_t bytes) { on_room(bytes); }
+  virtual void on_output_space(std::size_t /*bytes*/) {}
   /// The size of the waiting output has changed to `bytes`.
-  virtual void on_output_size(std::size_t bytes) { on_held(bytes); }
-
-  // Names of release 0.3.0.
-  virtual std::string_view why_over() const { return {}; }
-  virtual bool hesitates() const { return false; }
-  virtual void decide() {}
-  virtual void on_room(std::size_t) {}
-  virtual void on_held(std::size_t) {}
-
- public:
-  using Room = ReplySpace;
+  virtual void on_output_size(std::size_t /*bytes*/) {}
 };
-
-// Names of release 0.3.0.
-using ReplyRoom = ReplySpace;
 
 }  // namespace kv::sockets

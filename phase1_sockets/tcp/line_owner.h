@@ -32,21 +32,4 @@ class LineOwner {
   ~LineOwner() = default;
 };
 
-/// Adapts an owner of releases up to 0.5.0, which has the same functions without the base class.
-template <typename Owner>
-class LineOwnerOf final : public LineOwner {
- public:
-  explicit LineOwnerOf(Owner& owner) : owner_(owner) {}
-
-  bool may_go_on() override { return owner_.may_go_on(); }
-  void submit(std::uint64_t number, Command& command) override { owner_.submit(number, command); }
-  void malformed(std::size_t bytes) override { owner_.malformed(bytes); }
-  Store* near_store() override { return owner_.near_store(); }
-  LookAhead::Shortcut shortcut() override { return owner_.shortcut(); }
-  void served(const LookAhead::Served& served) override { owner_.served(served); }
-
- private:
-  Owner& owner_;
-};
-
 }  // namespace kv::sockets

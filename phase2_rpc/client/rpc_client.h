@@ -101,9 +101,6 @@ class RpcClient {
   static constexpr Duration timeout_default = std::chrono::seconds{2};
   /// Longer timeouts mean no timeout.
   static constexpr Duration timeout_max = std::chrono::hours{24 * 365 * 100};
-  // Their names in release 0.2.0.
-  static constexpr Duration patience_default = timeout_default;
-  static constexpr Duration patience_most = timeout_max;
   static constexpr std::size_t body_bytes_usual = 128;  // of a request; allocated in advance
 
   /// Throws a std::exception if the process has too few descriptors or threads for the loop.

@@ -47,15 +47,9 @@ class RpcLoop {
   boost::asio::io_context& io();
   LoopRunner& runner();
 
-  // Names of release 0.3.0.
-  LoopRunner& turns() { return runner(); }
-
  private:
   struct Impl;
   const std::shared_ptr<Impl> impl_;  // the thread that runs the loop owns it too
 };
-
-// Names of release 0.3.0.
-using LoopTurns = LoopRunner;
 
 }  // namespace kv::rpc

@@ -103,9 +103,6 @@ class AnswerGate : public std::enable_shared_from_this<AnswerGate> {
 
     const Caller caller;
 
-    // Names of release 0.3.0.
-    void give_up(CallId id) { cancel(id); }
-
    private:
     friend class AnswerGate;
     void forget(CallId id);
@@ -144,10 +141,6 @@ class AnswerGate : public std::enable_shared_from_this<AnswerGate> {
 
   /// Drops all later answers. The loop must have ended.
   void shut();
-
-  // Names of release 0.3.0.
-  void i_am_the_loop() { bind_to_this_thread(); }
-  bool is_here() const { return is_loop_thread(); }
 
  private:
   struct QueuedAnswer {

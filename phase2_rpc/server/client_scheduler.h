@@ -67,7 +67,4 @@ class ClientScheduler {
   bool yielded_ = false;
 };
 
-// Names of release 0.3.0.
-using ClientTurns = ClientScheduler;
-
 }  // namespace kv::rpc

@@ -92,9 +92,6 @@ enum class Callers : std::uint8_t {
   all,      // callers that have proved the password or the secret, if there is a password
   trusted,  // callers that have proved the cluster's secret
   anyone,   // only for answers that tell nothing about keys or members
-
-  // Names of release 0.3.0.
-  strangers_too = anyone,
 };
 
 /// Who prevents a second execution of a method with Safety::once: the dispatcher's table of

@@ -14,7 +14,4 @@ namespace kv::rpc {
 void append_metrics(const Dispatcher& dispatcher, const RpcServer& server,
                     std::vector<host::Metric>& metrics);
 
-// Its name in release 0.2.0.
-inline constexpr auto& append_figures = append_metrics;
-
 }  // namespace kv::rpc

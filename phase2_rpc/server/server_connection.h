@@ -174,10 +174,4 @@ class ServerConnection final : public std::enable_shared_from_this<ServerConnect
   bool resume_posted_ = false;
 };
 
-// Names of release 0.3.0.
-using ConnectionWorld = ConnectionContext;
-inline constexpr std::size_t stranger_output_bytes_max = unauthenticated_output_bytes_max;
-inline constexpr Duration farewell_silence = linger_silence;
-inline constexpr Duration farewell_max = linger_max;
-
 }  // namespace kv::rpc

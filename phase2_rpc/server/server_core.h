@@ -127,10 +127,6 @@ class ServerCore {
   const std::string& why() const { return why_; }
   bool got_malformed_bytes() const { return !stream_.why().empty(); }
 
-  // Names of release 0.3.0.
-  static constexpr std::size_t stranger_payload_bytes_max = unauthenticated_payload_bytes_max;
-  bool is_stranger() const { return needs_auth(); }
-
  private:
   /// Clients use lower IDs. From here on, the core numbers one-way calls.
   static constexpr CallId one_way_id_least = CallId{1} << 63;
@@ -164,8 +160,5 @@ class ServerCore {
   std::string_view auth_failure_ = options_.verify_password ? password_missing : "";
   std::string why_;
 };
-
-// Names of release 0.3.0.
-inline constexpr std::string_view password_lacks = password_missing;
 
 }  // namespace kv::rpc

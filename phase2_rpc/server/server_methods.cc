@@ -5,7 +5,7 @@
 namespace kv::rpc {
 
 void serve_server_methods(Dispatcher& dispatcher, std::function<bool()> healthy) {
-  dispatcher.serve(server_health, {.callers = Callers::strangers_too},
+  dispatcher.serve(server_health, {.callers = Callers::anyone},
                    [healthy = std::move(healthy)](const CallContext&, const Nothing&) {
                      return Health{.serving = healthy()};
                    });

@@ -108,11 +108,4 @@ class LoopRunner : public BasicLoopRunner<boost::asio::io_context> {
   using BasicLoopRunner::BasicLoopRunner;
 };
 
-// Names of release 0.3.0.
-template <typename Loop>
-struct BasicLoopTurns : BasicLoopRunner<Loop> {
-  BasicLoopTurns(Loop& loop, Duration spin) : BasicLoopRunner<Loop>(loop, spin) {}
-};
-using LoopTurns = LoopRunner;
-
 }  // namespace kv::rpc

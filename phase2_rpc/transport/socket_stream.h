@@ -24,9 +24,6 @@ class SocketStream {
     all,
     would_block,  // call send() again when the socket is writable
     failed,       // permanently; send_error() has the reason
-
-    // Names of release 0.3.0.
-    no_room = would_block,
   };
 
   /// `socket` is connected, and stays its owner's. `tls` is null for a plain connection. With TLS,

@@ -42,10 +42,6 @@ class SpinPolicy {
   /// Another thread took the core during the spin. That counts even if the spin found an event.
   void disturbed(Instant now) { pause_for(now, std::max(pause_ * 4, longest_ * 4)); }
 
-  // Names of release 0.3.0.
-  static constexpr Duration rest_max = pause_max;
-  bool looks_at(Instant now) const { return should_spin(now); }
-
  private:
   void pause_for(Instant now, Duration pause) {
     pause_ = std::min(pause, pause_max);
@@ -56,8 +52,5 @@ class SpinPolicy {
   Duration pause_{};  // the last pause, reduced by successes since then
   Instant paused_until_{};
 };
-
-// Names of release 0.3.0.
-using SpinHabit = SpinPolicy;
 
 }  // namespace kv::rpc

@@ -50,7 +50,4 @@ class SnapshotReceiver {
   std::map<std::uint64_t, std::string> early_;  // by place
 };
 
-// Its name in release 0.2.0.
-using CopyReceiver = SnapshotReceiver;
-
 }  // namespace kv::two_phase

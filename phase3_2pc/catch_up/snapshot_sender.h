@@ -72,9 +72,6 @@ class SnapshotSender {
   bool done() const { return complete_ && chunks_.empty(); }
   Instant wake_at() const { return chunks_.empty() ? never : check_at_; }
 
-  // Names of release 0.3.0.
-  void go_on(Instant now, auto next_chunk) { send_chunks(now, std::move(next_chunk)); }
-
  private:
   void wait(Instant now) {
     waits_since_ = now;
@@ -106,8 +103,5 @@ class SnapshotSender {
   Instant progress_at_{};  // the same without repetitions
   Instant check_at_{};     // when to check whether chunks are lost
 };
-
-// Its name in release 0.2.0.
-using CopySender = SnapshotSender;
 
 }  // namespace kv::two_phase

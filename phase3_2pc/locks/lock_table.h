@@ -93,9 +93,6 @@ class LockTable {
 
   void check_invariants() const;
 
-  // Names of release 0.3.0.
-  using Turned = LockChanges;
-
  private:
   struct Lock {
     Claim* holder = nullptr;

@@ -131,10 +131,6 @@ class MemberChanges {
   /// that it has none.
   void set_received_snapshot(const TxnId& change) { snapshot_for_ = change; }
 
-  // Names of release 0.3.0.
-  bool holds_still() const { return pauses_transactions(); }
-  void see_snapshot(const TxnId& change) { set_received_snapshot(change); }
-
  private:
   struct Proposing {
     Proposal proposal;

@@ -54,10 +54,6 @@ enum class MessageKind : std::uint8_t {
   snapshot_ack,
   lease_request,
   lease_grant,
-  // The names of version 0.2.0:
-  pulse = heartbeat,
-  copy = snapshot_chunk,
-  taken = snapshot_ack,
 };
 
 /// The body of prepare, vote, decide, ack, inquire, forward and forward_reply.

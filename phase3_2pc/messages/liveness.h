@@ -78,7 +78,4 @@ struct LeaseMessage {
   }
 };
 
-// A name of release 0.2.0.
-using Pulse = Heartbeat;
-
 }  // namespace kv::two_phase

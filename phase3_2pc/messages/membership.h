@@ -151,8 +151,4 @@ struct SnapshotAck {
   }
 };
 
-// Names of release 0.2.0.
-using CopyPiece = SnapshotChunk;
-using CopyTaken = SnapshotAck;
-
 }  // namespace kv::two_phase

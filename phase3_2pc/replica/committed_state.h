@@ -105,9 +105,6 @@ class CommittedState {
   bool restore_items(ByteView items) { return store_.restore_piece(items); }
   void clear();
 
-  // Names of release 0.3.0.
-  std::uint64_t print_of(ByteView key) const { return value_hash(key); }
-
  private:
   /// When this many keys are frozen, those without a lock are thawed.
   static constexpr std::size_t frozen_keys_usual = 4096;

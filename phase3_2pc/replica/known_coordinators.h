@@ -58,9 +58,6 @@ class KnownCoordinators {
   std::vector<Saved> save() const;
   void restore(const std::vector<Saved>& all);
 
-  // Names of release 0.3.0.
-  void bury(const TxnId& txn, bool committed) { remember_decision(txn, committed); }
-
  private:
   struct Known {
     std::uint64_t boot = 0;

@@ -122,9 +122,6 @@ class Outbox {
   /// any list of members. Everything else that waits is dropped.
   void set_peers(std::vector<NodeId> peers);
 
-  // Names of release 0.3.0.
-  void decide(NodeId to, const Decision& decision) { send_decision(to, decision); }
-
  private:
   /// Says whether a message waits until the records of its turn are on disk.
   using SendFunction = void (Effects::*)(NodeId, Bytes);

@@ -97,9 +97,6 @@ class PeerHealth {
   const std::set<NodeId>& silent() const { return silent_; }
   const std::set<NodeId>& full() const { return full_; }
 
-  // Names of release 0.3.0.
-  void see_room(NodeId node, bool has_room) { set_disk_space(node, has_room); }
-
  private:
   Duration silence_;
   Duration disk_delay_{};

@@ -66,9 +66,6 @@ class Forwards {
   Instant wake_at() const;
   std::size_t waiting() const { return waiting_.size(); }
 
-  // Names of release 0.3.0.
-  void see_ready(Instant now, NodeId home, bool is_ready) { set_home_ready(now, home, is_ready); }
-
  private:
   using Numbers = boost::container::small_vector<std::uint64_t, 2>;
 

@@ -60,9 +60,6 @@ class ReadLease {
   /// Whether `node` may still rely on a grant of this replica.
   bool is_granted_to(Instant now, NodeId node) const;
 
-  // Names of release 0.3.0.
-  void see_time(Instant now) { set_time(now); }
-
  private:
   struct Grant {
     std::uint64_t disk = 0;  // the grantor's

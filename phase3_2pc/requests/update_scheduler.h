@@ -92,9 +92,6 @@ class UpdateScheduler {
   /// Counts the pending updates that were not forwarded.
   std::size_t pending_of_own_clients() const { return pending_.of_own_clients(); }
 
-  // Names of release 0.3.0.
-  void hold_still(bool still) { set_paused(still); }
-
  private:
   const char* refusal() const;
   void lock_keys(Instant now, PendingUpdate& update, Effects& out);

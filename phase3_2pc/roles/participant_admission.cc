@@ -40,7 +40,9 @@ bool Participant::needs_vote(const Transaction& transaction) {
 VoteValue Participant::choose_vote(Instant now, Held& held, Effects& out) {
   // Both replicas hold the locks, so their values must be equal, unless the coordinator has aborted
   // by now. Only the coordinator knows whether the difference is real.
-  const auto differs = [&](const Part& part) { return state_->print_of(part.key) != part.before; };
+  const auto differs = [&](const Part& part) {
+    return state_->value_hash(part.key) != part.before;
+  };
   if (std::ranges::any_of(held.transaction.parts, differs)) {
     return VoteValue::diverged;
   }

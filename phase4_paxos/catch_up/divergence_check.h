@@ -44,9 +44,6 @@ class DivergenceCheck {
   /// The highest level in any configuration so far.
   FeatureLevel feature_level() const { return feature_level_; }
 
-  // Names of release 0.3.0.
-  bool meet(const Configurations& configurations) { return check_feature_level(configurations); }
-
  private:
   struct Deferred {
     Slot at;

@@ -56,9 +56,6 @@ class LearnerReports {
   void send(const SlotLog& log, const AppliedState& state, const DivergenceCheck& divergence,
             RoleOutput& output);
 
-  // Names of release 0.3.0.
-  void on_leap() { on_reset(); }
-
  private:
   void record_applied(Slot applied, const Configurations& configurations, RoleOutput& output);
 

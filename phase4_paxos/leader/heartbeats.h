@@ -27,9 +27,6 @@ class Confirmations {
   }
   VoterSet voters() const { return voters_; }
 
-  // Names of release 0.3.0.
-  VoterSet seats() const { return voters(); }
-
  private:
   std::uint64_t round_;
   VoterSet voters_ = 0;
@@ -56,11 +53,6 @@ class Heartbeats {
   VoterSet to_notify() const { return to_notify_; }
   /// All replicas have been told, or the ballot has ended.
   void on_notified() { to_notify_ = 0; }
-
-  // Names of release 0.3.0.
-  void owe_news(VoterSet voters) { notify_chosen(voters); }
-  VoterSet owed() const { return to_notify(); }
-  void news_sent() { on_notified(); }
 
  private:
   std::uint64_t round_ = 0;

@@ -51,9 +51,6 @@ class LearnerProgress {
   std::uint64_t checksum() const { return checksum_; }
   Slot checksum_slot() const { return checksum_slot_; }
 
-  // Names of release 0.3.0.
-  void on_deciders(const VotersChanged& changed) { on_voters_changed(changed); }
-
  private:
   Slot applied_;
   Configurations configurations_;

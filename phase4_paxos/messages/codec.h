@@ -69,12 +69,6 @@ enum class Kind : std::uint8_t {
   introduction = 0xff,
   // The state of a link, in all protocols: common/wire/link_signal.h.
   link_signal = 0xfe,
-  // Names of release 0.3.0.
-  met = disk_record,
-  deciders = voters_changed,
-  become = set_incarnation,
-  reach = catch_up_to,
-  leapt = learner_reset,
 };
 
 template <typename M>

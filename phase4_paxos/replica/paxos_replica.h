@@ -116,16 +116,12 @@ class PaxosReplica : public Replica, public Roles, public Members, public Audite
   }
   const Learner* learner() const { return learner_.get(); }
   const OwnDisk& disk() const { return disk_; }
-  const Announcements& join_requests() const { return disk_.identity().applicants(); }
   const MemberRequests& member_requests() const { return member_requests_; }
   /// With options.watch_durability: everything that became durable in this process, in order.
   const std::vector<Stored>& witnessed() const { return witnessed_; }
   NodeId self() const { return self_; }
   /// The voters of the slots after the applied ones, as far as this replica knows.
   const Configurations& configurations() const { return configurations_; }
-
-  // Names of release 0.3.0.
-  bool speaks() const { return may_vote(); }
 
  protected:
   /// Whether this is a founder that no cluster has accepted yet, and the message is a cluster's.

@@ -77,10 +77,6 @@ class ClientFrontend {
   void tick(Instant now, RoleOutput& output);
   Instant wake_at() const;
 
-  // Names of release 0.3.0.
-  void on_may_speak() { on_may_vote(); }
-  void on_leapt(ByteView windows, RoleOutput& output) { on_learner_reset(windows, output); }
-
  private:
   /// The limit is below the window, so that a late batch never counts as already executed: see
   /// BatchWindows.

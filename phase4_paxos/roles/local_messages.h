@@ -233,10 +233,4 @@ struct ReadDone {
   }
 };
 
-// Names of release 0.3.0.
-using Deciders = VotersChanged;
-using Become = SetIncarnation;
-using Reach = CatchUpTo;
-using Leapt = LearnerReset;
-
 }  // namespace kv::paxos

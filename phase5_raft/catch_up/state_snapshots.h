@@ -26,7 +26,4 @@ class StateSnapshots {
   virtual void install(Index last) = 0;
 };
 
-// Its name in release 0.2.0.
-using StateImages = StateSnapshots;
-
 }  // namespace kv::raft

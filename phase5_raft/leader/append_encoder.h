@@ -68,21 +68,6 @@ class AppendEncoder {
   Encoded encoded_;
   Index previous_;
   Content content_ = Content::heartbeat;
-
-  // Names of release 0.3.0.
-  AppendEntries head_{};
-
- public:
-  void begin_round(Term term, Index commit, std::uint64_t round) {
-    head_.term = term;
-    head_.commit = commit;
-    begin_round(round);
-  }
-  const Encoded& encode(const RaftLog& log, Index previous, Content content) {
-    head_.previous = previous;
-    head_.previous_term = log.term_at(previous).value_or(Term{});
-    return encode(log, head_, content);
-  }
 };
 
 }  // namespace kv::raft

@@ -67,9 +67,6 @@ class Progress {
   /// Rewinds, and stops waiting for the reply to a probe.
   void restart();
 
-  // Names of release 0.3.0.
-  bool has_room(const RaftOptions& limits) const { return window_is_open(limits); }
-
  private:
   struct InFlight {
     Index last;

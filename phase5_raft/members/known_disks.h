@@ -70,9 +70,6 @@ class KnownDisks {
     return list;
   }
 
-  // Names of release 0.3.0.
-  bool speaks() const { return may_vote(); }
-
  private:
   std::uint64_t own_ = 0;
   bool may_vote_ = true;

@@ -148,7 +148,4 @@ class ForwardedWrites {
   Command numbered_;       // reused, to avoid allocations
 };
 
-// Its name in release 0.2.0.
-using HeldChanges = ForwardedWrites;
-
 }  // namespace kv::raft

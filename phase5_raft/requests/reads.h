@@ -60,11 +60,6 @@ class Reads {
   /// Repeats lost queries and ends late reads. Returns whether there is a query to send.
   bool sweep(Instant now, Effects& out);
 
-  // The form of release 0.4.0, which lacks the time.
-  void after_step(StateMachine& machine, Index applied, Effects& out) {
-    after_step(Instant{}, machine, applied, out);
-  }
-
  private:
   struct Read {
     RequestId request;

@@ -19,22 +19,19 @@ Reply reply_to(const Command& command) {
   return {.status = status, .value = status == Status::ok ? command.key : "", .why = {}};
 }
 
-struct Prompt {
+struct Prompt final : LineOwner {
   LineConversation session;
   LineConversation::Scratch scratch;
   Bytes out;
 
-  Store* near_store() { return nullptr; }
-  LineConversation::Shortcut shortcut() { return {}; }
-  void served(const LineConversation::Served&) {}
-  bool may_go_on() { return true; }
-  void submit(std::uint64_t number, const Command& command) {
+  bool may_go_on() override { return true; }
+  void submit(std::uint64_t number, Command& command) override {
     session.answer(number, reply_to(command), out);
   }
-  void malformed(std::size_t) {}
+  void malformed(std::size_t) override {}
 };
 
-struct Late {
+struct Late final : LineOwner {
   explicit Late(std::uint64_t seed) : random(seed) {}
 
   Random random;
@@ -47,25 +44,23 @@ struct Late {
   };
   std::map<std::uint64_t, Owed> owed;
 
-  Store* near_store() { return nullptr; }
-  LineConversation::Shortcut shortcut() { return {}; }
-  void served(const LineConversation::Served&) {}
-  bool may_go_on() { return !random.chance(0.1); }
-  void submit(std::uint64_t number, const Command& command) {
+  bool may_go_on() override { return !random.chance(0.1); }
+  void submit(std::uint64_t number, Command& command) override {
     if (random.chance(0.3)) {
       session.answer(number, reply_to(command), out);
     } else {
       owed.emplace(number, Owed{reply_to(command), command.verb == Verb::get});
     }
   }
-  void submit_again(std::uint64_t number, const Command& command, LineConversation::Place place) {
-    owed.emplace(number, Owed{reply_to(command), place != LineConversation::Place::front});
+  void submit_again(std::uint64_t number, const Command& command, AnswerQueue::Place place) {
+    owed.emplace(number, Owed{reply_to(command), place != AnswerQueue::Place::front});
   }
-  void malformed(std::size_t) {}
+  void malformed(std::size_t) override {}
 
   /// Or delays it, as if there were no room.
   void answer_one() {
-    session.resubmit_deferred(random.below(100), *this);
+    session.queue().resubmit_deferred(random.below(100),
+                                      [this](auto&&... get) { submit_again(get...); });
     if (owed.empty()) {
       return;
     }
@@ -73,8 +68,8 @@ struct Late {
     std::advance(next, static_cast<std::ptrdiff_t>(random.below(owed.size())));
     const auto [number, one] = *next;
     owed.erase(next);
-    if (session.overtakes(number) || (one.may_be_deferred && random.chance(0.3))) {
-      session.defer(number);
+    if (session.queue().overtakes(number) || (one.may_be_deferred && random.chance(0.3))) {
+      session.queue().defer(number);
     } else {
       session.answer(number, one.reply, out);
     }
@@ -91,7 +86,7 @@ struct Late {
 };
 
 /// With a store that can be used directly, or not.
-struct Shop {
+struct Shop final : LineOwner {
   explicit Shop(std::uint64_t seed) : random(seed) {}
 
   Random random;
@@ -102,21 +97,21 @@ struct Shop {
   LineConversation::Scratch scratch;
   Bytes out;
 
-  Store* near_store() { return near ? &store : nullptr; }
-  LineConversation::Shortcut shortcut() {
+  Store* near_store() override { return near ? &store : nullptr; }
+  LookAhead::Shortcut shortcut() override {
     let_through = 1 + random.below(5);
     return {.open = near && !random.chance(0.2),
             .requests_more = let_through - 1,
             .answer_bytes = out.size() + random.below(100)};
   }
-  void served(const LineConversation::Served& served) {
+  void served(const LookAhead::Served& served) override {
     check(served.gets + served.puts <= let_through);
   }
-  bool may_go_on() { return true; }
-  void submit(std::uint64_t number, const Command& command) {
+  bool may_go_on() override { return true; }
+  void submit(std::uint64_t number, Command& command) override {
     session.answer(number, store.apply(command), out);
   }
-  void malformed(std::size_t) {}
+  void malformed(std::size_t) override {}
 
   void feed_in_pieces(ByteView stream) {
     while (!stream.empty()) {
@@ -145,7 +140,7 @@ void run(ByteView stream, std::uint64_t seed) {
   prompt.session.end_input();
   check(prompt.session.feed({}, Instant{}, prompt.scratch, prompt.out, prompt) ==
         LineConversation::State::finished);
-  check(prompt.session.quiet() && !prompt.session.holds_input());
+  check(prompt.session.queue().empty() && prompt.session.held_bytes() == 0U);
 
   Late late{seed};
   while (!stream.empty()) {
@@ -155,11 +150,11 @@ void run(ByteView stream, std::uint64_t seed) {
   }
   late.session.end_input();
   late.feed({});
-  check(late.session.unanswered() == late.owed.size());
-  while (!late.session.quiet()) {
+  check(late.session.queue().unanswered() == late.owed.size());
+  while (!late.session.queue().empty()) {
     late.answer_one();
   }
-  check(late.session.quiet() && late.session.ending() == prompt.session.ending());
+  check(late.session.queue().empty() && late.session.ending() == prompt.session.ending());
   check(late.out == prompt.out);
 }
 

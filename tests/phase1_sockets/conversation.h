@@ -16,7 +16,7 @@ namespace kv::sockets {
 
 /// Owns a session like a connection does. The reply to a request is its key, so every answer shows
 /// to which request it belongs.
-struct Conversation {
+struct Conversation final : LineOwner {
   static constexpr std::size_t bytes_wanted = 100'000;
   LineConversation session{bytes_wanted};
   LineConversation::Scratch scratch;
@@ -31,8 +31,8 @@ struct Conversation {
   bool answers_again_at_once = false;
   Store store;
   bool has_store = false;
-  LineConversation::Shortcut way;  // closed
-  std::vector<std::string> ran;    // how many gets and puts took it together
+  LookAhead::Shortcut way;       // closed
+  std::vector<std::string> ran;  // how many gets and puts took it together
 
   LineConversation::State feed(ByteView bytes) {
     return session.feed(bytes, Instant{}, scratch, out, *this);
@@ -48,33 +48,36 @@ struct Conversation {
     has_store = true;
     way = {.open = true, .requests_more = requests_more, .answer_bytes = answer_bytes};
   }
-  Store* near_store() { return has_store ? &store : nullptr; }
-  LineConversation::Shortcut shortcut() const { return way; }
-  void served(const LineConversation::Served& served) {
+  Store* near_store() override { return has_store ? &store : nullptr; }
+  LookAhead::Shortcut shortcut() override { return way; }
+  void served(const LookAhead::Served& served) override {
     ran.push_back(std::to_string(served.gets) + "+" + std::to_string(served.puts));
   }
-  bool may_go_on() {
+  bool may_go_on() override {
     if (may_read == 0) {
       return false;
     }
     --may_read;
     return true;
   }
-  void submit(std::uint64_t number, const Command& command) {
+  void submit(std::uint64_t number, Command& command) override {
     submitted.push_back(number);
     keys[number] = command.key;
     if (answers_at_once) {
       answer(number);
     }
   }
-  void submit_again(std::uint64_t number, const Command& command, LineConversation::Place place) {
+  void resubmit_deferred(std::size_t bytes) {
+    session.queue().resubmit_deferred(bytes, [this](auto&&... get) { submit_again(get...); });
+  }
+  void submit_again(std::uint64_t number, const Command& command, AnswerQueue::Place place) {
     again.push_back(std::to_string(number) + " " + command.key);
-    fronts += place == LineConversation::Place::front ? 1U : 0U;
+    fronts += place == AnswerQueue::Place::front ? 1U : 0U;
     if (answers_again_at_once) {
       answer(number);
     }
   }
-  void malformed(std::size_t bytes) { malformed_bytes.push_back(bytes); }
+  void malformed(std::size_t bytes) override { malformed_bytes.push_back(bytes); }
 };
 
 inline Bytes frame_of(ByteView text) {
@@ -90,7 +93,7 @@ inline void check_every_split(ByteView bytes, ByteView expected) {
     talk.feed(bytes.substr(0, at));
     talk.feed(bytes.substr(at));
     BOOST_REQUIRE_EQUAL(talk.out, expected);
-    BOOST_REQUIRE(!talk.session.holds_input());
+    BOOST_REQUIRE(talk.session.held_bytes() == 0U);
   }
 }
 

@@ -14,6 +14,7 @@
 
 #include "common/os/net/listen.h"
 #include "phase1_sockets/admin/http_server.h"
+#include "tests/must.h"
 #include "tests/phase1_sockets/door_world.h"
 #include "tests/phase1_sockets/socket_client.h"
 #include "tests/skip.h"
@@ -213,29 +214,15 @@ BOOST_AUTO_TEST_CASE(a_port_in_use_is_told_in_one_line) {
   }
 }
 
-BOOST_AUTO_TEST_CASE(the_forms_of_earlier_releases_open_ports_or_give_the_reason) {
-  DoorWorld world;
-  std::string why;
-  const std::unique_ptr<EventLoop> loop = EventLoop::open(why);
-  BOOST_REQUIRE_MESSAGE(loop != nullptr, why);
-  const host::Endpoint free_port{.host = "127.0.0.1", .port = 0, .off = false};
-  BOOST_TEST(listen_tcp(free_port, why).open(), why);
-  BOOST_TEST(bind_udp(free_port, 2, why).size() == 2U, why);
-  BOOST_TEST((HttpServer::listen(loop->base(), free_port, {}, why) != nullptr), why);
-  LogFile file{Level::info};
-  ShardedStore store{shards_for_tsan};
-  ShardedStoreService service{store};
-  BOOST_TEST((FrontDoor::open(service, file.log(), on_free_ports(), why) != nullptr), why);
-
+BOOST_AUTO_TEST_CASE(the_error_for_a_port_in_use_names_its_protocol) {
+  const DoorWorld world;
   const host::Endpoint taken = at(world.door->tcp());
-  BOOST_TEST(!listen_tcp(taken, why, "resp").open());
-  BOOST_TEST(why.starts_with("cannot listen on resp "), why);
-  BOOST_TEST(bind_udp(at(world.door->udp()), 1, why).empty());
-  BOOST_TEST(why.starts_with("cannot listen on udp "), why);
-  BOOST_TEST(!HttpServer::listen(loop->base(), taken, {}, why));
-  BOOST_TEST(why.starts_with("cannot listen on http "), why);
-  BOOST_TEST(!FrontDoor::open(service, file.log(), {.tcp = taken}, why));
-  BOOST_TEST(why.starts_with("cannot listen on tcp "), why);
+  BOOST_TEST(error_text(listen_tcp(taken, "resp")).starts_with("cannot listen on resp "));
+  BOOST_TEST(error_text(bind_udp(at(world.door->udp()), 1)).starts_with("cannot listen on udp "));
+  const std::unique_ptr<EventLoop> loop = must(EventLoop::open());
+  BOOST_TEST(error_text(HttpServer::listen(loop->base(), taken, {}))
+                 .starts_with("cannot listen on http "));
+  BOOST_TEST(reason_against({.tcp = taken}).starts_with("cannot listen on tcp "));
 }
 
 BOOST_AUTO_TEST_CASE(a_host_that_does_not_exist_is_told) {

@@ -54,7 +54,7 @@ BOOST_AUTO_TEST_CASE(the_first_bytes_decide_the_dialect_for_good) {
   Conversation line;
   line.feed(std::string{"GET a\n"} + frame_of("GET b"));
   BOOST_TEST(line.out == "VALUE a\n");
-  BOOST_TEST(line.session.holds_input());
+  BOOST_TEST(line.session.held_bytes() > 0U);
 
   Conversation legacy;
   legacy.feed(frame_of("GET a") + frame_of("PING"));

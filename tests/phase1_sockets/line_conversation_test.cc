@@ -86,9 +86,10 @@ BOOST_AUTO_TEST_CASE(a_write_waits_for_those_of_its_keys_only_if_the_service_cou
     for (const Service::Order order : {Service::Order::none, Service::Order::of_writes}) {
       Conversation talk;
       talk.answers_at_once = false;
-      talk.session.see_order(order);
+      talk.session.queue().see_order(order);
       talk.feed(requests);
-      talk.session.see_order(Service::Order::of_writes);  // too late for the writes in flight
+      talk.session.queue().see_order(
+          Service::Order::of_writes);  // too late for the writes in flight
       talk.feed({});
       BOOST_TEST(talk.submitted.size() == (order == Service::Order::none ? 2U : 3U), requests);
       talk.answer(talk.submitted.front());
@@ -102,13 +103,13 @@ BOOST_AUTO_TEST_CASE(a_replicas_read_that_is_answered_before_an_earlier_one_has_
   for (const Service::Order order : {Service::Order::none, Service::Order::of_writes}) {
     Conversation talk;
     talk.answers_at_once = false;
-    talk.session.see_order(order);
+    talk.session.queue().see_order(order);
     talk.feed("GET a\nGET a\nGET b\n");
-    BOOST_TEST(!talk.session.overtakes(1));
-    BOOST_TEST(talk.session.overtakes(2));
-    BOOST_TEST(talk.session.overtakes(3) == (order == Service::Order::of_writes));
+    BOOST_TEST(!talk.session.queue().overtakes(1));
+    BOOST_TEST(talk.session.queue().overtakes(2));
+    BOOST_TEST(talk.session.queue().overtakes(3) == (order == Service::Order::of_writes));
     talk.answer(1);
-    BOOST_TEST(!talk.session.overtakes(2));
+    BOOST_TEST(!talk.session.queue().overtakes(2));
   }
 }
 
@@ -154,16 +155,16 @@ BOOST_AUTO_TEST_CASE(answers_that_come_late_and_out_of_order_leave_in_order) {
   Conversation talk;
   talk.answers_at_once = false;
   talk.feed("GET a\n@c.2 GET b\nGET c\nGET d\n");
-  BOOST_TEST(talk.session.unanswered() == 4U);
+  BOOST_TEST(talk.session.queue().unanswered() == 4U);
   talk.answer(3);
   talk.answer(2);
   BOOST_TEST(talk.out.empty());
   talk.answer(1);
   BOOST_TEST(talk.take_output() == "VALUE a\n@c.2 VALUE b\nVALUE c\n");
-  BOOST_TEST(!talk.session.quiet());
+  BOOST_TEST(!talk.session.queue().empty());
   talk.answer(4);
   BOOST_TEST(talk.take_output() == "VALUE d\n");
-  BOOST_TEST(talk.session.quiet());
+  BOOST_TEST(talk.session.queue().empty());
 }
 
 BOOST_AUTO_TEST_CASE(every_order_of_late_answers_gives_the_same_bytes) {
@@ -172,7 +173,7 @@ BOOST_AUTO_TEST_CASE(every_order_of_late_answers_gives_the_same_bytes) {
     Conversation talk;
     std::vector<std::uint64_t> open;
     Bytes expected;
-    for (std::uint64_t number = 1; number <= LineConversation::in_flight_first; ++number) {
+    for (std::uint64_t number = 1; number <= AnswerQueue::in_flight_first; ++number) {
       const std::string key = "k" + std::to_string(number);
       talk.answers_at_once = random.chance(0.3);
       talk.feed("GET " + key + "\n");
@@ -190,7 +191,7 @@ BOOST_AUTO_TEST_CASE(every_order_of_late_answers_gives_the_same_bytes) {
       talk.answer(number);
     }
     BOOST_REQUIRE_EQUAL(talk.out, expected);
-    BOOST_REQUIRE(talk.session.quiet());
+    BOOST_REQUIRE(talk.session.queue().empty());
   }
 }
 
@@ -219,32 +220,32 @@ BOOST_AUTO_TEST_CASE(at_the_limit_of_requests_in_flight_no_more_are_read) {
   Conversation talk;
   talk.answers_at_once = false;
   Bytes requests;
-  for (std::size_t i = 0; i < LineConversation::in_flight_max + 10; ++i) {
+  for (std::size_t i = 0; i < AnswerQueue::in_flight_max + 10; ++i) {
     requests += "PUT a 1\n";
   }
   BOOST_TEST((talk.feed(requests) == LineConversation::State::full));
-  BOOST_TEST(talk.submitted.size() == LineConversation::in_flight_max);
+  BOOST_TEST(talk.submitted.size() == AnswerQueue::in_flight_max);
   talk.answer(1);
   BOOST_TEST((talk.feed({}) == LineConversation::State::full));
-  BOOST_TEST(talk.submitted.size() == LineConversation::in_flight_max + 1);
-  for (std::uint64_t number = 2; number <= LineConversation::in_flight_max + 1; ++number) {
+  BOOST_TEST(talk.submitted.size() == AnswerQueue::in_flight_max + 1);
+  for (std::uint64_t number = 2; number <= AnswerQueue::in_flight_max + 1; ++number) {
     talk.answer(number);
   }
   BOOST_TEST((talk.feed({}) == LineConversation::State::need_input));
-  BOOST_TEST(talk.submitted.size() == LineConversation::in_flight_max + 10);
+  BOOST_TEST(talk.submitted.size() == AnswerQueue::in_flight_max + 10);
 }
 
 BOOST_AUTO_TEST_CASE(an_answer_out_of_turn_still_counts_against_the_limit) {
   Conversation talk;
   talk.answers_at_once = false;
   Bytes requests;
-  for (std::size_t i = 0; i < LineConversation::in_flight_max; ++i) {
+  for (std::size_t i = 0; i < AnswerQueue::in_flight_max; ++i) {
     requests += "PUT a 1\n";
   }
   talk.feed(requests + "PUT b 1\n");
   talk.answer(2);  // it waits for the first one, so it still needs its place
   BOOST_TEST((talk.feed({}) == LineConversation::State::full));
-  BOOST_TEST(talk.submitted.size() == LineConversation::in_flight_max);
+  BOOST_TEST(talk.submitted.size() == AnswerQueue::in_flight_max);
 }
 
 BOOST_AUTO_TEST_CASE(reads_in_flight_begin_few_and_every_round_of_short_answers_doubles_them) {
@@ -256,38 +257,38 @@ BOOST_AUTO_TEST_CASE(reads_in_flight_begin_few_and_every_round_of_short_answers_
   }
   BOOST_TEST((talk.feed(requests) == LineConversation::State::full));
   std::uint64_t answered = 0;
-  for (std::size_t most = LineConversation::in_flight_first; most < LineConversation::in_flight_max;
+  for (std::size_t most = AnswerQueue::in_flight_first; most < AnswerQueue::in_flight_max;
        most *= 2) {
-    BOOST_TEST(talk.session.unanswered() == most);
+    BOOST_TEST(talk.session.queue().unanswered() == most);
     while (answered < talk.submitted.size()) {
       talk.answer(++answered);
     }
     BOOST_TEST((talk.feed({}) == LineConversation::State::full));
   }
-  BOOST_TEST(talk.session.unanswered() == LineConversation::in_flight_max);
+  BOOST_TEST(talk.session.queue().unanswered() == AnswerQueue::in_flight_max);
 }
 
 BOOST_AUTO_TEST_CASE(a_read_that_was_deferred_is_asked_again_when_nothing_is_under_way) {
   Conversation talk;
   talk.answers_at_once = false;
   talk.feed("GET a\n@c.2 GET b\nGET c\n");
-  talk.session.defer(2);
-  talk.session.resubmit_deferred(talk.bytes_wanted, talk);
+  talk.session.queue().defer(2);
+  talk.resubmit_deferred(talk.bytes_wanted);
   BOOST_TEST(talk.again.empty());
   talk.answer(1);
-  BOOST_TEST(talk.session.overtakes(3));
-  talk.session.defer(3);
-  BOOST_TEST(talk.session.unanswered() == 0U);
-  BOOST_TEST(!talk.session.quiet());
-  talk.session.resubmit_deferred(talk.bytes_wanted, talk);
+  BOOST_TEST(talk.session.queue().overtakes(3));
+  talk.session.queue().defer(3);
+  BOOST_TEST(talk.session.queue().unanswered() == 0U);
+  BOOST_TEST(!talk.session.queue().empty());
+  talk.resubmit_deferred(talk.bytes_wanted);
   BOOST_TEST(talk.again == (std::vector<std::string>{"2 b", "3 c"}),
              boost::test_tools::per_element());
   BOOST_TEST(talk.fronts == 1U);
-  BOOST_TEST(!talk.session.overtakes(3));
+  BOOST_TEST(!talk.session.queue().overtakes(3));
   talk.answer(3);
   talk.answer(2);
   BOOST_TEST(talk.out == "VALUE a\n@c.2 VALUE b\nVALUE c\n");
-  BOOST_TEST(talk.session.quiet());
+  BOOST_TEST(talk.session.queue().empty());
 }
 
 BOOST_AUTO_TEST_CASE(a_later_answer_that_is_there_already_is_asked_again_with_the_earlier_one) {
@@ -296,16 +297,16 @@ BOOST_AUTO_TEST_CASE(a_later_answer_that_is_there_already_is_asked_again_with_th
   talk.feed("GET a\nPING\nnonsense\nGET b\n");
   talk.answer(4);
   talk.answer(2);
-  BOOST_TEST(talk.session.parked_bytes() > 16U);
-  talk.session.defer(1);
-  talk.session.resubmit_deferred(talk.bytes_wanted, talk);
+  BOOST_TEST(talk.session.queue().parked_bytes() > 16U);
+  talk.session.queue().defer(1);
+  talk.resubmit_deferred(talk.bytes_wanted);
   BOOST_TEST(talk.again == (std::vector<std::string>{"1 a", "4 b"}),
              boost::test_tools::per_element());
   talk.answer(1);
   talk.answer(4);
   BOOST_TEST(talk.out.starts_with("VALUE a\nOK\nERROR an unknown verb"));
   BOOST_TEST(talk.out.ends_with("\nVALUE b\n"));
-  BOOST_TEST(talk.session.parked_bytes() == 0U);
+  BOOST_TEST(talk.session.queue().parked_bytes() == 0U);
 }
 
 BOOST_AUTO_TEST_CASE(what_is_asked_again_may_be_answered_at_once_with_all_that_waited_behind_it) {
@@ -319,11 +320,11 @@ BOOST_AUTO_TEST_CASE(what_is_asked_again_may_be_answered_at_once_with_all_that_w
       if (talk.keys.at(number).empty()) {
         talk.answer(number);
       } else {
-        talk.session.defer(number);
+        talk.session.queue().defer(number);
       }
     }
-    talk.session.resubmit_deferred(talk.bytes_wanted, talk);
-    BOOST_TEST(talk.session.quiet());
+    talk.resubmit_deferred(talk.bytes_wanted);
+    BOOST_TEST(talk.session.queue().empty());
     BOOST_TEST(std::ranges::count(talk.out, '\n') == std::ranges::count(requests, '\n'));
   }
 }
@@ -332,10 +333,10 @@ BOOST_AUTO_TEST_CASE(a_change_waits_for_a_read_that_was_deferred_and_nothing_els
   Conversation talk;
   talk.answers_at_once = false;
   talk.feed("GET a\n");
-  talk.session.defer(1);
+  talk.session.queue().defer(1);
   BOOST_TEST((talk.feed("GET b\nPUT a 1\n") == LineConversation::State::full));
   BOOST_TEST(talk.submitted.size() == 1U);
-  talk.session.resubmit_deferred(talk.bytes_wanted, talk);
+  talk.resubmit_deferred(talk.bytes_wanted);
   BOOST_TEST((talk.feed({}) == LineConversation::State::full));
   talk.answer(1);
   talk.answer(2);
@@ -350,15 +351,15 @@ BOOST_AUTO_TEST_CASE(no_more_is_asked_again_than_there_is_likely_to_be_room_for)
   talk.feed("GET a\nGET b\nGET c\nGET d\n");
   talk.session.answer(1, {.status = Status::ok, .value = std::string(100, 'v'), .why = {}},
                       talk.out);
-  talk.session.defer(2);
-  talk.session.defer(3);
-  talk.session.defer(4);
-  talk.session.resubmit_deferred(250, talk);
+  talk.session.queue().defer(2);
+  talk.session.queue().defer(3);
+  talk.session.queue().defer(4);
+  talk.resubmit_deferred(250);
   BOOST_TEST(talk.again == (std::vector<std::string>{"2 b", "3 c"}),
              boost::test_tools::per_element());
   talk.answer(2);
   talk.answer(3);
-  talk.session.resubmit_deferred(1, talk);
+  talk.resubmit_deferred(1);
   BOOST_TEST(talk.again.back() == "4 d");
 }
 
@@ -370,16 +371,16 @@ BOOST_AUTO_TEST_CASE(the_longer_the_answers_the_fewer_requests_are_in_flight) {
       .status = Status::ok, .value = std::string(talk.bytes_wanted / 4, 'v'), .why = {}};
   talk.session.answer(1, long_reply, talk.out);
   Bytes requests;
-  for (std::size_t i = 0; i < LineConversation::in_flight_max; ++i) {
+  for (std::size_t i = 0; i < AnswerQueue::in_flight_max; ++i) {
     requests += "GET b\n";
   }
   BOOST_TEST((talk.feed(requests) == LineConversation::State::full));
-  BOOST_TEST(talk.session.unanswered() == 4U);
-  for (std::uint64_t number = 2; talk.session.unanswered() < LineConversation::in_flight_max;
+  BOOST_TEST(talk.session.queue().unanswered() == 4U);
+  for (std::uint64_t number = 2; talk.session.queue().unanswered() < AnswerQueue::in_flight_max;
        ++number) {
     BOOST_REQUIRE(number < 2000);  // short answers soon raise it again
     talk.answer(number);
-    talk.feed(talk.session.holds_input() ? ByteView{} : ByteView{requests});
+    talk.feed(talk.session.held_bytes() > 0U ? ByteView{} : ByteView{requests});
   }
 }
 
@@ -420,7 +421,7 @@ BOOST_AUTO_TEST_CASE(a_line_without_an_end_is_not_awaited_beyond_the_limit) {
     state = talk.feed(piece);
   }
   BOOST_TEST((state == LineConversation::State::finished));
-  BOOST_TEST(!talk.session.holds_input());
+  BOOST_TEST(talk.session.held_bytes() == 0U);
   talk.answer(1);
   BOOST_TEST(talk.out == "VALUE a\nERROR the line is too long\n");
 }
@@ -439,10 +440,10 @@ BOOST_AUTO_TEST_CASE(exit_finishes_after_the_answers_before_it_and_ignores_what_
   Conversation talk;
   talk.answers_at_once = false;
   BOOST_TEST((talk.feed("GET a\nexit\nGET b\n") == LineConversation::State::finished));
-  BOOST_TEST(!talk.session.quiet());
+  BOOST_TEST(!talk.session.queue().empty());
   talk.answer(1);
   BOOST_TEST(talk.out == "VALUE a\n");
-  BOOST_TEST(talk.session.quiet());
+  BOOST_TEST(talk.session.queue().empty());
   BOOST_TEST((talk.feed("GET c\n") == LineConversation::State::finished));
   BOOST_TEST(talk.submitted.size() == 1U);
 }
@@ -504,7 +505,7 @@ BOOST_AUTO_TEST_CASE(any_bytes_in_any_pieces_are_answered_or_end_the_session) {
     }
     talk.session.end_input();
     BOOST_REQUIRE((talk.feed({}) == LineConversation::State::finished));
-    BOOST_REQUIRE(talk.session.quiet());
+    BOOST_REQUIRE(talk.session.queue().empty());
   }
 }
 

@@ -24,7 +24,7 @@ void check_every_split_with_password(ByteView bytes, ByteView expected) {
     for (const auto& [number, key] : talk.keys) {
       BOOST_REQUIRE_NE(key, "k");
     }
-    BOOST_REQUIRE(!talk.session.holds_input());
+    BOOST_REQUIRE(talk.session.held_bytes() == 0U);
   }
 }
 

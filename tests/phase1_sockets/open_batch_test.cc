@@ -13,7 +13,7 @@ namespace kv::sockets {
 namespace {
 
 /// A connection to a store in this process, as in phases 1 and 2.
-struct Talk {
+struct Talk final : LineOwner {
   ShardedStore store;
   LineConversation session;
   LineConversation::Scratch scratch;
@@ -29,17 +29,14 @@ struct Talk {
     return answers;
   }
 
-  Store* near_store() { return nullptr; }
-  LineConversation::Shortcut shortcut() { return {}; }
-  void served(const LineConversation::Served&) {}
-  bool may_go_on() { return true; }
-  void submit(std::uint64_t number, const Command& command) {
+  bool may_go_on() override { return true; }
+  void submit(std::uint64_t number, Command& command) override {
     submitted.push_back(command);
     Reply reply;
     store.apply(command, reply);
     session.answer(number, reply, out);
   }
-  void malformed(std::size_t) { ++malformed_lines; }
+  void malformed(std::size_t) override { ++malformed_lines; }
 };
 
 }  // namespace

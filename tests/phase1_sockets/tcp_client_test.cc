@@ -6,6 +6,7 @@
 #include <boost/test/unit_test.hpp>
 
 #include "phase1_sockets/client/tcp_transport.h"
+#include "tests/must.h"
 #include "tests/phase1_sockets/fake_servers.h"
 
 using namespace kv;
@@ -234,8 +235,8 @@ BOOST_AUTO_TEST_CASE(a_server_that_accepts_nobody_is_given_up_in_time) {
   BOOST_REQUIRE(listen(listener, 0) == 0);
   const host::SocketAddress address = host::address_of(listener);
   std::vector<Descriptor> queue;  // until the kernel accepts no more
-  for (int error = 0; queue.size() < 4;) {
-    queue.push_back(begin_connect(address, SOCK_STREAM, error));
+  while (queue.size() < 4) {
+    queue.push_back(must(begin_connect(address, SOCK_STREAM)));
   }
   Client client{{address}};
   const CallResult result = client.call(Verb::put, 1, soon_over);

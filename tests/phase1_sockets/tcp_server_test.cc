@@ -205,19 +205,19 @@ BOOST_AUTO_TEST_CASE(no_more_than_the_limit_of_one_connections_requests_wait_at_
   DoorWorld world{&service};
   TcpTalk client{world.door->tcp()};
   std::string requests;
-  for (std::size_t i = 0; i < LineConversation::in_flight_max + 1; ++i) {
+  for (std::size_t i = 0; i < AnswerQueue::in_flight_max + 1; ++i) {
     requests += "PUT a 1\n";
   }
   client.send(requests);
-  service.wait_for(LineConversation::in_flight_max);
-  BOOST_TEST(service.count() == LineConversation::in_flight_max);
+  service.wait_for(AnswerQueue::in_flight_max);
+  BOOST_TEST(service.count() == AnswerQueue::in_flight_max);
   service.answer(0);
-  service.wait_for(LineConversation::in_flight_max + 1);
-  for (std::size_t place = 1; place <= LineConversation::in_flight_max; ++place) {
+  service.wait_for(AnswerQueue::in_flight_max + 1);
+  for (std::size_t place = 1; place <= AnswerQueue::in_flight_max; ++place) {
     service.answer(place);
   }
   client.half_close();
-  BOOST_TEST(client.receive_until_closed().size() == 3 * (LineConversation::in_flight_max + 1));
+  BOOST_TEST(client.receive_until_closed().size() == 3 * (AnswerQueue::in_flight_max + 1));
 }
 
 BOOST_AUTO_TEST_CASE(an_answer_for_a_client_that_has_gone_is_dropped) {
@@ -419,7 +419,7 @@ BOOST_AUTO_TEST_CASE(late_answers_for_a_client_that_never_reads_stay_within_the_
                                              .progress_patience = 200ms}};
   TcpTalk client{world.door->tcp(), 4096};
   std::string requests;
-  for (std::size_t i = 0; i < LineConversation::in_flight_max; ++i) {  // answers of 26 MB
+  for (std::size_t i = 0; i < AnswerQueue::in_flight_max; ++i) {  // answers of 26 MB
     requests += "GET k\n";
   }
   client.send(requests);

@@ -36,7 +36,7 @@ struct World {
 class TlsTalk {
  public:
   TlsTalk(const host::TlsFiles& files, const host::SocketAddress& to)
-      : context_(host::open_tls(files, host::TlsSide::client, why_)),
+      : context_(must(host::open_tls(files, host::TlsSide::client))),
         pipe_(*context_, host::TlsSide::client),
         socket_(to) {
     while (!pipe_.established() && carry()) {
@@ -71,7 +71,6 @@ class TlsTalk {
     return !came.empty() && pipe_.feed(came, received_);
   }
 
-  std::string why_;
   std::shared_ptr<boost::asio::ssl::context> context_;
   host::TlsPipe pipe_;
   TcpTalk socket_;

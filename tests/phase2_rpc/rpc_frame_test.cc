@@ -4,6 +4,7 @@
 
 #include "common/core/random.h"
 #include "common/wire/fields.h"
+#include "tests/must.h"
 
 namespace kv::rpc {
 namespace {
@@ -110,14 +111,13 @@ BOOST_AUTO_TEST_CASE(garbage_is_refused_or_waits_for_more_but_never_crashes) {
   }
 }
 
-BOOST_AUTO_TEST_CASE(the_form_of_earlier_releases_reads_a_header_or_gives_the_reason) {
+BOOST_AUTO_TEST_CASE(a_header_is_read_back_and_one_of_another_version_is_refused) {
   const FrameHeader ping{.type = FrameType::ping, .id = 7};
   Bytes bytes;
   append_header(bytes, ping);
-  std::string why;
-  BOOST_TEST((read_header(bytes, why) == ping), why);
-  BOOST_TEST(!read_header(Bytes(header_bytes, '\0'), why));
-  BOOST_TEST(why == "frame of version 0, this side speaks 1");
+  BOOST_TEST((must(read_header(bytes)) == ping));
+  BOOST_TEST(error_text(read_header(Bytes(header_bytes, '\0'))) ==
+             "frame of version 0, this side speaks 1");
 }
 
 BOOST_AUTO_TEST_CASE(timeout_crosses_without_clocks_that_agree) {

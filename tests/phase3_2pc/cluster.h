@@ -92,7 +92,7 @@ class Cluster : public test::ReplicaCluster {
     bool waits = !out.answers.empty();
     for (const Send& each : out.sends) {
       const auto kind = static_cast<MessageKind>(each.message.front());
-      const bool counts = kind != MessageKind::pulse && kind <= MessageKind::durable;
+      const bool counts = kind != MessageKind::heartbeat && kind <= MessageKind::durable;
       waits = waits || (each.after_records && counts);
       if (each.to != id && counts) {
         ++messages[kind];

@@ -19,6 +19,7 @@
 #include "phase4_paxos/roles/local_messages.h"
 #include "tests/common/storage/memory_disk.h"
 #include "tests/eventually.h"
+#include "tests/must.h"
 
 namespace kv::paxos {
 BOOST_AUTO_TEST_SUITE(phase4_role_threads)
@@ -40,8 +41,7 @@ struct World {
   void start(NodeId node, std::vector<host::RoleFailure> failures = {}) {
     Place& place = at(node);
     place.transport = network.join(node);
-    std::string why;
-    place.host = host::ReplicaHost::start(
+    place.host = must(host::ReplicaHost::start(
         std::make_unique<RoleThreads>(node, std::vector<NodeId>{{1}, {2}, {3}},
                                       PaxosOptions{.seed = node.value,
                                                    .note_level = Level::error,
@@ -56,9 +56,7 @@ struct World {
          .snapshot_ask_again = milliseconds{1},
          .failures = std::move(failures),
          .roles = {"proposer", "acceptor", "learner"},
-         .failure_seed = node.value},
-        why);
-    BOOST_REQUIRE_MESSAGE(place.host, why);
+         .failure_seed = node.value}));
   }
   void stop(NodeId node) { at(node).host.reset(); }
 
@@ -108,8 +106,7 @@ struct World {
   Place& at(NodeId node) { return places[node.value - 1]; }
 
   const milliseconds timeout;  // of requests that wait for a leader
-  std::string why_no_log;
-  std::unique_ptr<host::Log> log = host::Log::open({.path = "/dev/null"}, why_no_log);
+  std::unique_ptr<host::Log> log = must(host::Log::open({.path = "/dev/null"}));
   host::MemoryNetwork network;
   std::array<Place, nodes + 1> places;
 };

@@ -75,9 +75,8 @@ void fill_segments() {
 }
 
 void reload() {
-  std::string why;
-  const bool has_reloaded = node->reload().succeeded(why);
-  require(has_reloaded, why);
+  const kv::Result<> reloaded = node->reload();
+  require(reloaded.has_value(), reloaded ? "" : reloaded.error().message);
 }
 
 void start_worker() {

@@ -40,7 +40,7 @@ BOOST_AUTO_TEST_CASE(two_phase_commit_tells_whether_it_repeated_the_write) {
     two_phase::Outbox outbox{{other_replica}};
     two_phase::Forwards forwards{NodeId{1}, options, outbox};
     Effects out;
-    forwards.see_ready(handed_in_at, other_replica, true);
+    forwards.set_home_ready(handed_in_at, other_replica, true);
     forwards.forward(handed_in_at, RequestId{1}, write_with_id(), other_replica, out);
     if (repeated) {
       forwards.tick(forwards.wake_at(), out);
@@ -58,7 +58,7 @@ BOOST_AUTO_TEST_CASE(paxos_tells_whether_it_repeated_the_write) {
     paxos::ClientFrontend frontend{NodeId{1}, options};
     frontend.start(handed_in_at, 1);
     frontend.on_booted(1);
-    frontend.on_may_speak();
+    frontend.on_may_vote();
     frontend.on_leader(handed_in_at, paxos::ballot(3, 2));
     frontend.request(handed_in_at, RequestId{1}, write_with_id(), said.output);
     const auto reply_to_batch = [&](std::uint64_t number, std::vector<Reply> replies) {

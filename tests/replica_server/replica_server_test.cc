@@ -235,15 +235,6 @@ BOOST_AUTO_TEST_CASE(the_http_pages_show_requests_peers_protocol_gauges_and_heal
       eventually([&] { return world.get_page(1, "/healthz").find(" 503 ") != std::string::npos; }));
 }
 
-BOOST_AUTO_TEST_CASE(the_old_overload_of_start_returns_a_server_or_the_reason_for_the_failure) {
-  const ReplicaWorld world{1, journaling};
-  std::string why;
-  const auto first = ReplicaServer::start(world.program, world.flags(1), why);
-  BOOST_REQUIRE_MESSAGE(first != nullptr, why);
-  BOOST_TEST(!ReplicaServer::start(world.program, world.flags(1), why));
-  BOOST_TEST(why.starts_with("cannot serve RPC at 127.0.0.1:"), why);
-}
-
 BOOST_AUTO_TEST_CASE(wrong_flags_are_refused_with_a_message_that_says_what_is_allowed) {
   ReplicaProgram program{.name = "test_server", .purpose = "For tests.", .make = journaling};
   program.roles = {"participant", "coordinator"};

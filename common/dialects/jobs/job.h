@@ -18,7 +18,6 @@ struct Job {
   std::function<void(Workspace& items, Bytes& answer)> run;
   unsigned database = 0;
   std::uint64_t seed = 0;  // of its random numbers
-  Bytes key{};             // as in release 0.4.0: one of `keys`. It implies `may_share`
   /// It is a script. It succeeds even if the store can't keep its text.
   bool is_eval = false;
   std::uint64_t script = 0;  // a hash of the script's text or name

@@ -22,8 +22,6 @@ namespace kv {
 
 inline constexpr std::string_view head_mark{"\n\xeb\x75\xa5\x91\x63\x09\xee", 8};
 inline constexpr std::size_t head_bytes_max = head_mark.size() + 10 + 10 + 10;
-/// The longest value with the longest head.
-inline constexpr std::size_t stored_bytes_max = head_bytes_max + value_bytes_max;
 
 /// What clients can do with a value.
 enum class ItemKind : std::uint8_t {

@@ -23,7 +23,7 @@ namespace kv {
 
 inline constexpr unsigned databases = 16;
 inline constexpr std::size_t stored_key_bytes_max = key_bytes_max + 2 * (head_mark.size() + 1) + 4;
-/// The longest value of any entry. Only pages are longer than stored_bytes_max.
+/// The longest value of any entry. Only pages are longer than the longest value with its head.
 inline constexpr std::size_t entry_bytes_max = 3 * value_bytes_max;
 
 /// Sets of entries that can be erased at once: bit N is database N.

@@ -30,9 +30,5 @@ struct DirectoryClaims {
 /// Writes each line durably into the directory's file of its name, if there is none. The caller
 /// must hold the directory's lock. It fails if another line is there or the disk fails.
 Result<> claim_directory(Disk& disk, const std::string& directory, const DirectoryClaims& claims);
-inline bool claim_directory(Disk& disk, const std::string& directory, const DirectoryClaims& claims,
-                            std::string& why) {
-  return claim_directory(disk, directory, claims).succeeded(why);
-}
 
 }  // namespace kv::host

@@ -13,12 +13,6 @@ namespace kv::host {
 /// and blanks and line ends around it. It may have two values (common/core/secret_text.h). An empty
 /// path gives the empty secret. An error begins with the flag.
 Result<std::string> read_secret_file(std::string_view flag, const std::string& path);
-inline bool read_secret_file(std::string_view flag, const std::string& path, std::string& secret,
-                             std::string& why) {
-  const auto read = read_secret_file(flag, path);
-  secret = read && !path.empty() ? *read : secret;
-  return read.succeeded(why);
-}
 
 inline constexpr std::size_t password_bytes_max = 1024;
 

@@ -12,10 +12,5 @@ namespace kv::host {
 /// Reads the file at `path`, or a pipe or device up to its end. An error is worded to follow the
 /// path: "is a folder", "cannot be read: …", "has more than …".
 Result<Bytes> read_whole_file(const std::string& path, std::size_t bytes_max);
-inline std::string read_whole_file(const std::string& path, std::size_t bytes_max, Bytes& content) {
-  std::string why;
-  content = read_whole_file(path, bytes_max).value_or_why(why);
-  return why;
-}
 
 }  // namespace kv::host

@@ -53,7 +53,6 @@ class Deadlines {
  public:
   /// The timeout for each Wait, by its number; zero: none.
   using Timeouts = std::array<Duration, wait_count>;
-  using Patience = Timeouts;  // its name in release 0.2.0
 
   Deadlines(EventLoop& loop, const Timeouts& timeout);
 

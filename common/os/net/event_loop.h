@@ -99,8 +99,6 @@ class EventLoop {
 
   /// Fails if the system lacks descriptors or refuses one.
   static Result<std::unique_ptr<EventLoop>> open();
-  /// The form of earlier releases: null, with the reason in `why`.
-  static std::unique_ptr<EventLoop> open(std::string& why) { return open().value_or_why(why); }
   EventLoop(const EventLoop&) = delete;
   EventLoop& operator=(const EventLoop&) = delete;
   ~EventLoop();

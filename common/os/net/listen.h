@@ -43,16 +43,4 @@ Result<Descriptor> listen_tcp(const host::Endpoint& endpoint, std::string_view w
 /// Sockets on a wildcard address report each datagram's destination (datagram_source.h).
 Result<std::vector<Descriptor>> bind_udp(const host::Endpoint& endpoint, std::size_t count);
 
-// The forms of earlier releases. They return no open socket, and the reason in `why`.
-
-inline Descriptor listen_tcp(const host::Endpoint& endpoint, std::string& why,
-                             std::string_view what = "tcp") {
-  return listen_tcp(endpoint, what).value_or_why(why);
-}
-
-inline std::vector<Descriptor> bind_udp(const host::Endpoint& endpoint, std::size_t count,
-                                        std::string& why) {
-  return bind_udp(endpoint, count).value_or_why(why);
-}
-
 }  // namespace kv::sockets

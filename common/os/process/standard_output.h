@@ -29,9 +29,6 @@ std::string why_output_lost(int error);
 /// Prints and flushes. It fails if not everything was written, and the caller reports that. (A
 /// script that waits for a `ready` line which is lost would wait forever.)
 Result<> print_now(std::string_view text);
-inline bool print_now(std::string_view text, std::string& why) {
-  return print_now(text).succeeded(why);
-}
 
 inline constexpr Duration error_timeout = std::chrono::seconds{1};
 

@@ -58,10 +58,6 @@ enum class Purpose : std::uint8_t { listen, connect };
 /// `socket_type` is SOCK_STREAM or SOCK_DGRAM. check() that the endpoint is not off.
 Result<std::vector<SocketAddress>> resolve(const Endpoint& endpoint, int socket_type,
                                            Purpose purpose);
-inline std::vector<SocketAddress> resolve(const Endpoint& endpoint, int socket_type,
-                                          Purpose purpose, std::string& why) {
-  return resolve(endpoint, socket_type, purpose).value_or_why(why);
-}
 
 /// Runs resolve() on a thread of its own, which calls `found` at the end. Look-ups can't be
 /// cancelled, and the caller may have timeouts and signals to handle. The thread may outlive the

@@ -71,10 +71,6 @@ enum class TlsSide : std::uint8_t { server, client };
 /// must show a certificate of the authority. A client (also a replica that calls its peers) refuses
 /// a server whose certificate is not for `files.name`, or else for the host that it has dialed.
 Result<std::shared_ptr<boost::asio::ssl::context>> open_tls(const TlsFiles& files, TlsSide side);
-inline std::shared_ptr<boost::asio::ssl::context> open_tls(const TlsFiles& files, TlsSide side,
-                                                           std::string& why) {
-  return open_tls(files, side).value_or_why(why);
-}
 
 /// For options that can give TLS in two ways: by `files`, and by a `shared` context. Returns that
 /// context, or else opens the files. Null if neither asks for TLS. It also fails if the context

@@ -68,7 +68,4 @@ class DeliveredWrites {
   std::vector<std::uint64_t> recent_ = std::vector<std::uint64_t>(recent_slots);
 };
 
-// Names of release 0.3.0.
-using GivenWrites = DeliveredWrites;
-
 }  // namespace kv::host

@@ -158,9 +158,6 @@ class HostCore {
   /// Returns the number of past turns whose messages and answers still wait for a sync.
   std::size_t batches_withheld() const { return withheld_.size(); }
 
-  // Names of release 0.3.0.
-  void refuse_rest() { expire_all_requests(); }
-
  private:
   /// The effects of one turn that wait for a sync.
   struct WithheldEffects {

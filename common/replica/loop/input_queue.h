@@ -102,9 +102,6 @@ class InputQueue {
   void take(TurnInput& input);
   void release_budget(const InputUsed& used);
 
-  // Names of release 0.3.0.
-  void make_room(const InputUsed& used) { release_budget(used); }
-
  private:
   const char* refusal(std::size_t bytes, bool is_change) const;
   std::optional<std::size_t>& last_request_of_kind(const Command& command) {

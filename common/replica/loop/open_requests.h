@@ -109,10 +109,6 @@ class OpenRequests {
   std::size_t failed_writes() const { return failed_writes_; }
   void forget_failed_writes() { failed_writes_ = 0; }
 
-  // Names of release 0.3.0.
-  void keep(RequestId id, Command&& command) { keep_for_resubmission(id, std::move(command)); }
-  void look_at_outage() { check_outage(); }
-
  private:
   /// `other` means a ping or a change of members. The Replica answers these, even in an outage.
   enum class Kind : std::uint8_t { read, write, other };

@@ -75,10 +75,6 @@ class SnapshotTaker {
   /// The number of snapshots in a row that have failed for lack of space.
   std::uint64_t refusals() const { return refusals_; }
 
-  // Names of release 0.3.0.
-  void count_piece(ByteView chunk) { count_chunk(chunk); }
-  void go_on(Instant now, bool may_begin) { advance(now, may_begin); }
-
  private:
   enum class Stage : std::uint8_t { idle, pulling, awaiting_records, finishing, dropping };
 

@@ -319,12 +319,6 @@ class DiskIdentity {
   /// Returns all notes that a snapshot must include.
   std::vector<DiskNote> notes() const;
 
-  // The names that may_vote() and on_introduction() had in release 0.3.0, kept for compatibility.
-  bool speaks() const { return may_vote(); }
-  void hear(Instant now, NodeId from, const Introduction& introduction, IdentityOutput& output) {
-    on_introduction(now, from, introduction, output);
-  }
-
  private:
   bool is_member() const { return standing_ == DiskStanding::member; }
   bool is_founder(NodeId node) const;

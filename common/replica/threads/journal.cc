@@ -31,10 +31,6 @@ Result<std::unique_ptr<Journal>> Journal::open(Disk& disk, Options options) {
   return opened;
 }
 
-std::unique_ptr<Journal> Journal::open(Disk& disk, Options options, std::string& why) {
-  return open(disk, std::move(options)).value_or_why(why);
-}
-
 Journal::Journal(storage::JournalFiles files, const Options& options,
                  std::unique_ptr<DiskThreads> threads)
     : storage::Journal(std::move(files), {options.segment_bytes, options.queue_bytes_max},

@@ -53,21 +53,10 @@ class Journal final : public storage::Journal {
   /// locked the directory, if the journal is damaged, or if Options::companions exist without a
   /// journal.
   static Result<std::unique_ptr<Journal>> open(Disk& disk, Options options);
-  static std::unique_ptr<Journal> open(Disk& disk, Options options, std::string& why);
 
   Journal(const Journal&) = delete;
   Journal& operator=(const Journal&) = delete;
   ~Journal() override { close(); }
-
-  using storage::Journal::read;
-  using storage::Journal::recover;
-  bool recover(std::uint64_t from, const std::function<void(ByteView)>& on_record,
-               std::string& why) {
-    return recover(from, on_record).succeeded(why);
-  }
-  bool read(std::uint64_t from, const std::function<void(ByteView)>& on_record, std::string& why) {
-    return read(from, on_record).succeeded(why);
-  }
 
   /// Waits until everything is durable (unless the disk is full or has failed), and records on the
   /// disk that the journal was closed cleanly.

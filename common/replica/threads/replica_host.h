@@ -136,11 +136,6 @@ class ReplicaHost : public Service {
   static Result<std::unique_ptr<ReplicaHost>> start(std::unique_ptr<Replica> replica, Disk& disk,
                                                     PeerTransport& transport, Log& log,
                                                     Options options);
-  static std::unique_ptr<ReplicaHost> start(std::unique_ptr<Replica> replica, Disk& disk,
-                                            PeerTransport& transport, Log& log, Options options,
-                                            std::string& why) {
-    return start(std::move(replica), disk, transport, log, std::move(options)).value_or_why(why);
-  }
   ~ReplicaHost() override = default;  // calls stop()
 
   /// Submits a command. The host calls `done` later, on the thread that runs its loop. If the host

@@ -57,18 +57,6 @@ class ReplicaInbox {
   /// Stops counting the input that a turn has consumed against the limits.
   void release_budget(const InputUsed& used);
 
-  // Names of release 0.3.0.
-  void poke() { request_turn(); }
-  bool add_and_work(std::vector<PeerMessage>& messages, Batch& batch) {
-    return add_and_try_begin_work(messages, batch);
-  }
-  bool work_if_something(Batch& batch) { return try_begin_work(batch); }
-  void take(Batch& batch) { wait_for_work(batch); }
-  bool rest(Instant due, Batch* batch) { return end_work(due, batch); }
-  void took(std::size_t answered, std::size_t request_bytes, std::size_t message_bytes) {
-    release_budget({answered, request_bytes, message_bytes});
-  }
-
  private:
   void add_locked(std::vector<PeerMessage>& messages) QUINTET_REQUIRES(mutex_);
   bool has_work_locked() const QUINTET_REQUIRES(mutex_);

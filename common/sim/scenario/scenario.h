@@ -419,7 +419,4 @@ std::string_view name_of(SpaceLimit limit);
 std::string_view name_of(TimedSyncs syncs);
 std::string_view name_of(Reserves reserves);
 
-// The name of NetworkConfig in release 0.2.0.
-using Weather = NetworkConfig;
-
 }  // namespace kv::sim

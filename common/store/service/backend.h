@@ -59,8 +59,6 @@ struct Backend {
     add("remembered_ids", "Writes whose ID and result are kept", once->entries());
     add("store_full", "Whether --memory-max refuses writes", once->healthy() ? 0 : 1);
   }
-  /// Its name in release 0.2.0.
-  void add_figures(std::vector<host::Metric>& metrics) const { add_metrics(metrics); }
 
   std::unique_ptr<host::MemoryGuard> guard;
   std::unique_ptr<Store> single;

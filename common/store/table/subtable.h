@@ -156,9 +156,4 @@ class Subtable {
   std::size_t& memory_bytes_;
 };
 
-// Names in release 0.2.0.
-using Segment = Subtable;
-inline constexpr std::size_t segment_items_max = subtable_items_max;
-inline constexpr std::size_t segment_entry_bytes_max = subtable_entry_bytes_max;
-
 }  // namespace kv

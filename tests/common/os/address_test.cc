@@ -10,6 +10,7 @@
 
 #include "common/os/clock.h"
 #include "common/os/process/descriptor.h"
+#include "tests/must.h"
 #include "tests/phase2_rpc/held_names.h"
 
 namespace kv::host {
@@ -17,30 +18,26 @@ namespace kv::host {
 BOOST_AUTO_TEST_SUITE(host_address)
 
 BOOST_AUTO_TEST_CASE(a_numeric_address_resolves_to_itself_in_both_families) {
-  std::string why;
   const auto four =
-      resolve({.host = "127.0.0.1", .port = 80, .off = false}, SOCK_STREAM, Purpose::connect, why);
+      must(resolve({.host = "127.0.0.1", .port = 80, .off = false}, SOCK_STREAM, Purpose::connect));
   BOOST_TEST_REQUIRE(four.size() == 1U);
   BOOST_TEST(to_text(four[0]) == "127.0.0.1:80");
   const auto six =
-      resolve({.host = "::1", .port = 81, .off = false}, SOCK_DGRAM, Purpose::connect, why);
+      must(resolve({.host = "::1", .port = 81, .off = false}, SOCK_DGRAM, Purpose::connect));
   BOOST_TEST_REQUIRE(six.size() == 1U);
   BOOST_TEST(to_text(six[0]) == "[::1]:81");
   BOOST_TEST(six[0].port() == 81);
 }
 
 BOOST_AUTO_TEST_CASE(localhost_has_an_address) {
-  std::string why;
   const auto found =
-      resolve({.host = "localhost", .port = 1, .off = false}, SOCK_STREAM, Purpose::connect, why);
-  BOOST_TEST(!found.empty(), why);
+      must(resolve({.host = "localhost", .port = 1, .off = false}, SOCK_STREAM, Purpose::connect));
+  BOOST_TEST(!found.empty());
 }
 
 BOOST_AUTO_TEST_CASE(a_name_that_is_none_is_refused_with_the_name_in_the_reason) {
-  std::string why;
-  BOOST_TEST(
-      resolve({.host = "no host", .port = 1, .off = false}, SOCK_STREAM, Purpose::connect, why)
-          .empty());
+  const std::string why = error_text(
+      resolve({.host = "no host", .port = 1, .off = false}, SOCK_STREAM, Purpose::connect));
   BOOST_TEST(why.starts_with("cannot resolve host 'no host': "), why);
 }
 
@@ -60,9 +57,8 @@ BOOST_AUTO_TEST_CASE(a_slow_name_is_waited_for_until_the_deadline_or_a_signal_an
 }
 
 BOOST_AUTO_TEST_CASE(a_socket_bound_to_port_0_tells_the_port_it_got) {
-  std::string why;
   const auto addresses =
-      resolve({.host = "127.0.0.1", .port = 0, .off = false}, SOCK_STREAM, Purpose::listen, why);
+      must(resolve({.host = "127.0.0.1", .port = 0, .off = false}, SOCK_STREAM, Purpose::listen));
   const int listener = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
   BOOST_TEST_REQUIRE(bind(listener, addresses.at(0).get(), addresses[0].length) == 0);
   BOOST_TEST(address_of(listener).port() != 0);
@@ -72,10 +68,9 @@ BOOST_AUTO_TEST_CASE(a_socket_bound_to_port_0_tells_the_port_it_got) {
 
 BOOST_AUTO_TEST_CASE(a_wildcard_is_told_from_an_address) {
   const auto is_wildcard_at = [](const char* numeric) {
-    std::string why;
     const auto found =
-        resolve({.host = numeric, .port = 1, .off = false}, SOCK_DGRAM, Purpose::listen, why);
-    BOOST_TEST_REQUIRE(found.size() == 1U, why);
+        must(resolve({.host = numeric, .port = 1, .off = false}, SOCK_DGRAM, Purpose::listen));
+    BOOST_TEST_REQUIRE(found.size() == 1U);
     return is_wildcard(found[0]);
   };
   for (const char* wildcard : {"0.0.0.0", "::", "::ffff:0.0.0.0"}) {
@@ -90,19 +85,18 @@ BOOST_AUTO_TEST_CASE(a_printed_address_is_read_as_the_same_address) {
   for (const std::string printed : {"127.0.0.1:1", "0.0.0.0:1", "[::1]:1", "[::]:1",
                                     "[::ffff:127.0.0.1]:1", "[fe80::1%lo]:1"}) {
     Endpoint endpoint;
-    std::string why = read_endpoint(printed, endpoint);
+    BOOST_TEST(read_endpoint(printed, endpoint) == "");
     BOOST_TEST(to_text(endpoint) == printed);
-    const auto found = resolve(endpoint, SOCK_STREAM, Purpose::listen, why);
-    BOOST_TEST_REQUIRE(found.size() == 1U, why);
+    const auto found = must(resolve(endpoint, SOCK_STREAM, Purpose::listen));
+    BOOST_TEST_REQUIRE(found.size() == 1U);
     BOOST_TEST(to_text(found[0]) == printed);
   }
 }
 
 BOOST_AUTO_TEST_CASE(a_wildcard_or_a_mapped_loopback_address_leads_to_this_machine) {
   const auto is_here = [](const char* numeric) {
-    std::string why;
     return is_loopback(
-        resolve({.host = numeric, .port = 1, .off = false}, SOCK_STREAM, Purpose::connect, why)
+        must(resolve({.host = numeric, .port = 1, .off = false}, SOCK_STREAM, Purpose::connect))
             .at(0));
   };
   for (const char* here : {"0.0.0.0", "::", "::ffff:0.0.0.0", "::ffff:127.0.0.2"}) {

@@ -15,6 +15,7 @@
 
 #include "common/wire/logfmt.h"
 #include "tests/eventually.h"
+#include "tests/must.h"
 
 namespace kv::host {
 namespace {
@@ -32,10 +33,7 @@ struct Folder {
 };
 
 std::unique_ptr<Log> open_log(const Log::Options& options) {
-  std::string why;
-  auto log = Log::open(options, why);
-  BOOST_REQUIRE_MESSAGE(log, why);
-  return log;
+  return must(Log::open(options));
 }
 
 std::vector<std::string> lines_of(const std::string& path) {
@@ -228,14 +226,13 @@ BOOST_AUTO_TEST_CASE(the_folders_on_the_way_are_made_and_an_old_log_is_appended_
 
 BOOST_AUTO_TEST_CASE(a_log_that_cannot_be_opened_is_refused_with_the_reason) {
   const Folder folder;
-  std::string why;
-  BOOST_TEST(!Log::open({.path = folder.path.string()}, why));
+  std::string why = error_text(Log::open({.path = folder.path.string()}));
   BOOST_TEST(why.find("Is a directory") != std::string::npos, why);
   std::ofstream{folder.file("file")} << "x";
-  BOOST_TEST(!Log::open({.path = folder.file("file/a.log")}, why));
+  why = error_text(Log::open({.path = folder.file("file/a.log")}));
   BOOST_TEST(why.find(folder.file("file")) != std::string::npos, why);
   BOOST_TEST_REQUIRE(mkfifo(folder.file("pipe").c_str(), 0600) == 0);
-  BOOST_TEST(!Log::open({.path = folder.file("pipe")}, why), "a pipe without a reader");
+  BOOST_TEST(!Log::open({.path = folder.file("pipe")}), "a pipe without a reader");
 }
 
 BOOST_AUTO_TEST_CASE(no_line_of_many_threads_is_lost_torn_or_out_of_its_threads_order) {

@@ -10,6 +10,7 @@
 #include <boost/test/unit_test.hpp>
 
 #include "common/core/secret_text.h"
+#include "tests/must.h"
 
 namespace kv::host {
 BOOST_AUTO_TEST_SUITE(host_secret_file)
@@ -25,11 +26,10 @@ std::string secret_in(const std::string& text) {
   BOOST_REQUIRE(file >= 0);
   ::close(file);
   std::ofstream{path} << text;
-  std::string secret;
-  std::string why;
-  const bool found = read_secret_file("--cluster-secret", path, secret, why);
+  const Result<std::string> secret = read_secret_file("--cluster-secret", path);
+  const std::string why = error_text(secret);
   std::filesystem::remove(path);
-  return found ? secret : why.substr(why.find(path) + path.size() + 1);
+  return secret ? *secret : why.substr(why.find(path) + path.size() + 1);
 }
 
 }  // namespace
@@ -44,10 +44,8 @@ BOOST_AUTO_TEST_CASE(what_nobody_sees_in_an_editor_does_not_belong_to_the_secret
 BOOST_AUTO_TEST_CASE(a_file_without_a_secret_is_refused_with_the_reason) {
   BOOST_TEST(secret_in("\xef\xbb\xbf \n") == "is empty");
   BOOST_TEST(secret_in("\xff\xfeo\0k\0\r\0\n\0"s).starts_with("is UTF-16"));
-  std::string secret;
-  std::string why;
-  BOOST_TEST(!read_secret_file("--cluster-secret", ".", secret, why));
-  BOOST_TEST(why == "--cluster-secret: . is a folder, not a file");
+  BOOST_TEST(error_text(read_secret_file("--cluster-secret", ".")) ==
+             "--cluster-secret: . is a folder, not a file");
 }
 
 BOOST_AUTO_TEST_CASE(only_the_separator_gives_a_secret_two_values) {

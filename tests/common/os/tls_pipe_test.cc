@@ -10,15 +10,13 @@
 #include <boost/test/unit_test.hpp>
 
 #include "tests/common/os/certificates.h"
+#include "tests/must.h"
 
 namespace kv::host {
 namespace {
 
 std::shared_ptr<boost::asio::ssl::context> context_of(const TlsFiles& files, TlsSide side) {
-  std::string why;
-  auto context = open_tls(files, side, why);
-  BOOST_REQUIRE_EQUAL(why, "");
-  return context;
+  return must(open_tls(files, side));
 }
 
 /// A client's and a server's end, and what each has received.

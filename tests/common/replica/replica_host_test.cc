@@ -17,6 +17,7 @@
 
 #include "tests/common/replica/running_host.h"
 #include "tests/eventually.h"
+#include "tests/must.h"
 
 namespace kv {
 namespace {
@@ -533,7 +534,7 @@ BOOST_AUTO_TEST_CASE(a_replica_that_defers_a_snapshot_is_asked_again_and_the_del
   const std::string path =
       (std::filesystem::temp_directory_path() / ("quintet-late-" + std::to_string(getpid())))
           .string();
-  running.log = host::Log::open({.path = path}, running.why);
+  running.log = must(host::Log::open({.path = path}));
   auto replica = std::make_unique<ScriptedReplica>();
   std::promise<void> agreed;
   int asked = 0;
@@ -571,7 +572,7 @@ BOOST_AUTO_TEST_CASE(a_stopping_host_logs_its_totals_of_requests_messages_record
   const std::string path =
       (std::filesystem::temp_directory_path() / ("quintet-totals-" + std::to_string(getpid())))
           .string();
-  running.log = host::Log::open({.path = path, .level = Level::debug}, running.why);
+  running.log = must(host::Log::open({.path = path, .level = Level::debug}));
   auto replica = std::make_unique<ScriptedReplica>();
   replica->on_request = [](RequestId id, const Command&, Effects& out) {
     out.records.emplace_back("record");

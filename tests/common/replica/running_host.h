@@ -13,6 +13,7 @@
 #include "common/replica/threads/replica_host.h"
 #include "common/sim/journaling_replica.h"
 #include "tests/common/storage/memory_disk.h"
+#include "tests/must.h"
 
 namespace kv {
 
@@ -61,7 +62,7 @@ struct Running {
   host::MemoryNetwork network;
   std::unique_ptr<host::PeerTransport> transport = network.join({1});
   std::string why;
-  std::unique_ptr<host::Log> log = host::Log::open({.path = "/dev/null"}, why);
+  std::unique_ptr<host::Log> log = must(host::Log::open({.path = "/dev/null"}));
   std::mutex mutex;
   std::string fatal;
   std::unique_ptr<ReplicaHost> host;
@@ -82,7 +83,9 @@ struct Running {
   }
 
   bool start(std::unique_ptr<Replica> replica, ReplicaHost::Options with) {
-    host = ReplicaHost::start(std::move(replica), disk, *transport, *log, std::move(with), why);
+    auto started = ReplicaHost::start(std::move(replica), disk, *transport, *log, std::move(with));
+    why = error_text(started);
+    host = started ? std::move(*started) : nullptr;
     return host != nullptr;
   }
   bool start() { return start(std::make_unique<sim::JournalingReplica>(), options()); }

@@ -15,6 +15,7 @@
 #include "common/storage/snapshot_files.h"
 #include "common/wire/checksum.h"
 #include "common/wire/fixed.h"
+#include "tests/must.h"
 
 namespace kv::sim {
 namespace {
@@ -58,7 +59,9 @@ struct Machine final : storage::DiskDriver {
     if (!recovery) {
       return recovery.error();
     }
-    ledger.end_recovery(from).succeeded(ledger_error);
+    if (const Result<> ended = ledger.end_recovery(from); !ended) {
+      ledger_error = ended.error().message;
+    }
     return recovery->torn_bytes;
   }
   std::uint64_t start() {
@@ -117,9 +120,7 @@ struct Machine final : storage::DiskDriver {
   /// Installs the journal of release 0.1.0. It has one segment, which this function shortens.
   void install_old_journal() {
     const std::string name = "/segment-0000000000000001";
-    Bytes segment;
-    BOOST_REQUIRE(
-        host::read_whole_file("tests/data/0.1.0/phase5" + name, SIZE_MAX, segment).empty());
+    Bytes segment = must(host::read_whole_file("tests/data/0.1.0/phase5" + name, SIZE_MAX));
     segment.resize(segment_bytes);
     wire::put_fixed(segment.data() + 32, segment_bytes);
     wire::put_fixed(segment.data(),

@@ -13,6 +13,7 @@
 #include "common/os/process/interrupts.h"
 #include "common/sim/journaling_protocol.h"
 #include "common/sim/scenario/scenario_text.h"
+#include "tests/must.h"
 
 namespace kv {
 BOOST_AUTO_TEST_SUITE(sim_runner)
@@ -254,8 +255,8 @@ BOOST_AUTO_TEST_CASE(a_run_writes_logs_in_the_real_format_with_virtual_time) {
   BOOST_TEST(text_of(folder.path / "logs/clients.log").find("event=answered op=c0.1") !=
              std::string::npos);
   std::vector<sim::Operation> history;
-  std::string why;
-  BOOST_TEST(sim::read_history(text_of(folder.path / "logs/history.jsonl"), history, why), why);
+  BOOST_TEST(error_text(sim::read_history(text_of(folder.path / "logs/history.jsonl"), history)) ==
+             "");
   BOOST_TEST(history.size() > 10);
 }
 

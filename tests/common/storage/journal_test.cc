@@ -13,6 +13,7 @@
 #include "tests/common/storage/memory_disk.h"
 #include "tests/common/storage/opened_journal.h"
 #include "tests/eventually.h"
+#include "tests/must.h"
 
 namespace kv::opened_journal {
 namespace {
@@ -180,8 +181,7 @@ BOOST_AUTO_TEST_CASE(files_that_only_begin_like_those_of_a_journal_are_left_alon
   for (const char* const path : {"d/owners.txt", "d/owner.txt", "d/spare-parts.csv"}) {
     disk.set_content(path, "mine");
   }
-  std::string why;
-  BOOST_TEST(!!Journal::open(disk, {.directory = "d", .companions = {"owner"}}, why), why);
+  BOOST_TEST(error_text(Journal::open(disk, {.directory = "d", .companions = {"owner"}})) == "");
   std::vector<std::string> names;
   disk.list("d", names);
   BOOST_TEST(std::ranges::count(names, "spare-parts.csv") == 1);
@@ -191,8 +191,8 @@ BOOST_AUTO_TEST_CASE(a_directory_that_has_lost_its_journal_is_refused_and_left_a
   for (const char* const companion : {"snapshot-0000000000000064", "owner"}) {
     MemoryDisk disk;
     disk.set_content(std::string{"d/"} + companion, "…");
-    std::string why;
-    BOOST_TEST(!Journal::open(disk, {.directory = "d", .companions = {"snapshot-", "owner"}}, why));
+    const std::string why =
+        error_text(Journal::open(disk, {.directory = "d", .companions = {"snapshot-", "owner"}}));
     BOOST_TEST(why.find(companion) != std::string::npos);
     BOOST_TEST(why.find("put them back") != std::string::npos);
     std::vector<std::string> names;
@@ -349,14 +349,12 @@ BOOST_AUTO_TEST_CASE(what_a_failed_sync_left_in_the_page_cache_is_durable_once_r
 /// A journal on a failing disk, as the process sees it.
 [[noreturn]] void append_to_a_failing_disk() {
   MemoryDisk disk;
-  std::string why;
-  const auto journal = Journal::open(disk, {.directory = "d", .segment_bytes = 16 * 1024}, why);
+  const auto journal = Journal::open(disk, {.directory = "d", .segment_bytes = 16 * 1024});
   Records records{"a"};
-  if (journal && journal->recover(
-                     0, [](ByteView) {}, why)) {
+  if (journal && (*journal)->recover(0, [](ByteView) {})) {
     disk.fail_next_sync();
-    journal->append(records);
-    journal->close();
+    (*journal)->append(records);
+    (*journal)->close();
   }
   std::_Exit(EXIT_SUCCESS);
 }
@@ -434,10 +432,8 @@ BOOST_AUTO_TEST_CASE(what_was_appended_can_be_read_again_from_any_record_while_i
     opened.append_durably(numbered(from, from + 20, 200));
     for (const std::uint64_t first : {std::uint64_t{0}, from, from + 7, from + 20}) {
       Records read;
-      BOOST_REQUIRE_MESSAGE(
-          opened.journal->read(
-              first, [&](ByteView record) { read.emplace_back(record); }, opened.why),
-          opened.why);
+      const auto keep = [&](ByteView record) { read.emplace_back(record); };
+      BOOST_TEST_REQUIRE(error_text(opened.journal->read(first, keep)) == "");
       BOOST_TEST((read == Records(all.begin() + static_cast<std::ptrdiff_t>(first), all.end())));
     }
   }
@@ -452,18 +448,15 @@ BOOST_AUTO_TEST_CASE(a_segment_that_is_being_read_is_freed_only_afterwards) {
     opened.append_durably(numbered(from, from + 20, 200));
   }
   std::uint64_t next = 0;
-  BOOST_TEST(opened.journal->read(
-      0,
-      [&](ByteView record) {
-        opened.journal->truncate_before(200);
-        BOOST_TEST(record.starts_with(std::to_string(next++) + "."));
-      },
-      opened.why));
+  const auto truncate = [&](ByteView record) {
+    opened.journal->truncate_before(200);
+    BOOST_TEST(record.starts_with(std::to_string(next++) + "."));
+  };
+  BOOST_TEST(error_text(opened.journal->read(0, truncate)) == "");
   BOOST_TEST(next == 200U);
   BOOST_TEST(opened.journal->first_record() > 0U);
-  BOOST_TEST(!opened.journal->read(
-      0, [](ByteView) {}, opened.why));
-  BOOST_TEST(opened.why.find("no longer has record 0") != std::string::npos);
+  const std::string why = error_text(opened.journal->read(0, [](ByteView) {}));
+  BOOST_TEST(why.find("no longer has record 0") != std::string::npos);
 }
 
 BOOST_AUTO_TEST_SUITE_END()

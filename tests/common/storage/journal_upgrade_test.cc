@@ -8,6 +8,7 @@
 #include "common/os/disk/whole_file.h"
 #include "common/replica/threads/journal.h"
 #include "tests/common/storage/memory_disk.h"
+#include "tests/must.h"
 
 namespace kv::host {
 namespace {
@@ -15,20 +16,22 @@ namespace {
 class OldJournal {
  public:
   OldJournal() {
-    BOOST_REQUIRE(read_whole_file("tests/data/0.1.0/phase5/" + name_, SIZE_MAX, old_).empty());
+    old_ = must(read_whole_file("tests/data/0.1.0/phase5/" + name_, SIZE_MAX));
     old_.resize(Journal::Options{}.segment_bytes);  // it is stored without the zeros at its end
     put_old_segment_back();
   }
 
   /// Opens the journal, appends `records` and closes it. Returns why it was refused, or nothing.
   std::string run(std::vector<Bytes> records = {}) {
-    std::string why;
-    const auto journal = Journal::open(disk_, {.directory = "d"}, why);
-    const auto ignore = [](ByteView) {};
-    if (journal && journal->recover(0, ignore, why)) {
-      journal->append(records);
+    const auto journal = Journal::open(disk_, {.directory = "d"});
+    if (!journal) {
+      return journal.error().message;
     }
-    return why;
+    const auto recovered = (*journal)->recover(0, [](ByteView) {});
+    if (recovered) {
+      (*journal)->append(records);
+    }
+    return error_text(recovered);
   }
   void put_old_segment_back() { disk_.set_content("d/" + name_, old_); }
   void lose_new_segment() {

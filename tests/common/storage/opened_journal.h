@@ -11,6 +11,7 @@
 
 #include "common/replica/threads/journal.h"
 #include "tests/common/storage/memory_disk.h"
+#include "tests/must.h"
 
 namespace kv::opened_journal {
 
@@ -49,17 +50,17 @@ struct Opened {
 
   bool open(host::Disk& disk, std::uint64_t from = 0, std::uint64_t segment_bytes = 16 * 1024,
             const std::string& directory = "d") {
-    journal = Journal::open(disk,
-                            {.directory = directory,
-                             .id = 9,
-                             .segment_bytes = segment_bytes,
-                             .queue_bytes_max = 8 * 1024,
-                             .full_retry = std::chrono::milliseconds{1},
-                             .on_progress = [this] { progress.happened(); },
-                             .fatal = [this](const std::string& what) { fatal = what; }},
-                            why);
-    return journal && journal->recover(
-                          from, [this](ByteView record) { read.emplace_back(record); }, why);
+    auto opened = Journal::open(disk, {.directory = directory,
+                                       .id = 9,
+                                       .segment_bytes = segment_bytes,
+                                       .queue_bytes_max = 8 * 1024,
+                                       .full_retry = std::chrono::milliseconds{1},
+                                       .on_progress = [this] { progress.happened(); },
+                                       .fatal = [this](const std::string& what) { fatal = what; }});
+    journal = opened ? std::move(*opened) : nullptr;
+    const auto keep = [this](ByteView record) { read.emplace_back(record); };
+    why = opened ? error_text(journal->recover(from, keep)) : error_text(opened);
+    return why.empty();
   }
 
   void append(Records records) { journal->append(records); }

@@ -3,6 +3,7 @@
 #include <boost/test/unit_test.hpp>
 
 #include "tests/common/storage/memory_disk.h"
+#include "tests/must.h"
 
 namespace kv {
 namespace {
@@ -31,8 +32,7 @@ bool reads(const SnapshotFiles& files, const SnapshotFiles::Kept& kept, Pieces& 
 struct FoundSnapshot : SnapshotFiles {
   explicit FoundSnapshot(MemoryDisk& disk, std::uint64_t journal = 9)
       : SnapshotFiles(disk, "d", journal) {
-    std::string why;
-    BOOST_REQUIRE(find(why));
+    BOOST_TEST_REQUIRE(error_text(find()) == "");
   }
 };
 

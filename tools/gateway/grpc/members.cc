@@ -56,11 +56,6 @@ ChannelList open_channels(const std::vector<host::Endpoint>& addresses,
 }
 
 Members::Members(CallQueue& queue, const std::vector<host::Endpoint>& addresses,
-                 const std::shared_ptr<grpc::ChannelCredentials>& credentials,
-                 std::function<void()> on_status)
-    : Members(queue, addresses, open_channels(addresses, credentials), std::move(on_status)) {}
-
-Members::Members(CallQueue& queue, const std::vector<host::Endpoint>& addresses,
                  const ChannelList& channels, std::function<void()> on_status)
     : queue_(queue), on_status_(std::move(on_status)) {
   for (const host::Endpoint& address : addresses) {

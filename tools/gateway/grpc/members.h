@@ -35,10 +35,6 @@ class Members final : public Etcd {
   /// Calls `on_status` whenever it has heard a member's status, or has failed to.
   Members(CallQueue& queue, const std::vector<host::Endpoint>& addresses,
           const ChannelList& channels, std::function<void()> on_status);
-  /// The form of earlier releases, which opens its own channels.
-  Members(CallQueue& queue, const std::vector<host::Endpoint>& addresses,
-          const std::shared_ptr<grpc::ChannelCredentials>& credentials,
-          std::function<void()> on_status);
 
   void start();
   void stop() { is_stopped_ = true; }

@@ -35,13 +35,6 @@ const host::SocketAddress& first_served(const std::vector<host::SocketAddress>& 
 /// An address for each of the target's endpoints, chosen by first_served(). Fails if one has none.
 Result<std::vector<host::SocketAddress>> resolve_all(const Target& target);
 
-/// The error of a connecting socket; 0 if it is connected. For programs of release 0.2.0.
-inline int error_of(int socket) {
-  int error = 0;
-  socklen_t length = sizeof error;
-  return getsockopt(socket, SOL_SOCKET, SO_ERROR, &error, &length) == 0 ? error : errno;
-}
-
 /// An epoll instance. Closed if the process has too many open files.
 Descriptor make_epoll();
 

@@ -400,8 +400,7 @@ void PageTree::collect(Node& node, std::uint64_t from, std::uint64_t to,
 
 // --- changing ------------------------------------------------------------------------------------
 
-// NOLINTNEXTLINE(performance-unnecessary-value-param): release 0.3.0 has this signature
-void PageTree::insert(Bytes entry) {
+void PageTree::insert(ByteView entry) {
   change(root_, entry, Change::insert);
   balance_root();
 }

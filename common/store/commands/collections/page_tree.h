@@ -45,7 +45,7 @@ class PageTree {
   /// Those with ranks from `from` up to, but without, `to`.
   std::vector<ByteView> entries(std::uint64_t from, std::uint64_t to);
 
-  void insert(Bytes entry);
+  void insert(ByteView entry);
   void erase(ByteView entry);
   /// Puts the changes into the transaction, or erases the key if no entry is left. Call it last.
   void write(ItemKind kind);
