@@ -371,14 +371,10 @@ void Journal::end(DiskJob job) {
 
 /// A second call marks nothing.
 void Journal::close_files() {
-  const auto die_unless_passing = [this](const Result<>& done) {
-    if (!done && !may_pass(done.error().code)) {
-      die(done.error());
+  if (std::exchange(recovered_, false) && !dead_ && pending_bytes_ == 0) {
+    if (const Result<> marked = mark_orderly_stop(); !marked && !may_pass(marked.error().code)) {
+      die(marked.error());
     }
-  };
-  if (std::exchange(recovered_, false) && !dead_) {
-    die_unless_passing(pending_bytes_ == 0 ? mark_orderly_stop() : Result<>{});
-    die_unless_passing(files_.restore_lengths());
   }
   files_.close();
 }

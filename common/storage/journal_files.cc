@@ -407,9 +407,8 @@ Result<> JournalFiles::read_segment(const SegmentFile& segment, Range range,
 
 // --- trimming ------------------------------------------------------------------------------------
 
-/// The header keeps its length, because a loss of power could wipe it during a write. So the end
-/// becomes a hole, which older releases read too. On a file system without holes the file stays
-/// short. Recovery accepts that only because it ends with the marker.
+/// The header keeps its length, because a loss of power could wipe it during a write. So the file
+/// is shorter than its header says. Recovery accepts that only because it ends with the marker.
 Result<> JournalFiles::trim(const SegmentFile& segment, const wire::JournalPlace& end) const {
   std::unique_ptr<File> file;
   Bytes unit;
@@ -417,30 +416,10 @@ Result<> JournalFiles::trim(const SegmentFile& segment, const wire::JournalPlace
   error = error ? error : file->read_synced(segment.offset_of(end), wire::journal_unit_bytes, unit);
   if (!error && unit == marker_at(end)) {
     error = file->resize(segment.file_bytes());
-    const std::uint64_t free = free_bytes();
-    const bool has_hole = !error && !file->resize(segment.header.bytes) &&
-                          free_bytes() + segment.trimmed_bytes / 2 > free;
-    error = error || has_hole ? error : file->resize(segment.file_bytes());
     error = error ? error : directory_.sync(*file);
   }
   return error == std::errc::not_supported ? Result<>{}
                                            : journal_result("trim", segment.path, error);
-}
-
-Result<> JournalFiles::restore_lengths() const {
-  for (const SegmentFile& segment : segments_.all()) {
-    if (segment.trimmed_bytes == 0) {
-      continue;
-    }
-    std::unique_ptr<File> file;
-    auto error = directory_.disk().open(segment.path, Disk::Open::write, file);
-    error = error ? error : file->resize(segment.header.bytes);
-    error = error ? error : directory_.sync(*file);
-    if (error && error != std::errc::not_supported) {
-      return journal_error("extend", segment.path, error);
-    }
-  }
-  return {};
 }
 
 }  // namespace kv::storage

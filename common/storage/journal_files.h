@@ -72,8 +72,6 @@ class JournalFiles {
 
   /// Frees the space beyond SegmentFile::file_bytes(), if the batches end at `end` with a marker.
   Result<> trim(const SegmentFile& segment, const wire::JournalPlace& end) const;
-  /// Gives trimmed files that stayed short their length again. Older releases demand it.
-  Result<> restore_lengths() const;
   std::uint64_t free_bytes() const {
     return std::min(directory_.disk().free_bytes(directory_.path()).value_or(unlimited_bytes),
                     unlimited_bytes);
