@@ -170,16 +170,13 @@ chaos: $(BUILD)/build.ninja ## real processes killed, paused, parted, their powe
 	@QUINTET_BIN=$(BUILD)/bin QUINTET_CHAOS_SECONDS=$(or $(SECONDS),60) QUINTET_CHAOS_SEED=$(or $(SEED),1) \
 	  tests/pytest -v tests/e2e/chaos_test.py tests/e2e/network_chaos.py
 
-UPGRADED_RELEASES := 49409c47 f6b28493 7f02fc03 1b9f239f 78ce72a3
-upgrade: $(BUILD)/build.ninja ## each release since 0.3.0, built from git, is upgraded under load; OLD_BIN=FOLDER has one's servers ready
+LAST_RELEASE := 78ce72a3
+upgrade: $(BUILD)/build.ninja ## the last release, built from git, is upgraded under load at each feature level; OLD_BIN=FOLDER has its servers ready
 	@tools/setup.sh pytest
-	@for commit in $(if $(OLD_BIN),,$(UPGRADED_RELEASES)); do \
-	  tests/data/build_release.sh $$commit build/release_$$commit || exit; \
-	done
+	@$(if $(OLD_BIN),,tests/data/build_release.sh $(LAST_RELEASE) build/release_$(LAST_RELEASE))
 	@$(build) phase3_server phase4_server phase5_server quintet
-	@for old in $(if $(OLD_BIN),'$(OLD_BIN)',$(addprefix build/release_,$(UPGRADED_RELEASES))); do \
-	  QUINTET_BIN=$(BUILD)/bin QUINTET_OLD_BIN="$$old" tests/pytest -v tests/e2e/real_upgrade.py || exit; \
-	done
+	@QUINTET_BIN=$(BUILD)/bin QUINTET_OLD_BIN='$(or $(OLD_BIN),build/release_$(LAST_RELEASE))' \
+	  tests/pytest -v tests/e2e/real_upgrade.py
 
 fresh: ## a new user types the README's two commands on a minimal Debian; DEBIAN=13 or 12; needs root
 	@tools/setup.sh fresh

@@ -1,4 +1,4 @@
-"""A release's programs are replaced one at a time under load, then back, then again, and the level is raised.
+"""The last release's programs are replaced one at a time under load, then back, then again, and the level is raised.
 
 Only `make upgrade` runs it. QUINTET_OLD_BIN names the folder of the old servers.
 
@@ -9,7 +9,6 @@ import concurrent.futures
 import contextlib
 import os
 import random
-import re
 import threading
 
 import pytest
@@ -17,16 +16,13 @@ import pytest
 from harness.disks import LARGE_VALUE, SmallDisk
 from harness.load import Load
 from harness.members import ADD, Ctl, change
-from harness.programs import BIN, program, run
+from harness.programs import BIN
 from harness.resp import Error, plain
 from harness.server import start_server
 from harness.waiting import eventually
 
 OLD_BIN = os.environ["QUINTET_OLD_BIN"]
-# The highest feature level of each version.
-LEVELS = {"0.3.0": 1, "0.4.0": 2, "0.5.0": 3, "0.6.0": 3, "0.7.0": 4, "0.8.0": 5}
-OLD, NEW = (LEVELS[re.search(r"\d+\.\d+\.\d+", run(program("phase5_server", folder), "--version").out)[0]]
-            for folder in (OLD_BIN, BIN))
+OLD, NEW = 4, 5  # the highest feature levels of the last release and of this version
 NODES = (1, 2, 3)
 DATABASES = (0, 1, 2)
 ROUNDS = 8  # of each client, between two steps of the upgrade
@@ -161,13 +157,17 @@ def items_of(replica):
 
 
 class Upgrade:
-    """Three replicas that begin with the old program, under the load of `quintet bench` and Redis's clients."""
+    """Three replicas that begin with the old program, under the load of `quintet bench` and Redis's clients.
 
-    def __init__(self, box, replicas):
+    Only their first processes have --feature-level-max. So the old program meets the new one with and without it.
+    """
+
+    def __init__(self, box, replicas, level):
         self.replicas = replicas
+        self.level = level
         self.ports = {node: {"tcp": box.free_port(), "resp": box.free_port()} for node in NODES}
         for node in NODES:
-            self.start(node, OLD_BIN)
+            self.start(node, OLD_BIN, feature_level_max=level)
         replicas.works()
         self.ctl = Ctl(replicas.servers)
         self.redis = RedisLoad(replicas)
@@ -197,7 +197,7 @@ class Upgrade:
         self.redis.check_counters(items)
 
     def install(self, programs, nodes):
-        level = OLD if programs == OLD_BIN else NEW
+        supported = OLD if programs == OLD_BIN else NEW
         for node in nodes:
             with self.under_load():
                 assert self.replicas[node].stop() == 0
@@ -205,7 +205,7 @@ class Upgrade:
                     self.redis.continues(set(NODES) - {node})
                 self.start(node, programs)
                 status = self.ctl.all_healthy(*NODES)
-                assert (status["members"][node]["feature_level_max"], status["feature_level"]) == (level, OLD)
+                assert (status["members"][node]["feature_level_max"], status["feature_level"]) == (supported, self.level)
 
 
 def check_that_old_programs_are_refused(box, upgrade):
@@ -224,19 +224,21 @@ def check_that_old_programs_are_refused(box, upgrade):
 
 
 @pytest.mark.timeout(900)
+@pytest.mark.parametrize("level", range(1, OLD + 1))
 @pytest.mark.parametrize("phase", [3, 4, 5])
-def test_the_release_is_upgraded_under_load(box, replicas):
-    upgrade = Upgrade(box, replicas)
+def test_the_release_is_upgraded_under_load(box, replicas, level):
+    upgrade = Upgrade(box, replicas, level)
     upgrade.install(BIN, [1, 2])
-    if OLD < NEW:
-        upgrade.ctl.refuses(f"node 3 supports only feature level {OLD}", "upgrade")
+    if level < NEW:
+        upgrade.ctl.refuses(f"node 3 supports only feature level {level}", "upgrade")
     upgrade.install(BIN, [3])
     upgrade.install(OLD_BIN, [2, 3, 1])
     upgrade.install(BIN, [3, 1, 2])
-    if OLD < NEW:
+    if level < NEW:
         with upgrade.under_load():
             upgrade.redis.continues(NODES)
             assert f"the feature level is {NEW}" in upgrade.ctl.does("upgrade")
+    if OLD < NEW:
         with upgrade.under_load():
             check_that_old_programs_are_refused(box, upgrade)
 
@@ -262,7 +264,7 @@ def test_a_cluster_with_an_old_founder_stays_at_the_old_level_and_can_go_back(re
 
 
 @pytest.mark.parametrize("phase", [3, 4, 5])
-def test_a_volume_that_the_release_has_filled_is_freed_and_the_release_reads_the_new_files(box, phase):
+def test_on_a_small_volume_the_release_reads_the_new_files(box, phase):
     def overwrite(server, times):
         return all(server.ask(f"PUT large {LARGE_VALUE}") == "OK" for _ in range(times))
 
@@ -282,7 +284,7 @@ def test_a_volume_that_the_release_has_filled_is_freed_and_the_release_reads_the
     SmallDisk(box, "data", mib=200).skip_unless_mounted()
     old = start_server(box, phase, programs=OLD_BIN)
     old.comes_to_answer("PUT small 1", "OK$")
-    assert overwrite(old, 200) == (OLD >= 3), "from 0.5.0 on, a replica frees its journal in time"
+    assert overwrite(old, 200)
     old.kill()
 
     # First the journal has the record between two snapshots of an idle replica. Then it has reused segments.

@@ -21,7 +21,7 @@ from harness.waiting import becomes, eventually
 SCRATCH = pathlib.Path(os.environ["QUINTET_SCRATCH"])
 SYSTEM = SCRATCH / "system"
 PACKAGE = "/srv/quintet.deb"
-RELEASE_0_5 = "7f02fc03"
+LAST_RELEASE = "78ce72a3"
 PAGE = (ROOT / "docs/operations/install.md").read_text()
 
 each_unit = pytest.mark.parametrize("phase", [1, 5])
@@ -108,20 +108,20 @@ def service(machine, phase):
 
 @pytest.fixture(scope="module")
 def old_package(module_box):
-    """With the units and scripts of 0.5.0. Its servers are today's, unless OLD_BIN names a folder of others."""
+    """With the units and scripts of 0.7.0. Its servers are today's, unless OLD_BIN names a folder of others."""
     module_box.run("dpkg-deb", "--raw-extract", f"{SYSTEM}{PACKAGE}", "old", timeout_s=SLOW_TIMEOUT_S)
     old = module_box / "old"
     sources = {old / "etc/logrotate.d/quintet": "deploy/logrotate.conf",
                **{unit: f"deploy/{unit.name}" for unit in old.glob("usr/lib/systemd/system/*")},
                **{script: f"cmake/packaging/{script.name}" for script in old.glob("DEBIAN/p*")}}
     for path, source in sources.items():
-        text = run("git", "-c", f"safe.directory={ROOT}", "show", f"{RELEASE_0_5}:{source}", cwd=ROOT).out
+        text = run("git", "-c", f"safe.directory={ROOT}", "show", f"{LAST_RELEASE}:{source}", cwd=ROOT).out
         path.write_text(text.replace("/usr/local/bin", "/usr/bin"))
     if programs := os.environ.get("OLD_BIN"):
         for server in old.glob("usr/bin/phase?_server"):
             shutil.copy(pathlib.Path(programs, server.name), server)
     control = old / "DEBIAN/control"
-    control.write_text(re.sub(r"(?m)^Version: .*", "Version: 0.5.0", control.read_text()))
+    control.write_text(re.sub(r"(?m)^Version: .*", "Version: 0.7.0", control.read_text()))
     module_box.run("dpkg-deb", "-Znone", "--build", "old", "old.deb", timeout_s=SLOW_TIMEOUT_S)
     return module_box / "old.deb"
 
@@ -271,7 +271,7 @@ def test_both_rotations_succeed_while_the_server_runs_has_stopped_or_has_failed(
 
 
 @each_unit
-def test_an_upgrade_from_0_5_restarts_nothing_and_keeps_the_old_logs(machine, old_package, phase):
+def test_an_upgrade_from_the_last_release_restarts_nothing_and_keeps_the_old_logs(machine, old_package, phase):
     shutil.copy(old_package, machine / "srv")
     machine.install("/srv/old.deb")
     service = Service(machine, phase)
