@@ -62,8 +62,8 @@ groups:
         annotations:
           summary: "The disk of {{ $labels.instance }} is slow."
       - alert: QuintetDiskAlmostFull
-        # A replica fills much of its volume by design, and knows what it lacks. With a fixed --snapshot-every, or
-        # before 0.6.0, it does not: the free space must then hold a snapshot, and at least two segments.
+        # A replica fills much of its volume by design, and knows what it lacks. With a fixed --snapshot-every,
+        # it does not: the free space must then hold a snapshot, and at least two segments.
         expr: >
           quintet_disk_missing_bytes > 0
           or (

@@ -18,12 +18,8 @@ cleanup_process() {
 }
 
 cleanup_containers() {
-  local ids own=(--filter "label=$label")
-  # Until 0.4.0 the label had no value.
-  if engine inspect "$QUINTET_SERVER" 2>/dev/null | grep "\"$label_name\": *\"\"" >/dev/null; then
-    own=(--filter "label=$label_name" --filter "network=$QUINTET_NETWORK")
-  fi
-  ids=$(engine ps -aq "${own[@]}")
+  local ids
+  ids=$(engine ps -aq --filter "label=$label")
   # shellcheck disable=SC2086 # a list of ids
   [ -z "$ids" ] || engine rm -f $ids >/dev/null
   stopped=$((stopped + $(wc -w <<<"$ids")))

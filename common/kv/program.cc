@@ -20,8 +20,7 @@ constexpr std::uint64_t long_turn_bit = 32;
 constexpr std::uint64_t view_bit = 64;
 constexpr std::uint64_t replay_bit = 128;
 
-/// After the events: a byte for each write follows, with its step. No event begins like this, so
-/// release 0.3.0 stops reading here.
+/// After the events: a byte for each write follows, with its step. No event begins like this.
 constexpr char steps_mark = '\xff';
 
 /// In ProgramReply::done: `ahead_ms` follows.
@@ -105,8 +104,7 @@ void read_steps(Changes& changes) {
   }
 }
 
-/// The time of the run travels as a last question, about totals. Release 0.3.0 finds no guard in
-/// it.
+/// The time of the run travels as a last question, about totals.
 void read_questions(ProgramReader& reader, Program& program) {
   program.questions.resize(reader.count());
   for (Question& question : program.questions) {

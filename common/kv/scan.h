@@ -46,7 +46,7 @@ struct Scan {
   /// As `keys_most`: all keys that match `pattern` (commands/glob.h), in one page and in any order.
   static constexpr std::uint64_t every_key = UINT64_MAX;
   /// As `keys_most`: a page of keys that match `pattern`. Unless it is full, it passes 1/256 of the
-  /// store. So the scan ends however fast other keys come. Release 0.3.0 ignores the pattern.
+  /// store. So the scan ends however fast other keys come.
   static constexpr std::uint64_t matching_keys = UINT64_MAX - 1;
 
   std::uint64_t from = 0;  // 0: the beginning; else `next` of the page before

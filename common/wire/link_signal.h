@@ -39,8 +39,8 @@ struct LinkSignal {
   Instant probed_at{};  // probe and echo: by the clock of the replica that probes
 
   /// A replica has worked on one turn for `length`, which is above 0, so its messages are late. It
-  /// is an `arriving` with the length in `probed_at`: release 0.3.0 takes it for a sign of life
-  /// too. From a replica to itself, it means that its own threads were busy.
+  /// is an `arriving` with the length in `probed_at`. From a replica to itself, it means that its
+  /// own threads were busy.
   static LinkSignal busy(Duration length) { return {LinkEvent::arriving, Instant{} + length}; }
   /// The length of a busy() signal; 0 for all others.
   Duration busy_for() const {

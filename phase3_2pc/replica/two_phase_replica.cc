@@ -24,7 +24,7 @@ bool is_about_members(MessageKind kind) {
 }
 
 /// Tells the peers the round trip of this replica's slowest link, since their requests wait for it
-/// too. Release 0.3.0 takes it for moving bytes, and also waits longer.
+/// too.
 Bytes slow_link_report(Duration round_trip) {
   return wire::encode_link_signal({wire::LinkEvent::receiving, Instant{} + round_trip});
 }

@@ -158,7 +158,6 @@ class RaftNode final : private StateSnapshots {
   void want_flush_of_forwarded(Instant now);
   bool is_new_forward(Instant now, NodeId from, const Forward& forward, Effects& out);
   bool is_next_in_order(NodeId from, const Forward& forward, const ForwardedCommand& write);
-  bool must_withhold_result(NodeId forwarder) const;
   void send_result(const Waiting& waiting, Reply&& reply, Effects& out);
   void reply_to(NodeId forwarder, ForwardedReply reply, std::uint64_t boot);
   std::vector<ForwardedReply>& replies_for(NodeId forwarder, std::uint64_t boot);

@@ -5,7 +5,7 @@
 #include "common/core/check.h"
 #include "common/kv/command_group.h"
 #include "common/kv/session_expiry.h"
-#include "common/store/commands/execute.h"
+#include "common/wire/logfmt.h"
 #include "phase5_raft/replica/raft_node.h"
 #include "phase5_raft/requests/log_command.h"
 
@@ -17,18 +17,14 @@ constexpr const char* unseen_reply = "its reply was not seen here";
 /// The leader sends no longer result to a forwarder. The limit is for each command of an entry.
 constexpr std::size_t forwarded_value_bytes_max = 4096;
 
-/// Returns whether the command has a plain write of a key that a script has reserved (see
-/// turn_key()).
-bool overtakes_a_turn(const Command& command, const StateMachine& machine) {
-  const auto has_turn = [&machine](ByteView key) {
-    return machine.value_of(turn_key(key)).has_value();
-  };
-  bool overtakes = false;
-  for_each_command(command, [&](const Command& each) {
-    overtakes = overtakes || (each.verb != Verb::update && each.verb != Verb::expire &&
-                              (has_turn({}) || std::ranges::any_of(owners_of(each), has_turn)));
-  });
-  return overtakes;
+constexpr const char* why_leader_is_too_old =
+    "it runs Quintet 0.5.0 or earlier: stop all replicas, then start all with the same version";
+
+/// Whether a get of an expired item has found a newer value. The forwarder gets no such result,
+/// because one of release 0.5.0 or earlier would pass it on before it has applied the entry, and
+/// could then read the older value. The handshake can't refuse those releases (peer_versions.h).
+bool has_found_newer_value(const Command& command, const Reply& reply) {
+  return command.verb == Verb::expire && !command.key.empty() && reply.status == Status::ok;
 }
 
 }  // namespace
@@ -120,12 +116,13 @@ void RaftNode::want_flush_of_forwarded(Instant now) {
 
 /// after_step() then applies the entries, and so answers the writes.
 void RaftNode::on(Instant now, NodeId from, const Forwarded& forwarded, Effects& out) {
-  forwarded_.on(from, forwarded, out);
-  if (forwarded.term != Term{}) {
-    raft_.learn_commit(forwarded.term, forwarded.commit);
-  } else if (from == raft_.leader() && forwarded_.open() > 0) {
-    reads_.ask_for_commit(out);  // An earlier release would tell it only with its next heartbeat.
+  if (forwarded.term == Term{}) {
+    wire::LogFields fields;
+    fields.add("event", "malformed").add("from", from.value).add("why", why_leader_is_too_old);
+    return out.notes.push_back({Level::error, std::move(fields).text()});
   }
+  forwarded_.on(from, forwarded, out);
+  raft_.learn_commit(forwarded.term, forwarded.commit);
   want_flush_of_forwarded(now);
 }
 
@@ -309,25 +306,13 @@ void RaftNode::apply_one(const EntryView& entry, Effects& out) {
     const Waiting waiting = waiting_.front();
     waiting_.pop_front();
     check(waiting.term == entry.term);  // truncated requests are no longer in waiting_
-    if (waiting.from.value != 0 && must_withhold_result(waiting.from)) {
+    if (waiting.from.value != 0 && has_found_newer_value(entry_.command, reply_)) {
       replies_for(waiting.from, waiting.boot);
       continue;
     }
     const bool last = waiting_.empty() || waiting_.front().index != applied_;
     send_result(waiting, last ? std::move(reply_) : Reply{reply_}, out);
   }
-}
-
-/// A forwarder of release 0.5.0 or before passes the result of entry_ on, before it has applied
-/// that entry. Without a result, it takes its own or asks again.
-bool RaftNode::must_withhold_result(NodeId forwarder) const {
-  // A get of an expired item has found a newer value. Later reads must not show an older one.
-  if (entry_.command.verb == Verb::expire && !entry_.command.key.empty()) {
-    return reply_.status == Status::ok;
-  }
-  // A follower that is far behind can't know of a script's reservation, and would overtake it again
-  // and again.
-  return !raft_.entries_behind(forwarder, now_) && overtakes_a_turn(entry_.command, *machine_);
 }
 
 /// A forwarder gets only the commit index if the result is long, or comes from a disputed state.

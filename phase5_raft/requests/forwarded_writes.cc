@@ -220,10 +220,8 @@ void ForwardedWrites::on(NodeId from, const Forwarded& forwarded, Effects& out) 
     }
     note_hop("forward_reply", *asked, "from", from, out);
     if (each.not_taken == 0) {
-      if (forwarded.term != Term{}) {
-        asked->leaders_result = {{from, forwarded.term}, forwarded.commit, each.reply};
-        committed_.push_back(each.number);
-      }
+      asked->leaders_result = {{from, forwarded.term}, forwarded.commit, each.reply};
+      committed_.push_back(each.number);
     } else if (each.not_taken == asked->sequence && !asked->asked_before) {
       asked->maybe_taken = false;  // The sequence numbers keep that leader from accepting it.
       if (asked->asked == Instant{}) {

@@ -86,10 +86,6 @@ void Reads::ask_leader(std::uint64_t number, Effects& out) const {
   out.send_before_sync(raft_.leader(), encode_message(ReadQuery{.boot = boot_, .number = number}));
 }
 
-void Reads::ask_for_commit(Effects& out) const {
-  ask_leader(0, out);  // The queries of reads count from 1.
-}
-
 void Reads::note_hop(const char* event, const Batch& batch, const char* side, NodeId peer,
                      Effects& out) const {
   if (options_.note_level > Level::debug) {

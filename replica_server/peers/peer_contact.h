@@ -52,7 +52,7 @@ struct RespReport {
 /// The last RespReport of a peer, with parts of the introduction that came with it.
 struct PeerResp {
   Instant at{};
-  std::optional<RespReport> report{};  // absent if the peer is starting, or runs release 0.3.0
+  std::optional<RespReport> report{};  // absent if the peer is starting
   bool takes_writes = false;           // from the report, or else from the peer's PeerTrouble
   std::uint64_t cluster = 0;
   std::uint64_t disk = 0;

@@ -302,8 +302,7 @@ void PeerIntake::hear_refusal(NodeId node, const host::Endpoint& place) {
     const WriteLock lock{table_mutex_};
     has_ended = table_.on_refused(node, host::to_text(place));
   }
-  // Only Paxos and Raft get this signal, because only they have a leader to give up on. A protocol
-  // that was written for release 0.2.0 would mistake the signal for one of its own messages.
+  // Only Paxos and Raft get this signal, because only they have a leader to give up on.
   constexpr std::uint32_t first_phase_with_leader = 4;
   if (has_ended && options_.phase >= first_phase_with_leader) {
     deliver_signal(node, wire::LinkEvent::refused);
@@ -335,16 +334,13 @@ CallResult PeerIntake::on_hello(const CallContext& context, ByteView body) {
     options_.hooks.on_listed(own(), hello->introduction.list);
   }
   const Result<> matches = trusted ? check_hello(*hello) : Result<>{Error{lacks_secret}};
-  PeerWelcome welcome{
-      .node = options_.self, .commands = commands_version, .versions = peer_versions};
+  PeerWelcome welcome{.node = options_.self, .versions = peer_versions};
   if (!matches) {
     welcome.refusal = who + matches.error().message;
     record_hello(*hello, welcome.refusal);
-    const CallResult error =
-        refuse(trusted ? Code::failed_precondition : Code::unauthenticated, welcome.refusal);
-    // Version 0.1.0 treats every welcome as an acceptance, so an old caller gets an error instead.
-    return trusted && hello->versions.newest != 0 ? CallResult{.body = wire::encode(welcome)}
-                                                  : error;
+    log_refusal(welcome.refusal);
+    return trusted ? CallResult{.body = wire::encode(welcome)}
+                   : failure(Code::unauthenticated, Executed::no, welcome.refusal);
   }
   PeerTable::Verdict verdict;
   {
@@ -411,9 +407,6 @@ Result<> PeerIntake::check_hello(const PeerHello& hello) const {
   }
   if (!hello.choices.empty() && !options_.choices.empty() && hello.choices != options_.choices) {
     return Error{difference_of(hello.choices, options_.choices)};
-  }
-  if (const std::string commands = refusal_of_commands(hello.commands); !commands.empty()) {
-    return Error{" runs " + commands};
   }
   return {};
 }

@@ -38,15 +38,10 @@ constexpr const char* why_peer_closed = "the peer closed the connection";
 
 /// Returns the message for a hello that the peer answered with an error.
 std::string refusal_in(const CallResult& result) {
-  switch (result.code) {
-    case Code::unimplemented:
-      return "the server at that address is not a replica of phases 3 to 5: start the same program "
-             "at every address in --peers";
-    case Code::failed_precondition:  // only old versions refuse this way, not in a welcome
-      return "it runs " + refusal_of_versions({});
-    default:
-      return result.why;
-  }
+  return result.code != Code::unimplemented
+             ? result.why
+             : "the server at that address is not a replica of phases 3 to 5: start the same "
+               "program at every address in --peers";
 }
 
 }  // namespace
@@ -415,7 +410,6 @@ void PeerLink::say_hello_locked() {
                                              .choices = options_.choices,
                                              .introduction = own,
                                              .address = options_.address,
-                                             .commands = commands_version,
                                              .phase = options_.phase,
                                              .advised = options_.advised,
                                              .versions = peer_versions,

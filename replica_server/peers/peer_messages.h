@@ -21,6 +21,9 @@
 
 namespace kv::rpc {
 
+/// Release 0.7.0 refuses a hello with another number in `commands`. This release ignores the field.
+inline constexpr std::uint32_t commands_in_hello = 3;
+
 struct PeerHello {
   std::string cluster;  // the cluster's name; replicas with another name are refused
   NodeId from;
@@ -28,14 +31,13 @@ struct PeerHello {
   /// The nodes in the caller's --peers when the cluster began, sorted. Replicas with different
   /// lists would count different majorities. The list is empty if the caller joined later.
   std::vector<NodeId> founders;
-  /// The flags that must be the same at all replicas. Empty if there are none, or if the caller
-  /// runs an older version.
+  /// The flags that must be the same at all replicas. Empty if there are none.
   std::string choices;
   Introduction introduction;
-  std::string address;         // the address of the caller's RPC; empty: not given
-  std::uint32_t commands = 0;  // the caller's commands_version (common/kv/replica.h)
-  std::uint32_t phase = 0;     // the caller's phase, 3 to 5; 0 from an older version
-  std::string advised;         // flags that should be the same at all replicas
+  std::string address;  // the address of the caller's RPC; empty: not given
+  std::uint32_t commands = commands_in_hello;
+  std::uint32_t phase = 0;  // the caller's phase, 3 to 5
+  std::string advised;      // flags that should be the same at all replicas
   PeerVersions versions;
   /// A random challenge, with which the welcome proves that the peer knows the cluster secret.
   /// Empty if the caller has no secret.
@@ -68,7 +70,7 @@ struct PeerWelcome {
   NodeId node;
   Introduction introduction;
   std::string refusal;  // if not empty, the reason why no messages may follow
-  std::uint32_t commands = 0;
+  std::uint32_t commands = commands_in_hello;
   PeerVersions versions;
   Bytes proof;  // proves the secret, since messages may come back over this connection
   /// The sender's Redis address and whether it accepts writes. Even a caller that the peer table
@@ -146,16 +148,6 @@ inline constexpr std::size_t peer_batch_bytes_usual = 256 * 1024;
 /// Returns a refusal of the peer table, followed by advice for the operator.
 inline std::string with_remedy(const char* refusal) {
   return std::string{refusal} + ": check --node, --peers and --data of both replicas";
-}
-
-/// Returns why a peer with the commands_version `others` is refused, or an empty string if the
-/// versions are equal.
-inline std::string refusal_of_commands(std::uint32_t others) {
-  return others == commands_version
-             ? ""
-             : std::string{others < commands_version ? "an older" : "a newer"} +
-                   " version that would store some commands differently: stop "
-                   "all replicas, then start all with the same version";
 }
 
 inline constexpr Method<PeerHello, PeerWelcome> peer_hello{

@@ -8,7 +8,6 @@
 
 namespace kv::rpc {
 
-/// Both fields are 0 for Quintet 0.2.0 and earlier, which send no range.
 struct PeerVersions {
   std::uint32_t oldest = 0;
   std::uint32_t newest = 0;
@@ -20,9 +19,9 @@ struct PeerVersions {
   }
 };
 
-/// Raise `newest` when a message changes, and `oldest` when the code for a version is deleted.
-/// Version 1 is that of Quintet 0.3.0.
-inline constexpr PeerVersions peer_versions{.oldest = 1, .newest = 1};
+/// Each release has its own `newest`, so that a later release can refuse it. `oldest` is the last
+/// release's. Version 1 is that of 0.7.0. The releases 0.3.0 to 0.6.0 claim it too.
+inline constexpr PeerVersions peer_versions{.oldest = 1, .newest = 2};
 
 /// Returns why a replica with the versions `theirs` can't work with this one, and what to do. The
 /// text continues a sentence that begins with "it runs". Returns an empty string if the ranges have
@@ -34,12 +33,9 @@ inline std::string refusal_of_versions(PeerVersions theirs, PeerVersions ours = 
   const auto text_of = [](PeerVersions range) {
     return std::to_string(range.oldest) + " to " + std::to_string(range.newest);
   };
-  const std::string which = theirs.newest == 0
-                                ? "0.2.0 or before, whose messages this replica does not understand"
-                                : "which speaks message versions " + text_of(theirs) +
-                                      ", while this replica speaks " + text_of(ours);
   return std::string{theirs.newest < ours.oldest ? "an older" : "a newer"} +
-         " version of Quintet, " + which +
+         " version of Quintet, which speaks message versions " + text_of(theirs) +
+         ", while this replica speaks " + text_of(ours) +
          ": stop all replicas, then start all with the same version";
 }
 

@@ -220,13 +220,13 @@ def test_a_judged_program_is_recommended_only_if_it_survived_the_loss_of_each_no
 
 
 @pytest.mark.parametrize("faults, counts", [
-    (['on=1 what="kill raft of 1"'], False),
+    (['on=1 what="kill raft of 1" role=raft'], False),
     (['on=1 what="pause 1"'], False),
     (['what="partition 1|2,3" links=1>2,1>3,2>1,3>1'], False),
-    (['on=2 what="kill acceptor of 2"', 'on=3 what="kill acceptor of 3"'], False),
+    (['on=2 what="kill acceptor of 2" role=acceptor', 'on=3 what="kill acceptor of 3" role=acceptor'], False),
     (['on=2 what="pause 2"', 'what="cut 1 3" links=1>3,3>1'], False),
     (['on=2 what="pause 2"', 'what="storm delay=400ms"'], False),
-    (['on=2 what="kill participant of 2"'], True),
+    (['on=2 what="kill participant of 2" role=participant'], True),
     (['what="partition 1,2|3" links=1>3,2>3,3>1,3>2'], True),
 ])
 def test_a_failed_write_counts_against_a_protocol_only_if_its_node_reached_a_majority(box, paxos, faults, counts):

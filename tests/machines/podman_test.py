@@ -94,14 +94,6 @@ def test_a_cleanup_leaves_other_deployments_alone(box):
     assert containers() == ["other"] and ask(2222, "PUT k v") == "OK"
 
 
-def test_a_cleanup_removes_the_deployment_of_an_earlier_release():
-    podman("network", "create", "--label", "org.quintet.deploy", "old")
-    for name in "quintet-server", "alice":
-        podman("run", "-d", "--name", name, "--label", "org.quintet.deploy", "--network", "old", "quintet-phase1")
-    script("deploy.sh", "cleanup-only", QUINTET_NETWORK="old")
-    assert not containers() and "old" not in podman("network", "ls", "--quiet").lines
-
-
 def test_the_demo_leaves_its_report_on_the_host_and_its_builder_got_no_secret():
     script("demo.sh")
     assert "phase5_raft" in (CLONE / "logs/container/report.html").read_text()

@@ -307,16 +307,21 @@ BOOST_AUTO_TEST_CASE(writes_that_waited_for_a_leader_are_records_of_bounded_leng
 
 BOOST_AUTO_TEST_CASE(a_follower_answers_with_its_own_result_and_waits_for_no_heartbeat) {
   for (const Origin& origin : {Origin{}, Origin{"c", 1, 1}}) {
-    for (const bool is_of_release_0_5 : {false, true}) {
-      WrongResult world{origin};
-      if (is_of_release_0_5) {
-        world.reply = {.boot = world.reply.boot, .replies = world.reply.replies};
-      }
-      world.group.post(1, 2, world.reply);
-      world.group.settle();
-      BOOST_TEST(world.group.is(world.put, Status::ok));
-    }
+    WrongResult world{origin};
+    world.group.post(1, 2, world.reply);
+    world.group.settle();
+    BOOST_TEST(world.group.is(world.put, Status::ok));
   }
+}
+
+BOOST_AUTO_TEST_CASE(a_reply_without_a_term_is_refused_and_the_log_names_the_upgrade_step) {
+  WrongResult world{Origin{}};
+  world.group.post(1, 2, Forwarded{.boot = world.reply.boot, .replies = world.reply.replies});
+  world.group.run(seconds{1});
+  BOOST_TEST(world.group.is(world.put, Status::ok));
+  BOOST_TEST(std::ranges::any_of(world.group.notes(), [](const NotedLine& line) {
+    return line.fields.find("stop all replicas") != std::string::npos;
+  }));
 }
 
 BOOST_AUTO_TEST_CASE(a_retry_that_joins_an_entry_of_another_replica_is_answered_by_that_entry) {

@@ -180,18 +180,20 @@ BOOST_AUTO_TEST_CASE(replicas_that_were_started_with_different_peers_refuse_each
   BOOST_TEST(!one.transport->connected({2}));
 }
 
-BOOST_AUTO_TEST_CASE(a_replica_of_version_0_1_0_is_refused_before_it_sends_a_message) {
-  const Bytes its_hello{"\x07quintet\1\1\1\2\3\1\1\1\2\1\3\0", 20};  // node 1 to node 2
+BOOST_AUTO_TEST_CASE(a_caller_that_names_no_versions_is_refused_and_told_the_upgrade_step) {
+  const Bytes its_hello{"\x07quintet\1\1\1\2\3\1\1\1\2\1\3\0", 20};  // of release 0.1.0
   Station two{2};
   RpcClient client{{.servers = {two.server->address()}, .drive = RpcClient::Drive::caller},
                    nullptr};
   const CallResult answer =
       client.call_and_wait({.method = 8, .body = its_hello}, std::chrono::seconds{30});
-  BOOST_TEST((answer.code == Code::failed_precondition));
-  BOOST_TEST(answer.why.starts_with("node 1 runs an older version"), answer.why);
+  const std::string refusal = wire::decode<PeerWelcome>(answer.body).value().refusal;
+  BOOST_TEST(refusal.starts_with("node 1 runs an older version"), refusal);
+  BOOST_TEST(refusal.ends_with("stop all replicas, then start all with the same version"), refusal);
+  two.wait_until([&] { return two.said(refusal); });
 }
 
-BOOST_AUTO_TEST_CASE(the_transport_sends_no_messages_to_a_replica_of_version_0_1_0) {
+BOOST_AUTO_TEST_CASE(the_transport_sends_no_messages_to_a_replica_that_names_no_versions) {
   std::atomic<int> messages{0};
   Dispatcher its_methods{[] { return host::run_now(); }, [](auto) { return false; }};
   its_methods.add(8, "peer.hello", Safety::idempotent, {.comes_first = true},
@@ -215,25 +217,6 @@ BOOST_AUTO_TEST_CASE(the_transport_sends_no_messages_to_a_replica_of_version_0_1
   BOOST_TEST(messages == 0);
 }
 
-// The old peer accepts the hello in the first round, and refuses it in the second.
-BOOST_AUTO_TEST_CASE(a_peer_of_version_0_2_0_is_reported_as_too_old) {
-  const PeerWelcome its_welcome{.node = {2}, .commands = commands_version};
-  for (const CallResult& answer :
-       {CallResult{.body = wire::encode(its_welcome)},
-        failure(Code::failed_precondition, Executed::no, "node 1 was started with other flags")}) {
-    Dispatcher its_methods{[] { return host::run_now(); }, [](auto) { return false; }};
-    its_methods.add(8, "peer.hello", Safety::idempotent, {.comes_first = true},
-                    Dispatcher::Handler{[&](const CallContext&, ByteView) { return answer; }});
-    RpcServer old{{}, its_methods, [](Level, std::string_view) {}};
-    BOOST_REQUIRE_EQUAL(old.start(), "");
-    Station one{1};
-    one.peers_at({one.server->address(), old.address()});
-    one.wait_until([&] { return one.said("it runs an older version of Quintet, 0.2.0"); });
-    BOOST_TEST(!one.transport->connected({2}));
-    old.stop(Duration::zero());
-  }
-}
-
 BOOST_AUTO_TEST_CASE(
     a_peer_of_a_newer_release_is_accepted_only_if_both_support_a_common_message_version) {
   Station one{1};
@@ -241,11 +224,8 @@ BOOST_AUTO_TEST_CASE(
   RpcClient client{{.servers = {one.server->address()}, .drive = RpcClient::Drive::caller},
                    nullptr};
   const auto refusal_of = [&](PeerVersions versions) {
-    const Bytes hello = wire::encode(PeerHello{.cluster = "quintet",
-                                               .from = {2},
-                                               .to = {1},
-                                               .commands = commands_version,
-                                               .versions = versions}) +
+    const Bytes hello = wire::encode(PeerHello{
+                            .cluster = "quintet", .from = {2}, .to = {1}, .versions = versions}) +
                         "\3new";  // a field that only the newer version knows
     const CallResult answer =
         client.call_and_wait({.method = 8, .body = hello}, std::chrono::seconds{30});
@@ -381,11 +361,8 @@ BOOST_AUTO_TEST_CASE(a_message_that_is_damaged_or_names_the_wrong_sender_or_rece
     return bytes;
   };
   BOOST_TEST((code_of(frame(2, 1)) == Code::data_loss));  // before the hello
-  const Bytes hello = wire::encode(PeerHello{.cluster = "quintet",
-                                             .from = {2},
-                                             .to = {1},
-                                             .commands = commands_version,
-                                             .versions = peer_versions});
+  const Bytes hello = wire::encode(
+      PeerHello{.cluster = "quintet", .from = {2}, .to = {1}, .versions = peer_versions});
   client.call_and_wait({.method = 8, .body = hello}, std::chrono::seconds{10});
   BOOST_TEST((code_of(frame(2, 1)) == Code::ok));
   BOOST_TEST((code_of(frame(3, 1)) == Code::data_loss));

@@ -157,8 +157,8 @@ BOOST_FIXTURE_TEST_CASE(with_two_replicas_down_a_surviving_replica_repeats_its_l
   BOOST_TEST(run(1min) == "3>2 ");
 }
 
-// First node 5 is removed from the cluster. Then node 1 falls silent. It runs an old release that
-// reports no Redis port, so the switch names port 0.
+// First node 5 is removed from the cluster. Then node 1 falls silent. It was starting, and has
+// reported no Redis port, so the switch names port 0.
 BOOST_FIXTURE_TEST_CASE(a_peer_that_disappears_causes_a_master_switch, SentinelNode) {
   signs.contacts.links.pop_back();
   BOOST_TEST(run(1min) == "5>1 ");

@@ -67,7 +67,7 @@ class BackupCaller {
   std::nullopt_t fail_as(const rpc::CallResult& result) {
     switch (result.code) {
       case rpc::Code::unimplemented:
-        return fail("it is no replica of phases 3 to 5, or too old for backups", false);
+        return fail("it is no replica of phases 3 to 5, in version 0.7.0 or later", false);
       case rpc::Code::unauthenticated:
       case rpc::Code::permission_denied:
         return fail(result.why, false);

@@ -150,7 +150,7 @@ std::string RpcClusterClient::explain(const SingleCall& call, const CallResult& 
   const FailureReason reason = reason_in(why);
   if (result.code == Code::unimplemented) {
     return "the server does not offer this call: ctl needs a replica of phases 3 to 5, in version "
-           "0.3.0 or later";
+           "0.7.0 or later";
   }
   if (result.code == Code::unauthenticated &&
       (reason == FailureReason::secret_is_needed || reason == FailureReason::secret_is_unknown)) {
@@ -300,12 +300,6 @@ Reply RpcClusterClient::change_role(const std::string& address, const rpc::RoleC
     if (!run_once()) {
       return {.status = Status::unknown, .why = "the command was stopped"};
     }
-  }
-  if (call.result->code == Code::unimplemented) {
-    return {.status = Status::bad_request,
-            .why =
-                "the replica's version is too old to kill or restart a role on request: start it "
-                "with --fail instead"};
   }
   return reply_from(call, *call.result);
 }

@@ -6,7 +6,7 @@
 
 namespace kv {
 
-/// The health report of a damaged replica begins with these words, since release 0.5.0.
+/// The health report of a damaged replica begins with these words.
 inline constexpr std::string_view why_damaged = "this replica is damaged";
 
 }  // namespace kv

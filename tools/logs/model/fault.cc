@@ -30,8 +30,7 @@ Fault fault_in(std::string_view fields) {
                   kind == fault_kind_names.end() ? 0 : kind - fault_kind_names.begin()),
               .node = static_cast<std::uint32_t>(number_in(fields, "on"))};
   if (fault.kind == Fault::Kind::kill) {
-    fault.role = named<Role>(find_field(fields, "role").value_or(take_item(words, ' ')))
-                     .value_or(Role::replica);
+    fault.role = named<Role>(text_in(fields, "role")).value_or(Role::replica);
   }
   for (std::string_view links = find_field(fields, "links").value_or(""); !links.empty();) {
     std::string_view link = take_item(links, ',');

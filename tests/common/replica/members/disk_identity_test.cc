@@ -326,7 +326,7 @@ BOOST_AUTO_TEST_CASE(two_replicas_refuse_each_other_unless_they_can_belong_to_th
     BOOST_TEST((why == nullptr) == (refusal_between(other, theirs, {1}, member) == nullptr));
     return why != nullptr;
   };
-  // A replica of an older version sends no disk ID, so there is nothing to compare.
+  // Without a disk ID, there is nothing to compare.
   BOOST_TEST(!refused({3}, {.disk = 0}));
   BOOST_TEST(!refused({3}, {.disk = 5, .standing = DiskStanding::member, .list = list}));
   BOOST_TEST(!refused({3}, {.disk = 5, .standing = DiskStanding::waiting}));
