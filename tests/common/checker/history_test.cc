@@ -5,13 +5,15 @@
 
 #include <boost/test/unit_test.hpp>
 
+#include "tests/must.h"
+
 namespace kv::sim {
 namespace {
 
 std::string refusal_of(ByteView text) {
   std::vector<Operation> history;
-  std::string why;
-  BOOST_TEST(!read_history(text, history, why), text);
+  std::string why = error_text(read_history(text, history));
+  BOOST_TEST(!why.empty(), text);
   return why;
 }
 
@@ -25,10 +27,9 @@ BOOST_AUTO_TEST_SUITE(sim_history)
 
 BOOST_AUTO_TEST_CASE(a_line_of_json_is_read_as_an_operation) {
   std::vector<Operation> history;
-  std::string why;
   BOOST_REQUIRE(read_history(R"({"client":7,"op":"put","key":"a","value":"1",)"
                              R"("call":123456789,"return":123459999,"result":"ok"})",
-                             history, why));
+                             history));
   const Operation expected{.client = 7,
                            .verb = Verb::put,
                            .key = "a",
@@ -63,8 +64,7 @@ BOOST_AUTO_TEST_CASE(what_was_written_is_read_again) {
     append_json(text, operation);
   }
   std::vector<Operation> read;
-  std::string why;
-  BOOST_TEST(read_history(text, read, why), why);
+  BOOST_TEST(error_text(read_history(text, read)) == "");
   BOOST_TEST((read == sent));
 }
 
@@ -74,9 +74,8 @@ BOOST_AUTO_TEST_CASE(an_operation_without_return_or_result_is_unknown) {
         R"("return":0,"result":"unknown"})", R"("return":0})", R"("result":"unknown"})",
         R"("return":0,"result":"ok"})", R"("return":-1,"result":"ok"})", R"("more":[1]})"}) {
     std::vector<Operation> history;
-    std::string why;
     const std::string line = R"({"client":1,"op":"delete","key":"k","call":1,)" + std::string{end};
-    BOOST_REQUIRE_MESSAGE(read_history(line, history, why), line << why);
+    BOOST_TEST_REQUIRE(error_text(read_history(line, history)) == "", line);
     BOOST_TEST((history[0].result == Status::unknown));
     BOOST_TEST((history[0].returned == never_returned));
   }
@@ -107,11 +106,29 @@ BOOST_AUTO_TEST_CASE(a_line_that_is_no_operation_is_named_with_what_is_wrong) {
              "line 1: \"return\" is before \"call\"");
   BOOST_TEST(refusal_of(begin + R"("op":"put","value":"v","return":9,"result":"conflict"})") ==
              "line 1: \"result\" is not possible for this op");
+  BOOST_TEST(refusal_of(begin + R"("op":"put","value":"v","return":9,"result":"not_found"})") ==
+             "line 1: \"result\" is not possible for this op");
 }
 
 BOOST_AUTO_TEST_CASE(text_in_another_encoding_is_told) {
   BOOST_TEST(refusal_of("{\"op\":\"get\",\"key\":\"Z\xfcrich\",\"call\":1}") ==
              "line 1: is not UTF-8: save the file as UTF-8");
+  BOOST_TEST(refusal_of({"{\0}\0", 4}) == "line 1: is not UTF-8: save the file as UTF-8");
+}
+
+BOOST_AUTO_TEST_CASE(control_bytes_long_values_and_the_largest_numbers_are_read_as_written) {
+  const Operation put{.client = UINT64_MAX,
+                      .verb = Verb::put,
+                      .key = {"\0\x01\"\\\n\x7f\xc3\xa9", 8},
+                      .value = std::string(100'000, 'v'),
+                      .call = HistoryTime::min(),
+                      .returned = never_returned - std::chrono::nanoseconds{1},
+                      .result = Status::ok};
+  Bytes line;
+  append_json(line, put);
+  Operation read;
+  BOOST_TEST(read_operation(line, read).has_value());
+  BOOST_TEST((read == put));
 }
 
 BOOST_AUTO_TEST_CASE(an_outcome_under_another_name_is_missed) {
@@ -129,19 +146,17 @@ BOOST_AUTO_TEST_CASE(an_outcome_under_another_name_is_missed) {
 BOOST_AUTO_TEST_CASE(what_other_tools_write_is_read_alike) {
   std::vector<Operation> usual;
   std::vector<Operation> others;
-  std::string why;
   const std::string line =
       R"({"client":0,"op":"put","key":"k","value":"v","call":5,"return":2000,"result":"ok"})";
-  BOOST_TEST(read_history(line + "\n" + line + "\n" + line, usual, why), why);
+  BOOST_TEST(error_text(read_history(line + "\n" + line + "\n" + line, usual)) == "");
   BOOST_TEST(
-      read_history(
+      error_text(read_history(
           R"({"Op":"PUT","Key":"k","Value":"v","Call":5.0,"Return":2e3,"Result":"OK"})"
           "\n"
           R"({"op":"Put","key":"k","value":"v","call":"5","return":"2000","result":"Ok"})"
           "\n"
           R"({ "result":"ok", "return":2000, "op":"put", "call":5, "value":"v", "key":"k" })",
-          others, why),
-      why);
+          others)) == "");
   BOOST_TEST((usual == others));
   BOOST_TEST(refusal_of(R"({"op":"get","key":"k","call":2000.5})") ==
              "line 1: \"call\" must be a whole number in its range");
