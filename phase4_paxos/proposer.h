@@ -67,6 +67,7 @@ class Proposer final : public Role {
   /// A Heartbeat or an Accept with that ballot arrived, perhaps this replica's own.
   void on_leader(Instant now, const Ballot& ballot, Slot chosen, RoleOutput& output);
 
+  bool preparing() const { return stage_ == Stage::preparing; }
   bool leading() const { return stage_ == Stage::leading; }
   const Ballot& ballot() const { return ballot_; }
   /// All slots up to here are chosen.

@@ -100,7 +100,7 @@ class PaxosView final : public playground::View {
     const Proposer* proposer = paxos.proposer();
     const Acceptor* acceptor = paxos.acceptor();
     if (proposer != nullptr) {
-      out("role", stage_of(paxos))("ballot", to_text(proposer->ballot()));
+      out("role", stage_of(*proposer))("ballot", to_text(proposer->ballot()));
     }
     if (acceptor != nullptr) {
       out("epoch", "ballot " + to_text(acceptor->promised()));
@@ -115,7 +115,7 @@ class PaxosView final : public playground::View {
 
   Instant election_at(const Replica& replica) const override {
     const auto& paxos = dynamic_cast<const PaxosReplica&>(replica);
-    const bool waits = paxos.proposer() != nullptr && stage_of(paxos) == "waiting";
+    const bool waits = paxos.proposer() != nullptr && stage_of(*paxos.proposer()) == "waiting";
     return waits ? paxos.proposer()->wake_at() : never;
   }
 
@@ -132,12 +132,8 @@ class PaxosView final : public playground::View {
     return roles;
   }
 
-  /// What the replica's proposer does. It must run.
-  static std::string stage_of(const PaxosReplica& paxos) {
-    const Ballot& ballot = paxos.proposer()->ballot();
-    const bool prepares = ballot.node == paxos.self().value && paxos.acceptor() != nullptr &&
-                          ballot >= paxos.acceptor()->promised();
-    return paxos.proposer()->leading() ? "leader" : prepares ? "preparing" : "waiting";
+  static std::string stage_of(const Proposer& proposer) {
+    return proposer.leading() ? "leader" : proposer.preparing() ? "preparing" : "waiting";
   }
 
   /// The slots that the learner has applied, then those that only the acceptor has.
