@@ -84,6 +84,14 @@ Result<> read_scenario(Settings& settings) {
   if (scenario.faults.empty()) {
     return Error{path + " has no faults: the judge needs a scenario with at least one"};
   }
+  const auto ends_at_once = [last = sim::calm_after(scenario)](const sim::Fault& fault) {
+    return !fault.lasts && fault.when.empty() && fault.until.empty() && fault.at == last;
+  };
+  if (std::ranges::any_of(scenario.faults, ends_at_once)) {
+    return Error{path +
+                 ": the last fault has no length, so the judge would end it at once: give it one, "
+                 "as in `at 1s for 5s`"};
+  }
   settings.run.scenario = scenario;
   settings.unchecked = unchecked_expectations(wire::plain_text(*text));
   return {};
