@@ -28,7 +28,14 @@ class Details {
 
   show(session, t) {
     const { recording } = session.runs[this.protocol];
-    const nodes = recording.statesAt(t).map((state, i) => ({ state, disk: recording.disk(i + 1, t), dead: session.deadRoles(this.protocol, i + 1, t) }));
+    const leader = session.leaderAt(this.protocol, t);
+    const nodes = recording.statesAt(t).map((state, i) => ({
+      state: { ...state, role: shownRole(state, leader), log: session.logOf(this.protocol, i + 1, t) },
+      disk: recording.disk(i + 1, t),
+      hasGivenUp: isLeaderless(session.setup) && state.role === "waiting" && state.ballot !== noBallot,
+      isErased: recording.isErased(i + 1, t),
+      dead: session.deadRoles(this.protocol, i + 1, t),
+    }));
     const key = JSON.stringify(nodes);
     if (key !== this.shown) {
       this.shown = key;
@@ -41,31 +48,38 @@ class Details {
     }
   }
 
-  row(number, { state, disk, dead }) {
+  row(number, { state, disk, hasGivenUp, isErased, dead }) {
+    const records = `${disk?.synced ?? 0} records`;
     if (!state.up) {
-      return element("tr", { class: "is-down" }, element("td", {}, number), element("td", { colspan: columns[this.protocol].length - 1 }, `down: it has only its disk, with ${disk?.synced ?? 0} records`));
+      const down = element("td", { colspan: this.protocol === "paxos" ? 2 : 1 }, "down");
+      const cells = [down, this.logCell(state), element("td", {}, isErased ? "lost" : records), element("td")];
+      return element("tr", { class: "is-down" }, element("td", {}, number), ...cells);
     }
+    const waiting = disk ? disk.written - disk.synced : 0;
+    const store = Object.entries(state.store ?? {}).map(([name, value]) => shortened(`${name} = ${value}`));
+    const values = store.flatMap((text, i) => (i + 1 < store.length ? [element("span", {}, `${text},`), " "] : [element("span", {}, text)]));
+    return element(
+      "tr",
+      {},
+      element("td", {}, number),
+      ...(this.protocol === "paxos" ? this.paxosCells(state, dead, hasGivenUp) : [this.roleCell(state, dead)]),
+      this.logCell(state),
+      element("td", {}, waiting > 0 ? `writing ${waiting}` : records),
+      dead.includes("learner") ? deadCell("down") : element("td", { class: "values" }, ...values),
+    );
+  }
+
+  logCell({ log: entries, locks = [] }) {
     const log = element("td", { class: "log" });
-    const entries = state.log ?? [];
     const [open, final] = this.protocol === "paxos" ? ["accepted", "chosen"] : ["can still be replaced", "final"];
     log.append(entries.length > entriesShownMax ? "… " : "");
     for (const { text, term, chosen } of entries.slice(-entriesShownMax)) {
       log.append(element("span", { class: chosen ? "is-chosen" : "", title: chosen ? final : open }, shortened(text), element("small", {}, term ? ` ${term}` : "")));
     }
-    for (const { key, promised } of state.locks ?? []) {
+    for (const { key, promised } of locks) {
       log.append(element("span", { class: "is-locked" }, `${shortened(key)}: ${promised ? "promised" : "locked"}`));
     }
-    const waiting = disk ? disk.written - disk.synced : 0;
-    const store = Object.entries(state.store ?? {}).map(([name, value]) => shortened(`${name} = ${value}`)).join(", ");
-    return element(
-      "tr",
-      {},
-      element("td", {}, number),
-      ...(this.protocol === "paxos" ? this.paxosCells(state, dead) : [this.roleCell(state, dead)]),
-      log,
-      element("td", {}, waiting > 0 ? `writing ${waiting}` : `${disk?.synced ?? 0} records`),
-      dead.includes("learner") ? deadCell("down") : element("td", {}, store),
-    );
+    return log;
   }
 
   roleCell({ silent, role, epoch }, dead) {
@@ -76,9 +90,10 @@ class Details {
   }
 
   /** The proposer with its own ballot, and the acceptor with the one that it has promised. */
-  paxosCells({ silent, role, ballot, epoch }, dead) {
+  paxosCells({ silent, role, ballot, epoch }, dead, hasGivenUp) {
     const cell = (text, small = "") => element("td", {}, text, element("small", { class: "ballot" }, small));
-    const proposer = cell(protocols.paxos.roles[role] ?? "", role === "leader" || role === "preparing" ? `ballot ${ballot}` : "");
+    const hasBallot = hasGivenUp || (role && role !== "waiting");
+    const proposer = cell(hasGivenUp ? "gave up" : protocols.paxos.roles[role] ?? "", hasBallot ? `ballot ${ballot}` : "");
     const acceptor = silent ? cell("may not vote") : cell(epoch ? "promised" : "recovers", epoch);
     return [dead.includes("proposer") ? deadCell("down") : proposer, dead.includes("acceptor") ? deadCell("down") : acceptor];
   }

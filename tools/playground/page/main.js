@@ -39,7 +39,7 @@ class Page {
       session.play(Math.min(next, this.tale?.stop ?? Infinity));
       if (session.shown >= session.last) {
         this.playing = false;
-        tell("This run is at its end. Go back in time, or begin a new run under Setup.");
+        tell(`This run is at its end. ${howToGoOn}`);
       }
       this.stopIfBroken();
     }
@@ -71,6 +71,7 @@ class Page {
   build() {
     const { setup } = this.session;
     const isSingle = this.names.length === 1;
+    byId("below").replaceChildren();
     this.stages = this.names.map((name) => this.buildStage(name, setup.nodes, isSingle));
     byId("stages").classList.toggle("is-single", isSingle);
     byId("stages").replaceChildren(...this.stages.map(({ card }) => card));
@@ -100,7 +101,8 @@ class Page {
     });
     const answers = element("ol", { class: "answers", "aria-label": "What the client asked" });
     card.append(answers);
-    const details = isSingle ? card.appendChild(element("div", { class: "details" })) : undefined;
+    // In a narrow window the details stand below the controls, so that Put stays near its answer.
+    const details = isSingle ? (narrowWindow.matches ? byId("below") : card).appendChild(element("div", { class: "details" })) : undefined;
     return { name, card, news, stage, answers: new Answers(answers), details: details && new Details(details, name) };
   }
 
@@ -112,7 +114,7 @@ class Page {
       answers.show(session, name, t);
       details?.show(session, t);
       const broken = session.brokenAt(name);
-      const text = broken ? `Broken rule: “${broken.invariant.replaceAll("_", " ")}”. Here, ${broken.detail}.` : this.newsOf(name, t);
+      const text = broken ? `Broken rule: “${broken.invariant.replaceAll("_", " ")}”. Here, ${broken.detail}. The run ends here.` : captionOf(session, name, t);
       card.classList.toggle("is-broken", Boolean(broken));
       if (news.textContent !== text) {
         news.textContent = text;
@@ -124,18 +126,6 @@ class Page {
     if (byId("share").open) {
       this.showAsText();
     }
-  }
-
-  /** The last step, until nothing has happened for a while. */
-  newsOf(name, t) {
-    const { recording } = this.session.runs[name];
-    const last = recording.lastTalk(t);
-    const waits = operationsAt(this.session, recording, t).some(({ answer }) => !answer);
-    if (last && (waits || t - last.t < oldNews)) {
-      return sentenceOf(name, last);
-    }
-    const leader = recording.statesAt(t).findIndex(({ role }) => role === "leader") + 1;
-    return protocols[name].idle(leader);
   }
 
   showTime(t) {
@@ -168,7 +158,7 @@ class Page {
   /** The slider's end: what was shown, and what is planned. */
   get knownUntil() {
     const { end, actions } = this.session;
-    return Math.max(end, 1_000_000, ...actions.map(({ at }) => Math.min(at, endOfTime)));
+    return Math.max(end, 1_000_000, ...actions.map(({ at, until }) => Math.min(until ?? at, endOfTime)));
   }
 
   // --- what the visitor does
@@ -189,9 +179,12 @@ class Page {
       if (target.value) {
         session.setup = { ...session.setup, show: target.value };
         this.build();
+        this.updateAddress();
       }
     });
-    for (const name of ["nodes", "traffic", "paxos"]) {
+    narrowWindow.addEventListener("change", () => this.build());
+    byId("paxos").addEventListener("change", ({ target }) => this.repeatWith(target.value));
+    for (const name of ["nodes", "traffic"]) {
       byId(name).addEventListener("change", ({ target }) => this.beginAnew({ [name]: name === "nodes" ? Number(target.value) : target.value }));
     }
     byId("again").addEventListener("click", () => this.beginAnew({ seed: session.setup.seed + 1 }));
@@ -200,12 +193,16 @@ class Page {
     this.whenMoved("step", "click", () => session.step(this.names));
     this.whenMoved("slider", "input", ({ target }) => session.goTo(Number(target.value)));
     byId("pace").addEventListener("change", ({ target }) => (this.pace.name = target.value));
-    byId("branch").addEventListener("change", ({ target }) => session.choose(Number(target.value)));
+    byId("branch").addEventListener("change", ({ target }) => {
+      session.choose(Number(target.value));
+      this.updateAddress();
+    });
     byId("story").addEventListener("change", ({ target }) => this.tell(stories[target.value]));
     byId("ask").addEventListener("submit", (event) => {
       event.preventDefault();
       this.ask(event.submitter.value);
     });
+    byId("ask").addEventListener("input", () => tell(""));
     byId("tale").querySelector(".plain").addEventListener("click", () => this.tell(undefined));
     byId("share").addEventListener("toggle", () => (this.playing = false)); // so that its text stands still
     document.addEventListener("click", ({ target }) => (byId("setup").open &&= byId("setup").contains(target)));
@@ -230,6 +227,21 @@ class Page {
     this.keepInAddress();
   }
 
+  /** The same actions once more, with another variant of Paxos. */
+  repeatWith(paxos) {
+    const { setup, actions, timedActions } = this.session;
+    if (actions.length === 0) {
+      return this.beginAnew({ paxos });
+    }
+    this.tell(undefined);
+    this.begin({ ...setup, paxos }, actions, Math.max(0, Math.min(timedActions[0]?.at ?? calmFrom, endOfTime) - leadIn));
+    const text = `The same faults and operations play again. Paxos is now: “${paxosVariants[paxos]}”.`;
+    fillTale({ title: "Once more", text, act: () => {} });
+    scrollToTale();
+    this.playing = true;
+    this.keepInAddress();
+  }
+
   begin(setup, actions, look) {
     this.session.begin(setup, actions, look);
     this.build();
@@ -238,7 +250,9 @@ class Page {
 
   ask(verb) {
     if (byId("key").value === "") {
-      return tell("Please type a key.");
+      tell("Please type a key.");
+      byId("key").setAttribute("aria-invalid", "true");
+      return byId("key").focus();
     }
     this.act(operationText({ node: byId("at").value, verb, key: byId("key").value, value: byId("value").value }));
   }
@@ -252,12 +266,20 @@ class Page {
   }
 
   attempt(change) {
+    const { session } = this;
+    const ended = this.names.filter((name) => session.brokenAt(name)).map((name) => protocols[name].title);
+    if (ended.length === this.names.length) {
+      return tell(`A rule is broken, so this run has ended and takes no more actions. ${howToGoOn}`);
+    }
+    if (session.shown >= session.last) {
+      return tell(`This run is at its end, and takes no more actions. ${howToGoOn}`);
+    }
     this.tale?.leave();
     try {
       change();
       this.playing = true;
       this.keepInAddress();
-      tell("");
+      tell(ended.map((title) => `${title} ignores this action: its run has ended at the broken rule.`).join(" "));
     } catch (error) {
       tell(`That is not possible: ${error.message}`);
     }
@@ -317,9 +339,9 @@ class Page {
       const { setup, actions, end } = runOf(story);
       this.begin(setup, actions, end);
       this.tale = new Tale(this, story);
-    }
-    if (story || location.hash !== "") {
       this.keepInAddress();
+    } else {
+      this.updateAddress();
     }
   }
 
@@ -332,6 +354,7 @@ class Page {
     this.tell(story);
     this.session.goTo(Math.max(look, this.session.shown));
     this.tale.watch(this.session.shown);
+    scrollToTale();
     this.keepInAddress();
   }
 
@@ -340,12 +363,19 @@ class Page {
     if (this.tale?.link) {
       return `${location.href.split("#")[0]}#${this.tale.link}`;
     }
-    const past = actions.filter(({ at }) => at <= shown);
-    return `${location.href.split("#")[0]}#${linkText(setup, past, shown)}`;
+    return `${location.href.split("#")[0]}#${linkText(setup, actions, shown)}`;
   }
 
   keepInAddress() {
     history.replaceState(null, "", this.link);
+    setText("copied", "");
+  }
+
+  /** A new visitor's address stays empty until there is something to keep. */
+  updateAddress() {
+    if (location.hash !== "") {
+      this.keepInAddress();
+    }
   }
 
   showAsText() {
@@ -365,7 +395,9 @@ class Page {
   }
 }
 
-const oldNews = 150_000; // microseconds
+const howToGoOn = "Go back in time, or begin a new run under Setup.";
+const leadIn = 10_000; // microseconds that are shown before the first repeated action
+const narrowWindow = matchMedia("(max-width: 1000px)"); // as in page.css
 
 function menuButton(title, why, act) {
   const button = element("button", {}, title, element("small", {}, why));
@@ -383,11 +415,17 @@ function setText(id, text) {
   }
 }
 
-/** Shows what went wrong. Empty: nothing. */
+/** Shows what went wrong, above the key's field. Empty: nothing. */
 function tell(trouble) {
   byId("trouble").hidden = !trouble;
-  byId("trouble").textContent = trouble;
+  byId("trouble-text").textContent = trouble;
+  byId("key").removeAttribute("aria-invalid");
+  if (trouble) {
+    byId("trouble").scrollIntoView({ block: "nearest" });
+  }
 }
+
+byId("trouble").querySelector("button").addEventListener("click", () => tell(""));
 
 loadModule()
   .then((module) => (window.page = new Page(module)))

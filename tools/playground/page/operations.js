@@ -18,13 +18,14 @@ function answerText({ what, answer, at }, t, reason) {
     return { kind: "waits", text: `waits ${Math.floor((t - at) / 1000)} ms`, why: reason() };
   }
   const after = `${Math.round(answer.us / 1000)} ms`;
+  const isRead = readOperation(what).verb === "get";
   switch (answer.result) {
     case "ok":
-      return { after, kind: "good", text: readOperation(what).verb === "get" ? `“${answer.value}”` : "done" };
+      return { after, kind: "good", text: isRead ? `“${answer.value}”` : "done" };
     case "not_found":
       return { after, kind: "good", text: "nothing there" };
     case "unknown":
-      return { after, kind: "bad", text: "gave up", why: "It may have happened or not." };
+      return { after, kind: "bad", text: "gave up", why: `${reason()} ${isRead ? "" : "It may have happened or not."}`.trim() };
     case "aborted":
       return { after, kind: "bad", text: "aborted", why: reason() || "Nothing has changed." };
     default:

@@ -4,12 +4,22 @@
 const paxosVariants = {
   "": "usual",
   "--leader none": "without a leader",
-  "--acceptor diskless": "no disk, crash vectors",
   "--leader none --acceptor ask-majority": "no disk, no leader: unsafe",
+  "--leader none --acceptor diskless": "no disk, crash vectors",
+  "--acceptor diskless": "no disk, crash vectors, a leader",
 };
+
+function isLeaderless(setup) {
+  return setup.paxos.includes("--leader none");
+}
+
+function isDiskless(setup) {
+  return setup.paxos.includes("--acceptor");
+}
 
 // `roles` has the label of each state of a node. `parts` has the roles that can die alone, each with what its death costs.
 // `sentence` describes a step rather than one message: so it stays the same while several nodes take that step.
+// `leaderIn` has the messages whose sentence calls the sender or the receiver the leader.
 const protocols = {
   "2pc": {
     title: "Two-phase commit",
@@ -17,13 +27,13 @@ const protocols = {
     program: () => "phase3_sim",
     roles: { coordinator: "decides", participant: "" },
     parts: { coordinator: "It decides nothing more.", participant: "It votes on nothing more." },
-    idle: () => "The nodes wait for the client.",
+    leaderIn: {},
     sentence({ from, to, name, text }) {
       return {
         prepare: `${from} asks all nodes: do you promise “${text}”?`,
-        vote: text === "yes" ? `Each node promises, and locks the key until it hears the decision.` : `${from} says ${text}.`,
+        vote: text === "yes" ? `Nodes promise, and lock the key until they hear the decision.` : `${from} says ${text}.`,
         decide: text === "commit" ? `All have promised. ${from} decides: commit.` : `${from} decides: abort. Nothing changes anywhere.`,
-        ack: `Each node obeys, unlocks the key, and tells ${to}.`,
+        ack: `Nodes obey, unlock the key, and tell ${to}.`,
         inquire: `The nodes hear no decision, and ask each other: what was decided?`,
         forward: `${from} passes “${text}” to ${to}, which decides about this key.`,
         forward_reply: `${from} tells ${to} the result: ${text}.`,
@@ -34,15 +44,15 @@ const protocols = {
     title: "Paxos",
     idea: "a majority must accept",
     program: (setup) => ["phase4_sim", setup.paxos].filter(Boolean).join(" "),
-    roles: { leader: "leads", preparing: "prepares", waiting: "does not lead" },
+    roles: { leader: "leads", deposed: "old leader", preparing: "prepares", waiting: "does not lead" },
     parts: { proposer: "It proposes nothing more.", acceptor: "It promises and accepts nothing more.", learner: "It applies no more chosen values." },
-    idle: (leader) => (leader ? `Proposer ${leader} leads, and sends heartbeats.` : "No proposer leads."),
+    leaderIn: { forward: "to" },
     sentence({ sender, receiver, name, text, fields }) {
       return {
         prepare: `Proposer ${sender} wants to lead. It asks all acceptors to promise ${text}.`,
         promise: `Acceptors promise proposer ${receiver} to refuse all ballots below ${fields?.ballot}.`,
         accept: `Proposer ${sender} asks all acceptors to accept “${text}” in slot ${fields?.slot}.`,
-        accepted: `Each acceptor records it, and tells proposer ${receiver}. With a majority it is chosen.`,
+        accepted: `Acceptors record it, and tell proposer ${receiver}. With a majority it is chosen.`,
         refused: `Acceptor ${sender} refuses proposer ${receiver}: it has ${text}.`,
         forward: `Node ${sender} passes “${text}” to proposer ${receiver}, which leads.`,
         read_query: `Node ${sender} wants to read. It asks proposer ${receiver} for the newest slot.`,
@@ -60,9 +70,9 @@ const protocols = {
     title: "Raft",
     idea: "one leads, a majority follows",
     program: () => "phase5_sim",
-    roles: { leader: "leader", candidate: "candidate", pre_candidate: "candidate", follower: "" },
+    roles: { leader: "leader", deposed: "old leader", candidate: "candidate", pre_candidate: "candidate", follower: "" },
     parts: {},
-    idle: (leader) => (leader ? `Node ${leader} leads, and sends heartbeats.` : "Nobody leads."),
+    leaderIn: { append_entries: "from", forward: "to", read_grant: "from" },
     sentence({ from, to, name, text, fields }) {
       if (fields?.pre) {
         return {
@@ -75,7 +85,7 @@ const protocols = {
         vote: text === "yes" ? `${from} votes for ${to}.` : `${from} does not vote for ${to}.`,
         append_entries: `${from}, the leader, sends “${text}” to all logs.`,
         appended: text.startsWith("has")
-          ? `Each node writes it to its disk, and tells ${to}. A majority is enough.`
+          ? `Followers write it to their disks, and tell ${to}. A majority is enough.`
           : `${from} lacks an earlier entry. The leader will send it.`,
         forward: `${from} passes “${text}” to the leader, ${to}.`,
         forward_reply: `${from} answers ${to}. Once the write is committed, ${to} applies it and tells the client.`,
@@ -93,13 +103,49 @@ function rolesEndedBy(role, protocol, setup) {
   if (role === "all") {
     return Object.keys(protocols[protocol].parts);
   }
-  return role === "learner" && setup.paxos.includes("--acceptor") ? ["acceptor", role] : [role];
+  return role === "learner" && isDiskless(setup) ? ["acceptor", role] : [role];
 }
 
 /** What the last message means. `from` and `to` become “Node 3”; `sender` and `receiver` are their numbers. */
 function sentenceOf(protocol, message) {
   const named = { ...message, sender: message.from, receiver: message.to, from: `Node ${message.from}`, to: `node ${message.to}` };
   return protocols[protocol].sentence(named) ?? "";
+}
+
+const oldNews = 150_000; // microseconds
+
+/** The sentence above a picture: the last step, until nothing has happened for a while. */
+function captionOf(session, protocol, t) {
+  const { recording } = session.runs[protocol];
+  const last = recording.lastTalk(t);
+  const waits = operationsAt(session, recording, t).some(({ answer }) => !answer);
+  if (last && (waits || t - last.t < oldNews) && isStillTrue(session, protocol, last, t)) {
+    return sentenceOf(protocol, last);
+  }
+  if (protocol === "2pc") {
+    const isInDoubt = recording.statesAt(t).some(({ locks = [] }) => locks.some(({ promised }) => promised));
+    return isInDoubt ? "Nodes with a lock wait for the decision." : waits ? "The client waits for an answer." : "The nodes wait for the client.";
+  }
+  const leader = session.leaderAt(protocol, t);
+  if (!leader) {
+    return protocol === "paxos" ? "No proposer leads." : "Nobody leads.";
+  }
+  const does = session.faultOn(protocol, leader, "pause", t) ? "led, but it is paused" : "leads, and sends heartbeats";
+  return `${protocol === "paxos" ? "Proposer" : "Node"} ${leader} ${does}.`;
+}
+
+/** Whether the nodes in a message's sentence still run, and the one that it calls the leader still leads. */
+function isStillTrue(session, protocol, message, t) {
+  const { recording } = session.runs[protocol];
+  const runs = (node) => recording.state(node, t)?.up && !recording.hasDiedSince(node, message.t, t) && !session.faultOn(protocol, node, "pause", t);
+  const namesReceiver = sentenceOf(protocol, message) !== sentenceOf(protocol, { ...message, to: 0 });
+  const leader = message[protocols[protocol].leaderIn[message.name]];
+  return runs(message.from) && (!namesReceiver || runs(message.to)) && (!leader || leader === session.leaderAt(protocol, t));
+}
+
+/** A node's `role`, or "deposed" if it wrongly believes that it leads. `leader` is the real one. */
+function shownRole({ node, role }, leader) {
+  return role === "leader" && node !== leader ? "deposed" : role;
 }
 
 /** What stands beside a message on its way. */

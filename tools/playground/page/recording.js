@@ -42,6 +42,8 @@ class Recording {
     this.flightMax = lostFlight;
     this.states = Array.from({ length: nodes }, () => []);
     this.disks = Array.from({ length: nodes }, () => []);
+    this.unsynced = Array.from({ length: nodes }, () => []); // { written, log }: each open write, and the log before it
+    this.erased = Array.from({ length: nodes }, () => []); // { t }: a fault has taken the disk's contents
     this.timers = Array.from({ length: nodes }, () => []);
     this.kills = Array.from({ length: nodes }, () => []); // { t, roles }: the roles that were killed, and have not restarted
     this.lines = []; // of the log
@@ -61,12 +63,9 @@ class Recording {
           this.talk.push(event);
         }
       } else if (event.e === "node") {
-        this.states[event.state.node - 1].push(event);
-        if (!event.state.up) {
-          this.kills[event.state.node - 1].push({ t: event.t, roles: [] }); // the next process starts all its roles
-        }
+        this.addState(event);
       } else if (event.e === "disk") {
-        this.disks[event.node - 1].push(event);
+        this.addDisk(event);
       } else if (event.e === "timer") {
         this.timers[event.node - 1].push(event);
       } else if (event.e === "fault" || event.e === "cut") {
@@ -81,6 +80,24 @@ class Recording {
     }
   }
 
+  addState(event) {
+    const { node, up } = event.state;
+    if (!up) {
+      event.keptLog = this.unsynced[node - 1][0]?.log ?? this.logOf(node, event.t);
+      this.unsynced[node - 1] = [];
+      this.kills[node - 1].push({ t: event.t, roles: [] }); // the next process starts all its roles
+    }
+    this.states[node - 1].push(event);
+  }
+
+  addDisk(event) {
+    const { t, node, written, synced } = event;
+    const open = this.unsynced[node - 1];
+    open.push({ written, log: this.logOf(node, t - 1) });
+    open.splice(0, open.findLastIndex((write) => write.written <= synced) + 1);
+    this.disks[node - 1].push(event);
+  }
+
   isNews({ t, from, to, name, text }) {
     const words = `${from} ${to} ${name} ${text}`;
     const before = this.said.get(words) ?? -Infinity;
@@ -90,14 +107,16 @@ class Recording {
 
   hear(line) {
     this.lines.push(line);
-    const fields = line.node === 0 || line.text.startsWith("event=role_") ? fieldsOf(line) : {};
+    const fields = line.node === 0 || /^event=(role|disk)_/.test(line.text) ? fieldsOf(line) : {};
     if (fields.event === "answered") {
       this.answers.set(fields.op, { t: line.t, result: fields.result, value: fields.value, us: Number(fields.us) });
     } else if (fields.event === "role_died" || fields.event === "role_born") {
       const others = this.killedRoles(line.node, line.t).filter((role) => role !== fields.role);
       this.kills[line.node - 1].push({ t: line.t, roles: fields.event === "role_died" ? [...others, fields.role] : others });
-    } else if (fields.event === "fault_skipped" && fields.on) {
-      this.faults.pop(); // it has just begun, at a node without that role
+    } else if (fields.event === "disk_wiped" || fields.event === "disk_older") {
+      this.erased[line.node - 1].push(line);
+    } else if (fields.event === "fault_skipped" && fields.on && !["cut", "partition", "slow"].includes(fields.fault)) {
+      this.faults.pop(); // it has just begun, at a node without that role. A skipped fault of links never begins
     }
   }
 
@@ -146,6 +165,25 @@ class Recording {
   /** Of all nodes; an empty object before a node's first step. */
   statesAt(t) {
     return this.states.map((_, i) => this.state(i + 1, t) ?? notStarted);
+  }
+
+  /** The newest entries of a node's log. A dead node has those that had reached its disk. */
+  logOf(number, t) {
+    const list = this.states[number - 1];
+    const event = list[placeAt(list, t)];
+    return this.isErased(number, t) ? [] : event?.keptLog ?? event?.state.log ?? [];
+  }
+
+  /** Whether the node is dead, and a fault has taken its disk's contents too. */
+  isErased(number, t) {
+    const [state, erased] = [this.states, this.erased].map((lists) => lists[number - 1][placeAt(lists[number - 1], t)]);
+    return state?.state.up === false && erased?.t >= state.t;
+  }
+
+  /** Whether the node or one of its roles has died, or a role has restarted, between `from` and `t`. */
+  hasDiedSince(number, from, t) {
+    const list = this.kills[number - 1];
+    return list[placeAt(list, t)]?.t >= from;
   }
 
   disk(number, t) {

@@ -180,6 +180,21 @@ class Session {
     return broken && broken.t <= this.shown ? broken : undefined;
   }
 
+  /** The node that leads at `t`, or 0. Another may believe that it leads, because it has not heard of a higher term or ballot. */
+  leaderAt(name, t = this.shown) {
+    const states = this.runs[name].recording.statesAt(t);
+    const claims = states.map(({ role, ballot, epoch }) => (role !== "leader" ? undefined : ballot ? `ballot ${ballot}` : epoch));
+    const above = (epochs, claim) => epochs.filter((epoch) => epoch && epochOrder.compare(epoch, claim) > 0).length;
+    const epochs = states.map(({ epoch }) => epoch);
+    return claims.findIndex((claim) => claim && above(claims, claim) === 0 && 2 * above(epochs, claim) <= states.length) + 1;
+  }
+
+  /** The log that the pictures show of a node. Without a disk, a dead node has none. */
+  logOf(name, node, t = this.shown) {
+    const { recording } = this.runs[name];
+    return name === "paxos" && isDiskless(this.setup) && !recording.state(node, t)?.up ? [] : recording.logOf(node, t);
+  }
+
   /** The faults that last in one protocol at `t`. Each has the node that it struck: `leader` may be another in each. */
   faultsAt(name, t = this.shown) {
     const faults = this.actions.filter((action) => !isOperation(action));
@@ -224,6 +239,7 @@ class Session {
   }
 }
 
+const epochOrder = new Intl.Collator("en", { numeric: true }); // of "term 10", and of "ballot 10.1.1"
 const branchesMax = 20;
 const messagesMax = 100_000; // of one protocol: about 100 MB in the browser
 const workMax = 4; // milliseconds a frame

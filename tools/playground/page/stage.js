@@ -6,6 +6,7 @@ const ring = { x: 138, y: 112 };
 const nodeRadius = 34;
 const timerRing = "M0 -31a31 31 0 0 1 0 62a31 31 0 0 1 0 -62"; // within the node, clockwise from the top
 const underNode = 34; // its log and store
+const noBallot = "0.0.0";
 const entriesDrawnMax = 6;
 const tagPlaces = [29, -31, 6]; // of a node's dead roles, below its centre: on the lower rim, the upper rim, in the middle
 
@@ -22,6 +23,7 @@ class Stage {
     this.linkLayer = draw(svg, "g");
     this.askLayer = draw(svg, "g");
     this.nodeLayer = draw(svg, "g");
+    this.healLayer = draw(svg, "g");
     this.messageLayer = draw(svg, "g", { class: "messages" });
     this.links = this.drawLinks(onLink);
     const client = draw(this.askLayer, "g", { class: "client" });
@@ -47,7 +49,10 @@ class Stage {
         const cross = { x: one.x + (other.x - one.x) * part, y: one.y + (other.y - one.y) * part };
         draw(group, "path", { class: "cut", d: `M${cross.x - 6} ${cross.y - 6}l12 12m0-12l-12 12` });
         onPress(group, () => onLink(...ends));
-        links.push({ ends, group });
+        // Other links and a node's store may cover the cross, so its clicks go to a circle above them.
+        const heal = draw(this.healLayer, "circle", { class: "heal", cx: cross.x, cy: cross.y, r: 10 });
+        heal.addEventListener("click", () => onLink(...ends));
+        links.push({ ends, group, heal });
       }),
     );
     return links;
@@ -81,6 +86,7 @@ class Stage {
     const { recording } = session.runs[this.protocol];
     const operations = operationsAt(session, recording, t);
     const key = operations.length > 0 ? readOperation(operations.at(-1).what).key : undefined;
+    const leader = session.leaderAt(this.protocol, t);
     recording.statesAt(t).forEach((state, i) => {
       const node = this.nodes[i];
       const trouble = troubleOf(session, this.protocol, i + 1, state);
@@ -89,20 +95,23 @@ class Stage {
         node.timeLeft = timeLeft;
         node.timer.setAttribute("stroke-dasharray", `${timeLeft} 1`);
       }
-      const sign = `${trouble.mark} ${trouble.dead}`;
+      const [role, log] = [shownRole(state, leader), session.logOf(this.protocol, i + 1, t)];
+      const sign = `${trouble.mark} ${trouble.dead} ${role} ${log.length}`;
       if (node.state !== state || node.sign !== sign || node.key !== key) {
         Object.assign(node, { state, sign, key });
-        this.showNode(node, state, trouble, key);
+        this.showNode(node, { ...state, role, log }, trouble, key);
       }
     });
-    for (const { ends, group } of this.links) {
-      group.classList.toggle("is-cut", session.isCut(this.protocol, ...ends));
+    for (const { ends, group, heal } of this.links) {
+      const isCut = session.isCut(this.protocol, ...ends);
+      group.classList.toggle("is-cut", isCut);
+      heal.classList.toggle("is-absent", !isCut);
     }
     this.showMessages(recording.underWay(t), recording.cuts.filter((cut) => lasts(cut, t)), t);
     this.showAsks(operations);
   }
 
-  /** Of the store, what stands under `key`; if nothing does, under the last one. */
+  /** Of the store, what stands under `key`; if nothing does, under the last one. A dead node has no store, and shows its open entry. */
   showNode(node, state, trouble, key) {
     const isDown = state.up === false;
     const [role = "", ballot = ""] = isDown ? ["down"] : state.silent ? ["no vote"] : labelsOf(this.protocol, state);
@@ -113,12 +122,13 @@ class Stage {
     node.ballot.textContent = ballot;
     this.showDeadRoles(node, trouble.dead);
     node.mark.setAttribute("d", trouble.mark);
-    const entries = (!isDown && state.log ? state.log : []).slice(-entriesDrawnMax);
+    const entries = state.log.slice(-entriesDrawnMax);
     this.showLog(node, entries);
     const values = Object.entries(state.store ?? {});
     const value = values.find(([name]) => name === key) ?? values.at(-1);
     node.store.setAttribute("y", nodeRadius + (entries.length > 0 ? 27 : 16));
-    node.store.textContent = value ? shortened(value.join(" = ")) : "";
+    const open = isDown && entries.at(-1)?.chosen === false ? `log: ${entries.at(-1).text}` : "";
+    node.store.textContent = shortened(value?.join(" = ") ?? open);
   }
 
   /** A tag for each, and their names for a screen reader. */
@@ -220,8 +230,9 @@ function labelsOf(protocol, { role, epoch, ballot, running = [] }) {
   if (protocol !== "paxos") {
     return [protocols[protocol].roles[role] || epoch];
   }
-  if (role === "leader" || role === "preparing") {
-    return ["proposer", ballot];
+  // A proposer that waits still matters at a node without an acceptor.
+  if (role && (role !== "waiting" || !running.includes("acceptor"))) {
+    return ["proposer", ballot === noBallot ? "" : ballot];
   }
   return epoch ? ["acceptor", epoch.replace("ballot ", "")] : running.slice(-1);
 }

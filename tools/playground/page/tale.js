@@ -82,6 +82,14 @@ function fillTale({ title, place = "", text, task, button, act }) {
   main.onclick = act;
 }
 
+/** Scrolls the story's text to the top if a small window hides that text, the picture or the answers. */
+function scrollToTale() {
+  const boxOf = (/** @type {string} */ selector) => /** @type {Element} */ (document.querySelector(selector)).getBoundingClientRect();
+  if (boxOf("#tale").top < 0 || boxOf(".answers").bottom > Math.min(innerHeight, boxOf("#dock").top)) {
+    inTale("").scrollIntoView({ block: "start" });
+  }
+}
+
 /** For a new visitor, in the place of a story. */
 class Invitation {
   /** @param {Page} page */
@@ -118,6 +126,7 @@ class Tale {
     this.part = 0;
     this.isLeft = false; // the visitor has changed the run
     this.tell();
+    scrollToTale();
   }
 
   /** Up to where the run may play by itself, in microseconds. */
@@ -150,7 +159,7 @@ class Tale {
       return this.watch(Number(this.page.session.shown));
     }
     this.page.playing = true;
-    byId("stages")?.scrollIntoView({ block: "nearest", behavior: "smooth" }); // a phone may show the text alone
+    scrollToTale();
   }
 
   /**

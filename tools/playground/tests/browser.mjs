@@ -108,9 +108,26 @@ export class Browser {
       const { x, y, width, height } = found.getBoundingClientRect();
       return { x: x + width / 2, y: y + height / 2 };
     })()`);
+    await this.clickAt(x, y);
+  }
+
+  async clickAt(x, y) {
     for (const type of ["mousePressed", "mouseReleased"]) {
       await this.send("Input.dispatchMouseEvent", { type, x, y, button: "left", clickCount: 1 });
     }
+  }
+
+  /** Chooses the option with this text. */
+  choose(selector, text) {
+    return this.value(`(() => {
+      const select = document.querySelector(${JSON.stringify(selector)});
+      select.value = [...select.options].find((option) => option.text === ${JSON.stringify(text)}).value;
+      select.dispatchEvent(new Event("change"));
+    })()`);
+  }
+
+  resize(width, height) {
+    return this.send("Emulation.setDeviceMetricsOverride", { width, height, deviceScaleFactor: 1, mobile: Math.min(width, height) < 500 });
   }
 
   /** Presses and releases Enter or Tab. */

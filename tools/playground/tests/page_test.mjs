@@ -58,6 +58,57 @@ async function assertSameInSimulators(browser) {
   }
 }
 
+const linkTo = (setup, actions, look) => page(`${setup}&${actions.map((action) => `do=${encodeURIComponent(`at ${action}`)}`).join("&")}&look=${look}`);
+const three = "nodes=3&seed=3"; // as for a new visitor
+const textOf = (selector) => `document.querySelector("${selector}").innerText`;
+const boxOf = (selector) => `document.querySelector("${selector}").getBoundingClientRect().toJSON()`;
+const fingerprints = "page.names.map((name) => page.session.runs[name].module.fingerprint())";
+
+/** For each node: the words in its circle, the cells of its row in the table, and the squares of its log. */
+const drawnNodes = `(page.show(), [...document.querySelectorAll(".stage")].slice(-1).flatMap((stage) => [...stage.querySelectorAll(".node")]).map((node, i) => ({
+  look: node.getAttribute("class"),
+  words: [...node.querySelectorAll(".role")].map((text) => text.textContent).join(" ").trim(),
+  cells: [...document.querySelectorAll(".nodes tbody tr")[i]?.cells ?? []].map((cell) => cell.textContent),
+  log: [...node.querySelectorAll("rect:not(.is-absent) title")].map((title) => title.textContent.replace(/^\\d+: /, "")),
+})))`;
+
+/** Clicks Continue twice, without scrolling: the story goes to its next stop. */
+async function continueStory(browser) {
+  await browser.value("page.pace.advance = () => 0");
+  for (const playing of [true, false]) {
+    const { x, y, width, height } = await browser.value(`page.show(), ${boxOf("#tale .main")}`);
+    await browser.clickAt(x + width / 2, y + height / 2);
+    await browser.until(`page.playing === ${playing}`);
+  }
+  await browser.value("page.show()");
+}
+
+/** The roles that a story's text gives to nodes: [role, number]. */
+function rolesNamedIn(text) {
+  const numbered = [...text.matchAll(/(proposer|acceptor|learner)s? (\d(?:(?:, | and )\d)*)/gi)];
+  const phrases = { leader: /node (\d) (?:leads|wins)|elected node (\d)/gi, down: /node (\d) (?:dies|is dead)/gi, coordinator: /For this key it is node (\d)/g };
+  return [
+    ...numbered.flatMap(([, role, numbers]) => numbers.match(/\d/g).map((number) => [role.toLowerCase(), Number(number)])),
+    ...Object.entries(phrases).flatMap(([role, phrase]) => [...text.matchAll(phrase)].map(([, one, other]) => [role, Number(one ?? other)])),
+  ];
+}
+
+function isDrawnAs(role, { look, words, cells }) {
+  const inPaxos = { proposer: /^proposer [1-9]/.test(words), acceptor: /^promised/.test(cells[2]), learner: cells[5] !== "down" };
+  return inPaxos[role] ?? look.includes(`is-${role}`);
+}
+
+/** The elements whose middle, upper edge or lower edge is covered or outside the window. */
+const hiddenOf = (...selectors) => `${JSON.stringify(selectors)}.filter((selector) => {
+  const found = document.querySelector(selector);
+  const { left, right, top, bottom } = found.getBoundingClientRect();
+  return ![top + 2, (top + bottom) / 2, bottom - 2].every((y) => found.contains(document.elementFromPoint((left + right) / 2, y)));
+})`;
+
+async function assertInView(browser, selectors, where) {
+  assert.deepEqual(await browser.value(hiddenOf(...selectors)), [], `hidden: ${where}`);
+}
+
 const tests = {
   async "the page has less than 2 MB, and shows the nodes of all three protocols"(browser) {
     assert.ok(statSync(file).size < 2_000_000);
@@ -119,10 +170,9 @@ const tests = {
       assert.deepEqual(await deadRoles(browser, protocol, 2), [[], "node 2"]);
     }
     assert.equal(await browser.value("document.getElementById('trouble').hidden"), true);
-    const prints = "page.names.map((name) => page.session.runs[name].module.fingerprint())";
-    const before = await browser.value(prints);
+    const before = await browser.value(fingerprints);
     await browser.go(await browser.value("page.link"));
-    assert.deepEqual(await browser.value(prints), before);
+    assert.deepEqual(await browser.value(fingerprints), before);
     await assertSameInSimulators(browser);
   },
 
@@ -247,7 +297,7 @@ const tests = {
   async "every story is told to its end, and comes out as it says"(browser) {
     const ends = {
       "Raft: three nodes": { raft: [] },
-      "An ordinary write": { "2pc": ["gave up", "It may have happened or not.", "done"], paxos: ["done", "done"], raft: ["done", "done"] },
+      "An ordinary write": { "2pc": ["gave up", "All must promise, and node 3 cannot. It may have happened or not.", "done"], paxos: ["done", "done"], raft: ["done", "done"] },
       "Two-phase commit: the coordinator": { "2pc": ["nothing there", "done"] },
       "Paxos: a node dies": { paxos: ["“red”", "done", "done"] },
       "Paxos: two proposers": { paxos: ["done", "done", "nothing there"] },
@@ -332,6 +382,231 @@ const tests = {
     assert.ok(drawn > 0);
     assert.equal(await browser.value(`${play}, ${shapes}`), drawn);
     assert.equal(await browser.value("document.querySelectorAll('.is-broken').length"), 0);
+  },
+
+  async "the duel shows each proposer's ballot at its stops"(browser) {
+    await browser.go(page("story=duel"));
+    const shown = [];
+    for (let stop = 2; stop <= 4; stop++) {
+      await continueStory(browser);
+      const nodes = await browser.value(drawnNodes);
+      shown.push([nodes[0], nodes[4]].map(({ words, cells }) => `${words}: ${cells[1].replace(/ballot.*/, "")}`));
+    }
+    assert.deepEqual(shown, [
+      ["proposer 3.1.1: prepares", "proposer 3.5.1: prepares"],
+      ["proposer 4.1.1: prepares", "proposer 3.5.1: old leader"],
+      ["proposer 8.1.1: gave up", "proposer 9.5.1: prepares"],
+    ]);
+  },
+
+  async "in every story the picture shows the roles that a sentence names, and the caption names no dead node"(browser) {
+    let compared = 0;
+    for (const [i, { name, parts }] of (await browser.value("stories")).entries()) {
+      const times = await browser.value(`page.tell(stories[${i}]), [page.tale.from, ...page.tale.stops]`);
+      for (const [part, [, text]] of parts.entries()) {
+        const frames = await browser.value(`page.session.runs[page.names.at(-1)].recording.states.flat().map(({ t }) => t)
+          .filter((t) => t > ${times[part]} && t < ${times[part + 1]}).concat(${times[part]}, ${times[part + 1]})
+          .map((t) => (page.session.goTo(t), { nodes: ${drawnNodes}, caption: [...document.querySelectorAll(".news")].at(-1).textContent }))`);
+        for (const [role, number] of rolesNamedIn(text)) {
+          compared++;
+          assert.ok(frames.some(({ nodes }) => isDrawnAs(role, nodes[number - 1])), `${name}, part ${part + 1}: ${role} ${number}`);
+        }
+        for (const { nodes, caption } of frames) {
+          const named = [...caption.matchAll(/(?:node|proposer|acceptor|learner) (\d)/gi)].map(([, number]) => nodes[number - 1]);
+          assert.ok(named.every(({ words }) => words !== "down"), `${name}, part ${part + 1}: ${caption}`);
+        }
+      }
+    }
+    assert.ok(compared > 30, String(compared));
+  },
+
+  async "a proposer that was cut off follows the leader again"(browser) {
+    await browser.go(linkTo(`${three}&show=paxos`, ["800ms for 1s cut 1 3", "801ms for 1s cut 2 3", "810ms ask 3 put colour blue"], "4s"));
+    const [leader, , healed] = await browser.value(drawnNodes);
+    assert.deepEqual([healed.words, healed.cells[1]], [leader.words.replace("proposer", "acceptor"), "does not lead"]);
+    assert.doesNotMatch(healed.look, /preparing/);
+  },
+
+  async "the caption and the picture name the real leader while the old one is paused"(browser) {
+    for (const [show, name] of [["paxos", "Proposer"], ["raft", "Node"]]) {
+      for (const seed of [2, 3, 4]) {
+        await browser.go(linkTo(`nodes=3&seed=${seed}&show=${show}`, ["1200ms pause leader"], "1190ms"));
+        const leaders = async (milliseconds) => (await browser.value(`${goTo(milliseconds)}, ${drawnNodes}`)).flatMap(({ look }, i) => (look.includes("is-leader") ? [i + 1] : []));
+        const [old] = await leaders(1210);
+        assert.equal(await browser.value(textOf(".news")), `${name} ${old} led, but it is paused.`);
+        const [next, ...others] = await leaders(3000);
+        assert.deepEqual([next === old, others], [false, []]);
+        assert.equal(await browser.value(textOf(".news")), `${name} ${next} leads, and sends heartbeats.`);
+      }
+    }
+  },
+
+  async "the reason why an operation waits stays in view after it has failed"(browser) {
+    const cases = [
+      ["2pc", "crash 3", 1, "All must promise, and node 3 cannot."],
+      ["2pc", "cut 1 2", 1, "Node 1 cannot reach node 2, which decides about this key."],
+      ["2pc", "for 1750ms cut 1 2", 1, "Node 1 cannot reach node 2, which decides about this key."],
+      ["2pc", "cut 1 2", 3, "All must promise, and node 1 cannot reach node 2."],
+      ["paxos", "cut 1 2", 2, "Node 2 cannot reach proposer 1, which leads."],
+      ["raft", "cut 1 3", 1, "Node 1 cannot reach node 3, which leads."],
+    ];
+    await browser.resize(1366, 657);
+    for (const [protocol, fault, node, reason] of cases) {
+      await browser.go(linkTo(three, [`800ms ${fault}`, `810ms ask ${node} put colour blue`], "1500ms"));
+      assert.equal((await browser.value(`page.show(), ${answersOf(protocol)}`))[1], reason);
+      assert.deepEqual(await browser.value(`${goTo(3500)}, ${answersOf(protocol)}`), ["gave up", `${reason} It may have happened or not.`]);
+      await assertInView(browser, [`#stage-${protocol} .answers li:nth-child(2)`], fault);
+    }
+  },
+
+  async "a link that is copied in the past has the later actions too"(browser) {
+    await browser.value(`page.act("ask 1 put colour blue"), ${goTo(900)}, page.toggle("crash 2"), ${goTo(1000)}, page.act("ask 1 put colour red"), ${goTo(1200)}`);
+    await browser.value(`page.toggle("crash 2"), ${goTo(1500)}`);
+    const before = await browser.value(fingerprints);
+    await browser.value(`document.getElementById("slider").value = 500000, document.getElementById("slider").dispatchEvent(new Event("input"))`);
+    await browser.click("#share summary");
+    await browser.click("#copy");
+    await browser.go(await browser.value("location.href"));
+    assert.deepEqual(await browser.value(`page.show(), [page.session.shown, document.getElementById("slider").max]`), [500_000, "1200001"]);
+    assert.deepEqual(await browser.value(`${goTo(1500)}, ${fingerprints}`), before);
+  },
+
+  async "the address follows the chosen tab and branch"(browser) {
+    await browser.value(`${goTo(900)}, page.act("crash 1"), ${goTo(800)}, page.act("crash 2"), page.playing = false, page.show()`);
+    await browser.choose("#branch", "first run");
+    assert.match(await browser.value("location.hash"), /crash\+1/);
+    await browser.click("#show [value=raft]");
+    assert.match(await browser.value("location.hash"), /show=raft/);
+  },
+
+  async "crash vectors survive the same faults that break the story without a disk"(browser) {
+    await browser.go(page("story=no-disk&look=1200ms"));
+    const faults = await browser.value("page.session.timedActions.map(({ what }) => what)");
+    await browser.choose("#paxos", "no disk, crash vectors");
+    assert.ok(await browser.value("page.playing && page.session.shown < page.session.timedActions[0].at"));
+    assert.deepEqual(await browser.value(`${goTo(1200)}, page.session.timedActions.map(({ what }) => what)`), faults);
+    assert.deepEqual(await browser.value(`[${answersOf("paxos")}, ${textOf("#rules")}]`), [["done", "done"], "✓ no rule is broken"]);
+    await browser.choose("#paxos", "no disk, no leader: unsafe");
+    assert.match(await browser.value(`${goTo(1200)}, ${textOf("#rules")}`), /a rule is broken$/);
+  },
+
+  async "an action that is ignored says why"(browser) {
+    await browser.go(page("story=no-disk&look=1200ms"));
+    const link = await browser.value("page.link");
+    await browser.click("button[value=put]");
+    assert.match(await browser.value(textOf("#trouble")), /^A rule is broken, so this run has ended/);
+    assert.equal(await browser.value("page.link"), link);
+    await browser.click("#show [value=all]");
+    await browser.click("button[value=put]");
+    assert.match(await browser.value(textOf("#trouble")), /^Paxos ignores this action/);
+    await browser.value("Object.defineProperty(page.session, 'last', { value: page.session.shown }), page.playing = false");
+    await browser.click("button[value=put]");
+    assert.match(await browser.value(textOf("#trouble")), /^This run is at its end, and takes no more actions/);
+  },
+
+  async "in figure 8 the dead node's red entry stays visible until it is replaced"(browser) {
+    await browser.go(page("story=figure-8"));
+    const hasRed = [];
+    for (let stop = 2; stop <= 8; stop++) {
+      await continueStory(browser);
+      const { log, cells } = (await browser.value(drawnNodes))[4];
+      assert.equal(cells[2].includes("colour = red"), log.includes("colour = red"));
+      assert.equal((await browser.value(storesOf("raft")))[4] === "log: colour = red", log.includes("colour = red"));
+      hasRed.push(log.includes("colour = red"));
+    }
+    assert.deepEqual(hasRed, [false, false, true, true, true, true, false]);
+  },
+
+  async "a dead node's log has only what its disk has kept"(browser) {
+    const writes = ["800ms ask 2 put colour blue", "900ms disk 2 slow factor=400", "910ms ask 1 put colour red"];
+    const colours = async (look) => (await browser.value(`${goTo(look)}, ${drawnNodes}`))[1].log.join().match(/blue|red/g) ?? [];
+    for (const show of ["paxos", "raft"]) {
+      await browser.go(linkTo(`${three}&show=${show}`, [...writes, "1s crash 2"], "1s"));
+      assert.deepEqual([(await colours(999)).at(-1), (await colours(1100)).at(-1)], ["red", "blue"], show);
+      await browser.go(linkTo(`${three}&show=${show}`, [...writes, "1s crash 2 disk=wiped"], "1s"));
+      assert.deepEqual(await colours(1100), [], show);
+    }
+    await browser.go(linkTo(`${three}&show=paxos&paxos=--acceptor+diskless`, [writes[0], "1s crash 2"], "1s"));
+    assert.deepEqual(await colours(1100), []);
+  },
+
+  async "in small windows a story's text, picture and button share the screen at every stop"(browser) {
+    for (const [width, height] of [[390, 720], [360, 560], [844, 390], [768, 900], [1366, 657]]) {
+      await browser.resize(width, height);
+      await browser.go(page("story=election"));
+      for (const { name, title, number, parts } of await browser.value("stories")) {
+        await browser.choose("#story", `${number}. ${title}`);
+        for (let stop = 1; stop <= parts.length + 1; stop++) {
+          const button = (await browser.value("document.querySelector('#tale .main').hidden")) ? [] : ["#tale .main"];
+          await browser.value("page.show()");
+          await assertInView(browser, ["#tale p", ...button, ".stage > svg"], `${name}, stop ${stop}, at ${width} × ${height}`);
+          await (stop <= parts.length && continueStory(browser));
+        }
+      }
+    }
+  },
+
+  async "on a phone Put shares the screen with the picture and its answer"(browser) {
+    await browser.resize(390, 720);
+    for (const link of ["story=duel", "story=figure-8", "story=dead-node", `show=2pc&${calm}`]) {
+      await browser.go(page(link));
+      await browser.click("button[value=put]");
+      await browser.value(`${goTo(1500)}, document.getElementById("ask").scrollIntoView({ block: "end" })`);
+      await assertInView(browser, [".stage > svg", ".answers li", "button[value=put]"], link);
+    }
+  },
+
+  async "an error stands at the key's field, covers no control, and can be closed"(browser) {
+    for (const [width, height] of [[1366, 657], [390, 720]]) {
+      await browser.resize(width, height);
+      await browser.go(page(calm));
+      await browser.value(`document.getElementById("key").value = ""`);
+      for (const close of [() => browser.click("#trouble button"), () => browser.send("Input.insertText", { text: "k" })]) {
+        await browser.click("button[value=put]");
+        await assertInView(browser, ["#trouble", "#key", "button[value=put]", "#play", "#slider", "#pace"], width);
+        const [message, field] = await browser.value(`[${boxOf("#trouble")}, ${boxOf("#key")}]`);
+        assert.ok(field.top - message.bottom < 12 && Math.abs(field.left - message.left) < 12, JSON.stringify([message, field]));
+        await close();
+        assert.equal(await browser.value("document.getElementById('trouble').hidden"), true);
+      }
+    }
+  },
+
+  async "the table of the nodes fits its card, with many and long keys"(browser) {
+    const keys = ["colour", "temperature", "neighbourhood", "W".repeat(40)];
+    const writes = keys.map((key, i) => `${800 + 100 * i}ms ask 1 put ${key} ${"deep-blue".repeat(i + 1)}`);
+    for (const show of protocols) {
+      await browser.go(linkTo(`show=${show}`, [...writes, "1300ms crash 3", "1300ms pause leader"], "2500ms"));
+      for (const width of [1280, 1024, 768, 390]) {
+        await browser.resize(width, 800);
+        const [table, card] = await browser.value(`${frame}.then(() => [${boxOf(".nodes")}, document.querySelector(".nodes").closest(".stage, #below").getBoundingClientRect().toJSON()])`);
+        assert.ok(table.width > 0 && table.right < card.right && card.right <= width, `${show} at ${width}: ${table.right}, ${card.right}`);
+      }
+    }
+  },
+
+  async "a click on a cut's cross heals that link, whatever is drawn over it"(browser) {
+    for (const nodes of [3, 4, 5, 6, 7]) {
+      const numbers = Array.from({ length: nodes }, (_, i) => i + 1);
+      const cuts = numbers.flatMap((one) => numbers.slice(one).map((other) => `cut ${one} ${other}`));
+      const asks = numbers.map((node) => `910ms ask ${node} put colour red`);
+      await browser.go(linkTo(`show=raft&nodes=${nodes}`, ["800ms ask 1 put temperature very-warm-indeed", ...cuts.map((cut) => `900ms ${cut}`), ...asks], "1s"));
+      await browser.value("page.pace.advance = () => 0, page.show()");
+      assert.equal(await browser.value("document.querySelectorAll('line.ask').length"), nodes);
+      for (const [i, cut] of cuts.entries()) {
+        await browser.click(`.link:nth-child(${i + 1}) .cut`);
+        assert.deepEqual(await browser.value(`page.show(), page.session.faultsAt("raft").map(({ what }) => what)`), cuts.slice(i + 1), `${nodes} nodes, ${cut}`);
+      }
+    }
+  },
+
+  async "the client's moving line takes no clicks"(browser) {
+    await browser.go(linkTo(`${three}&show=2pc`, ["800ms cut 2 3", "810ms ask 1 put colour blue"], "1s"));
+    const hits = `(page.show(), Array.from({ length: 50 }, (_, i) => {
+      const { x, y, width, height } = ${boxOf("line.ask")};
+      return document.elementFromPoint(x + width / 2, y + (height * i) / 50).matches("line.ask");
+    }))`;
+    assert.ok(!(await browser.value(hits)).includes(true));
   },
 
   async "on a phone nothing is wider than the screen"(browser) {

@@ -169,6 +169,11 @@ const tests = {
     assert.equal(session.has("kill acceptor of 2"), false);
   },
 
+  "a cut that selects no link leaves the other faults as they are"() {
+    const session = throughLink(five, ["at 800ms for 100ms pause 2", "at 810ms cut 3 3"].map(readAction), 1_000_000);
+    assert.deepEqual([850_000, 950_000].map((t) => session.faultOn("raft", 2, "pause", t)), ["pause 2", undefined]);
+  },
+
   "a line means the same to the page as to the simulator"() {
     const what = (line) => readAction(line)?.what;
     assert.equal(what(" at\t1s  crash  2\r # a comment"), "crash 2");
