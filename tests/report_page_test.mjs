@@ -162,6 +162,32 @@ const tests = {
     assert.equal(await browser.value(unreachable), 0);
   },
 
+  async "a legend's swatches are no tab stops, and have no label"(browser) {
+    const swatches = await browser.value(`[...document.querySelectorAll(".legend svg")].map((each) =>
+      [each.hasAttribute("tabindex"), each.getAttribute("aria-label"), each.getAttribute("aria-hidden")])`);
+    assert.deepEqual(swatches, Array(6).fill([false, null, "true"]));
+  },
+
+  async "choosing a step or a slow operation moves no diagram, and its text is on the screen"(browser) {
+    for (const [width, height] of [[1280, 720], [390, 720]]) {
+      await browser.send("Emulation.setDeviceMetricsOverride", { width, height, deviceScaleFactor: 1, mobile: false });
+      await browser.go(address);
+      await browser.value("new Promise(requestAnimationFrame)");
+      for (const [selector, key, told] of [["#space", "ArrowDown", "#step"], ["#ways svg", "ArrowDown", "#ways .chosen"],
+        ["#latency", "ArrowRight", "#words"]]) {
+        const top = (of) => browser.value(`document.querySelector("${of}").getBoundingClientRect().top`);
+        await browser.value(`(() => { const diagram = document.querySelector("${selector}");
+          diagram.focus(); diagram.scrollIntoView({ block: "center" }); })()`);
+        const before = await top(selector);
+        for (let i = 0; i < 4; i++) {
+          await press(browser, key);
+          assert.equal(await top(selector), before, `${selector} at ${width} px`);
+        }
+        assert.ok(await top(told) > 0 && await top(told) < height, `${told} at ${width} px`);
+      }
+    }
+  },
+
   async "phases and states differ in more than their colours"(browser) {
     const shapes = (id) => `new Set([...document.querySelectorAll("#${id} path")].map((path) =>
       path.style.strokeDasharray + path.getAttribute("d") + path.getAttribute("stroke-width"))).size`;

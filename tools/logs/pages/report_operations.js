@@ -21,17 +21,16 @@ function tellWhy(id, words, command) {
  */
 function newSvg() {
   const svg = /** @type {SVGSVGElement} */ (byId("space", SVGSVGElement).cloneNode());
-  svg.removeAttribute("id");
+  svg.getAttributeNames().forEach(name => svg.removeAttribute(name));
   return svg;
 }
 
 function drawChosenOperation() {
   const chosen = closeUps[Number(byId("op", HTMLSelectElement).value)];
   if (!chosen) return;
-  /** @param {string} words */
-  const tell = words => tellWhy("step", words, chosen.data.command);
-  drawSpaceTime(byId("space", SVGSVGElement), chosen.data, tell);
-  tell(chosen.data.words);
+  tellWhy("why", chosen.data.words, chosen.data.command);
+  byId("step", HTMLElement).replaceChildren();
+  drawSpaceTime(byId("space", SVGSVGElement), chosen.data, words => tellWhy("step", words));
   byId("detail-source", HTMLElement).textContent = sourceText([chosen.data]);
 }
 
@@ -58,9 +57,12 @@ function drawWrites() {
   byId("ways", HTMLElement).replaceChildren(...writes.map(({ run, data }) => {
     const box = make("div"), words = make("p", undefined, "soft"), diagram = newSvg();
     words.id = "way-" + run.name;
-    box.append(make("b", run.name), words, diagram);
+    const step = make("p", undefined, "words chosen");
+    step.id = "step-" + run.name;
+    step.setAttribute("aria-live", "polite");
+    box.append(make("b", run.name), words, diagram, step);
     requestAnimationFrame(() => tellWhy(words.id, data.words));
-    drawSpaceTime(diagram, untilAnswered(data), text => tellWhy(words.id, text));
+    drawSpaceTime(diagram, untilAnswered(data), text => tellWhy(step.id, text));
     return box;
   }));
 }

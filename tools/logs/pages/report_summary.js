@@ -64,6 +64,7 @@ function addToLegend(id, text, [color, top, height], dash) {
   const line = addToSvg(icon, "path", { d, "stroke-width": height });
   line.style.stroke = color;
   line.style.strokeDasharray = dash.join(" ") || "none";
+  icon.setAttribute("aria-hidden", "true");
   icon.setAttribute("width", "26");
   icon.setAttribute("height", "22");
   item.append(icon, text);

@@ -5,9 +5,9 @@ const data = JSON.parse(byId("data", HTMLElement).textContent);
 
 /** @param {string} words */
 function tell(words) {
-  byId("words", HTMLElement).textContent = words;
+  byId("step", HTMLElement).textContent = words;
 }
 
 byId("title", HTMLElement).textContent = "The path of " + data.op;
 drawSpaceTime(byId("space", SVGSVGElement), data, tell);
-tell(data.words);
+byId("words", HTMLElement).textContent = data.words;
