@@ -3,14 +3,12 @@ import re
 
 import pytest
 
-from harness.programs import BIN, loses_output, program, run
+from harness.programs import loses_output, program, programs_with_flags, run
 
 SIMULATORS = [f"phase{phase}_sim" for phase in (3, 4, 5)]
-REQUIRED = {"quintet", "tcp_client", "udp_client", "rpc_client", *SIMULATORS,
-            *(f"phase{phase}_server" for phase in range(1, 6))}
-# `tests` has Boost.Test's own flags. A benchmark is a yardstick, and no promise.
-BUILT = {path.name for path in BIN.glob("*") if not re.fullmatch("tests|node_user|library_user|bench_.*", path.name)}
-every_program = pytest.mark.parametrize("name", sorted(REQUIRED | BUILT))
+# `make test` does not build the gateway, so only a deep test has it.
+every_program = pytest.mark.parametrize("name", [*programs_with_flags(),
+                                                 pytest.param("etcd_gateway", marks=pytest.mark.deep)])
 
 
 def refusal_of(box, name, *words):

@@ -3,16 +3,16 @@ import re
 
 import pytest
 
-from harness.programs import BIN, ROOT, program, run
+from harness.programs import ROOT, program, programs_with_flags, run
 
 COLUMNS_MAX = 100
 SUBCOMMANDS = ["run", "lesson", "ctl", "compare", "trace", "check", "judge", "cluster", "bench", "replay", "gateway",
                "watch", "lock", "backup", "restore", "copy"]
-REQUIRED = {"quintet", "tcp_client", "udp_client", "rpc_client", *(f"phase{phase}_sim" for phase in (3, 4, 5)),
-            *(f"phase{phase}_server" for phase in range(1, 6))}
-# `tests` has Boost.Test's own flags, and bench_store has none.
-BUILT = {path.name for path in BIN.glob("*") if path.name not in ("tests", "node_user", "library_user", "bench_store")}
-COMMANDS = sorted(REQUIRED | BUILT) + [f"quintet {name}" for name in SUBCOMMANDS]
+# `make test` builds neither the benchmarks nor the gateway, so only the longer runs have them. bench_store has no flags.
+BENCHMARKS = re.findall(r"quintet_program\((bench_(?!store)\w+)", (ROOT / "cmake/libraries.cmake").read_text())
+COMMANDS = [*programs_with_flags(), *(f"quintet {name}" for name in SUBCOMMANDS),
+            *(pytest.param(name, marks=pytest.mark.ci) for name in BENCHMARKS),
+            pytest.param("etcd_gateway", marks=pytest.mark.deep)]
 FLAGS_WITHOUT_TOPICS_MAX = 12  # with --help and --version
 # For each file or folder that declares flags: the commands that list them, together.
 DECLARED_FOR = {
@@ -98,6 +98,17 @@ def test_bash_completes_the_verbs_of_ctl_and_no_other_word_of_its_help():
     verbs = set(run("bash", "-c", completion + '_quintet_verbs "$0"', program("quintet")).out.split())
     assert verbs == set("add remove replace transfer upgrade raise kill crash pause resume restart partition cut slow "
                         "storm heal status play stop".split())
+
+
+def test_make_test_has_the_same_tests_whatever_is_built(box):
+    def tests_with(folder):
+        files = [ROOT / "tests/e2e" / name for name in ("help_test.py", "flags_test.py")]
+        listed = run(ROOT / "tests/pytest", "--collect-only", "-q", *files, env={"QUINTET_BIN": str(folder)})
+        return [line for line in listed.lines if "::" in line]
+    empty = tests_with(box.folder)
+    box.write("bench_other", "")
+    box.write("left_over", "")
+    assert empty and tests_with(box.folder) == empty
 
 
 def test_make_help_begins_with_a_students_targets_and_fits_24_rows():

@@ -2,6 +2,7 @@
 import dataclasses
 import os
 import pathlib
+import re
 import shlex
 import signal
 import subprocess
@@ -17,6 +18,14 @@ def program(name, folder=BIN):
     path = pathlib.Path(folder, name).absolute()
     assert os.access(path, os.X_OK), f"{path} is not built"
     return path
+
+
+def programs_with_flags():
+    """The names of the programs that `make test` builds and that parse flags. They come from CMake's list, because
+    the contents of BIN depend on what else was built."""
+    declared = re.findall(r"^quintet_program\((\w+) ([^)]*)\)", (ROOT / "cmake/libraries.cmake").read_text(), re.M)
+    return sorted(name for name, rest in declared
+                  if "OPTIONAL" not in rest and not re.fullmatch("node_user|library_user|bench_.*", name))
 
 
 def flag_words(**flags):
