@@ -208,6 +208,16 @@ BOOST_AUTO_TEST_CASE(an_item_that_came_and_expired_since_the_run_is_not_seen) {
   BOOST_TEST(world.talk.ask("GET k\n") == ":1\r\n$1\r\n1\r\n");
 }
 
+BOOST_AUTO_TEST_CASE(a_replay_translates_an_end_in_utc_while_the_stores_time_is_ahead) {
+  constexpr std::uint64_t ahead_ms = 60'000;
+  World world;
+  world.store.store.set_clock([&world] { return StoreTime{world.store.now, ahead_ms}; });
+  const std::uint64_t end_utc_ms = world.store.now + 5000;
+  BOOST_TEST(world.eval("return call('set', 'k', 1, 'pxat', " + std::to_string(end_utc_ms) + ")") ==
+             "+OK\r\n");
+  BOOST_TEST(item_of(world.store.store.get("k").value_or("")).ends_ms == end_utc_ms + ahead_ms);
+}
+
 /// INCRBYFLOAT keeps memcached's flags, and the SET that stands for it does not.
 BOOST_AUTO_TEST_CASE(commands_that_give_other_writes_change_nothing) {
   World world;
