@@ -117,6 +117,26 @@ BOOST_AUTO_TEST_CASE(ruby_and_cpp_errors_of_one_or_two_lines_are_recognized) {
                "terminate called after throwing an instance of 'X' what():  map::at");
 }
 
+BOOST_AUTO_TEST_CASE(a_syntax_error_is_reported_with_its_file_and_line) {
+  const std::string place = "File \"/" + std::string(200, 'a') + "/node.py\", line 3";
+  expect_trace("  " + place + "\n    def f(:\n          ^\nSyntaxError: invalid syntax\n", false, 1,
+               "SyntaxError: invalid syntax\n    " + place);
+  expect_trace(
+      "Traceback (most recent call last):\n  File \"node.py\", line 1, in <module>\n    import "
+      "log\n"
+      "  File \"log.py\", line 2\n    x = 1\nIndentationError: unexpected indent\n",
+      false, 1, "IndentationError: unexpected indent\n    File \"log.py\", line 2");
+  expect_trace(
+      "/a.js:2\nfoo(1 2)\n    ^\n\nSyntaxError: missing ) after argument list\n"
+      "    at wrapSafe (node:internal/modules/cjs/loader:1464:18)\n",
+      false, 5, "SyntaxError: missing ) after argument list\n    /a.js:2");
+  for (const std::string line :
+       {"a.rb:2: syntax error, unexpected *", "A.java:3: error: ';' expected",
+        "./node: line 4: syntax error near unexpected token `)'"}) {
+    expect_trace(line + "\n 1 +* )\n    ^\n", false, 1, line);
+  }
+}
+
 // The program prints the traces of exceptions that it has caught, before and after a thread dies.
 BOOST_AUTO_TEST_CASE(the_trace_of_a_dead_thread_is_not_hidden_by_other_traces) {
   const auto caught = [](const std::string& name) {

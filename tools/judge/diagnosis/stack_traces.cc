@@ -17,6 +17,8 @@ constexpr std::uint64_t lines_between_max = 50;
 /// An exception's message may have several lines, so its first frame may follow up to this many
 /// lines later.
 constexpr std::uint64_t message_lines_max = 30;
+/// Node prints the place of an error, the source line, a marker, an empty line, and the exception.
+constexpr std::uint64_t source_place_lines_max = 4;
 
 bool has_phrase(std::string_view line, Phrases phrases) {
   return std::ranges::any_of(
@@ -68,10 +70,22 @@ bool is_filler_of_trace(std::string_view line) {
                                    "goroutine ", "created by ", "[signal ", "exit status "});
 }
 
+/// Whether the text ends with a line number, as "a.js:3" and "a.sh: line 3" do.
+bool ends_with_line_number(std::string_view text) {
+  const std::string_view before = text.substr(0, text.find_last_not_of("0123456789") + 1);
+  return before.size() < text.size() && (before.ends_with(':') || before.ends_with(" line "));
+}
+
+/// Whether Ruby, a shell or Java refuses a source file in this line, which names the place.
+bool is_syntax_error(std::string_view line) {
+  const std::size_t end = line.find(has_phrase(line, {".java:"}) ? ": error: " : ": syntax error");
+  return end != std::string_view::npos && ends_with_line_number(line.substr(0, end));
+}
+
 /// Whether this line alone says why a program or a thread ends.
 bool is_fatal_line(std::string_view line) {
   const bool is_of_ruby = has_phrase(line, {":in `", ":in '"}) && has_phrase(line, {"': "});
-  return is_of_ruby ||
+  return is_of_ruby || is_syntax_error(line) ||
          begins_with_phrase(line, {"panic: ", "fatal error: ", "Exception in thread \"",
                                    "terminate called ", "libc++abi: ", "FATAL ERROR: ",
                                    "Fatal Python error: ", "Unhandled exception"}) ||
@@ -100,6 +114,10 @@ void StackTraces::read(std::string_view line, std::uint64_t number) {
   awaits_ = ++other_lines_ > lines_between_max ? Awaits::nothing : awaits_;
   last_words_.assign(line);
   last_unindented_.assign(line);
+  if (begins_with_phrase(line, {"/", "file://"}) && ends_with_line_number(line)) {
+    source_place_.assign(line);
+    source_place_line_ = number;
+  }
   if (has_phrase(line, {"Error", "Exception"})) {
     exception_.assign(line);
     exception_line_ = number;
@@ -108,6 +126,12 @@ void StackTraces::read(std::string_view line, std::uint64_t number) {
 
 bool StackTraces::begin_trace(std::string_view line, std::uint64_t number) {
   const bool has_no_reason = awaits_ == Awaits::python_exception || awaits_ == Awaits::next_line;
+  // Python prints no "Traceback" for a syntax error in the main file.
+  if (line.starts_with("  File \"") && ends_with_line_number(line) &&
+      awaits_ != Awaits::python_exception) {
+    open({.line = number}, Awaits::python_exception);
+    return continue_python_trace(line);
+  }
   if (is_indented(line) && !line.starts_with("  + Exception Group")) {
     const bool has_exception = !exception_.empty() && number <= exception_line_ + message_lines_max;
     const bool is_first_frame = without_indent(line).starts_with("at ") && has_exception;
@@ -116,6 +140,10 @@ bool StackTraces::begin_trace(std::string_view line, std::uint64_t number) {
       add_reason(exception_);
       if (exception_.ends_with(':') && last_unindented_ != exception_) {
         add_reason(last_unindented_);
+      }
+      if (exception_.starts_with("SyntaxError") &&
+          exception_line_ <= source_place_line_ + source_place_lines_max) {
+        last_->place = excerpt_of(source_place_, reason_bytes_max);
       }
       read_frame(without_indent(line));
     }
@@ -191,7 +219,7 @@ bool StackTraces::continue_python_trace(std::string_view line) {
   const std::string_view words = without_indent(line);
   if (words.starts_with("File \"")) {
     if (last_->place.empty() || !has_phrase(words, {"/lib/python"})) {
-      last_->place = excerpt_of(words);
+      last_->place = excerpt_of(words, reason_bytes_max);
     }
     awaits_ = Awaits::python_exception;
     return true;
@@ -220,7 +248,7 @@ void StackTraces::read_frame(std::string_view frame) {
   const bool is_of_runtime = has_phrase(
       frame, {"/runtime/", "/rustc/", "at java.base/", "node:internal", "(node:", "<anonymous>)"});
   if (last_->place.empty() && is_frame && !is_of_runtime) {
-    last_->place = excerpt_of(frame);
+    last_->place = excerpt_of(frame, reason_bytes_max);
   }
 }
 

@@ -64,6 +64,9 @@ class StackTraces {
   // trace has begun.
   std::string exception_;
   std::uint64_t exception_line_ = 0;
+  /// Node prints the place of a syntax error, such as "/a.js:3", a few lines above the exception.
+  std::string source_place_;
+  std::uint64_t source_place_line_ = 0;
   std::string last_unindented_;  // this line may be the exception's message
 };
 
