@@ -160,6 +160,31 @@ for message in map(json.loads, sys.stdin):
     assert finding in (box / "logs/judge/report.html").read_text()
 
 
+@pytest.mark.ci
+def test_nodes_that_share_a_file_fail_only_where_the_smaller_side_must_wait(box):
+    program = [sys.executable, "-B", "-c", f"""
+import fcntl, os, sys
+sys.path.insert(0, {str(ROOT / "tests/judge")!r})
+from small_paxos import execute
+""" + NODE + """body = request["body"]
+    with open(f"{os.environ['QUINTET_DATA']}/../key{body['key']}", "a+") as file:
+        fcntl.flock(file, fcntl.LOCK_EX)
+        file.seek(0)
+        value, answer = execute(json.loads((file.readlines() or ["null"])[-1]), body)
+        print(json.dumps(value), file=file)
+    send(request["src"], **answer, in_reply_to=body["msg_id"])
+"""]
+    said = judge(box, program, "--grade", "--only", "majority-continues,minority-waits", status=1).out
+    assert re.match(r"majority-continues +passed.*\nminority-waits +failed: n\d sent write_ok .* cut off", said)
+
+
+def test_a_failure_says_which_names_the_rules_of_raft_need(box):
+    program = node('[send(peer, type="Ballot", term=1) for peer in ["n0", "n1", "nobody"]]')
+    for flags, status in [(["--grade", "--only", "one-client"], 1), ([], 2)]:
+        said = judge(box, program, "--nodes", "3", *flags, status=status).out
+        assert re.search("rules of Raft were not checked.*\n.*request_vote.*append_entries.*\n.*: Ballot", said)
+
+
 def test_a_grade_fails_a_program_that_uses_a_service_of_maelstrom(box):
     program = node('send("lin-kv", **request["body"])')
     assert "the service lin-kv" in judge(box, program, "--grade", "--nodes", "3", "--only", "healed", status=1).out

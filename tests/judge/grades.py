@@ -25,8 +25,10 @@ TESTS = {
     "old_leader": "old-and-new-leader", "stale_votes": "late-votes", "always_truncates": "late-appends",
     "figure_8": "figure-8", "forgets": "restart-all", "forgets_vote": "restart-all",
 }
+# The tests in which a bug breaks its rule, if they differ from TESTS.
+RULE_TESTS = {"always_truncates": "random-faults"}
 RULES = {"two_votes": 1, "forgets": 1, "forgets_vote": 1, "minority_elects": 2, "stale_votes": 2, "shorter_log": 3,
-         "old_leader": 4, "minority_commits": 5, "figure_8": 5}
+         "old_leader": 4, "minority_commits": 5, "figure_8": 5, "always_truncates": 6}
 
 parser = argparse.ArgumentParser(description=__doc__)
 parser.add_argument("programs", type=Path, help="the folder of the built programs, such as build/bin")
@@ -65,7 +67,7 @@ def names_rule(bug):
     """Checks that --grade names the broken Raft rule. All tests are played only if the bug's own test misses it."""
     program, kills = [*SMALL_RAFT, bug], ["--kills"] * bug.startswith("forgets")
     holds = any(f"Broken rule {RULES[bug]}: " in json.dumps(grade(program, *only, *kills)[1])
-                for only in (["--only", TESTS[bug]], []))
+                for only in (["--only", (TESTS | RULE_TESTS)[bug]], []))
     return holds, f"rule {RULES[bug]} is named if {(BUGS | RULE_BUGS)[bug]}"
 
 

@@ -156,6 +156,7 @@ Record JudgedRun::play() {
   record_.remarks = programs_.remarks();
   record_.findings = findings_text(trace_);
   record_.leaders = leaders_text(trace_);
+  record_.unchecked_rules = unchecked_rules_text(trace_);
   record_.is_aborted |= programs_.has_failed_to_launch();
   record_.failure = mix_up_ ? mix_up_ : record_.failure;
   record_.requests.assign(clients_.requests().begin(), clients_.requests().end());
@@ -246,7 +247,12 @@ void JudgedRun::begin_faults(Instant now) {
   }
   player_.play(
       *options_.scenario, [this](const std::string& words) { mark(scenario_words(words)); },
-      [this] { loop_.post([this] { begin_read_back(host::run_now()); }); });
+      [this](const Result<>& played) {
+        if (!played) {
+          return fail({played.error().message + ", so the run has tested nothing."});
+        }
+        loop_.post([this] { begin_read_back(host::run_now()); });
+      });
 }
 
 void JudgedRun::play_rounds(Instant now) {

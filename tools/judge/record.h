@@ -52,8 +52,9 @@ struct Record {
   std::set<std::string> stalled_rounds{};  // the names of the rounds without progress
   bool is_aborted = false;  // a signal or the machine has caused the failure, not the program
 
-  std::string findings{};  // lines about the rules of Raft that the program has broken
-  std::string leaders{};   // a line that names each term's leader, if the judge can tell
+  std::string findings{};         // lines about the rules of Raft that the program has broken
+  std::string leaders{};          // a line that names each term's leader, if the judge can tell
+  std::string unchecked_rules{};  // lines that tell a failed program why rules were not checked
   /// Text for the report, which says that a node has returned a value that was written in an
   /// earlier run or test. Empty if no node has returned such a value.
   std::string old_data{};
@@ -61,6 +62,9 @@ struct Record {
   // These fields are only for a graded test:
   std::optional<Standstill> standstill{};
   std::optional<std::string> why_not_played{};
+  /// Describes the first write that the smaller side of a partition has acknowledged, in a test
+  /// that forbids such writes.
+  std::optional<std::string> minority_write{};
   /// True if a node chosen by the judge became the leader after a single round of vote requests.
   /// With pre-votes the node would have needed two rounds, so the judge infers that the program has
   /// no pre-votes.

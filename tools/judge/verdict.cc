@@ -190,6 +190,7 @@ Verdict verdict_of(const Record& record, const std::string& history_file) {
 std::string details_text(const Record& record, const Verdict& verdict) {
   const bool tells_old_data = !record.old_data.empty() && verdict.wrong == nullptr;
   return (tells_old_data ? record.old_data + "\n" : "") + verdict.proof + record.findings +
+         (verdict.kind == sim::Verdict::linearizable ? "" : record.unchecked_rules) +
          record.remarks;
 }
 

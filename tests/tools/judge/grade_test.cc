@@ -67,17 +67,41 @@ struct GradeFixture {
       }
       for (const Request* const request : std::exchange(sent, {})) {
         if (now >= works_from) {
-          serve(*request);
+          serve(*request, request->node);
         }
       }
     }
   }
 
-  void serve(const Request& request) {
+  /// Plays the test. In each tick, `answerer` returns the node that answers an open request now, or
+  /// no node. Returns the test's result.
+  TestResult play_with(const std::function<NodeId(const Request&)>& answerer) {
+    for (; player.tick(now, {}); now += 20ms) {
+      BOOST_REQUIRE(now < Instant{10min});
+      if (!player.is_quiet(now - record.began)) {
+        sent = joined(sent, clients.begin_due(now - record.began));
+      }
+      for (Request* const request : std::exchange(sent, {})) {
+        if (const NodeId node = answerer(*request); node.value != 0) {
+          serve(*request, node);
+        } else {
+          sent.push_back(request);
+        }
+      }
+    }
+    return result_of(tests.front(), record, {.kind = sim::Verdict::linearizable, .sentence = {}},
+                     15s);
+  }
+
+  bool is_cut_off(NodeId node) const {
+    return !stages.empty() && std::ranges::count(stages.back().apart, node) > 0;
+  }
+
+  void serve(const Request& request, NodeId from) {
     maelstrom::Message asked = request.message();
     asked.dest = "lin-kv";
     const auto answer = maelstrom::reply_to(asked, "n0", services.answer(request.node, asked));
-    BOOST_REQUIRE(*clients.take_answer(now - record.began, request.node, answer) == &request);
+    BOOST_REQUIRE(*clients.take_answer(now - record.began, from, answer) == &request);
     rounds.on_answer(now, request);
     player.on_answer(now, request);
   }
@@ -128,6 +152,57 @@ BOOST_AUTO_TEST_CASE(a_slow_program_gets_time_for_20_elections_in_tests_with_few
   GradeFixture ordinary{"leader-down"};
   ordinary.play("kill n0", 30s);
   BOOST_TEST((ordinary.record.standstill.value().limit == 15s));
+}
+
+BOOST_AUTO_TEST_CASE(only_minority_waits_fails_if_the_smaller_side_acknowledges_a_write) {
+  const auto at_once = [](const Request& request) { return request.node; };
+  const TestResult result = GradeFixture{"minority-waits"}.play_with(at_once);
+  BOOST_TEST((result.outcome == Outcome::failed));
+  BOOST_TEST(result.reason.starts_with("n0 sent write_ok for a write of key "), result.reason);
+  for (const char* const name : {"leader-down", "majority-continues", "healed"}) {
+    BOOST_TEST((GradeFixture{name}.play_with(at_once).outcome == Outcome::passed), name);
+  }
+}
+
+// n0 receives the write and n1 answers it, several steps after the partition has begun.
+BOOST_AUTO_TEST_CASE(
+    a_late_acknowledgement_of_another_node_of_the_smaller_side_fails_minority_waits) {
+  GradeFixture fixture{"minority-waits"};
+  const TestResult result = fixture.play_with([&fixture](const Request& request) {
+    const bool is_due = request.operation.verb != Verb::get && request.node.value == 1 &&
+                        fixture.stages.size() >= 5;
+    return !fixture.is_cut_off(request.node) ? request.node : NodeId{is_due ? 2U : 0U};
+  });
+  BOOST_TEST(result.reason.starts_with("n1 sent "), result.reason);
+}
+
+// A majority may have stored these writes before the partition began.
+BOOST_AUTO_TEST_CASE(the_smaller_side_may_acknowledge_a_write_from_before_the_partition) {
+  GradeFixture fixture{"minority-waits"};
+  std::set<const Request*> earlier;
+  std::size_t late_writes = 0;
+  const TestResult result = fixture.play_with([&](const Request& request) {
+    if (request.node.value > 2) {
+      return request.node;
+    }
+    if (!fixture.is_cut_off(request.node)) {
+      earlier.insert(&request);
+      return NodeId{};
+    }
+    late_writes += earlier.contains(&request) && request.operation.verb == Verb::put ? 1U : 0U;
+    return earlier.contains(&request) ? request.node : NodeId{};
+  });
+  BOOST_TEST((late_writes > 0 && result.outcome == Outcome::passed), result.reason);
+}
+
+// Linearizability alone decides about reads, for example under a lease.
+BOOST_AUTO_TEST_CASE(the_smaller_side_may_answer_a_read) {
+  GradeFixture fixture{"minority-waits"};
+  const TestResult result = fixture.play_with([&fixture](const Request& request) {
+    const bool waits = fixture.is_cut_off(request.node) && request.operation.verb != Verb::get;
+    return waits ? NodeId{} : request.node;
+  });
+  BOOST_TEST((result.outcome == Outcome::passed), result.reason);
 }
 
 // A value from another run shows that the nodes have kept old data. The judge must not mistake an

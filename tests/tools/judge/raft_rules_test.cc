@@ -1,122 +1,13 @@
-// Tests the five rules of Raft on scripted sequences of messages: which mistakes they find, and
+// Tests rules 1 to 5 of Raft on scripted sequences of messages: which mistakes they find, and
 // which correct behaviour they accept.
 #include <fmt/format.h>
 
-#include <sstream>
-
 #include <boost/test/unit_test.hpp>
 
-#include "tools/judge/raft/findings.h"
+#include "tests/tools/judge/raft_script.h"
 
 namespace kv::judge {
 BOOST_AUTO_TEST_SUITE(tools_judge_raft_rules)
-
-namespace {
-
-/// Builds a RaftTrace from scripted messages between five nodes, n0 to n4. The script numbers the
-/// messages from 1. Message number N is printed N milliseconds after the start of the run. If ask()
-/// or append() has built that message, its msg_id is N too.
-struct RaftScript {
-  RaftScript() {
-    for (std::uint32_t node = 1; node <= 5; ++node) {
-      trace.on_started({node});
-    }
-  }
-
-  /// Records a message as printed, but does not deliver it. `fields` is its JSON body without the
-  /// braces.
-  std::uint64_t print(std::uint32_t from, std::uint32_t to, const std::string& fields) {
-    const auto message = maelstrom::parse_message(
-        fmt::format(R"({{"src":"n{}","dest":"n{}","body":{{{}}}}})", from, to, fields));
-    BOOST_REQUIRE_MESSAGE(message.has_value(), fields);
-    const LoggedMessage logged{.number = ++count,
-                               .from = {from + 1},
-                               .to = {to + 1},
-                               .sender = message->src,
-                               .receiver = message->dest,
-                               .type = std::string{message->type()},
-                               .gist = " ...",
-                               .text = {}};
-    trace.on_printed(logged, std::chrono::milliseconds{count}, *message);
-    return count;
-  }
-
-  std::uint64_t send(std::uint32_t from, std::uint32_t to, const std::string& fields) {
-    trace.on_delivered(print(from, to, fields));
-    return count;
-  }
-
-  std::string ask(int term, LogPosition last = {}, std::string_view more = "") const {
-    return fmt::format(
-        R"("type":"request_vote","msg_id":{},"term":{},"last_log_term":{},"last_log_index":{}{})",
-        count + 1, term, last.term, last.index, more);
-  }
-
-  /// Returns the fields of an append_entries message. `entries` has the term of each entry.
-  std::string append(int term, LogPosition previous = {}, const std::vector<int>& entries = {},
-                     int commit = 0) const {
-    std::string list;
-    for (const int entry : entries) {
-      list += fmt::format(R"({}{{"term":{}}})", list.empty() ? "" : ",", entry);
-    }
-    return fmt::format(R"("type":"append_entries","msg_id":{},"term":{},"prev_log_term":{},)"
-                       R"("prev_log_index":{},"entries":[{}],"leader_commit":{})",
-                       count + 1, term, previous.term, previous.index, list, commit);
-  }
-
-  static std::string grant(std::uint64_t request, int term, bool is_granted = true) {
-    return fmt::format(R"("type":"x","in_reply_to":{},"term":{},"vote_granted":{})", request, term,
-                       is_granted);
-  }
-
-  static std::string accept(std::uint64_t request, int term, bool succeeds = true) {
-    return fmt::format(R"("type":"x","in_reply_to":{},"term":{},"success":{})", request, term,
-                       succeeds);
-  }
-
-  void vote(std::uint32_t voter, std::uint32_t candidate, int term, LogPosition last = {}) {
-    send(voter, candidate, grant(send(candidate, voter, ask(term, last)), term));
-  }
-
-  /// Elects the candidate with the votes of n3 and n4.
-  void elect(std::uint32_t candidate, int term, LogPosition last = {}) {
-    vote(3, candidate, term, last);
-    vote(4, candidate, term, last);
-  }
-
-  void copy(std::uint32_t leader, std::uint32_t follower, int term, LogPosition previous,
-            const std::vector<int>& entries) {
-    send(follower, leader, accept(send(leader, follower, append(term, previous, entries)), term));
-  }
-
-  /// Makes n0 the leader of term 1, and copies its two entries to n2.
-  void give_n2_a_log() {
-    elect(0, 1);
-    copy(0, 2, 1, {}, {1, 1});
-  }
-
-  /// Makes n0 the leader of term 3, and copies its two entries of term 1 to a majority.
-  void copy_old_entries() {
-    elect(0, 3, {1, 2});
-    copy(0, 1, 3, {}, {1, 1});
-    copy(0, 2, 3, {}, {1, 1});
-  }
-
-  /// Returns the first line of each finding.
-  std::string found() const {
-    std::string firsts;
-    std::istringstream lines{findings_text(trace)};
-    for (std::string line; std::getline(lines, line);) {
-      firsts += line.starts_with(' ') ? "" : line;
-    }
-    return firsts;
-  }
-
-  RaftTrace trace;
-  std::uint64_t count = 0;
-};
-
-}  // namespace
 
 // --- rule 1 --------------------------------------------------------------------------------------
 
@@ -336,6 +227,91 @@ BOOST_FIXTURE_TEST_CASE(the_judge_infers_the_end_of_a_log_only_from_a_fully_acce
   copy(0, 2, 1, {1, 9}, {});
   send(2, 0, accept(send(0, 2, append(1, {}, {1, 1})), 1) + R"(,"match_index":1)");
   vote(2, 1, 2, {1, 1});
+  BOOST_TEST(found() == "");
+}
+
+// n2 may handle the older append last. If it then truncates its log, its vote is right.
+BOOST_AUTO_TEST_CASE(an_acknowledgement_proves_nothing_while_an_earlier_append_is_open) {
+  for (const bool answers_late : {true, false}) {
+    RaftScript script;
+    script.elect(0, 1);
+    const std::uint64_t older = script.send(0, 2, script.append(1, {}, {1}));
+    script.copy(0, 2, 1, {}, {1, 1});
+    script.copy(0, 2, 1, {1, 2}, {1, 1});
+    if (answers_late) {
+      script.send(2, 0, RaftScript::accept(older, 1));
+    }
+    script.vote(2, 1, 2, {1, 1});
+    BOOST_TEST(script.found() == "", answers_late);
+  }
+}
+
+BOOST_FIXTURE_TEST_CASE(an_open_append_of_another_leader_also_voids_an_acknowledgement,
+                        RaftScript) {
+  elect(1, 1);
+  send(1, 2, append(1, {}, {1}));
+  elect(0, 2);
+  copy(0, 2, 2, {}, {2, 2});
+  copy(0, 2, 2, {2, 2}, {2});
+  vote(2, 1, 3, {1, 1});
+  BOOST_TEST(found() == "");
+}
+
+// The threads of n2 may print their replies in another order than they have handled the appends.
+BOOST_FIXTURE_TEST_CASE(overlapping_appends_prove_only_the_entries_that_all_of_them_keep,
+                        RaftScript) {
+  give_n2_a_log();
+  const std::uint64_t older = send(0, 2, append(1, {1, 2}, {1}));
+  const std::uint64_t newer = send(0, 2, append(1, {1, 2}, {1, 1}));
+  send(2, 0, accept(older, 1));
+  send(2, 0, accept(newer, 1));
+  vote(2, 1, 2, {1, 3});
+  BOOST_TEST(found() == "");
+  vote(2, 1, 3, {1, 1});
+  BOOST_TEST(found().starts_with("Broken rule 3"));
+}
+
+BOOST_AUTO_TEST_CASE(an_append_is_no_longer_open_after_a_restart_or_a_reply_to_each_copy) {
+  for (const bool restarts : {true, false}) {
+    RaftScript script;
+    script.elect(0, 1);
+    const std::uint64_t twice = script.send(0, 2, script.append(1));
+    script.trace.on_delivered(twice);
+    if (restarts) {
+      script.trace.on_started({3});
+    } else {
+      script.send(2, 0, RaftScript::accept(twice, 1));
+      script.send(2, 0, RaftScript::accept(twice, 1));
+    }
+    script.copy(0, 2, 1, {}, {1, 1});
+    script.copy(0, 2, 1, {1, 2}, {1});
+    script.vote(2, 1, 2, {1, 2});
+    BOOST_TEST(script.found().starts_with("Broken rule 3"), restarts);
+  }
+}
+
+// The appends count from 1, so a last_log_index of 1 means two entries.
+BOOST_FIXTURE_TEST_CASE(a_program_may_count_from_0_only_in_its_votes, RaftScript) {
+  elect(0, 1, {0, -1});
+  copy(0, 2, 1, {}, {1, 1});
+  vote(2, 1, 2, {1, 1});
+  BOOST_TEST(found() == "");
+  vote(2, 1, 3, {1, 0});
+  BOOST_TEST(found().starts_with("Broken rule 3"));
+}
+
+BOOST_FIXTURE_TEST_CASE(votes_may_count_from_0_if_no_campaign_has_shown_an_empty_log, RaftScript) {
+  copy(0, 2, 1, {}, {1});
+  vote(2, 1, 2, {1, 0});
+  BOOST_TEST(found() == "");
+}
+
+// The program sends 0 for an empty log too. Only the winner's append shows how its votes count.
+BOOST_FIXTURE_TEST_CASE(votes_may_count_from_0_and_never_be_negative, RaftScript) {
+  give_n2_a_log();
+  vote(2, 1, 2, {1, 1});
+  elect(1, 2, {1, 1});
+  print(1, 2, append(2, {1, 2}));
   BOOST_TEST(found() == "");
 }
 

@@ -57,7 +57,8 @@ Result<TestResult> play_once(const GradedTest& test, const RunOptions& options,
   }
   Verdict verdict = verdict_of_answers(*record, "history.jsonl");
   TestResult result = result_of(test, *record, verdict, options.progress_within);
-  if (verdict.wrong == nullptr && (record->failure || record->standstill)) {
+  if (verdict.wrong == nullptr &&
+      (record->failure || record->minority_write || record->standstill)) {
     verdict = {.sentence = result.reason};
   }
   result.findings = record->findings.empty() ? earlier_findings : record->findings;

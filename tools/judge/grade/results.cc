@@ -118,6 +118,9 @@ TestResult result_of(const GradedTest& test, const Record& record, const Verdict
   if (record.failure) {
     return {test.name, Outcome::failed, record.failure->message};
   }
+  if (record.minority_write) {
+    return {test.name, Outcome::failed, *record.minority_write};
+  }
   if (record.standstill && record.standstill->stalled >= progress_within / stall_divisor) {
     return {test.name, Outcome::undecided,
             fmt::format("there was no progress, but the machine stalled for {:.1f} s, so the "
@@ -179,9 +182,11 @@ Result<> save_results(const std::string& path, const TestResults& results, Durat
     tests.push_back(boost::json::object{{"name", std::string{result.name}},
                                         {"score", earns_point(result.outcome, results) ? 1 : 0},
                                         {"max_score", 1},
-                                        {"output", outcome_text(result)}});
+                                        {"output", outcome_text(result)},
+                                        {"output_format", "text"}});
   }
   const boost::json::object all{{"output", summary_text(results)},
+                                {"output_format", "text"},
                                 {"execution_time", took / std::chrono::seconds{1}},
                                 {"tests", std::move(tests)}};
   const std::string draft = path + ".new";

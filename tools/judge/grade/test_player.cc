@@ -1,5 +1,10 @@
 #include "tools/judge/grade/test_player.h"
 
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "tools/judge/names.h"
 #include "tools/judge/verdict.h"
 
 namespace kv::judge {
@@ -45,7 +50,11 @@ bool TestPlayer::next_step() {
   if (step_ == steps_.size()) {
     return false;
   }
-  actions_.strike(steps_[step_].stage);
+  const Stage& stage = steps_[step_].stage;
+  if (!stage.keeps_faults || !stage.faults.empty()) {
+    unchanged_since_ = never;
+  }
+  actions_.strike(stage);
   return true;
 }
 
@@ -53,6 +62,7 @@ void TestPlayer::begin_step(Instant now) {
   const auto& [goal, stage, demand] = steps_[step_];
   const Duration time = now - record_.began;
   began_ = now;
+  unchanged_since_ = std::min(unchanged_since_, now);
   writes_ = 0;
   clients_.avoid(goal == TestStep::Goal::load_all ? Nodes{} : stage.apart);
   if (goal == TestStep::Goal::progress) {
@@ -160,7 +170,31 @@ bool TestPlayer::end_rounds(std::string_view why) {
   return false;
 }
 
+/// A request that arrived before the partition proves nothing, because its messages may have
+/// reached a majority. The test continues after such a write, so that a wrong read or a broken rule
+/// can show the cause.
+void TestPlayer::note_minority_write(const Request& request) {
+  const Nodes& apart = steps_[std::min(step_, steps_.size() - 1)].stage.apart;
+  const Instant called = record_.instant_of(request.operation.call);
+  if (called < unchanged_since_ || std::ranges::count(apart, request.node) == 0 ||
+      std::ranges::count(apart, request.answered_by) == 0) {
+    return;
+  }
+  const std::string_view type = maelstrom::type_of(request.operation.verb);
+  record_.minority_write = fmt::format(
+      "{0} sent {1}_ok for a {1} of key {2}, which {3} received at {4:.3f} s. All that time, {5} "
+      "{6} "
+      "cut off, so no message could bring the {1} to a majority. Answer only after a majority has "
+      "it. Nodes must share nothing but messages.",
+      node_name(request.answered_by), type, request.operation.key, node_name(request.node),
+      std::chrono::duration<double>{called - record_.began}.count(), names_of(apart),
+      apart.size() == 1 ? "was" : "were");
+}
+
 void TestPlayer::on_answer(Instant now, const Request& request) {
+  if (run_.forbids_minority_writes && request.has_written() && !record_.minority_write) {
+    note_minority_write(request);
+  }
   if (request.has_written() && ++writes_ == 1 && step_ == 0) {
     rounds_.time_first_election(now - began_);
   }

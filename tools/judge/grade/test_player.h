@@ -1,6 +1,6 @@
 // Plays one run of a graded test, step by step. The caller passes in the time and the answers. If a
-// majority makes no progress, or a round of faults can't create the situation that it tests, the
-// player notes that in the Record.
+// majority makes no progress, a minority writes, or a round of faults can't create the situation
+// that it tests, the player notes that in the Record.
 #pragma once
 
 #include <optional>
@@ -35,6 +35,7 @@ class TestPlayer {
   bool end_stalled_round();
   bool end_rounds(std::string_view why);
   void note_played_round();
+  void note_minority_write(const Request& request);
 
   const TestRun run_;
   const Nodes nodes_;
@@ -48,6 +49,9 @@ class TestPlayer {
   TestSteps steps_;
   std::size_t step_ = 0;
   Instant began_ = never;  // when the step began; `never` while its nodes are starting
+  /// When the first step with the current faults began; `never` between a change of the faults and
+  /// that step.
+  Instant unchanged_since_ = never;
   std::uint32_t writes_ = 0;
   std::optional<ProgressCheck> check_;
   std::size_t rounds_begun_ = 0;

@@ -200,6 +200,8 @@ std::vector<GradedTest> graded_tests(std::uint32_t nodes, bool kills) {
   const TestRun one{TestSteps(3, progress_in(unchanged(), {.is_alone = true, .swaps = true}))};
   const TestRun many{{progress_in(unchanged()), load_in(unchanged(), 2s),
                       progress_in(unchanged(), {.swaps = true})}};
+  TestRun waits = after_warm_up(minority_waits);
+  waits.forbids_minority_writes = true;
   const std::vector<GradedTest> tests =
       joined<GradedTest>({{"one-client",
                            "one client's write, cas and read succeeded",
@@ -224,9 +226,9 @@ std::vector<GradedTest> graded_tests(std::uint32_t nodes, bool kills) {
                            "a majority that stops in a partition",
                            {after_warm_up(majority_continues)}},
                           {"minority-waits",
-                           "the smaller side gave no wrong answer",
+                           "the smaller side acknowledged no write, and gave no wrong answer",
                            "a minority that answers reads or writes",
-                           {after_warm_up(minority_waits)}},
+                           {waits}},
                           {"healed",
                            "majorities with the former minority worked",
                            "a node that does not catch up after a partition",

@@ -48,6 +48,9 @@ struct TestRun {
   TestSteps warm_up;
   /// Returns the steps that follow the warm-up. `order` has all nodes, the leader first.
   std::function<TestSteps(const Nodes& order)> steps{};
+  /// The test fails if a node of a step's `stage.apart` acknowledges a write that one of those
+  /// nodes has received since the faults last changed.
+  bool forbids_minority_writes = false;
 
   // These fields are only for a step with Goal::rounds, which plays rounds of faults:
   std::vector<Rounds::Kind> preparation{};  // these rounds measure the program's elections

@@ -1,6 +1,9 @@
 #include "tools/judge/raft/findings.h"
 
+#include <fmt/ranges.h>
+
 #include <algorithm>
+#include <functional>
 #include <set>
 
 namespace kv::judge {
@@ -12,7 +15,52 @@ constexpr std::string_view raft_rules[] = {
     "a node leads a term only after a majority's votes for that term have reached it",
     "a node does not vote for a candidate whose log is less up to date than its own",
     "a node does not accept entries from a term that it has already left",
-    "a leader commits an entry only after a majority acknowledges it and a current-term entry"};
+    "a leader commits an entry only after a majority acknowledges it and a current-term entry",
+    "a node does not refuse an append that follows the highest entry that it has acknowledged"};
+
+/// Returns the paper's names that the rules need, and that no message has.
+std::vector<std::string> missing_names(const RaftTrace& trace) {
+  const auto has = [&trace](RaftMessage::Kind kind, const auto& field) {
+    return std::ranges::any_of(trace.messages(), [&](const auto& each) {
+      return each.second.kind == kind && std::invoke(field, each.second);
+    });
+  };
+  const auto is_any = [](const RaftMessage&) { return true; };
+  const auto has_entries = [](const RaftMessage& each) { return each.end != each.position; };
+  const auto has_list = [](const RaftMessage& each) { return each.end > each.position; };
+  std::vector<std::string> names;
+  const auto need = [&names](bool is_missing, const char* name) {
+    if (is_missing) {
+      names.emplace_back(name);
+    }
+  };
+  // Without unknown types, a missing type means only that the program has not come so far.
+  const bool has_unknown = !trace.unknown_types().empty();
+  if (has(RaftMessage::request_vote, is_any)) {
+    need(!has(RaftMessage::request_vote, &RaftMessage::position),
+         "last_log_index and last_log_term in request_vote");
+    need(has(RaftMessage::request_vote, &RaftMessage::has_arrived) &&
+             !has(RaftMessage::reply, &RaftMessage::vote_granted),
+         "a reply with vote_granted");
+  } else {
+    need(has_unknown, "request_vote with a term");
+  }
+  if (has(RaftMessage::append_entries, is_any)) {
+    need(!has(RaftMessage::append_entries, &RaftMessage::position),
+         "prev_log_index and prev_log_term in append_entries");
+    need(has(RaftMessage::append_entries, has_entries) &&
+             !has(RaftMessage::append_entries, has_list),
+         "a list as entries in append_entries");
+    need(!has(RaftMessage::append_entries, &RaftMessage::leader_commit),
+         "leader_commit in append_entries");
+    need(has(RaftMessage::append_entries, &RaftMessage::has_arrived) &&
+             !has(RaftMessage::reply, &RaftMessage::success),
+         "a reply with success");
+  } else {
+    need(has_unknown, "append_entries with a term");
+  }
+  return names;
+}
 
 }  // namespace
 
@@ -47,6 +95,29 @@ std::string findings_text(const RaftTrace& trace) {
   check_followers(trace, findings);
   check_leaders(trace, findings);
   return findings.text();
+}
+
+std::string unchecked_rules_text(const RaftTrace& trace) {
+  std::string text;
+  if (const std::vector<std::string> names = missing_names(trace); !names.empty()) {
+    const bool knows_some = std::ranges::any_of(
+        trace.messages(), [](const auto& each) { return each.second.is_request(); });
+    text = fmt::format(
+        "{} rules of Raft were not checked. If your program is a Raft, use the paper's names.\n"
+        "    The judge did not find: {}.\n",
+        knows_some ? "Some" : "The", fmt::join(names, "; "));
+    if (!trace.unknown_types().empty()) {
+      text += fmt::format("    It does not know these types of your messages: {}.\n",
+                          fmt::join(trace.unknown_types(), ", "));
+    }
+  }
+  if (trace.has_ended()) {
+    text += fmt::format(
+        "The rules of Raft were not checked to the end of the run. The check ends when a node "
+        "relays a request or loses its disk, or after {} messages.\n",
+        RaftTrace::messages_max);
+  }
+  return text;
 }
 
 /// An unfinished program may have elections, but send no append_entries yet. Its leaders are then

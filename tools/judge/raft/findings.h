@@ -1,4 +1,4 @@
-// Checks five rules of the Raft paper on the messages of a run. docs/JUDGE.md lists them.
+// Checks six rules of the Raft paper on the messages of a run. docs/JUDGE.md lists them.
 //
 // A check reports a finding only if the messages prove the mistake. A correct program may have
 // pre-votes, threads that print late, replies that echo the request's term, and indexes that begin
@@ -37,7 +37,7 @@ class Findings {
   std::map<std::pair<int, std::string_view>, std::string> firsts_;
 };
 
-void check_followers(const RaftTrace& trace, Findings& findings);  // checks rules 1, 3 and 4
+void check_followers(const RaftTrace& trace, Findings& findings);  // checks rules 1, 3, 4 and 6
 void check_leaders(const RaftTrace& trace, Findings& findings);    // checks rules 2 and 5
 
 /// Checks all rules, and returns the findings as complete lines, or an empty string if there are
@@ -46,5 +46,9 @@ std::string findings_text(const RaftTrace& trace);
 /// Returns a line that says which node led in which term. The line is empty if the program's
 /// messages don't use the Raft paper's names for types and fields.
 std::string leaders_text(const RaftTrace& trace);
+/// Returns lines that say why rules were not checked, with the paper's names that the messages
+/// lack. The text is empty if the judge has checked all rules, or if the nodes have sent each other
+/// nothing.
+std::string unchecked_rules_text(const RaftTrace& trace);
 
 }  // namespace kv::judge

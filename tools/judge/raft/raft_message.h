@@ -40,17 +40,24 @@ struct RaftMessage {
   std::string summary{};     // the message's type and numbers, as shown to the user
   std::uint32_t starts = 0;  // how often the sender had been started when it printed this message
   bool has_arrived = false;
+  /// After this message, its sender has still not answered an append that it has received.
+  bool has_open_appends = false;
 
   Kind kind = other;
   RaftNumber term{};
-  RaftNumber id{};  // msg_id of a request, in_reply_to of a reply
+  RaftNumber highest_term{};  // the highest number in a field whose name contains "term"
+  RaftNumber id{};            // msg_id of a request, in_reply_to of a reply
   PreVote pre_vote = PreVote::no;
+  bool may_be_snapshot = false;  // the message has data besides numbers, names and entries
+  /// The kind of a request whose fields also fit a reply that has kept its request's type.
+  Kind may_answer = other;
   // The fields of a request:
   bool is_relayed = false;  // the message's leader_id differs from its `src`
   /// In a vote request, the candidate's last entry. In an append, the entry before `entries`.
   std::optional<LogPosition> position{};
   /// In an append, the position of the last entry. If the entries don't name their terms, the last
-  /// entry's real term may be higher than `end->term`.
+  /// entry's real term may be higher than `end->term`. It is absent if the judge can't count the
+  /// entries.
   std::optional<LogPosition> end{};
   /// The highest index whose entry is known to be of an earlier term than the request.
   RaftNumber older_until{};
@@ -59,6 +66,7 @@ struct RaftMessage {
   Kind answers = other;  // the kind of request that the reply's type names
   std::optional<bool> vote_granted{};
   std::optional<bool> success{};
+  /// The lowest index that any field may give as the end of the sender's log.
   RaftNumber match_index{};
 
   bool is_request() const { return kind == request_vote || kind == append_entries; }

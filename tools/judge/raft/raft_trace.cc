@@ -1,9 +1,17 @@
 #include "tools/judge/raft/raft_trace.h"
 
+#include <algorithm>
+
 namespace kv::judge {
+
+void RaftTrace::OpenRequests::add(const RaftMessage& request) {
+  kind = count == 0 || kind == request.kind ? request.kind : RaftMessage::other;
+  only = ++count == 1 ? &request : nullptr;
+}
 
 const RaftMessage* RaftTrace::OpenRequests::answer() {
   count -= count > 0 ? 1 : 0;
+  kind = count > 0 ? kind : RaftMessage::other;
   return std::exchange(only, nullptr);
 }
 
@@ -13,13 +21,16 @@ void RaftTrace::on_printed(const LoggedMessage& logged, Duration time,
   if (!read) {
     return;
   }
+  Node& node = nodes_[logged.from];
+  if (node.asked.contains({logged.to, read->may_answer})) {
+    read->kind = RaftMessage::other;  // the message may be a request or a reply
+  }
   // Stop recording when the trace is full, or when a node relays another node's request. The rules
   // assume that a request's sender is its candidate or leader.
   if ((read->is_request() && (read->is_relayed || message.src != logged.sender)) ||
       messages_.size() == messages_max) {
     return end();
   }
-  Node& node = nodes_[logged.from];
   RaftMessage& kept = messages_[logged.number] = std::move(*read);
   kept.from = logged.from;
   kept.to = logged.to;
@@ -27,17 +38,30 @@ void RaftTrace::on_printed(const LoggedMessage& logged, Duration time,
   kept.summary = logged.type + logged.gist;
   kept.starts = node.starts;
   events_.emplace_back(&kept, /*is_delivery=*/false);
-  if (kept.kind != RaftMessage::reply) {
-    return;
+  if (kept.kind == RaftMessage::reply) {
+    pair_with_request(kept, node);
   }
-  has_vote_replies_ |= kept.vote_granted.has_value();
-  has_append_replies_ |= kept.success.has_value();
-  if (!kept.id) {
-    has_unasked_replies_ |= node.by_kind[{kept.to, kept.answers}].count == 0;
-    requests_[&kept] = node.by_kind[{kept.to, kept.answers}].answer();
-  } else if (const RaftMessage* const request = node.by_id[{kept.to, kept.id}].answer()) {
-    requests_[&kept] = request;
-    node.by_kind[{kept.to, request->kind}].answer();
+  kept.has_open_appends = std::ranges::any_of(node.by_kind, [](const auto& open) {
+    return open.second.kind == RaftMessage::append_entries;
+  });
+  const bool is_known = kept.is_request() || kept.answers != RaftMessage::other ||
+                        kept.may_answer != RaftMessage::other || request_of(kept) != nullptr;
+  if (!is_known && unknown_types_.size() < unknown_types_max) {
+    unknown_types_.insert(logged.type);
+  }
+}
+
+void RaftTrace::pair_with_request(const RaftMessage& reply, Node& sender) {
+  has_vote_replies_ |= reply.vote_granted.has_value();
+  has_append_replies_ |= reply.success.has_value();
+  if (reply.id) {
+    OpenRequests& open = sender.by_id[{reply.to, reply.id}];
+    sender.by_kind[{reply.to, open.kind}].answer();
+    requests_[&reply] = open.answer();
+  } else {
+    OpenRequests& open = sender.by_kind[{reply.to, reply.answers}];
+    has_unasked_replies_ |= open.count == 0;
+    requests_[&reply] = open.answer();
   }
 }
 
@@ -49,6 +73,10 @@ void RaftTrace::on_delivered(std::uint64_t number) {
   RaftMessage& message = found->second;
   message.has_arrived = true;
   events_.emplace_back(&message, /*is_delivery=*/true);
+  const RaftMessage::Kind asks = message.is_request() ? message.kind : message.may_answer;
+  if (asks != RaftMessage::other) {
+    nodes_[message.to].asked.emplace(message.from, asks);
+  }
   if (message.is_request()) {
     nodes_[message.to].by_kind[{message.from, message.kind}].add(message);
     nodes_[message.to].by_id[{message.from, message.id}].add(message);

@@ -3,6 +3,8 @@
 #pragma once
 
 #include <map>
+#include <set>
+#include <string>
 #include <utility>
 #include <vector>
 
@@ -15,6 +17,7 @@ class RaftTrace {
  public:
   /// The trace ends after this many messages.
   static constexpr std::size_t messages_max = 200'000;
+  static constexpr std::size_t unknown_types_max = 8;
 
   RaftTrace() = default;
   RaftTrace(const RaftTrace&) = delete;  // the trace holds pointers to its own messages
@@ -30,6 +33,10 @@ class RaftTrace {
   /// has lost its disk.
   void end() { has_ended_ = true; }
 
+  bool has_ended() const { return has_ended_; }
+  /// Returns the first few types of messages that name neither a request of the paper nor its
+  /// reply.
+  const std::set<std::string>& unknown_types() const { return unknown_types_; }
   std::size_t nodes() const { return nodes_.size(); }
   /// Returns the messages by their numbers in the MessageLog.
   const std::map<std::uint64_t, RaftMessage>& messages() const { return messages_; }
@@ -55,20 +62,27 @@ class RaftTrace {
     std::size_t count = 0;
     /// The single open request; null if two have been open at once.
     const RaftMessage* only = nullptr;
+    /// The kind of the open requests; `other` if they differ, or if none is open.
+    RaftMessage::Kind kind = RaftMessage::other;
 
-    void add(const RaftMessage& request) { only = ++count == 1 ? &request : nullptr; }
+    void add(const RaftMessage& request);
     const RaftMessage* answer();
   };
   struct Node {
     std::uint32_t starts = 0;
     std::map<std::pair<NodeId, RaftNumber>, OpenRequests> by_id{};
     std::map<std::pair<NodeId, RaftMessage::Kind>, OpenRequests> by_kind{};
+    /// The senders and kinds of all messages to this node that may have been requests.
+    std::set<std::pair<NodeId, RaftMessage::Kind>> asked{};
   };
+
+  void pair_with_request(const RaftMessage& reply, Node& sender);
 
   std::map<NodeId, Node> nodes_;
   std::map<std::uint64_t, RaftMessage> messages_;
   std::vector<std::pair<const RaftMessage*, bool>> events_;
   std::map<const RaftMessage*, const RaftMessage*> requests_;  // maps each reply to its request
+  std::set<std::string> unknown_types_;
   /// True if a node has sent a reply although no request was open. Pairing replies and requests by
   /// their kind is then unreliable, so only in_reply_to is trusted.
   bool has_unasked_replies_ = false;
