@@ -5,7 +5,7 @@ judge=${AUTOGRADER:-/autograder}/source/judge
 
 # Add the languages that your students use, such as golang-go, default-jdk-headless or ruby.
 apt-get update
-DEBIAN_FRONTEND=noninteractive apt-get install -y --no-install-recommends python3 make g++
+DEBIAN_FRONTEND=noninteractive apt-get install -y --no-install-recommends python3 make g++ util-linux
 
 # If the judge can't run here, the image's build fails, and no submission does.
 chmod +x "$judge/loader"
