@@ -132,6 +132,12 @@ std::string read_name(Fields& fields, std::string_view field, const std::string&
   return name;
 }
 
+/// Whether the result says what the key held. To treat it as unknown could hide a wrong answer.
+bool shows_the_key(Verb verb, Status result) {
+  return verb != Verb::put &&
+         (result == Status::ok || result == Status::not_found || result == Status::conflict);
+}
+
 void read_result(Fields& fields, Operation& operation) {
   if (fields.find("return") != nullptr) {
     fields.read("return", operation.returned);
@@ -162,6 +168,11 @@ void read_result(Fields& fields, Operation& operation) {
   }
   if (operation.returned < operation.call) {
     fields.wrong("return", "is before \"call\"");
+  }
+  if (operation.returned == never_returned && shows_the_key(operation.verb, *status)) {
+    fields.wrong("return",
+                 R"(says that no answer came, but "result" has one: give the time of the answer, )"
+                 R"(or the result "unknown")");
   }
   operation.result = operation.returned == never_returned ? Status::unknown : *status;
 }

@@ -175,14 +175,13 @@ class Search {
           break;
         case KeyEvent::What::call:
           if (!on_call(event.which)) {
-            return {.verdict = Verdict::cannot_tell,
-                    .why = "more than 128 operations on one key are pending at once"};
+            return too_many_pending;
           }
           break;
         case KeyEvent::What::returned:
           on_return(event.which);
           if (out_of_budget_) {
-            return {.verdict = Verdict::cannot_tell, .why = "the search has too many branches"};
+            return give_up();
           }
           if (configurations_.empty()) {
             return {.verdict = Verdict::not_linearizable, .at = event.at};
@@ -199,6 +198,30 @@ class Search {
     std::size_t place;
     Places earlier_twins;  // they do the same, and return before it: rule 6 in key_search.h
   };
+
+  static constexpr KeyVerdict too_many_pending{
+      .verdict = Verdict::cannot_tell,
+      .why = "more than 128 operations on one key are pending at once"};
+
+  /// Names the limit that ends the search. More steps don't help if another limit lies ahead.
+  KeyVerdict give_up() const {
+    std::size_t pending = 0;
+    for (const KeyEvent& event : key_.events) {
+      pending += event.what == KeyEvent::What::call ? 1 : 0;
+      pending -= event.what == KeyEvent::What::returned ? 1 : 0;
+      if (pending > pending_max) {
+        return too_many_pending;
+      }
+    }
+    if (budget_.steps > 0) {
+      return {
+          .verdict = Verdict::cannot_tell,
+          .why = "too many operations overlap: their possible orders exceed the search's memory"};
+    }
+    return {.verdict = Verdict::cannot_tell,
+            .why = "the search has too many branches",
+            .lacks_steps = true};
+  }
 
   const Step& step(const Pending& pending) const { return key_.steps[pending.step]; }
 

@@ -61,6 +61,7 @@ struct KeyVerdict {
   Verdict verdict = Verdict::linearizable;
   HistoryTime at{};           // not_linearizable: the return that has no explanation
   const char* why = nullptr;  // cannot_tell: the limit that was reached
+  bool lacks_steps = false;   // cannot_tell: only SearchBudget::steps has stopped the search
 };
 
 /// `operations` must be on one key, in any order. Those that were certainly not executed (aborted,

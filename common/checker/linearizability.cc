@@ -316,8 +316,11 @@ CheckResult check_history(const std::vector<Operation>& history, const CheckLimi
       result.piece = least_of(operations, found.at, limits);
       return result;
     }
-    if (found.verdict == Verdict::cannot_tell && result.verdict == Verdict::linearizable) {
+    // Report the first key, unless a later one has met a limit that more steps don't remove.
+    if (found.verdict == Verdict::cannot_tell &&
+        (result.verdict == Verdict::linearizable || (result.lacks_steps && !found.lacks_steps))) {
       result.verdict = found.verdict;
+      result.lacks_steps = found.lacks_steps;
       result.why = "key ";
       result.why += escaped_word(key);
       result.why.append(": ").append(found.why);

@@ -29,6 +29,7 @@ struct CheckResult {
   std::size_t keys = 0;
   std::string why;               // cannot_tell: the key and the limit
   std::vector<Operation> piece;  // not_linearizable: operations on one key, by their calls
+  bool lacks_steps = false;      // cannot_tell: no other limit than `steps_max` was reached
 };
 
 /// Checks all keys. If one key is not linearizable, that is the result, even if others can't be

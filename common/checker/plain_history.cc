@@ -78,7 +78,7 @@ bool take(const PlainLine& line, Operation& operation) {
   const bool ended = line.return_ns && line.result != Status::unknown;
   if (!is_about_one_key(line.verb) || !can_end(line.verb, line.result) ||
       ((writes || reads) && !line.has_value) || (swaps && !line.has_expected) ||
-      (line.return_ns && *line.return_ns < line.call_ns)) {
+      (line.return_ns ? *line.return_ns < line.call_ns : line.result != Status::unknown)) {
     return false;
   }
   operation.client = line.client;

@@ -68,11 +68,27 @@ BOOST_AUTO_TEST_CASE(what_was_written_is_read_again) {
   BOOST_TEST((read == sent));
 }
 
+BOOST_AUTO_TEST_CASE(without_a_time_of_return_only_a_put_may_have_an_answer) {
+  for (const std::string_view time : {"null", "0", "-1"}) {
+    const auto line = [time](std::string_view op) {
+      return std::string{R"({"client":1,"op":")"}
+          .append(op)
+          .append(R"(","key":"k","value":"v","call":1,"return":)")
+          .append(time)
+          .append(R"(,"result":"ok"})");
+    };
+    Operation operation;
+    BOOST_TEST(!read_operation(line("get"), operation).has_value(), time);
+    BOOST_TEST(!read_operation(line("delete"), operation).has_value(), time);
+    BOOST_TEST(read_operation(line("put"), operation).has_value(), time);
+    BOOST_TEST((operation.result == Status::unknown));
+  }
+}
+
 BOOST_AUTO_TEST_CASE(an_operation_without_return_or_result_is_unknown) {
-  for (const ByteView end :
-       {R"("return":null})", R"("return":null,"result":"ok"})", R"("return":9,"result":"unknown"})",
-        R"("return":0,"result":"unknown"})", R"("return":0})", R"("result":"unknown"})",
-        R"("return":0,"result":"ok"})", R"("return":-1,"result":"ok"})", R"("more":[1]})"}) {
+  for (const ByteView end : {R"("return":null})", R"("return":9,"result":"unknown"})",
+                             R"("return":0,"result":"unknown"})", R"("return":0})",
+                             R"("result":"unknown"})", R"("return":-1})", R"("more":[1]})"}) {
     std::vector<Operation> history;
     std::string why;
     const std::string line = R"({"client":1,"op":"delete","key":"k","call":1,)" + std::string{end};

@@ -37,7 +37,7 @@ BOOST_AUTO_TEST_CASE(what_is_written_is_plain_and_reads_as_the_parser_reads_it) 
     for (int status = 0; status <= static_cast<int>(last_of(Status{})); ++status) {
       for (const HistoryTime end : {HistoryTime{std::chrono::nanoseconds{9}}, never_returned}) {
         const auto result = static_cast<Status>(status);
-        if (!can_end(verb, result)) {
+        if (!can_end(verb, result) || (end == never_returned && result != Status::unknown)) {
           continue;
         }
         Bytes line;

@@ -179,6 +179,70 @@ BOOST_AUTO_TEST_CASE(a_search_that_reaches_its_step_limit_says_cannot_tell) {
   BOOST_TEST(told.output.starts_with("cannot tell: 2 operations on 1 key; key k: "), told.output);
 }
 
+BOOST_AUTO_TEST_CASE(more_steps_are_advised_only_if_no_other_limit_stops_the_search) {
+  const Files files;
+  const auto advises = [&files](const std::string& text, const sim::CheckLimits& limits) {
+    const CheckReport told = check({files.add("history", text)}, limits);
+    BOOST_TEST(told.exit_code == 2);
+    return told.output.find("--steps") != std::string::npos;
+  };
+  const auto overlapping_puts = [](const std::string& key, std::size_t count) {
+    std::string text;
+    for (std::size_t i = 0; i < count; ++i) {
+      text.append(R"({"op":"put","call":5000,"return":6000,"result":"ok","key":")")
+          .append(key)
+          .append(R"(","value":)")
+          .append(std::to_string(i))
+          .append("}\n");
+    }
+    return text;
+  };
+  BOOST_TEST(advises(write_a + read_a, {.steps_max = 1}));
+  BOOST_TEST(!advises(write_a + read_a, {.configurations_max = 0}));
+  BOOST_TEST(!advises(overlapping_puts("k", sim::pending_max + 1), {}));
+  for (const char* const key : {"k", "later"}) {
+    const std::string crowd = overlapping_puts(key, sim::pending_max + 1);
+    BOOST_TEST(!advises(write_a + crowd, {.steps_max = 1}), key);
+  }
+}
+
+BOOST_AUTO_TEST_CASE(a_wrong_answer_in_a_damaged_last_line_does_not_pass) {
+  const Files files;
+  const std::string whole = read_nothing.substr(0, read_nothing.size() - 1);
+  const std::string open = whole.substr(0, whole.size() - 1);
+  std::string in_single_quotes = whole;
+  std::ranges::replace(in_single_quotes, '"', '\'');
+  const std::string zeros(9, '\0');
+  for (const std::string& last : {whole + ",", in_single_quotes, open, open + R"(,"id":"c)",
+                                  open + R"(,"client":"one"})", whole + zeros, zeros + whole}) {
+    const CheckReport told = check({files.add("history", write_a + last)});
+    BOOST_TEST(told.exit_code == 2, last);
+    BOOST_TEST(told.error.find(": line 2") != std::string::npos, told.error);
+  }
+  const std::string right = read_a.substr(0, read_a.size() - 2);
+  BOOST_TEST(check({files.add("history", write_a + right)}).exit_code == 0);
+
+  const std::string columns = "0 :invoke :write 3\n0 :ok :write 3\n";
+  BOOST_TEST(check({files.add("columns", columns + "1 :ok :read 4")}).exit_code == 2);
+  BOOST_TEST(check({files.add("columns", columns + "1 :ok :re")}).exit_code == 0);
+  const std::string maps =
+      "{:process 0 :type :invoke :f :write :value 3}\n{:process 0 :type :ok :f :write :value 3}\n"
+      "{:process 1 :type :invoke :f :read :value nil}\n{:process 1 :type :ok :f :read :value 4";
+  BOOST_TEST(check({files.add("maps", maps + " :time 9}")}).exit_code == 2);
+  BOOST_TEST(check({files.add("maps", maps + "\n")}).exit_code == 2);
+}
+
+BOOST_AUTO_TEST_CASE(a_wrong_answer_that_has_lost_its_line_end_does_not_pass) {
+  const Files files;
+  std::string text = log(0, "c event=request op=c.1 verb=put key=k value=a") +
+                     log(1, "c event=answer op=c.1 result=ok us=900") +
+                     log(2, "c event=request op=c.2 verb=get key=k") +
+                     log(3, "c event=answer op=c.2 result=not_found us=900");
+  text.pop_back();
+  text += log(4, "d event=request op=d.1 verb=get key=k");
+  BOOST_TEST(check({files.add("log", text)}).exit_code == 2);
+}
+
 BOOST_AUTO_TEST_CASE(encoding_and_line_order_do_not_change_the_verdict_of_a_log) {
   const Files files;
   const std::string put = log(0, "c event=request op=c.1 verb=put key=k value=Paris") +

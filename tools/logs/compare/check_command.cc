@@ -65,7 +65,7 @@ std::string verdict_text(const logs::Group& group) {
   }
   if (judgement.result.verdict == sim::Verdict::cannot_tell) {
     return "cannot tell: " + summary(judgement.result) + "; " + judgement.why +
-           "; a higher --steps allows a longer search\n";
+           (judgement.result.lacks_steps ? "; a higher --steps allows a longer search\n" : "\n");
   }
   const bool is_a_note = std::ranges::find(group.notes(), judgement.why) != group.notes().end();
   return is_a_note ? "" : "cannot tell: " + judgement.why + "\n";

@@ -9,6 +9,8 @@
 #include <system_error>
 #include <utility>
 
+#include <boost/json/parse.hpp>
+
 #include "common/checker/plain_history.h"
 #include "common/kv/names.h"
 
@@ -70,6 +72,26 @@ std::optional<std::int64_t> wall_time_of(const std::string& path) {
     static_cast<void>(read_lines(path, take, unused));
   }
   return wall;
+}
+
+/// Whether `text` is the beginning of a JSON value, and lacks only its end.
+bool is_unfinished_json(std::string_view text) {
+  boost::system::error_code error;
+  static_cast<void>(boost::json::parse({text.data(), text.size()}, error));
+  return error == boost::json::error::incomplete;
+}
+
+/// Returns the operation of a history's line that is cut off, if the line still has its answer.
+std::optional<sim::Operation> answer_in_cut_line(std::string_view text) {
+  const std::string whole{text};
+  for (const std::string& closed :
+       {whole + "}", whole + "\"}", whole.substr(0, whole.rfind(',')) + "}"}) {
+    if (sim::Operation operation;
+        sim::read_operation(closed, operation) && !sim::is_unknown(operation)) {
+      return operation;
+    }
+  }
+  return std::nullopt;
 }
 
 /// Returns the worse judgement. The order is "no", "cannot tell", "yes".
@@ -192,14 +214,18 @@ std::string Group::file_and_line() const {
 
 void Group::line(std::string_view text) {
   file_.has_event = false;
-  if (text.find('\0') != text.npos) {
+  if (const std::size_t zeros = text.find('\0'); zeros != text.npos) {
     const std::string why = file_and_line() +
                             " has zero bytes (NUL characters), as after a power cut, so some lines "
                             "are lost. For a complete log, repeat the run";
     // Lines lost at the very end of the file are later than all lines that were read, so they
     // cannot hide a violation among those lines.
-    const bool hides = !tally_.unfinished;
-    histories_.doubt({.why = why, .hides = hides && histories_.held() > 0});
+    const bool hides = !tally_.unfinished || text.find_first_not_of('\0', zeros) != text.npos;
+    if (!hides) {
+      line(text.substr(0, zeros));
+    }
+    const bool is_history = histories_.held() > 0 || (!file_.is_log && text.ends_with('}'));
+    histories_.doubt({.why = why, .hides = hides && is_history});
     return logged_.doubt({.why = why, .hides = hides && logged_.held() > 0});
   }
   const std::size_t begin = text.find_first_not_of(" \t");
@@ -221,9 +247,12 @@ void Group::line(std::string_view text) {
            .hides = true});
     }
     if (const std::size_t next = next_line_in(text); next > 0) {
+      const std::string_view first = text.substr(0, next);
       logged_.doubt({.why = file_and_line() +
                             " holds two log lines, and the first is cut off, as when a program "
-                            "crashes and then appends to the same log. Only the second was read"});
+                            "crashes and then appends to the same log. Only the second was read",
+                     // A client logs `us` after the result, so such a line has lost an answer.
+                     .hides = find_field(first, "client") && find_field(first, "us")});
       return line(text.substr(next));
     }
     return log_line(*at, text);
@@ -474,11 +503,20 @@ std::uint64_t Group::hidden_aborts() const {
 void Group::history_line(std::string_view text) {
   if (const Result<> read = read_operation(text); !read) {
     ++not_understood_;
-    return histories_.doubt(
-        {.why = file_and_line() + (tally_.unfinished ? " is cut off before its end, and was left "
-                                                       "out: check again when the file is complete"
-                                                     : ": " + read.error().message),
-         .hides = !tally_.unfinished});
+    if (!tally_.unfinished || !is_unfinished_json(text)) {
+      return histories_.doubt(
+          {.why = file_and_line() + ": " + read.error().message, .hides = true});
+    }
+    // If the line's answer looks wrong, the doubt turns the verdict into "cannot tell".
+    std::optional<sim::Operation> answer = answer_in_cut_line(text);
+    if (answer) {
+      const std::uint32_t store = store_at(micros_of(answer->call) + wall_ns_ / 1000);
+      answer->key = key_in_store(std::move(answer->key), store);
+      histories_.add(*answer, tally_.lines);
+    }
+    return histories_.doubt({.why = file_and_line() + " is cut off before its end" +
+                                    (answer ? "" : ", and was left out") +
+                                    ": check again when the file is complete"});
   }
   has_history_ = file_.is_history = true;
   if (seen_.again(text)) {

@@ -1,7 +1,9 @@
 // How a Group reads the files of Jepsen, Maelstrom and Porcupine.
+#include <algorithm>
 #include <functional>
 #include <utility>
 
+#include "common/checker/edn.h"
 #include "tools/logs/compare/compare_group.h"
 
 namespace kv::logs {
@@ -14,6 +16,19 @@ std::string key_in_jepsen_file(std::string key, std::uint64_t file) {
     key += " (file " + std::to_string(file) + ")";
   }
   return key;
+}
+
+/// Whether a line that has no line end still holds a whole map, or a read's whole answer.
+bool has_whole_event(std::string_view text, sim::JepsenReader::Form form) {
+  if (form == sim::JepsenReader::Form::maps) {
+    return text.find('}') != text.npos;
+  }
+  text.remove_prefix(std::min(text.find(":ok"), text.size()));
+  if (!sim::read_edn(text)) {
+    return false;
+  }
+  const Result<sim::Edn> function = sim::read_edn(text);
+  return function && (function->is(":read") || function->is(":get")) && sim::read_edn(text);
 }
 
 }  // namespace
@@ -39,18 +54,19 @@ bool Group::begins_jepsen(std::string_view text) {
 void Group::jepsen_line(std::string_view text) {
   if (const Result<> read = file_.jepsen->read(text, tally_.lines); !read) {
     ++not_understood_;
+    const bool may_be_cut = tally_.unfinished && !has_whole_event(text, file_.jepsen->form());
     histories_.doubt(
         {.why = file_and_line() +
-                (tally_.unfinished ? " was left out, and may be cut off before its end: " : ": ") +
+                (may_be_cut ? " was left out, and may be cut off before its end: " : ": ") +
                 read.error().message,
-         .hides = !tally_.unfinished});
+         .hides = !may_be_cut});
   }
 }
 
 void Group::end_jepsen() {
   if (const Result<> ended = file_.jepsen->finish(); !ended) {
     histories_.doubt({.why = file_and_line() + ": " + ended.error().message,
-                      .hides = file_.jepsen->open_map_has_several_events()});
+                      .hides = !tally_.unfinished || file_.jepsen->open_map_has_several_events()});
   }
   for (const auto& [line, key] : file_.jepsen->keys_of_other_models()) {
     histories_.doubt(
