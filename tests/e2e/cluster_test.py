@@ -161,6 +161,19 @@ def test_a_scenario_is_played_as_far_as_processes_can(box, five):
     assert five.log.count("event=fault_begins") == five.log.count("event=fault_ends") > 0
 
 
+@pytest.mark.parametrize("lines, words", [
+    ("at 0s for 10ms disk 1 slow\nat 0s when event=leader crash 1\nend 1s", "every fault of the scenario was skipped"),
+    ("network loss=5%", "no faults to play")], ids=["skipped", "none"])
+def test_a_scenario_of_which_no_fault_is_played_fails(box, five, lines, words):
+    assert words in five.ctl("play", box.write("faults.scn", lines), status=1).text
+
+
+def test_a_played_scenario_names_each_line_and_setting_without_effect(box, five):
+    lines = "nodes 3\ndefault_timeouts\nexpect successes after 1s\nat 0s for 10ms cut 1 2 refusals=50%"
+    played = five.ctl("play", box.write("faults.scn", lines)).text
+    assert "not played here: nodes, default_timeouts, expect " in played and "refusals ignored" in played
+
+
 def test_a_scenario_that_is_not_there_is_refused(box, five):
     five.ctl("play", box / "nothing.scn", status=1)
 

@@ -189,6 +189,12 @@ print(child.pid, file=open("pids", "a"), flush=True)
     eventually(lambda: all(map(has_ended, pids(box))))
 
 
+@pytest.mark.parametrize("fault, words", [("for 10ms disk 1 slow", "every fault of the scenario was skipped"),
+                                          ("pause 1", "the last fault has no length")])
+def test_a_scenario_without_an_effective_fault_gets_no_verdict(box, fault, words):
+    judged(box, EXAMPLE, 2, words, "--nodes", "1", "--scenario", box.write("a.scn", f"at 0s {fault}\n"))
+
+
 @pytest.mark.parametrize("flags, program, words", [
     ([], ["no-such-program"], "no program 'no-such-program'"),
     (["python3", "mine.py"], [], "after `--`"),

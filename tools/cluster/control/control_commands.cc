@@ -256,7 +256,7 @@ void ControlCommands::play(const Call& call, const std::string& text) {
   }
   player_.play(
       std::get<sim::Scenario>(parsed), [call](const std::string& line) { call->say(line); },
-      [call] { call->end({}); });
+      [call](const Result<>& played) { call->end(played); });
 }
 
 void ControlCommands::status(const Call& call, bool json) {

@@ -59,22 +59,32 @@ std::string left_out(const Fault& fault, bool can_repeat) {
   if (fault.kind == FaultKind::storm) {
     return left_out(fault.weather, can_repeat);
   }
-  return fault.kind == FaultKind::crash && fault.point != sim::CrashPoint::now
-             ? "point ignored: a real process dies at once"
-             : "";
+  std::string text =
+      fault.point != sim::CrashPoint::now ? "point ignored: a real process dies at once" : "";
+  if (fault.refusals != sim::Share{}) {
+    text += text.empty() ? "" : "; ";
+    text += "refusals ignored: only the simulator draws them";
+  }
+  return text;
 }
 
-std::string not_played(const sim::Scenario& scenario) {
+std::string not_played(const sim::Scenario& scenario, std::uint32_t nodes) {
   std::string lines;
   const auto add = [&lines](bool there, std::string_view line) {
     lines.append(there && !lines.empty() ? ", " : "").append(there ? line : "");
   };
+  add(scenario.nodes != sim::Scenario{}.nodes && scenario.nodes != nodes, "nodes");
   add(scenario.load != sim::Load{}, "load");
   add(scenario.disk != sim::DiskSpec{}, "disk");
   add(scenario.host != sim::HostSpec{}, "host");
+  add(scenario.has_default_timeouts, "default_timeouts");
+  add(scenario.follows_restore, "after_restore");
   add(!scenario.asked.empty(), "ask");
   add(scenario.ends.has_value(), "end");
-  add(scenario.expect.linearizable || scenario.expect.answers_within, "expect");
+  const sim::Expectations& expect = scenario.expect;
+  add(expect.linearizable || expect.answers_within || expect.same_leader_after ||
+          expect.successes_after,
+      "expect");
   return lines.empty() ? "" : "not played here: " + lines + " (see quintet bench and check)";
 }
 

@@ -3,6 +3,7 @@
 // `can_repeat`: whether the links can repeat a message.
 #pragma once
 
+#include <cstdint>
 #include <string>
 
 #include "common/core/result.h"
@@ -17,7 +18,8 @@ Result<> possible_for_processes(const sim::Fault& fault, bool can_repeat);
 std::string left_out(const sim::NetworkConfig& weather, bool can_repeat);
 std::string left_out(const sim::Fault& fault, bool can_repeat);
 
-/// Parts of a scenario that only the simulator supports; empty: there are none.
-std::string not_played(const sim::Scenario& scenario);
+/// Parts of a scenario that have no effect on a cluster of `nodes` processes; empty: there are
+/// none.
+std::string not_played(const sim::Scenario& scenario, std::uint32_t nodes);
 
 }  // namespace kv::cluster

@@ -63,11 +63,12 @@ struct FaultPlayer::Active {
 struct FaultPlayer::Play {
   std::size_t left = 0;
   Tell tell;
-  std::function<void()> done;
+  FaultTarget::Done done;
+  bool has_struck = false;
 
   void one_over() {
     if (--left == 0) {
-      done();
+      done(has_struck ? Result<>{} : Error{"every fault of the scenario was skipped"});
     }
   }
 };
@@ -311,16 +312,16 @@ void FaultPlayer::end(const std::shared_ptr<Active>& active) {
 }
 
 void FaultPlayer::end_crash(Active& active) {
+  if (active.fault.damage == sim::DiskDamage::wiped && cluster_.is_down(active.node)) {
+    if (const Result<> wiped = cluster_.wipe(active.node); !wiped) {
+      note("fault_skipped", active, wiped.error().message);
+    }
+  }
   if (has_company(active) || !cluster_.is_down(active.node)) {
     if (active.over) {
       active.over();
     }
     return;
-  }
-  if (active.fault.damage == sim::DiskDamage::wiped) {
-    if (const Result<> wiped = cluster_.wipe(active.node); !wiped) {
-      note("fault_skipped", active, wiped.error().message);
-    }
   }
   forget_role_kills(active.node, std::string{every_role});
   cluster_.restart(active.node, [over = active.over](const Result<>&) {
@@ -439,21 +440,20 @@ std::shared_ptr<FaultPlayer::Active> FaultPlayer::begin_network(const sim::Netwo
   return active;
 }
 
-void FaultPlayer::play(const sim::Scenario& scenario, Tell tell, std::function<void()> done) {
-  if (const std::string lines = not_played(scenario); !lines.empty()) {
+void FaultPlayer::play(const sim::Scenario& scenario, Tell tell, FaultTarget::Done done) {
+  if (const std::string lines = not_played(scenario, cluster_.size()); !lines.empty()) {
     tell(lines);
   }
   if (scenario.faults.empty()) {
-    tell("there are no faults to play");
-    return done();
+    return done(Error{"the scenario has no faults to play"});
   }
   const auto network = begin_network(scenario.weather, tell);
-  const auto play = std::make_shared<Play>(Play{.left = scenario.faults.size(),
-                                                .tell = std::move(tell),
-                                                .done = [this, network, done = std::move(done)] {
-                                                  network ? end_weather(network) : void();
-                                                  done();
-                                                }});
+  const auto finish = [this, network, done = std::move(done)](const Result<>& played) {
+    network ? end_weather(network) : void();
+    done(played);
+  };
+  const auto play = std::make_shared<Play>(
+      Play{.left = scenario.faults.size(), .tell = std::move(tell), .done = finish});
   for (const Fault& fault : scenario.faults) {
     if (!fault.when.empty() || !fault.until.empty()) {
       after(fault.at, [play, fault] {
@@ -466,6 +466,7 @@ void FaultPlayer::play(const sim::Scenario& scenario, Tell tell, std::function<v
     const auto active = std::make_shared<Active>();
     active->fault = fault;
     active->begun = [this, play, active = active.get()](const Result<>& struck) {
+      play->has_struck = play->has_struck || struck.has_value();
       const Fault& begun = active->fault;
       const std::string left = left_out(begun, can_repeat());
       const bool named = !begun.who.empty() && !node_of(begun.who) && active->node.value != 0;

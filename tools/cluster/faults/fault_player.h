@@ -51,8 +51,8 @@ class FaultPlayer {
 
   /// Starts each fault at its time from now on, with the scenario's link faults. Calls `done` when
   /// the last fault has ended, or has started if it has no end. Replicas that it restarted are
-  /// ready then.
-  void play(const sim::Scenario& scenario, Tell tell, std::function<void()> done);
+  /// ready then. `done` gets an error if no fault was played.
+  void play(const sim::Scenario& scenario, Tell tell, FaultTarget::Done done);
 
   /// `node` is being restarted by a command. No fault keeps it down any more.
   void restarted(NodeId node);
