@@ -5,6 +5,7 @@
 
 #include "common/core/check.h"
 #include "common/core/check_argument.h"
+#include "common/sim/scenario/duration_text.h"
 #include "common/wire/logfmt.h"
 
 namespace kv::sim {
@@ -73,9 +74,13 @@ void Clients::start() {
 }
 
 void Clients::ask(NodeId node, const Asked& asked) {
+  if (node.value == 0) {
+    --unfinished_clients_;
+    ++world_.counts.operations_left_out;
+    return;
+  }
   const auto number = static_cast<std::uint32_t>(clients_.size());
   Client& client = clients_.emplace_back(world_.random_for("client", number));
-  ++unfinished_clients_;
   client.name = "c" + std::to_string(number);
   client.node = node;
   client.is_from_scenario = true;
@@ -110,7 +115,6 @@ std::uint64_t Clients::operations_left() const {
 }
 
 void Clients::calm(bool serves, std::optional<Duration> within) {
-  calm_ = true;
   calm_since_ = world_.now();
   within_ = serves ? within : std::nullopt;
   for (std::uint32_t number = 0; number < clients_.size(); ++number) {
@@ -137,8 +141,8 @@ void Clients::issue(std::uint32_t number) {
     draw_command(client);
     return begin(number, client);
   }
-  if (!calm_) {
-    return;  // calm() starts this client again
+  if (!calm_since_ || scenario_.ends) {
+    return;  // calm() starts this client again, but a run with an end time has no final reads
   }
   if (client.reads_left == 0) {
     client.finished = true;
@@ -156,7 +160,8 @@ void Clients::draw_command(Client& client) {
   Command& command = client.command;
   client.key = client.random.below(keys_.size());
   command.key = keys_[client.key];
-  std::uint64_t draw = client.random.below(load.gets + load.puts + load.deletes + load.swaps);
+  std::uint64_t draw =
+      client.random.below(std::uint64_t{load.gets} + load.puts + load.deletes + load.swaps);
   if (draw < load.gets) {
     command.verb = Verb::get;
     return;
@@ -299,11 +304,11 @@ void Clients::choose_node(Client& client) {
     return;
   }
   const auto& from = scenario_.expect.answers_from;
-  if (calm_ && !from.empty()) {
+  if (calm_since_ && !from.empty()) {
     client.node = from[client.random.below(from.size())];
     check_argument(client.node.value >= 1 && client.node.value <= scenario_.nodes,
                    "each node in `answers_from` must be from 1 to the scenario's `nodes`");
-  } else if (calm_ && !first) {
+  } else if (calm_since_ && !first) {
     client.node = {client.node.value % scenario_.nodes + 1};
   } else if (!first || client.random.chance(0.1)) {
     client.node = {static_cast<std::uint32_t>(client.random.between(1, scenario_.nodes))};
@@ -358,7 +363,7 @@ void Clients::check_timeouts(std::uint32_t number) {
 }
 
 void Clients::give_up_or_retry(std::uint32_t number, Client& client) {
-  if (calm_ && within_) {
+  if (within_) {
     check_answer_time(number, client);
     if (client.once && !world_.violation()) {
       return end(number, client, Status::unknown, "");
@@ -371,19 +376,28 @@ void Clients::give_up_or_retry(std::uint32_t number, Client& client) {
   }
 }
 
+void Clients::check_open_operations() {
+  for (std::uint32_t number = 0; number < clients_.size(); ++number) {
+    if (clients_[number].busy) {
+      check_answer_time(number, clients_[number]);
+    }
+  }
+}
+
 void Clients::check_answer_time(std::uint32_t number, const Client& client) {
-  if (world_.now() - std::max(client.called, calm_since_) > *within_) {
+  const Duration waited = world_.now() - std::max(client.called, calm_since_.value_or(Instant{}));
+  if (within_ && waited > *within_) {
     world_.fail("every_client_is_answered_after_the_last_fault",
-                "client " + std::to_string(number) +
-                    " has had no answer in the allowed time, and still waits for its " +
-                    std::string{name_of(client.command.verb)} + " of " + client.command.key +
-                    "; the limit, set by `expect answers within=`, is " +
-                    std::to_string(*within_ / std::chrono::milliseconds{1}) +
-                    " ms after the request or the end of the last fault, whichever is later");
+                "client " + std::to_string(number) + " has waited " + format_duration(waited) +
+                    " for the answer to its " + std::string{name_of(client.command.verb)} + " of " +
+                    client.command.key + "; the limit, set by `expect answers within=`, is " +
+                    format_duration(*within_) +
+                    " after the request or the end of the last fault, whichever is later");
   }
 }
 
 void Clients::end(std::uint32_t number, Client& client, Status status, const std::string& value) {
+  check_answer_time(number, client);
   record_end(client, status, value);
   log_answer(client, status, value);
   client.busy = false;

@@ -31,7 +31,10 @@ class Clients {
   Clients& operator=(const Clients&) = delete;
 
   void start();
-  /// Creates a new client, which sends this one operation to `node`.
+  /// Announces a later call of ask(), so that done() waits for it.
+  void await_ask() { ++unfinished_clients_; }
+  /// Creates a new client, which sends this one operation to `node`. If `node` is 0, the operation
+  /// is left out.
   void ask(NodeId node, const Asked& asked);
   /// Handles an event for a client: an answer, a new operation, or a check of its timeouts.
   void handle(const Event& event);
@@ -42,7 +45,15 @@ class Clients {
   /// time.
   void calm(bool serves, std::optional<Duration> within);
 
+  /// When calm() was called, if it was.
+  std::optional<Instant> calm_since() const { return calm_since_; }
+  /// Whether operations must now be answered within a time.
+  bool demands_answers() const { return within_.has_value(); }
+  /// Fails the run if an open operation has waited for too long. Call this at the end of the run.
+  void check_open_operations();
+
   /// True when all operations have ended, and every client has read every key after the last fault.
+  /// In a scenario with an end time, the clients are never done.
   bool done() const { return unfinished_clients_ == 0; }
   const std::vector<Operation>& history() const { return history_; }
   /// Returns how many operations of the load have not begun.
@@ -114,8 +125,7 @@ class Clients {
   std::vector<std::string> last_seen_;
   std::vector<Operation> history_;
   std::size_t unfinished_clients_ = 0;
-  bool calm_ = false;
-  Instant calm_since_{};
+  std::optional<Instant> calm_since_;
   std::optional<Duration> within_;
 };
 

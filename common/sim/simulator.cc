@@ -96,6 +96,56 @@ Scenario playable(Scenario scenario) {
   return scenario;
 }
 
+void prepare_ailments(const Scenario& scenario, Protocol& protocol, World& world) {
+  if (scenario.has_default_timeouts) {
+    protocol.use_default_timeouts();
+  }
+  if (std::ranges::count(scenario.faults, FaultKind::flood, &Fault::kind) > 0) {
+    protocol.use_default_limits();
+  }
+  if (const Duration read_kib = scenario.host.read_kib; read_kib > Duration{}) {
+    // A real server begins no more reads in a turn once they have cost turn_work_default units of
+    // work, which take about 6 ms (core/turn_budget.h). Here a KiB takes `read_kib` to read, so
+    // set the limit to the work of as many bytes as can be read in the same 6 ms.
+    constexpr Duration turn = std::chrono::milliseconds{6};
+    const auto bytes = static_cast<std::uint64_t>(1024 * turn / read_kib);
+    protocol.limit_turn_work(1 + bytes / commands::Budget::bytes_in_work);
+  }
+  // Replicas notice damaged memory by comparing their stores' checksums. Only the results of
+  // commands with a timestamp enter that checksum. So these runs give each command a timestamp.
+  if (std::ranges::count(scenario.faults, FaultKind::damage, &Fault::kind) > 0) {
+    world.stamp = [](auto&&...) { return Stamp{.now_ms = 1'000'000}; };
+  }
+}
+
+/// Whether anything depends on the moment at which the last fault has ended.
+bool needs_calm(const Scenario& scenario) {
+  return !scenario.ends || scenario.expect.answers_within || scenario.load.after > 0 ||
+         scenario.disk.limit == SpaceLimit::hidden_quota;
+}
+
+/// Plans the end of the last fault, unless a fault still waits for a trigger.
+void plan_calm(const Scenario& scenario, World& world) {
+  const auto waits = [](const Fault& fault) { return !fault.when.empty() || !fault.until.empty(); };
+  if (std::ranges::none_of(scenario.faults, waits)) {
+    world.after(
+        scenario.faults.empty() ? time_to_begin : Instant{} + calm_after(scenario) - world.now(),
+        {.kind = EventKind::calm});
+  }
+}
+
+/// Returns the history after a restore that ended at `restored`. The restore may have lost any
+/// earlier write, so the earlier answers prove nothing.
+std::vector<Operation> after_restore(std::vector<Operation> history, Instant restored) {
+  for (Operation& operation : history) {
+    if (operation.call < restored) {
+      operation.result = Status::unknown;
+      operation.returned = never_returned;
+    }
+  }
+  return history;
+}
+
 }  // namespace
 
 Simulator::Simulator(Protocol& protocol, Scenario scenario, std::uint64_t seed, NoteSink* notes,
@@ -115,7 +165,7 @@ Simulator::Simulator(Protocol& protocol, Scenario scenario, std::uint64_t seed, 
   if (scenario_.disk.snapshot_least > 0) {
     protocol.scale_down(scale_of(scenario_.disk));
   }
-  prepare_ailments();
+  prepare_ailments(scenario_, protocol, world_);
   world_.trace({0}, Level::debug, first_line_of(protocol, scenario_));
   for (std::uint32_t i = 1; i <= scenario_.nodes; ++i) {
     nodes_.push_back(std::make_unique<Node>(world_, protocol, scenario_, NodeId{i}));
@@ -125,28 +175,6 @@ Simulator::Simulator(Protocol& protocol, Scenario scenario, std::uint64_t seed, 
 }
 
 Simulator::~Simulator() = default;
-
-void Simulator::prepare_ailments() {
-  if (scenario_.has_default_timeouts) {
-    protocol_.use_default_timeouts();
-  }
-  if (std::ranges::count(scenario_.faults, FaultKind::flood, &Fault::kind) > 0) {
-    protocol_.use_default_limits();
-  }
-  if (const Duration read_kib = scenario_.host.read_kib; read_kib > Duration{}) {
-    // A real server begins no more reads in a turn once they have cost turn_work_default units of
-    // work, which take about 6 ms (core/turn_budget.h). Here a KiB takes `read_kib` to read, so
-    // set the limit to the work of as many bytes as can be read in the same 6 ms.
-    constexpr Duration turn = std::chrono::milliseconds{6};
-    const auto bytes = static_cast<std::uint64_t>(1024 * turn / read_kib);
-    protocol_.limit_turn_work(1 + bytes / commands::Budget::bytes_in_work);
-  }
-  // Replicas notice damaged memory by comparing their stores' checksums. Only the results of
-  // commands with a timestamp enter that checksum. So these runs give each command a timestamp.
-  if (std::ranges::count(scenario_.faults, FaultKind::damage, &Fault::kind) > 0) {
-    world_.stamp = [](auto&&...) { return Stamp{.now_ms = 1'000'000}; };
-  }
-}
 
 /// Restores all nodes from `backup`, which the run's additional clients (Guests) supply. Does
 /// nothing if the run may lose a disk, because a restored cluster can begin only if all its first
@@ -180,10 +208,8 @@ void Simulator::plan_scenario() {
   for (std::uint32_t i = 0; i < scenario_.asked.size(); ++i) {
     plan_ask(i);
   }
-  if (!scenario_.ends || waiting_scenario_) {
-    world_.after(
-        scenario_.faults.empty() ? time_to_begin : Instant{} + calm_after(scenario_) - now(),
-        {.kind = EventKind::calm});
+  if (waiting_scenario_ || needs_calm(scenario_)) {
+    plan_calm(scenario_, world_);
   }
 }
 
@@ -211,6 +237,7 @@ void Simulator::plan_ask(std::uint32_t index) {
   if (!asked.when.empty()) {
     return triggers_.arm(asked.when, Instant{} + asked.at, asks);
   }
+  clients_.await_ask();
   world_.plan(asked.at, asks, first_asked + index);
 }
 
@@ -224,13 +251,18 @@ void Simulator::plan_triggered() {
       scenario_.asked[event.item].at = at;
       scenario_.asked[event.item].when = {};
       plan_ask(event.item);
-    } else if (event.kind == EventKind::fault_begins) {
+      continue;
+    }
+    if (event.kind == EventKind::fault_begins) {
       scenario_.faults[event.item].at = at;
       scenario_.faults[event.item].when = {};
       plan_fault(event.item);
     } else {
       scenario_.faults[event.item].until = {};
       end(event.item, at);
+    }
+    if (needs_calm(scenario_)) {
+      plan_calm(scenario_, world_);
     }
   }
 }
@@ -270,19 +302,17 @@ void Simulator::add(const Asked& asked) {
 }
 
 Outcome Simulator::run() {
-  const bool over = run_until(scenario_.ends ? Instant{} + *scenario_.ends : never);
-  if (over && scenario_.ends) {
-    world_.counts.operations_left_out += clients_.operations_left();
-    world_.counts.faults_skipped += static_cast<std::uint64_t>(std::ranges::count_if(
-        scenario_.faults,
-        [this](const Fault& fault) { return fault.at > *scenario_.ends || !fault.when.empty(); }));
-    world_.counts.operations_left_out += static_cast<std::uint64_t>(std::ranges::count_if(
-        scenario_.asked, [](const Asked& asked) { return !asked.when.empty(); }));
+  run_until(scenario_.ends ? Instant{} + *scenario_.ends : never);
+  if (!violation() && !is_void()) {
+    clients_.check_open_operations();
+  }
+  if (!violation()) {
+    count_left_out();
   }
   if (has_volumes(scenario_.disk) && !scenario_.ends) {
     judge_volumes();
   }
-  if (!violation() && scenario_.expect.linearizable) {
+  if (!violation()) {
     judge_history();
   }
   if (auto wrong = !violation() && protocol_.guests && !is_void() ? protocol_.guests->judge()
@@ -294,6 +324,32 @@ Outcome Simulator::run() {
           .counts = counts(),
           .fingerprint = world_.fingerprint(),
           .excuse = operated_ ? operated_->excuse() : Excuse::none};
+}
+
+/// Counts the parts of the scenario that have had no effect by the end of the run.
+void Simulator::count_left_out() {
+  const Scenario& whole = waiting_scenario_ ? *waiting_scenario_ : scenario_;
+  const auto never_began = [&](const auto& event) {
+    return waiting_scenario_ || !event.when.empty() || Instant{} + event.at > now();
+  };
+  Counts& counts = world_.counts;
+  counts.operations_left_out += clients_.operations_left();
+  counts.operations_left_out +=
+      static_cast<std::uint64_t>(std::ranges::count_if(whole.asked, never_began));
+  for (std::uint32_t i = 0; i < whole.faults.size(); ++i) {
+    const auto awaits_point = [i](const auto& each) { return each->awaits_point_of(i); };
+    counts.faults_skipped +=
+        never_began(whole.faults[i]) || std::ranges::any_of(nodes_, awaits_point) ? 1 : 0;
+  }
+  const Expectations& expect = whole.expect;
+  const auto is_unused = [this](Duration after) {
+    return history().empty() || history().back().call < Instant{} + after;
+  };
+  for (const bool is_skipped : {expect.answers_within && !clients_.demands_answers(),
+                                expect.same_leader_after && lasting_leader_ == NodeId{},
+                                expect.successes_after && is_unused(*expect.successes_after)}) {
+    counts.expectations_skipped += is_skipped ? 1 : 0;
+  }
 }
 
 bool Simulator::run_until(Instant end) {
@@ -364,13 +420,10 @@ void Simulator::step(const Event& event) {
 void Simulator::ask(std::uint32_t index) {
   const Asked& asked = scenario_.asked[index];
   const NodeId node = resolve(asked.who);
-  if (node.value != 0) {
-    if (world_.noting()) {
-      world_.notes().asks(now(), index, node);
-    }
-    return clients_.ask(node, asked);
+  if (node.value != 0 && world_.noting()) {
+    world_.notes().asks(now(), index, node);
   }
-  ++world_.counts.operations_left_out;
+  clients_.ask(node, asked);
 }
 
 void Simulator::step_node(const Event& event) {
@@ -542,9 +595,17 @@ void Simulator::judge_volumes() {
 }
 
 void Simulator::judge_history() {
-  const CheckResult result = check_history(clients_.history(), {.steps_max = judging_steps_max});
+  const auto* const operable = dynamic_cast<const OperatedProtocol*>(&protocol_);
+  const bool may_lose_writes =
+      operable != nullptr && operable->restores() && !scenario_.expect.linearizable;
+  const std::vector<Operation> eased =
+      may_lose_writes
+          ? after_restore(history(), clients_.calm_since().value_or(now() + Duration{1}))
+          : std::vector<Operation>{};
+  const std::vector<Operation>& judged = may_lose_writes ? eased : history();
+  const CheckResult result = check_history(judged, {.steps_max = judging_steps_max});
   if (result.verdict == Verdict::not_linearizable) {
-    world_.fail("the_history_is_linearizable", "\n" + prove(clients_.history(), result.piece).text);
+    world_.fail("the_history_is_linearizable", "\n" + prove(judged, result.piece).text);
   } else if (result.verdict == Verdict::cannot_tell) {
     ++world_.counts.histories_not_judged;  // too many unknown results to decide
     world_.note({0}, Level::warn,

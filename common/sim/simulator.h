@@ -96,6 +96,7 @@ class Simulator {
     NodeId node;
     std::vector<Link> links;
     bool skipped = false;
+    bool is_in_force = false;
   };
 
   struct Healing {  // a cut link that heals some time after its fault has ended
@@ -122,7 +123,7 @@ class Simulator {
   void begin_node_fault(std::uint32_t index, Active& active);
   bool begin_flood(const Fault& fault, NodeId first);
   void skip_unless(bool has_struck, const Fault& fault, Active& active);
-  DiskDamage damage_of(const Fault& fault, NodeId node) const;
+  const Fault* latest_rival(std::uint32_t index) const;
   void find_links(const Fault& fault, Active& active);
   void begin_link_fault(std::uint32_t index, Active& active);
   void end_fault(std::uint32_t index);
@@ -139,7 +140,7 @@ class Simulator {
   std::uint32_t nodes_up() const;
   void check_cluster(NodeId stepped);
   void check_leader();
-  void prepare_ailments();
+  void count_left_out();
   bool is_void() const;
   void judge_volumes();
   void judge_history();

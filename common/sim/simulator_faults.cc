@@ -11,6 +11,24 @@
 #include "common/sim/simulator.h"
 
 namespace kv::sim {
+namespace {
+
+DiskDamage damage_of(const Fault& fault, NodeId node, Protocol& protocol) {
+  const bool loses = fault.damage == DiskDamage::wiped || fault.damage == DiskDamage::older;
+  return loses && !protocol.may_lose_disk(node) ? DiskDamage::none : fault.damage;
+}
+
+/// A clock's fault that only jumps leaves the rate of another fault as it is.
+bool only_jumps(const Fault& fault) {
+  return fault.kind == FaultKind::clock && fault.rate == percent(100);
+}
+
+bool strikes_links(const Fault& fault) {
+  return fault.kind == FaultKind::cut || fault.kind == FaultKind::partition ||
+         fault.kind == FaultKind::slow;
+}
+
+}  // namespace
 
 void Simulator::begin_fault(std::uint32_t index) {
   const Fault& fault = scenario_.faults[index];
@@ -18,12 +36,14 @@ void Simulator::begin_fault(std::uint32_t index) {
   if (!fault.who.empty()) {
     active.node = resolve(fault.who);
     if (active.node.value == 0) {
-      active.skipped = true;  // no node has that role now
-      ++world_.counts.faults_skipped;
-      return log_fault("fault_skipped", fault, active);
+      return skip_unless(false, fault, active);  // no node has that role now
     }
   }
   find_links(fault, active);
+  if (strikes_links(fault) && active.links.empty()) {
+    return skip_unless(false, fault, active);
+  }
+  active.is_in_force = true;
   log_fault("fault_begins", fault, active);
   if (world_.noting()) {
     world_.notes().strikes(now(), index, active.node, true);
@@ -60,14 +80,14 @@ void Simulator::begin_node_fault(std::uint32_t index, Active& active) {
   }
   switch (fault.kind) {
     case FaultKind::crash:
-      return victim.arm(index, fault.point, damage_of(fault, active.node));
+      return victim.arm(index, fault.point, damage_of(fault, active.node, protocol_));
     case FaultKind::pause:
       return victim.pause();
     case FaultKind::busy:
       return victim.begin_busy(fault.command);
     case FaultKind::clock:
       victim.jump_clock(fault.jump);
-      return victim.set_clock_rate(fault.rate);
+      return only_jumps(fault) ? void() : victim.set_clock_rate(fault.rate);
     case FaultKind::disk:
       return takes_space(fault) ? victim.take_space(index, fault)
                                 : victim.set_disk(fault.state, fault.factor);
@@ -98,14 +118,26 @@ bool Simulator::begin_flood(const Fault& fault, NodeId first) {
 void Simulator::skip_unless(bool has_struck, const Fault& fault, Active& active) {
   if (!has_struck) {
     active.skipped = true;
+    active.is_in_force = false;
     ++world_.counts.faults_skipped;
     log_fault("fault_skipped", fault, active);
   }
 }
 
-DiskDamage Simulator::damage_of(const Fault& fault, NodeId node) const {
-  const bool loses = fault.damage == DiskDamage::wiped || fault.damage == DiskDamage::older;
-  return loses && !protocol_.may_lose_disk(node) ? DiskDamage::none : fault.damage;
+/// Returns the latest fault in force that sets the same thing as the fault `index`: the network's
+/// settings, or one node's clock rate or disk state. Returns null if there is none.
+const Fault* Simulator::latest_rival(std::uint32_t index) const {
+  const Fault& fault = scenario_.faults[index];
+  const Fault* latest = nullptr;
+  for (std::size_t i = 0; i < scenario_.faults.size(); ++i) {
+    const Fault& other = scenario_.faults[i];
+    if (active_[i].is_in_force && active_[i].node == active_[index].node &&
+        other.kind == fault.kind && !takes_space(other) && !only_jumps(other) &&
+        (latest == nullptr || other.at >= latest->at)) {
+      latest = &other;
+    }
+  }
+  return latest;
 }
 
 void Simulator::find_links(const Fault& fault, Active& active) {
@@ -142,10 +174,11 @@ void Simulator::begin_link_fault(std::uint32_t index, Active& active) {
 
 void Simulator::end_fault(std::uint32_t index) {
   const Fault& fault = scenario_.faults[index];
-  const Active& active = active_[index];
+  Active& active = active_[index];
   if (active.skipped) {
     return;
   }
+  active.is_in_force = false;
   log_fault("fault_ends", fault, active);
   if (world_.noting()) {
     world_.notes().strikes(now(), index, active.node, false);
@@ -170,16 +203,20 @@ void Simulator::end_fault(std::uint32_t index) {
         world_.network.hasten(link, fault.delay, fault.per_kib);
       }
       return;
-    case FaultKind::storm:
-      return world_.network.set_weather(scenario_.weather);
+    case FaultKind::storm: {
+      const Fault* const rival = latest_rival(index);
+      return world_.network.set_weather(rival != nullptr ? rival->weather : scenario_.weather);
+    }
   }
 }
 
 void Simulator::end_node_fault(std::uint32_t index, const Active& active) {
   const Fault& fault = scenario_.faults[index];
   Node& victim = node(active.node);
+  const Fault* const rival = latest_rival(index);
   switch (fault.kind) {
     case FaultKind::crash:
+      world_.counts.faults_skipped += victim.awaits_point_of(index) ? 1 : 0;
       if (fault.damage != DiskDamage::none && is_undisturbed(fault) && is_listed(active.node) &&
           !has_connections()) {
         protocol_.will_be_reached(active.node);
@@ -193,9 +230,10 @@ void Simulator::end_node_fault(std::uint32_t index, const Active& active) {
     case FaultKind::busy:
       return victim.end_busy();
     case FaultKind::clock:
-      return victim.set_clock_rate(percent(100));
+      return victim.set_clock_rate(rival != nullptr ? rival->rate : percent(100));
     case FaultKind::disk:
       return takes_space(fault) ? victim.return_space(index)
+             : rival != nullptr ? victim.set_disk(rival->state, rival->factor)
                                 : victim.set_disk(DiskState::healthy, 1);
     case FaultKind::kill:
       return victim.start_role(fault.role);

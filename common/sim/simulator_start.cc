@@ -88,6 +88,7 @@ void Simulator::begin_restore(std::uint64_t seed) {
   scenario_.faults = scenario_of_restores(scenario_).faults;
   std::erase_if(scenario_.faults, [](const Fault& fault) { return !fault.when.empty(); });
   scenario_.asked.clear();
+  scenario_.expect.same_leader_after.reset();  // its time counts from the end of the restore
   plan_scenario();
   start_operator(seed);
 }

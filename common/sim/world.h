@@ -95,8 +95,10 @@ struct Counts {
   std::uint64_t histories_not_judged = 0;
   /// Operations not played, because too few nodes were left or the run ended first.
   std::uint64_t operations_left_out = 0;
-  /// Faults not played, because no node had the fault's role or the run ended first.
+  /// Faults not played, because they found nothing to strike, or their moment never came.
   std::uint64_t faults_skipped = 0;
+  /// Expectations that never applied, because the run ended first, no node led, or too few ran.
+  std::uint64_t expectations_skipped = 0;
   std::uint64_t requests_grouped = 0;  // requests that a replica got as part of a group
 
   bool operator==(const Counts&) const = default;
@@ -121,6 +123,7 @@ struct Counts {
     visit("histories_not_judged", self.histories_not_judged);
     visit("operations_left_out", self.operations_left_out);
     visit("faults_skipped", self.faults_skipped);
+    visit("expectations_skipped", self.expectations_skipped);
     visit("requests_grouped", self.requests_grouped);
   }
 };

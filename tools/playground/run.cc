@@ -79,7 +79,8 @@ Result<std::unique_ptr<Run>> Run::make(std::string_view program, std::string_vie
 
 Run::Run(std::unique_ptr<sim::Protocol> protocol, std::unique_ptr<View> view,
          sim::Scenario scenario, std::uint64_t seed)
-    : nodes_(scenario.nodes),
+    : surroundings_(sim::format_scenario(
+          {.nodes = scenario.nodes, .weather = scenario.weather, .disk = scenario.disk})),
       view_(std::move(view)),
       protocol_(std::make_unique<Watched>(*this, std::move(protocol))),
       seen_(scenario.nodes),
@@ -100,7 +101,7 @@ Run::Run(std::unique_ptr<sim::Protocol> protocol, std::unique_ptr<View> view,
 Run::~Run() = default;
 
 Result<> Run::act(std::string_view line) {
-  auto parsed = sim::parse_scenario("nodes " + std::to_string(nodes_) + '\n' + std::string{line});
+  auto parsed = sim::parse_scenario(surroundings_ + std::string{line});
   if (const auto* wrong = std::get_if<sim::ScenarioError>(&parsed)) {
     return Error{wrong->why};
   }

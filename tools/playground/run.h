@@ -75,7 +75,8 @@ class Run final : private sim::NoteSink {
   JsonObject begin(Instant at, const char* what);
   Result<> admit(const sim::Scenario& added) const;
 
-  const std::uint32_t nodes_;
+  /// The scenario's lines on which an action depends, such as `network` for a storm.
+  const std::string surroundings_;
   std::unique_ptr<View> view_;
   std::unique_ptr<Watched> protocol_;
   std::set<std::string> keys_;

@@ -62,6 +62,8 @@ class Node final : private host::HostDriver, private storage::DiskDriver {
   /// Ends the crash fault with this number, whether it has struck or not. The node restarts if no
   /// other fault keeps it down.
   void lift(std::uint32_t fault);
+  /// Whether the crash fault with this number still waits for its point.
+  bool awaits_point_of(std::uint32_t fault) const;
   void pause() { ++pauses_; }
   void resume();
   /// Makes the node's next turn (one round of processing input) last until end_busy(). `command` is

@@ -245,6 +245,10 @@ void Node::lift(std::uint32_t fault) {
   }
 }
 
+bool Node::awaits_point_of(std::uint32_t fault) const {
+  return std::ranges::find(armed_, fault, &Armed::fault) != armed_.end();
+}
+
 bool Node::is_armed(CrashPoint point) const {
   return std::ranges::find(armed_, point, &Armed::point) != armed_.end();
 }

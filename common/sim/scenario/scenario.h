@@ -355,6 +355,8 @@ struct Asked {
 };
 
 struct Expectations {
+  /// The simulator always checks the history. If this is false, it leaves out the operations that
+  /// began before the end of a restore, because a restore loses writes.
   bool linearizable = true;
   /// Once all faults that have an end have ended, each operation of each client must be answered
   /// within this time. If it is empty, no answers are required.

@@ -48,6 +48,8 @@ class Parser {
   void parse_partition(Fault& fault);
   void parse_expect();
   void check_whole();
+  void apply_storms();
+  bool is_first(const std::string& directive);
   void check_load(const Load& load);
   void check_fault(const Fault& fault);
   void check_weather(const NetworkConfig& weather);
@@ -82,6 +84,12 @@ class Parser {
   };
   // The node numbers in the text; checked at the end, because the line `nodes` may come later.
   std::vector<Named> named_;
+  struct Storm {
+    std::size_t fault;
+    std::string_view settings;
+  };
+  // A storm changes the settings of the line `network`, which may come later too.
+  std::vector<Storm> storms_;
 };
 
 std::variant<Scenario, ScenarioError> Parser::parse(std::string_view text) {
@@ -98,6 +106,7 @@ std::variant<Scenario, ScenarioError> Parser::parse(std::string_view text) {
   if (failed()) {
     return *error_;
   }
+  apply_storms();
   return scenario_;
 }
 
@@ -113,7 +122,7 @@ void Parser::parse_line(std::string_view text) {
   if (at_end()) {
     return;
   }
-  if (accept("scenario")) {
+  if (accept("scenario") && is_first("scenario")) {
     const std::string_view title = rest_.substr(0, rest_.find('#'));
     scenario_.title = title.substr(0, title.find_last_not_of(" \t\r") + 1);
     return;
@@ -133,10 +142,9 @@ void Parser::parse_directive() {
   if (word == "expect") {
     return parse_expect();
   }
-  if (std::ranges::find(seen_, word) != seen_.end()) {
-    return fail("'" + word + "' appears twice; a scenario may have only one such line");
+  if (!is_first(word)) {
+    return;
   }
-  seen_.push_back(word);
   if (word == "nodes") {
     parse_nodes();
   } else if (word == "end") {
@@ -160,6 +168,16 @@ void Parser::parse_directive() {
          "' is not a directive; the directives are scenario, nodes, load, network, disk, host, "
          "at, end, expect, default_timeouts, after_restore");
   }
+}
+
+/// Fails if the text has had this directive before.
+bool Parser::is_first(const std::string& directive) {
+  if (std::ranges::find(seen_, directive) != seen_.end()) {
+    fail("'" + directive + "' appears twice; a scenario may have only one such line");
+    return false;
+  }
+  seen_.push_back(directive);
+  return true;
 }
 
 void Parser::parse_disk() {
@@ -316,8 +334,7 @@ void Parser::parse_fault_words(Fault& fault) {
       parse_partition(fault);
       return;
     case FaultKind::storm:
-      // Settings that the storm does not name keep the scenario's values.
-      fault.weather = scenario_.weather;
+      storms_.push_back({scenario_.faults.size(), rest_});
       return;
     case FaultKind::disk: {
       fault.who = take("a node");
@@ -364,6 +381,9 @@ void Parser::parse_partition(Fault& fault) {
 void Parser::parse_expect() {
   const std::string word{
       take("the word after 'expect' (linearizable, answers, same_leader or successes)")};
+  if (word != "linearizable" && !is_first("expect " + word)) {
+    return;
+  }
   if (word == "linearizable") {
     scenario_.expect.linearizable = true;
   } else if (word == "answers") {
@@ -461,6 +481,8 @@ void Parser::check_fault(const Fault& fault) {
     fail("a clock's rate must be from 1% to 1000%");
   } else if (fault.kind == FaultKind::disk && (fault.factor < 1 || fault.factor > 100'000)) {
     fail("a disk's factor must be from 1 to 100000");
+  } else if (fault.state != DiskState::slow && fault.factor != Fault{}.factor) {
+    fail("only a slow disk has a factor; remove that setting");
   } else if (fault.reads > asked_max) {
     fail("the setting 'reads' must be at most " + std::to_string(asked_max));
   } else if (fault.kind == FaultKind::flood && !is_playable_flood(fault)) {
@@ -503,8 +525,14 @@ void Parser::check_load(const Load& load) {
     fail("operations must be at most " + std::to_string(operations_max));
   } else if (load.keys == 0 || load.keys > keys_max) {
     fail("keys must be from 1 to " + std::to_string(keys_max));
-  } else if (load.gets + load.puts + load.deletes + load.swaps == 0) {
+  } else if (std::max({load.gets, load.puts, load.deletes, load.swaps}) == 0) {
     fail("at least one of gets, puts, deletes and swaps must be above 0");
+  } else if (std::max({load.once, load.batches, load.reuses}) > percent(100)) {
+    fail("each of the settings once, batches and reuses must be at most 100%");
+  } else if (load.value_bytes > value_bytes_max) {
+    fail("value_bytes must be at most " + std::to_string(value_bytes_max));
+  } else if (load.timeout == Duration{}) {
+    fail("the clients' timeout must be above 0");
   }
 }
 
@@ -532,6 +560,16 @@ void Parser::check_whole() {
       return fail("node " + std::to_string(node.value) + " does not exist: the cluster has " +
                   std::to_string(scenario_.nodes) + (scenario_.nodes == 1 ? " node" : " nodes"));
     }
+  }
+}
+
+/// Gives each storm the values of the line `network` for the settings that the storm does not name.
+void Parser::apply_storms() {
+  for (const auto& [fault, settings] : storms_) {
+    NetworkConfig& weather = scenario_.faults[fault].weather;
+    weather = scenario_.weather;
+    rest_ = settings;
+    parse_settings<NetworkConfig>(weather);
   }
 }
 

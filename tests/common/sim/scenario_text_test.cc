@@ -73,6 +73,26 @@ BOOST_AUTO_TEST_CASE(a_scenario_with_many_directives_and_faults_is_parsed_correc
   BOOST_TEST(scenario.expect.answers_from.size() == 3);
 }
 
+BOOST_AUTO_TEST_CASE(the_order_of_network_and_storm_does_not_matter) {
+  const std::string network = "network loss=20% repeat=5% flip=1%\n";
+  const std::string storm = "at 0s for 5s storm repeat=1% flip=0% # a comment\n";
+  const Scenario scenario = good(storm + network);
+  BOOST_TEST((scenario == good(network + storm)));
+  BOOST_TEST((scenario.faults.at(0).weather ==
+              sim::NetworkConfig{.loss = sim::percent(20), .repeat = sim::percent(1)}));
+}
+
+BOOST_AUTO_TEST_CASE(a_line_that_would_replace_an_earlier_one_is_refused) {
+  for (const std::string line :
+       {"scenario a title\n", "expect answers within=1s\n", "expect same_leader after 1s\n",
+        "expect successes after 1s\n", "end 1s\n", "network loss=1%\n", "load keys=1\n"}) {
+    const std::string first = "nodes 3\n" + line;
+    const ScenarioError error = bad(first + line);
+    BOOST_TEST(error.line == 3, line);
+    BOOST_TEST(error.why.find("appears twice") != std::string::npos, error.why);
+  }
+}
+
 BOOST_AUTO_TEST_CASE(a_scenario_is_the_same_after_formatting_and_parsing) {
   const Scenario scenario = good(everything);
   BOOST_TEST((good(sim::format_scenario(scenario)) == scenario));
@@ -278,6 +298,12 @@ BOOST_AUTO_TEST_CASE(the_parser_refuses_invalid_lines) {
                                       "at 1s kill acceptor",
                                       "at 1s kill acceptor of",
                                       "at 1s pause 1 healing=1s",
+                                      "at 1s disk 1 hung factor=5",
+                                      "load once=101%",
+                                      "load batches=101%",
+                                      "load reuses=101%",
+                                      "load timeout=0s",
+                                      "load value_bytes=1048577",
                                       "expect",
                                       "expect miracles",
                                       "expect answers",

@@ -158,6 +158,17 @@ BOOST_AUTO_TEST_CASE(what_cannot_be_played_is_refused_with_a_reason) {
              "the fault does not exist, or already has an end");
 }
 
+BOOST_AUTO_TEST_CASE(a_storm_that_is_added_keeps_the_settings_of_the_network) {
+  const std::string calm = "nodes 3\nload operations=0\nnetwork delay=5ms..10ms\nend 9s\n";
+  const std::string storm = "at 100ms for 1s storm repeat=5%";
+  const std::unique_ptr<Run> added = run_of("phase5_sim", calm);
+  const std::unique_ptr<Run> listed = run_of("phase5_sim", calm + storm);
+  BOOST_TEST_REQUIRE(added->act(storm).has_value());
+  added->run_until(milliseconds{1000});
+  listed->run_until(milliseconds{1000});
+  BOOST_TEST(added->fingerprint() == listed->fingerprint());
+}
+
 BOOST_AUTO_TEST_CASE(a_broken_invariant_is_told_once) {
   // The acceptor of node 2 forgets what it promised node 3, and asks those who have not heard of
   // it.

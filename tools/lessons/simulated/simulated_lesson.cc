@@ -60,7 +60,10 @@ class Recorder final : public sim::Protocol, public sim::NoteSink {
     simulator_ = &simulator;
     const sim::Outcome outcome = simulator.run();
     simulator_ = nullptr;
-    remember(outcome.violation);
+    // A lesson finds and explains the wrong answers in the history itself.
+    if (outcome.violation && outcome.violation->invariant != "the_history_is_linearizable") {
+      remember(outcome.violation);
+    }
     run_.history = simulator.history();
     return std::move(run_);
   }
