@@ -1,8 +1,9 @@
 // Edits a line with the usual keys of Emacs, and keeps a history. It reads and shows nothing.
 //
-// The line is bytes, of any value and any number up to input_line_bytes_max + 1, and every key
-// treats long lines like short ones. libedit does not: beyond 1,024 characters its history makes
-// NULs and its Ctrl-Y does nothing. It also drops a recalled line's last blank.
+// We don't use libedit, because it changes long or non-ASCII lines. Beyond 1,024 characters its
+// history makes NULs and its Ctrl-Y does nothing. It also drops a recalled line's last blank.
+// Here a line is bytes, of any value and any number up to input_line_bytes_max + 1, and every key
+// treats long lines like short ones.
 #pragma once
 
 #include <cstddef>

@@ -1,7 +1,8 @@
 // Random numbers from a seed. The same seed gives the same numbers on every machine.
 //
-// The generator is xoshiro256** (Blackman and Vigna 2018); splitmix64 fills its state. The
-// distributions of the standard library differ between vendors, so this class has its own.
+// Replays depend on the exact numbers, and the distributions of <random> differ between vendors.
+// So this class has its own. The generator is xoshiro256** (Blackman and Vigna 2018); splitmix64
+// fills its state.
 #pragma once
 
 #include <array>

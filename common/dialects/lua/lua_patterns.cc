@@ -1,7 +1,8 @@
 // string.find, match, gmatch and gsub, as section 5.4.1 of Lua 5.1's manual describes them.
 //
 // Lua's own matcher can't be interrupted, takes polynomial time, and recurses without a limit. This
-// one pays for each step from the request's budget.
+// one pays for each step from the request's budget. Replicas and replays depend on its exact
+// results, also on the step at which the budget ends.
 #include <algorithm>
 #include <array>
 #include <cctype>

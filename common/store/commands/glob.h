@@ -1,5 +1,8 @@
 // Patterns as Redis's clients write them: * ? [abc] [^a-z] and a backslash before a byte that means
 // itself.
+//
+// We don't use fnmatch(). Replicas and replays depend on the exact result and on the steps that it
+// costs, so neither may vary with the C library or the locale.
 #pragma once
 
 #include "common/core/bytes.h"

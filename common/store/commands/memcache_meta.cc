@@ -1,4 +1,7 @@
 // The meta commands: two letters, a key, and flags of one letter each, some with a token.
+//
+// This file has its own base64 decoder. Libraries differ in the padding and blanks that they
+// accept, but replicas and replays must decode exactly the same keys, and refuse the same ones.
 #include <algorithm>
 #include <array>
 
