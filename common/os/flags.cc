@@ -1,5 +1,6 @@
 #include "common/os/flags.h"
 
+#include <fmt/format.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -13,7 +14,7 @@
 
 #include "common/core/check.h"
 #include "common/core/joined.h"
-#include "common/os/process/help_page.h"
+#include "common/core/text/wrapping.h"
 #include "common/os/process/standard_output.h"
 #include "common/os/process/version.h"
 
@@ -40,7 +41,8 @@ constexpr Unit byte_units[] = {{"", 1},
 // Enough for every deadline, and small enough that sums of a few can't overflow.
 constexpr std::uint64_t duration_max_us = std::uint64_t{3'600'000'000} * 24 * 365;
 
-/// Parses a whole number with one of `units`, and returns their product.
+/// Parses a whole number with one of `units`, and returns their product. CLI11's AsNumberWithUnit
+/// would read `s` as 1s, `010s` as 8s, and `-1` or an overflowing number as the largest one.
 bool read_with_unit(std::string_view text, std::span<const Unit> units, std::uint64_t& product) {
   std::uint64_t number = 0;
   const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
@@ -125,6 +127,47 @@ std::string read_peer(std::string_view text, Peer& peer) {
   peer.node.value = static_cast<std::uint32_t>(node);
   return why.empty() ? read_reachable(text.substr(equals + 1), peer.rpc) : why;
 }
+
+constexpr const char* arguments_group = "Arguments";
+constexpr const char* common_group = "Common flags";
+constexpr const char* other_group = "Other flags";
+
+/// CLI11's formatter, with our order of the groups, and wrapped: CLI11 2.1 wraps nothing. man.sh
+/// and the completion read this layout, so the page must not change with CLI11's version.
+struct WrappingFormatter final : CLI::Formatter {
+  static constexpr std::size_t columns_least = 60;
+  static constexpr std::size_t columns_max = 100;
+  static constexpr std::size_t help_column = 32;
+
+  std::string make_help(const CLI::App* app, std::string name, CLI::AppFormatMode) const override {
+    std::string usage = "Usage: " + name + " [OPTIONS]";
+    std::string sections;
+    for (const std::string& group : groups) {
+      const auto options =
+          app->get_options([&](const CLI::Option* option) { return option->get_group() == group; });
+      for (const CLI::Option* const option : options) {
+        usage += option->get_positional() ? " " + make_option_usage(option) : "";
+      }
+      const bool is_alone = group == other_group && app->get_options(is_common).empty();
+      sections += options.empty() ? "" : make_group(is_alone ? "Flags" : group, false, options);
+    }
+    return wrapped_lines(app->get_description() + "\n" + usage, columns, 2) + sections;
+  }
+
+  std::string make_option(const CLI::Option* option, bool) const override {
+    const std::string head = "  " + option->get_name(false, true) + option->get_option_text();
+    const bool fits = head.size() < help_column;
+    std::string line = fits ? head : "";
+    pad_to(help_column, line);
+    return (fits ? "" : head + "\n") +
+           wrapped(line, option->get_description(), help_column, columns);
+  }
+
+  static bool is_common(const CLI::Option* option) { return option->get_group() == common_group; }
+
+  std::size_t columns = columns_max;
+  std::vector<std::string> groups{arguments_group, common_group, other_group};
+};
 
 }  // namespace
 
@@ -215,95 +258,76 @@ std::string read_endpoints(std::string_view text, std::vector<Endpoint>& endpoin
 }
 
 struct Flags::Parser {
-  Parser(std::string name, std::string purpose)
-      : program{std::move(name)}, app{"", program}, page{program, std::move(purpose)} {
-    app.allow_extras();  // CLI11 would only stop; our message names the problem
-    app.formatter_fn([this](const CLI::App*, const std::string&, CLI::AppFormatMode) {
-      return page.text(window_columns);
-    });
-    app.set_help_flag("-h,--help");
-    app.set_version_flag("--version", version_line(program));
+  Parser(std::string program, std::string purpose) : app{std::move(purpose), std::move(program)} {
+    app.allow_extras();  // see why_refused()
+    app.formatter(formatter);
+    app.option_defaults()->group(other_group);
+    app.set_help_flag("-h,--help", "print this and exit");
+    app.set_version_flag("--version", version_line(app.get_name()))
+        ->description("print the version and exit");
   }
 
-  CLI::Option* add(const std::string& name, const std::string& shape, const Reader& reader) {
-    const auto take = [name, shape, reader](const std::string& text) {
-      if (const std::string why = reader(text); !why.empty()) {
-        throw CLI::ValidationError(name.starts_with('-') ? name : shape, why);
+  /// The reader gets the occurrences that the option's policy keeps, joined by commas.
+  CLI::Option* add(const std::string& name, const Reader& reader, const std::string& help) {
+    const auto take = [name, reader](const CLI::results_t& occurrences) {
+      if (const std::string why = reader(joined(occurrences, ",")); !why.empty()) {
+        throw CLI::ValidationError(name, why);
       }
+      return true;
     };
-    return app.add_option_function<std::string>(name, take)->type_name(shape);
+    return app.add_option(name, CLI::callback_t{take}, help);
   }
 
   void add_required(const std::string& shape, const Reader& reader, const std::string& help) {
-    add(shape, shape, reader)->required();
-    page.add_argument(shape, shape, help);
+    add(shape, reader, help)->group(arguments_group)->required();
   }
 
-  /// A declared flag, and whether it needs a value.
-  bool is_flag(std::string_view argument) const { return find(argument) != nullptr; }
-  bool wants_value(std::string_view argument) const {
-    const CLI::Option* const option = find(argument);
-    return option != nullptr && option->get_items_expected_min() > 0;
-  }
-  const CLI::Option* find(std::string_view argument) const {
-    const std::string name{argument.substr(0, argument.find('='))};
-    return name.starts_with('-') ? app.get_option_no_throw(name) : nullptr;
+  /// The declared flag in `--flag` or `--flag=value`, or null.
+  const CLI::Option* find(const std::string& argument) const {
+    return argument.starts_with('-')
+               ? app.get_option_no_throw(argument.substr(0, argument.find('=')))
+               : nullptr;
   }
 
   /// If a value is missing (`--log $UNSET --legacy`) or empty (`--log= --legacy`), CLI11 would use
-  /// the next flag as the value. Returns the empty string or the error.
-  std::string give_each_its_value(std::vector<std::string>& arguments) const {
+  /// the next flag as the value.
+  void give_each_its_value(std::vector<std::string>& arguments) const {
     for (std::size_t i = 0; i < arguments.size() && arguments[i] != "--"; ++i) {
       const std::string flag = arguments[i];
-      if (!wants_value(flag)) {
+      const CLI::Option* const option = find(flag);
+      if (option == nullptr || option->get_items_expected_min() == 0) {
         continue;
       }
-      if (flag.ends_with('=') && flag.find('=') + 1 == flag.size()) {
+      if (flag.find('=') == flag.size() - 1) {
         arguments[i].pop_back();
         arguments.insert(arguments.begin() + static_cast<std::ptrdiff_t>(++i), "");
       } else if (flag.find('=') == std::string::npos && ++i < arguments.size() &&
-                 is_flag(arguments[i])) {
-        return flag + ": its value is missing, " + arguments[i] + " is the next flag";
+                 find(arguments[i]) != nullptr) {
+        throw CLI::ValidationError(flag,
+                                   "its value is missing, " + arguments[i] + " is the next flag");
       }
     }
-    return {};
   }
 
-  /// The error for the first unknown flag.
-  std::optional<std::string> unknown_flag() const {
-    for (const std::string& extra : app.remaining()) {
+  /// The error for an unknown flag, or else `parse_error`, or else that for an argument too many.
+  /// CLI11's own error would repeat the value of an unknown flag, which may be a password.
+  std::string why_refused(const std::string& parse_error) const {
+    const std::vector<std::string> extras = app.remaining();
+    for (const std::string& extra : extras) {  // first, because a missing flag may be misspelt
       if (extra.size() > 1 && extra.starts_with('-')) {
         return "there is no flag " + extra.substr(0, extra.find('='));
       }
     }
-    return std::nullopt;
-  }
-
-  /// The first flag or argument that was given besides `name`; empty if there is none.
-  std::string given_besides(const std::string& name) const {
-    for (const CLI::Option* const option : app.parse_order()) {
-      if (option != find(name)) {
-        return option->get_name();
-      }
-    }
-    return {};
-  }
-
-  /// The error for the first argument too many; empty if there is none.
-  std::string surplus() const {
-    const auto extras = app.remaining();
-    if (extras.empty()) {
-      return {};
+    if (!parse_error.empty() || extras.empty()) {
+      return parse_error;
     }
     const std::string advice = advice_on_surplus(extras.front());
     return "argument " + in_quotes(extras.front()) + " is one too many" +
            (advice.empty() ? "" : ". " + advice);
   }
 
-  std::string program;
   CLI::App app;
-  HelpPage page;
-  std::size_t window_columns = 0;  // of the terminal that gets --help
+  std::shared_ptr<WrappingFormatter> formatter = std::make_shared<WrappingFormatter>();
   Reader advice_on_surplus = [](std::string_view) { return std::string{}; };
   std::vector<std::function<std::string()>> steps;
 };
@@ -315,22 +339,16 @@ Flags::~Flags() = default;
 
 void Flags::add_value(const std::string& name, const std::string& shape, const std::string& initial,
                       const Reader& reader, const std::string& help) {
-  parser_->add(name, shape, reader)->multi_option_policy(CLI::MultiOptionPolicy::TakeLast);
-  parser_->page.add_flag(name, initial.empty() ? shape : shape + "=" + initial, help);
+  parser_->add(name, reader, help)
+      ->type_name(shape)
+      ->option_text(" " + shape + (initial.empty() ? "" : "=" + initial))
+      ->take_last();
 }
 
 void Flags::add_list(const std::string& name, const std::string& shape, const std::string& initial,
                      const Reader& reader, const std::string& help) {
-  const auto take = [name, reader](const CLI::results_t& occurrences) {
-    if (const std::string why = reader(joined(occurrences, ",")); !why.empty()) {
-      throw CLI::ValidationError(name, why);
-    }
-    return true;
-  };
-  parser_->app.add_option(name, CLI::callback_t{take})
-      ->type_name(shape)
-      ->multi_option_policy(CLI::MultiOptionPolicy::TakeAll);
-  parser_->page.add_flag(name, initial.empty() ? shape : shape + "=" + initial, help);
+  add_value(name, shape, initial, reader, help);
+  parser_->app.get_option(name)->take_all();
 }
 
 // These two checks run before all other steps, whose advice would be for a wrong command line.
@@ -344,18 +362,27 @@ void Flags::allow_once(const std::string& name) {
 
 void Flags::allow_alone(const std::string& name, const std::string& why) {
   parser_->steps.insert(parser_->steps.begin(), [this, name, why] {
-    const std::string other = was_given(name) ? parser_->given_besides(name) : "";
-    return other.empty() ? "" : name + ": can't be combined with " + other + ". " + why;
+    for (const CLI::Option* const other : parser_->app.parse_order()) {
+      if (was_given(name) && other != parser_->find(name)) {
+        return fmt::format("{}: can't be combined with {}. {}", name, other->get_name(), why);
+      }
+    }
+    return std::string{};
   });
 }
 
 void Flags::topic(const std::string& heading) {
-  parser_->page.set_topic(heading);
+  const std::string group = heading.empty() ? other_group : heading;
+  parser_->app.option_defaults()->group(group);
+  std::vector<std::string>& groups = parser_->formatter->groups;
+  if (std::ranges::find(groups, group) == groups.end()) {
+    groups.insert(groups.end() - 1, group);
+  }
 }
 
 void Flags::show_first(const std::vector<std::string>& names) {
   for (const std::string& name : names) {
-    parser_->page.show_first(name);
+    parser_->app.get_option(name)->group(common_group);
   }
 }
 
@@ -445,8 +472,8 @@ void Flags::add(const std::string& name, std::vector<Peer>& target, const std::s
 }
 
 void Flags::add_switch(const std::string& name, bool& target, const std::string& help) {
-  parser_->app.add_flag_callback(name, [&target] { target = true; });
-  parser_->page.add_flag(name, {}, help);
+  parser_->app.add_flag_callback(
+      name, [&target] { target = true; }, help);
 }
 
 void Flags::add_choice(const std::string& name, std::string& target, std::vector<std::string> words,
@@ -493,19 +520,16 @@ void Flags::add_port(const std::string& shape, std::uint16_t& target, const std:
 }
 
 void Flags::add_optional(const std::string& shape, const Reader& reader, const std::string& help) {
-  parser_->add(shape, shape, reader);
-  parser_->page.add_argument(shape, "[" + shape + "]", help);
+  parser_->add(shape, reader, help)->group(arguments_group);
 }
 
 void Flags::add_rest(const std::string& shape, std::vector<std::string>& target,
                      const std::string& help) {
-  parser_->app.add_option(shape, target)->type_name(shape);
-  parser_->page.add_argument(shape, "[" + shape + "...]", help);
+  parser_->app.add_option(shape, target, help)->group(arguments_group);
 }
 
 void Flags::refuse(const std::string& name, const std::string& why) {
-  parser_->app.get_option(name)->check([why](const std::string&) { return why; });
-  parser_->page.hide(name);
+  parser_->app.get_option(name)->group("")->check([why](const std::string&) { return why; });
 }
 
 void Flags::advise_on_surplus(Reader advice) {
@@ -522,28 +546,27 @@ bool Flags::was_given(const std::string& name) const {
 
 std::optional<int> Flags::parse(std::vector<std::string> arguments, std::string& output,
                                 std::string& error) {
-  std::string why = parser_->give_each_its_value(arguments);
-  std::ranges::reverse(arguments);  // CLI11 reads them from the back
+  std::string why;
   try {
-    if (why.empty()) {
-      parser_->app.parse(std::move(arguments));
-      why = parser_->unknown_flag().value_or(parser_->surplus());
-    }
+    parser_->give_each_its_value(arguments);
+    std::ranges::reverse(arguments);  // CLI11 reads them from the back
+    parser_->app.parse(std::move(arguments));
   } catch (const CLI::Success& asked) {
     std::ostringstream text;
     parser_->app.exit(asked, text, text);
     output = text.str();
     return 0;
   } catch (const CLI::ParseError& wrong) {
-    why = parser_->unknown_flag().value_or(wrong.what());  // a missing flag may be misspelt
+    why = wrong.what();
   }
+  why = parser_->why_refused(why);
   for (const auto& step : parser_->steps) {
     why = why.empty() ? step() : why;
   }
   if (why.empty()) {
     return std::nullopt;
   }
-  error = parser_->program + ": " + why + " (see --help)";
+  error = parser_->app.get_name() + ": " + why + " (see --help)";
   std::ranges::replace_if(
       error, [](unsigned char byte) { return byte < ' '; }, '?');
   error += '\n';
@@ -553,10 +576,13 @@ std::optional<int> Flags::parse(std::vector<std::string> arguments, std::string&
 std::optional<int> Flags::parse(int argc, const char* const* argv) {
   std::string output;
   std::string error;
-  parser_->window_columns = window_columns(STDOUT_FILENO);
+  if (const std::size_t columns = window_columns(STDOUT_FILENO); columns != 0) {
+    parser_->formatter->columns =
+        std::clamp(columns, WrappingFormatter::columns_least, WrappingFormatter::columns_max);
+  }
   const auto exit_code = parse({argv + 1, argv + argc}, output, error);
   if (const auto printed = print_now(output); !printed) {
-    print_message(parser_->program, printed.error().message);
+    print_message(parser_->app.get_name(), printed.error().message);
     return exit_output_lost;
   }
   std::fputs(fitted_for(STDERR_FILENO, error).c_str(), stderr);

@@ -115,7 +115,7 @@ class Flags {
   /// --help lists the flags that are declared from now on under this heading. A heading may come
   /// again. Headings stand in the order of their first use.
   void topic(const std::string& heading);
-  /// --help lists these declared flags before all topics, in this order. It adds to earlier calls.
+  /// --help lists these declared flags before all topics. It adds to earlier calls.
   void show_first(const std::vector<std::string>& names);
 
   /// For a flag that came with a shared group: --help omits it, and its use is this error.

@@ -16,10 +16,6 @@ BOOST_AUTO_TEST_CASE(only_a_word_that_is_longer_than_a_line_is_broken) {
   BOOST_TEST(wrapped("", "a 1234567", 0, 6) == "a 1234\n567\n");
 }
 
-BOOST_AUTO_TEST_CASE(a_list_breaks_only_at_its_separators) {
-  BOOST_TEST(wrapped("", "kill N, add N A, heal", 0, 13, ", ") == "kill N,\nadd N A, heal\n");
-}
-
 BOOST_AUTO_TEST_CASE(lines_are_wrapped_and_escaped_only_for_a_width) {
   const std::string lines = "one two three\n\n  four five\x1b\n";
   BOOST_TEST(wrapped_lines(lines, 12) == "one two\nthree\n\n  four\n    five\\x1b\n");

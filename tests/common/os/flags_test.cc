@@ -220,7 +220,7 @@ BOOST_AUTO_TEST_CASE(help_lists_each_flag_with_its_default_and_exits_0) {
 }
 
 BOOST_AUTO_TEST_CASE(help_has_the_common_flags_first_then_topics_and_wraps_without_losing_a_word) {
-  Flags flags{"tool", "Does it.\n  " + std::string(90, 'a') + ", add NODE"};
+  Flags flags{"tool", "Does it.\n  " + std::string(96, 'a') + ", add NODE"};
   bool given = false;
   std::string text = "x";
   flags.add_positional("FILE", text, "what to read");
@@ -238,7 +238,7 @@ BOOST_AUTO_TEST_CASE(help_has_the_common_flags_first_then_topics_and_wraps_witho
   const std::string indent(32, ' ');
   const std::vector<std::string> lines{
       "Does it.",
-      "  " + std::string(90, 'a') + ",",
+      "  " + std::string(96, 'a') + ",",
       "  add NODE",
       "Usage: tool [OPTIONS] FILE",
       "\nArguments:",
@@ -251,9 +251,9 @@ BOOST_AUTO_TEST_CASE(help_has_the_common_flags_first_then_topics_and_wraps_witho
       "  --a-flag-with-a-long-name TEXT=x",
       indent + "below",
       "\nOther flags:",
-      "  --plain                       no topic",
       "  -h,--help                     print this and exit",
-      "  --version                     print the version and exit"};
+      "  --version                     print the version and exit",
+      "  --plain                       no topic"};
   BOOST_TEST(parse(flags, {"--help"}).output == joined(lines, "\n") + "\n");
 }
 
@@ -307,6 +307,18 @@ BOOST_AUTO_TEST_CASE(a_list_of_peers_or_failures_with_anything_wrong_is_refused_
   BOOST_TEST(read_role_failures("acceptor=5s:1s", failures) == "");
   BOOST_TEST(read_role_failures("none", failures) == "");
   BOOST_TEST(failures.empty());
+}
+
+BOOST_AUTO_TEST_CASE(a_unit_needs_a_decimal_number_that_fits) {
+  Duration duration{};
+  BOOST_TEST((read_duration("010s", duration).empty() && duration == 10s));
+  for (const char* text : {"s", "-1s", "0x10s", "1.5s", "1S"}) {
+    BOOST_TEST(!read_duration(text, duration).empty(), text);
+  }
+  ByteCount bytes;
+  for (const char* text : {"KiB", "-1", "18446744073709551616", "17179869184GiB"}) {
+    BOOST_TEST(!read_bytes(text, bytes).empty(), text);
+  }
 }
 
 BOOST_AUTO_TEST_CASE(a_duration_beyond_a_year_is_out_of_range) {
