@@ -5,8 +5,11 @@
 
 #include <algorithm>
 #include <array>
+#include <iterator>
 #include <utility>
 #include <vector>
+
+#include <boost/algorithm/hex.hpp>
 
 #include "common/core/check.h"
 #include "common/core/hash.h"
@@ -108,11 +111,7 @@ std::string sha1_of(ByteView text) {
   check(EVP_Digest(text.data(), text.size(), digest.data(), nullptr, method, nullptr) == 1);
   std::string name;
   name.reserve(2 * digest.size());
-  for (const unsigned char byte : digest) {
-    constexpr std::string_view digits = "0123456789abcdef";
-    name.push_back(digits[byte >> 4]);
-    name.push_back(digits[byte & 15]);
-  }
+  boost::algorithm::hex_lower(digest, std::back_inserter(name));
   return name;
 }
 

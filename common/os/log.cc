@@ -9,6 +9,7 @@
 #include <condition_variable>
 #include <csignal>
 #include <cstring>
+#include <ctime>
 #include <new>
 #include <optional>
 #include <utility>
@@ -45,14 +46,6 @@ struct BatchHead {
   bool is_last = false;              // from close()
 };
 
-void put_digits(char* at, int digits, std::int64_t value) {
-  auto rest = static_cast<std::uint32_t>(value);  // dividing it costs half as much
-  for (int i = digits - 1; i >= 0; --i) {
-    at[i] = static_cast<char>('0' + rest % 10);
-    rest /= 10;
-  }
-}
-
 /// The writing thread blocks all signals. A pipe without a reader is then an error of write(), and
 /// other threads handle SIGTERM.
 void block_signals() {
@@ -71,13 +64,7 @@ std::uint64_t lines_in(std::string_view text) {
 
 void TimeStamp::renew(std::time_t second) {
   std::tm utc{};
-  gmtime_r(&second, &utc);
-  put_digits(text_, 4, utc.tm_year + 1900);
-  put_digits(text_ + 5, 2, utc.tm_mon + 1);
-  put_digits(text_ + 8, 2, utc.tm_mday);
-  put_digits(text_ + 11, 2, utc.tm_hour);
-  put_digits(text_ + 14, 2, utc.tm_min);
-  put_digits(text_ + 17, 2, utc.tm_sec);
+  std::strftime(text_, sizeof text_, "%FT%T.000000Z", gmtime_r(&second, &utc));
   second_ = second;
 }
 
@@ -91,7 +78,11 @@ std::string_view TimeStamp::of(WallTime time) {
   if (second.count() != second_) {
     renew(second.count());
   }
-  put_digits(text_ + 20, 6, (since_1970 - second).count());
+  // This runs for every line. A 32-bit number divides twice as fast as a 64-bit one.
+  auto rest = static_cast<std::uint32_t>((since_1970 - second).count());
+  for (std::size_t digit = 1; digit <= 6; ++digit, rest /= 10) {
+    text_[bytes - 1 - digit] = static_cast<char>('0' + rest % 10);
+  }
   return {text_, bytes};
 }
 

@@ -1,25 +1,19 @@
 #include "common/sim/note_files.h"
 
-#include <fmt/format.h>
+#include <fmt/chrono.h>
 
 #include <algorithm>
-#include <chrono>
+#include <ctime>
 #include <filesystem>
 #include <iterator>
 #include <system_error>
 
 namespace kv::sim {
 void append_virtual_time(std::string& line, Instant at) {
-  using std::chrono::days;
-  constexpr std::chrono::sys_days start{std::chrono::year{2000} / 1 / 1};
-  const Duration since = at.time_since_epoch();
-  const days whole = std::chrono::floor<days>(since);
-  const std::chrono::year_month_day date{start + whole};
-  const std::chrono::hh_mm_ss time{since - whole};
-  fmt::format_to(std::back_inserter(line), "{:04}-{:02}-{:02}T{:02}:{:02}:{:02}.{:06}Z",
-                 static_cast<int>(date.year()), static_cast<unsigned>(date.month()),
-                 static_cast<unsigned>(date.day()), time.hours().count(), time.minutes().count(),
-                 time.seconds().count(), time.subseconds().count());
+  constexpr std::time_t year_2000 = 946'684'800;
+  const auto us = at.time_since_epoch().count();
+  fmt::format_to(std::back_inserter(line), "{:%FT%T}.{:06}Z",
+                 fmt::gmtime(year_2000 + us / 1'000'000), us % 1'000'000);
 }
 
 NoteFiles::NoteFiles(const std::string& folder, std::string_view context, std::uint32_t nodes)

@@ -3,6 +3,9 @@
 #include <algorithm>
 #include <cstdint>
 #include <cstring>
+#include <iterator>
+
+#include <boost/algorithm/hex.hpp>
 
 #include "common/core/utf8.h"
 #include "common/wire/text/eight_bytes.h"
@@ -41,7 +44,6 @@ bool all_characters_bare(std::string_view value) {
 }
 
 void append_escaped(std::string& line, char byte) {
-  static constexpr char digits[] = "0123456789abcdef";
   switch (byte) {
     case '"':
     case '\\':
@@ -60,10 +62,8 @@ void append_escaped(std::string& line, char byte) {
     default:
       break;
   }
-  const auto code = static_cast<unsigned char>(byte);
   line += "\\u00";
-  line += digits[code >> 4];
-  line += digits[code & 15];
+  boost::algorithm::hex_lower(&byte, &byte + 1, std::back_inserter(line));
 }
 
 }  // namespace

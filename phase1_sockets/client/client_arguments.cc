@@ -5,6 +5,9 @@
 #include <memory>
 #include <utility>
 
+#include "common/core/joined.h"
+#include "common/core/transformed.h"
+
 namespace kv::sockets {
 namespace {
 
@@ -93,12 +96,7 @@ void add_server_arguments(host::Flags& flags, std::vector<host::Endpoint>& serve
 }
 
 std::string names_of(const std::vector<host::Endpoint>& servers) {
-  std::string names;
-  for (const host::Endpoint& server : servers) {
-    names += names.empty() ? "" : ",";
-    names += to_text(server);
-  }
-  return names;
+  return joined(transformed(servers, [](const auto& server) { return to_text(server); }), ",");
 }
 
 }  // namespace kv::sockets

@@ -3,11 +3,11 @@
 
 #include <algorithm>
 
+#include "common/core/text/wrapping.h"
 #include "tests/claims/claim_checks.h"
 #include "tools/logs/files/log_lines.h"
 #include "tools/logs/steps/scene_text.h"
 #include "tools/logs/steps/side_scenes.h"
-#include "tools/logs/steps/wrapping.h"
 
 namespace kv::claims {
 namespace {

@@ -1,8 +1,7 @@
 #include "tools/backup/backup_file.h"
 
-#include <fmt/format.h>
+#include <fmt/chrono.h>
 
-#include <array>
 #include <ctime>
 #include <filesystem>
 #include <memory>
@@ -85,13 +84,7 @@ Result<wire::BackupSummary> read_backup_file(const std::string& path, const OnPi
 
 std::string utc_text(std::uint64_t time_ms) {
   const auto seconds = static_cast<std::time_t>(time_ms / 1000);
-  std::tm parts{};
-  std::array<char, 64> text{};
-  if (::gmtime_r(&seconds, &parts) == nullptr) {
-    return "an impossible time";
-  }
-  const std::size_t length = std::strftime(text.data(), text.size(), "%Y-%m-%d %H:%M:%S", &parts);
-  return fmt::format("{}.{:03} UTC", std::string_view{text.data(), length}, time_ms % 1000);
+  return fmt::format("{:%F %T}.{:03} UTC", fmt::gmtime(seconds), time_ms % 1000);
 }
 
 std::string name_of(const wire::BackupSummary& backup) {

@@ -1,6 +1,7 @@
 #include "tools/cluster/by_hand.h"
 
 #include <fmt/format.h>
+#include <unistd.h>
 
 #include <cerrno>
 #include <filesystem>
@@ -8,12 +9,12 @@
 #include <span>
 
 #include "common/core/text/shell_word.h"
+#include "common/os/process/standard_output.h"
 #include "common/os/sockets/certificate_check.h"
 #include "tools/cluster/control/acceptor_failures.h"
 #include "tools/cluster/control/control_server.h"
 #include "tools/cluster/own_folder.h"
 #include "tools/logs/files/log_files.h"
-#include "tools/logs/steps/wrapping.h"
 
 namespace kv::cluster {
 namespace {
@@ -125,7 +126,7 @@ bool has_makefile() {
 /// A terminal that is too narrow for the purpose gets only the command.
 std::string command_line(const std::string& command, std::string_view purpose) {
   const std::string line = fmt::format("  {:<40} # {}", command, purpose);
-  const std::size_t columns = logs::terminal_columns();
+  const std::size_t columns = host::window_columns(STDOUT_FILENO);
   return (columns == 0 || line.size() <= columns ? line : "  " + command) + "\n";
 }
 
@@ -257,7 +258,7 @@ std::string course_ports_text(const Plan& plan, const std::vector<NodeId>& membe
     text += fmt::format("and {} more nodes, which `quintet ctl status` lists\n",
                         members.size() - shown);
   }
-  return logs::fitted(text);
+  return host::fitted_for(STDOUT_FILENO, text);
 }
 
 std::string what_to_type_next(const Plan& plan, const FolderState& folder) {
@@ -267,7 +268,7 @@ std::string what_to_type_next(const Plan& plan, const FolderState& folder) {
   };
   const std::string ctl = as_typed("quintet") + " ctl ";
   const std::string victim = has_peers(plan.phase) && plan.replicas > 1 ? "2" : "1";
-  const std::string gap = logs::terminal_columns() == 0 ? "\n" : "";
+  const std::string gap = host::window_columns(STDOUT_FILENO) == 0 ? "\n" : "";
   std::string text = what_runs(plan, folder) + "In another terminal, type:\n" + gap;
   constexpr std::string_view first_purpose = "a few operations, then a prompt";
   const bool teaches_rpc = plan.phase == host::Phase::rpc;
@@ -297,7 +298,8 @@ std::string what_to_type_next(const Plan& plan, const FolderState& folder) {
   }
   text += "The steps of your operations are kept in " + plan.dir + "/steps.txt.\n";
   text += fmt::format("The lines of your clients are kept in {}/{}.\n", plan.dir, client_log_name);
-  return logs::fitted(text + "Ctrl-C stops it. Until then, you see here what happens to it.\n");
+  return host::fitted_for(STDOUT_FILENO,
+                          text + "Ctrl-C stops it. Until then, you see here what happens to it.\n");
 }
 
 }  // namespace kv::cluster

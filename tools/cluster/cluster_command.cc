@@ -1,6 +1,7 @@
 #include "tools/cluster/cluster_command.h"
 
 #include <fmt/format.h>
+#include <unistd.h>
 
 #include <algorithm>
 #include <array>
@@ -27,7 +28,6 @@
 #include "tools/cluster/role_finder.h"
 #include "tools/cluster/run_advice.h"
 #include "tools/cluster/script/script_player.h"
-#include "tools/logs/steps/wrapping.h"
 
 namespace kv::tools {
 namespace {
@@ -361,7 +361,7 @@ void Run::on_ready(const std::vector<NodeId>& silent) {
   for (const NodeId node : cluster_->members()) {
     text += address_line(*cluster_, node) + "\n";
   }
-  if (narrator_ && logs::terminal_columns() != 0) {
+  if (narrator_ && host::window_columns(STDOUT_FILENO) != 0) {
     text = cluster::course_ports_text(cluster_->plan(), cluster_->members());
   }
   text += "ready\n";

@@ -12,12 +12,12 @@
 #include <utility>
 
 #include "common/os/clock.h"
+#include "common/os/process/standard_output.h"
 #include "tools/cluster/by_hand.h"
 #include "tools/cluster/run_advice.h"
 #include "tools/logs/files/log_files.h"
 #include "tools/logs/files/private_file.h"
 #include "tools/logs/steps/server_text.h"
-#include "tools/logs/steps/wrapping.h"
 
 namespace kv::cluster {
 namespace {
@@ -143,7 +143,7 @@ void Narrator::tell_end() {
   if (missing_clients_ > missing_clients_named_max) {
     text += fmt::format("{} clients have logged elsewhere.\n", missing_clients_);
   }
-  print_if_there_is_room(logs::fitted(text));
+  print_if_there_is_room(host::fitted_for(STDOUT_FILENO, text));
 }
 
 void Narrator::read_files() {
@@ -201,7 +201,8 @@ void Narrator::tell(logs::Scene scene) {
   }
   const bool has_rows = scene.has_rows();
   const bool needs_gap = std::exchange(last_had_rows_, has_rows) || has_rows;
-  print_if_there_is_room((needs_gap ? "\n" : "") + terminal_text(scene, logs::terminal_columns()));
+  print_if_there_is_room((needs_gap ? "\n" : "") +
+                         terminal_text(scene, host::window_columns(STDOUT_FILENO)));
 }
 
 void Narrator::warn(std::string sentence) {
@@ -248,7 +249,8 @@ Result<> leave_server_text(const Plan& plan) {
   make_server_text(*lines, [&text](const std::string& line) { text += line; });
   Result<> written = logs::write_private_file(path, text);
   if (written) {
-    print_if_there_is_room(logs::fitted("What its servers did is in " + path + ".\n"));
+    print_if_there_is_room(
+        host::fitted_for(STDOUT_FILENO, "What its servers did is in " + path + ".\n"));
   }
   return written;
 }

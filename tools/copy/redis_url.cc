@@ -1,7 +1,11 @@
 #include "tools/copy/redis_url.h"
 
+#include <event2/http.h>
+#include <fmt/format.h>
+
 #include <algorithm>
-#include <charconv>
+#include <cstdlib>
+#include <memory>
 
 #include "common/core/number_text.h"
 
@@ -9,22 +13,14 @@ namespace kv::copy {
 namespace {
 
 std::optional<std::string> percent_decoded(std::string_view text) {
-  std::string plain;
-  for (std::size_t i = 0; i < text.size(); ++i) {
-    if (text[i] != '%') {
-      plain += text[i];
-      continue;
-    }
-    const std::string_view digits = text.substr(i + 1, 2);
-    unsigned byte = 0;
-    const char* const end = digits.data() + digits.size();
-    if (digits.size() < 2 || std::from_chars(digits.data(), end, byte, 16).ptr != end) {
-      return std::nullopt;
-    }
-    plain += static_cast<char>(byte);
-    i += 2;
-  }
-  return plain;
+  std::size_t bytes = 0;
+  const std::unique_ptr<char, void (*)(void*)> plain{
+      evhttp_uridecode(std::string{text}.c_str(), /*decode_plus=*/0, &bytes), std::free};
+  // libevent keeps a % without two digits as it is. Each valid one makes the text 2 bytes shorter.
+  const auto escapes = static_cast<std::size_t>(std::ranges::count(text, '%'));
+  return plain && bytes + 2 * escapes == text.size()
+             ? std::optional{std::string{plain.get(), bytes}}
+             : std::nullopt;
 }
 
 Result<> read_login(std::string_view text, RedisUrl& url) {
@@ -39,16 +35,6 @@ Result<> read_login(std::string_view text, RedisUrl& url) {
   return {};
 }
 
-Result<> read_host_and_port(std::string_view text, RedisUrl& url) {
-  const bool has_port = text.find(':') != text.npos && !text.ends_with(']');
-  const std::string address = std::string{text} + (has_port ? "" : ":6379");
-  if (address.starts_with(':') || !host::read_endpoint(address, url.endpoint).empty() ||
-      url.endpoint.port == 0) {
-    return Error{"it needs HOST, HOST:PORT or [IPv6]:PORT, with a port from 1 to 65535"};
-  }
-  return {};
-}
-
 }  // namespace
 
 Result<RedisUrl> read_redis_url(std::string_view text) {
@@ -58,6 +44,7 @@ Result<RedisUrl> read_redis_url(std::string_view text) {
     return Error{"it must begin with redis://, or with rediss:// for TLS"};
   }
   text.remove_prefix(text.find("//") + 2);
+  // People paste passwords with / or @ in them, which a parser of URLs would refuse.
   if (const std::size_t at = text.rfind('@'); at != text.npos) {
     if (const auto read = read_login(text.substr(0, at), url); !read) {
       return read.error();
@@ -67,12 +54,16 @@ Result<RedisUrl> read_redis_url(std::string_view text) {
   if (text.find_first_of("?#") != text.npos) {
     return Error{"it takes no options after ? or #"};
   }
-  const std::size_t slash = std::min(text.find('/'), text.size());
-  if (const auto read = read_host_and_port(text.substr(0, slash), url); !read) {
-    return read.error();
+  const std::unique_ptr<evhttp_uri, void (*)(evhttp_uri*)> uri{
+      evhttp_uri_parse(fmt::format("//{}", text).c_str()), evhttp_uri_free};
+  const int port = uri ? evhttp_uri_get_port(uri.get()) : 0;  // -1 if the URL has none
+  const std::string address =
+      fmt::format("{}:{}", uri ? evhttp_uri_get_host(uri.get()) : "", port < 0 ? 6379 : port);
+  if (port == 0 || !host::read_endpoint(address, url.endpoint).empty()) {
+    return Error{"it needs HOST, HOST:PORT or [IPv6]:PORT, with a port from 1 to 65535"};
   }
-  if (slash + 1 < text.size()) {
-    url.database = wire::integer_of<std::uint32_t>(text.substr(slash + 1));
+  if (const std::string_view path = evhttp_uri_get_path(uri.get()); path.size() > 1) {
+    url.database = wire::integer_of<std::uint32_t>(path.substr(1));
     if (!url.database) {
       return Error{"only the number of a database may follow its /"};
     }

@@ -5,9 +5,12 @@
 #include <algorithm>
 #include <array>
 #include <charconv>
+#include <iterator>
 #include <sstream>
 #include <string_view>
 #include <unordered_set>
+
+#include <boost/algorithm/hex.hpp>
 
 #include "common/os/clock.h"
 #include "common/os/process/server_process.h"
@@ -26,11 +29,9 @@ constexpr Duration history_span = std::chrono::seconds{2};
 std::string queue_key_of(const std::string& lock_name) {
   std::array<unsigned char, SHA256_DIGEST_LENGTH> hash{};
   ::SHA256(reinterpret_cast<const unsigned char*>(lock_name.data()), lock_name.size(), hash.data());
-  constexpr std::string_view digits = "0123456789abcdef";
   std::string key = "quintet-lock:";
-  for (std::size_t i = 0; i < hash.size() / 2; ++i) {
-    key += {digits[hash.at(i) / 16U], digits[hash.at(i) % 16U]};
-  }
+  boost::algorithm::hex_lower(hash.begin(), hash.begin() + hash.size() / 2,
+                              std::back_inserter(key));
   return key;
 }
 

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "common/core/joined.h"
+#include "common/core/transformed.h"
 #include "common/os/clock.h"
 #include "common/os/process/server_flags.h"
 #include "common/os/process/server_process.h"
@@ -198,10 +200,8 @@ std::string StoreCalls::why_of(const rpc::CallResult& result) const {
   if (failure.empty() || status_of(result.code) == Status::bad_request) {
     return result.why;
   }
-  std::string servers;
-  for (const host::Endpoint& server : servers_) {
-    servers += (servers.empty() ? "" : ",") + host::to_text(server);
-  }
+  const std::string servers =
+      joined(transformed(servers_, [](const auto& server) { return to_text(server); }), ",");
   return "no answer from " + servers + ": " + failure + "; --servers takes the ports of --rpc";
 }
 

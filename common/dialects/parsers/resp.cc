@@ -23,14 +23,6 @@ bool is_blank(char byte) {
   return byte == ' ' || (byte >= '\t' && byte <= '\r') || byte == '\0';
 }
 
-int hex_digit(char byte) {
-  if (byte >= '0' && byte <= '9') {
-    return byte - '0';
-  }
-  const char lower = static_cast<char>(byte | 0x20);
-  return lower >= 'a' && lower <= 'f' ? lower - 'a' + 10 : -1;
-}
-
 /// The byte that a backslash and `byte` mean in double quotes.
 char escaped(char byte) {
   switch (byte) {
@@ -56,9 +48,10 @@ bool take_quoted(ByteView& line, Bytes& out) {
   line.remove_prefix(1);
   while (!line.empty() && line.front() != quote) {
     const char byte = line.front();
-    if (byte == '\\' && quote == '"' && line.size() >= 4 && line[1] == 'x' &&
-        hex_digit(line[2]) >= 0 && hex_digit(line[3]) >= 0) {
-      out.push_back(static_cast<char>(hex_digit(line[2]) * 16 + hex_digit(line[3])));
+    if (unsigned char code = 0;
+        quote == '"' && line.size() >= 4 && line.starts_with("\\x") &&
+        std::from_chars(line.data() + 2, line.data() + 4, code, 16).ptr == line.data() + 4) {
+      out.push_back(static_cast<char>(code));
       line.remove_prefix(4);
     } else if (byte == '\\' && line.size() >= 2 && (quote == '"' || line[1] == '\'')) {
       out.push_back(quote == '"' ? escaped(line[1]) : '\'');

@@ -3,6 +3,8 @@
 // read() returns false if the text is not a complete value.
 #pragma once
 
+#include <fmt/format.h>
+
 #include <charconv>
 #include <cstdint>
 #include <optional>
@@ -181,7 +183,7 @@ inline std::string format(std::uint32_t value) {
 }
 
 inline std::string format(Share value) {
-  return format_decimal(value.ppm, 10'000) + "%";
+  return fmt::format("{}%", value.ppm / 1e4);
 }
 
 inline std::string format(Duration value) {

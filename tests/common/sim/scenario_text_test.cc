@@ -321,6 +321,7 @@ BOOST_AUTO_TEST_CASE(durations_are_formatted_in_their_shortest_form) {
   BOOST_TEST(sim::format_duration(std::chrono::milliseconds{20}) == "20ms");
   BOOST_TEST(sim::format_duration(std::chrono::milliseconds{1500}) == "1.5s");
   BOOST_TEST(sim::format_duration(std::chrono::seconds{60}) == "60s");
+  BOOST_TEST(sim::format_duration(std::chrono::microseconds{86'399'000'001}) == "86399.000001s");
 }
 
 BOOST_AUTO_TEST_SUITE_END()

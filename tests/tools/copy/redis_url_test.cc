@@ -24,6 +24,8 @@ BOOST_AUTO_TEST_CASE(every_part_is_read) {
   BOOST_TEST(url.password == "p@ss/:word");
   BOOST_TEST(host::to_text(url.endpoint) == "[::1]:7000");
   BOOST_TEST(url.database.value_or(0) == 12U);
+  BOOST_TEST(read_redis_url("redis://:a+b?#%00%25@a_1").value().password ==
+             std::string("a+b?#\0%", 7));
 }
 
 BOOST_AUTO_TEST_CASE(a_wrong_url_is_refused_without_being_repeated) {

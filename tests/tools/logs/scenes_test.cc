@@ -3,10 +3,10 @@
 
 #include <boost/test/unit_test.hpp>
 
+#include "common/core/text/wrapping.h"
 #include "tools/logs/files/log_lines.h"
 #include "tools/logs/steps/scene_reader.h"
 #include "tools/logs/steps/scene_text.h"
-#include "tools/logs/steps/wrapping.h"
 
 namespace kv::logs {
 namespace {
@@ -167,8 +167,8 @@ BOOST_AUTO_TEST_CASE(a_refusal_is_shown_with_its_reason_only_if_that_was_logged)
   BOOST_TEST(times_in(narrated({why + "mismatch", refusal}), "go back") == 1);
 }
 
-// Old releases log only the number of adopted values, in the field `adopted` of the `leader` line.
-BOOST_AUTO_TEST_CASE(values_adopted_from_earlier_ballots_are_shown_for_old_logs_too) {
+// A log may have only the number of adopted values, in the field `adopted` of the `leader` line.
+BOOST_AUTO_TEST_CASE(values_adopted_from_earlier_ballots_are_shown_without_their_own_lines) {
   const std::string text =
       narrated({"phase=4 node=2 event=leader ballot=3.2.1 chosen=4 adopted=1"});
   BOOST_TEST(times_in(text, "node 2 is the leader") == 1, text);

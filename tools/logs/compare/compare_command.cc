@@ -11,13 +11,13 @@
 #include "common/core/transformed.h"
 #include "common/os/flags.h"
 #include "common/os/process/limits/processors.h"
+#include "common/os/process/standard_output.h"
 #include "tools/logs/compare/compare_table.h"
 #include "tools/logs/compare/report.h"
 #include "tools/logs/compare/run_finder.h"
 #include "tools/logs/files/log_files.h"
 #include "tools/logs/files/private_file.h"
 #include "tools/logs/steps/usual_operations.h"
-#include "tools/logs/steps/wrapping.h"
 
 namespace kv::tools {
 namespace {
@@ -163,7 +163,7 @@ Error no_operations_in(const std::vector<std::string>& folders,
 }
 
 int fail(const std::string& why) {
-  std::fprintf(stderr, "%s", logs::fitted("quintet compare: " + why + "\n").c_str());
+  host::print_message("quintet compare", why);
   return exit_nothing;
 }
 

@@ -6,11 +6,11 @@
 #include <iterator>
 
 #include "common/core/joined.h"
+#include "common/core/text/wrapping.h"
 #include "common/core/transformed.h"
 #include "tools/logs/compare/run_words.h"
 #include "tools/logs/files/log_lines.h"
 #include "tools/logs/steps/usual_operations.h"
-#include "tools/logs/steps/wrapping.h"
 
 namespace kv::logs {
 namespace {

@@ -1,6 +1,6 @@
 #include "tools/logs/steps/scene_text.h"
 
-#include <fmt/format.h>
+#include <fmt/chrono.h>
 
 #include <algorithm>
 #include <cctype>
@@ -11,8 +11,8 @@
 #include <vector>
 
 #include "common/core/joined.h"
+#include "common/core/text/wrapping.h"
 #include "tools/logs/steps/step_words.h"
-#include "tools/logs/steps/wrapping.h"
 
 namespace kv::logs {
 namespace {
@@ -27,6 +27,7 @@ struct Columns {
 
 Columns columns_within(std::size_t width) {
   constexpr std::size_t source_width = 22;
+  width = std::clamp(width, terminal_columns_least, terminal_columns_max);
   const bool is_wide = width == terminal_columns_max;
   return {is_wide ? 18U : 15U, is_wide ? 34U : 30U, width - source_width, width};
 }
@@ -105,7 +106,7 @@ std::string local_time_of(Micros at) {
   const auto second = static_cast<std::time_t>(at / 1'000'000);
   std::tm local{};
   ::localtime_r(&second, &local);
-  return fmt::format("{:02}:{:02}:{:02} ", local.tm_hour, local.tm_min, local.tm_sec);
+  return fmt::format("{:%T} ", local);
 }
 
 std::string location_text_of(const Scene& scene) {

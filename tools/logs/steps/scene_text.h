@@ -13,8 +13,12 @@ namespace kv::logs {
 
 inline constexpr std::string_view steps_file_name = "steps.txt";
 
+/// A scene's table is never narrower or wider than this, whatever the terminal's width.
+inline constexpr std::size_t terminal_columns_least = 60;
+inline constexpr std::size_t terminal_columns_max = 100;
+
 /// Formats a scene as whole lines, with nodes named by their numbers. A scene that is a single
-/// sentence begins with its local time. Pass terminal_columns() as `width`. If `width` is 0, lines
+/// sentence begins with its local time. `width` is that of the terminal. If it is 0, lines
 /// are wrapped at 100 columns, except for the title, which is never wrapped.
 std::string terminal_text(const Scene& scene, std::size_t width = 0);
 

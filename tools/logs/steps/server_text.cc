@@ -1,9 +1,8 @@
 #include "tools/logs/steps/server_text.h"
 
-#include <fmt/format.h>
+#include <fmt/chrono.h>
 
 #include <algorithm>
-#include <chrono>
 #include <map>
 #include <optional>
 #include <set>
@@ -158,20 +157,17 @@ void ServerText::print_until(Micros until) {
   constexpr Micros day = 86'400'000'000;
   for (; !lines_.empty() && lines_.begin()->first < until; lines_.erase(lines_.begin())) {
     const auto& [at, line] = *lines_.begin();
-    const auto print = [this, ms = at % day / 1000](const Line& each) {
+    const std::tm utc = fmt::gmtime(static_cast<std::time_t>(at / 1'000'000));
+    const auto print = [this, &utc, ms = at / 1000 % 1000](const Line& each) {
       const bool is_message = !each.to.empty() && !each.to.contains(0);
-      take_(fmt::format("{:02}:{:02}:{:02}.{:03}  {:<6}  {:<7}  {}{}{}{}\n", ms / 3'600'000,
-                        ms / 60'000 % 60, ms / 1000 % 60, ms % 1000,
+      take_(fmt::format("{:%T}.{:03}  {:<6}  {:<7}  {}{}{}{}\n", utc, ms,
                         each.node == 0 ? "all" : node_text(each.node), each.word, each.text,
                         is_message ? " to " + joined(each.to, " ") : "",
                         each.details.empty() ? "" : ": ", each.details));
     };
     if (is_whole_ && std::exchange(day_, at / day) != at / day) {
-      const std::chrono::year_month_day date{std::chrono::sys_days{std::chrono::days{day_}}};
       print({0, "log", std::string{phase_words(log_.facts().phase).title}});
-      print({0, "log",
-             fmt::format("The date is {}-{:02}-{:02}, and times are in UTC.", int{date.year()},
-                         unsigned{date.month()}, unsigned{date.day()})});
+      print({0, "log", fmt::format("The date is {:%F}, and times are in UTC.", utc)});
       if (log_.facts().phase >= 4) {
         print({0, "log", "Not shown: messages that only confirm reads or spread decisions."});
       }

@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "common/core/joined.h"
+#include "common/core/text/wrapping.h"
 #include "common/core/transformed.h"
 #include "tools/logs/files/log_lines.h"
 #include "tools/logs/files/seen_lines.h"
@@ -15,7 +16,6 @@
 #include "tools/logs/steps/operation_scene.h"
 #include "tools/logs/steps/server_text.h"
 #include "tools/logs/steps/step_words.h"
-#include "tools/logs/steps/wrapping.h"
 
 namespace kv::logs {
 namespace {

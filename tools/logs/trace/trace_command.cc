@@ -1,6 +1,7 @@
 #include "tools/logs/trace/trace_command.h"
 
 #include <fmt/chrono.h>
+#include <unistd.h>
 
 #include <algorithm>
 #include <cstdio>
@@ -17,6 +18,7 @@
 #include "common/core/transformed.h"
 #include "common/core/utf8.h"
 #include "common/os/flags.h"
+#include "common/os/process/standard_output.h"
 #include "tools/logs/compare/close_up.h"
 #include "tools/logs/compare/compare_command.h"
 #include "tools/logs/compare/run_finder.h"
@@ -26,7 +28,6 @@
 #include "tools/logs/slow_operations.h"
 #include "tools/logs/steps/scene_text.h"
 #include "tools/logs/steps/server_text.h"
-#include "tools/logs/steps/wrapping.h"
 #include "tools/logs/trace/space_time.h"
 #include "tools/logs/trace/trace.h"
 #include "tools/logs/trace/trace_arrows.h"
@@ -272,7 +273,9 @@ int print_runs(const std::vector<std::string>& folders, bool steps) {
       return fail_trace(lines.error().message);
     }
     logs::StepsText text;
-    const auto print_scene = [&](const logs::Scene& scene) { print(logs::fitted(text.of(scene))); };
+    const auto print_scene = [&](const logs::Scene& scene) {
+      print(host::fitted_for(STDOUT_FILENO, text.of(scene)));
+    };
     steps ? read_scenes(*lines, logs::SceneReader{}, print_scene) : make_server_text(*lines, print);
   }
   return any ? 0
