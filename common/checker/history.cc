@@ -237,7 +237,7 @@ Result<> read_operation(ByteView line, Operation& operation) {
   const json::value read = json::parse({line.data(), line.size()}, error, &memory);
   if (error || !read.is_object()) {
     return Error{
-        is_utf8(line) && line.find('\0') == ByteView::npos  // UTF-16 has many zeros
+        is_utf8(line)
             ? R"(no JSON object: a history is one JSON object a line, as {"op":"get","key":"k",)"
               R"("value":"v","call":10,"return":20,"result":"ok"})"
             : "is not UTF-8: save the file as UTF-8"};

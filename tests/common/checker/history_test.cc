@@ -129,7 +129,6 @@ BOOST_AUTO_TEST_CASE(a_line_that_is_no_operation_is_named_with_what_is_wrong) {
 BOOST_AUTO_TEST_CASE(text_in_another_encoding_is_told) {
   BOOST_TEST(refusal_of("{\"op\":\"get\",\"key\":\"Z\xfcrich\",\"call\":1}") ==
              "line 1: is not UTF-8: save the file as UTF-8");
-  BOOST_TEST(refusal_of({"{\0}\0", 4}) == "line 1: is not UTF-8: save the file as UTF-8");
 }
 
 BOOST_AUTO_TEST_CASE(control_bytes_long_values_and_the_largest_numbers_are_read_as_written) {

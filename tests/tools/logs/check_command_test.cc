@@ -285,6 +285,21 @@ BOOST_AUTO_TEST_CASE(encoding_and_line_order_do_not_change_the_verdict_of_a_log)
   }
 }
 
+BOOST_AUTO_TEST_CASE(utf16_without_a_byte_order_mark_is_refused_also_beside_a_good_file) {
+  const Files files;
+  const std::string line = R"({"op":"delete","key":"k","call":1,"return":null})";
+  std::string zeros_between;
+  for (const char byte : line) {
+    zeros_between += std::string{byte, '\0'};
+  }
+  for (const std::string& utf16 : {zeros_between, '\0' + zeros_between}) {
+    const CheckReport told = check({files.add("utf16", utf16), files.add("good", line + "\n")});
+    BOOST_TEST(told.exit_code == 2);
+    BOOST_TEST(told.error.ends_with("utf16: line 1: is not UTF-8: save the file as UTF-8\n"),
+               told.error);
+  }
+}
+
 BOOST_AUTO_TEST_CASE(a_prefix_before_the_timestamp_of_a_line_is_ignored) {
   const Files files;
   std::string text;

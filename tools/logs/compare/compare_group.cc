@@ -214,6 +214,11 @@ std::string Group::file_and_line() const {
 void Group::line(std::string_view text) {
   file_.has_event = false;
   if (const std::size_t zeros = text.find('\0'); zeros != text.npos) {
+    // A power cut leaves blocks of zeros. A single one is half a character of UTF-16.
+    if (!file_.is_history && file_.first_odd.empty() &&
+        std::ranges::count(text.substr(0, 2), '\0') == 1) {
+      file_.first_odd = file_and_line() + ": is not UTF-8: save the file as UTF-8";
+    }
     const std::string why = file_and_line() +
                             " has zero bytes (NUL characters), as after a power cut, so some lines "
                             "are lost. For a complete log, repeat the run";
