@@ -529,7 +529,8 @@ void Flags::add_rest(const std::string& shape, std::vector<std::string>& target,
 }
 
 void Flags::refuse(const std::string& name, const std::string& why) {
-  parser_->app.get_option(name)->group("")->check([why](const std::string&) { return why; });
+  // --help has no such group. With the empty group, CLI11 would also hide the name in its error.
+  parser_->app.get_option(name)->group("Refused")->check([why](const std::string&) { return why; });
 }
 
 void Flags::advise_on_surplus(Reader advice) {

@@ -59,7 +59,8 @@ Result<RedisUrl> read_redis_url(std::string_view text) {
   const int port = uri ? evhttp_uri_get_port(uri.get()) : 0;  // -1 if the URL has none
   const std::string address =
       fmt::format("{}:{}", uri ? evhttp_uri_get_host(uri.get()) : "", port < 0 ? 6379 : port);
-  if (port == 0 || !host::read_endpoint(address, url.endpoint).empty()) {
+  const bool is_port_empty = text.substr(0, text.find('/')).ends_with(':');  // as by $UNSET
+  if (port == 0 || is_port_empty || !host::read_endpoint(address, url.endpoint).empty()) {
     return Error{"it needs HOST, HOST:PORT or [IPv6]:PORT, with a port from 1 to 65535"};
   }
   if (const std::string_view path = evhttp_uri_get_path(uri.get()); path.size() > 1) {

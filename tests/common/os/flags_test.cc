@@ -255,6 +255,7 @@ BOOST_AUTO_TEST_CASE(help_has_the_common_flags_first_then_topics_and_wraps_witho
       "  --version                     print the version and exit",
       "  --plain                       no topic"};
   BOOST_TEST(parse(flags, {"--help"}).output == joined(lines, "\n") + "\n");
+  BOOST_TEST(parse(flags, {"file", "--gone"}).error == "tool: --gone: not here (see --help)\n");
 }
 
 BOOST_AUTO_TEST_CASE(version_says_so_and_exits_0) {

@@ -31,9 +31,9 @@ BOOST_AUTO_TEST_CASE(every_part_is_read) {
 BOOST_AUTO_TEST_CASE(a_wrong_url_is_refused_without_being_repeated) {
   for (const char* text :
        {"secret:6379", "http://secret", "redis://", "redis://:secret", "redis://:secret@",
-        "redis://a:secret", "redis://a:0", "redis://a:65536", "redis://a/secret", "redis://a/-1",
-        "redis://a/1/2", "redis://a?password=secret", "redis://:secret%@a",
-        "redis://:secret%4x@a"}) {
+        "redis://a:secret", "redis://a:", "redis://a:/1", "redis://a:0", "redis://a:65536",
+        "redis://a/secret", "redis://a/-1", "redis://a/1/2", "redis://a?password=secret",
+        "redis://:secret%@a", "redis://:secret%4x@a"}) {
     const auto url = read_redis_url(text);
     BOOST_TEST_REQUIRE(!url, text);
     BOOST_TEST(url.error().message.find("secret") == std::string::npos);
