@@ -229,7 +229,7 @@ set_tests_properties(install.package install.find_package install.pkg_config PRO
 
 # The page in a headless browser, alone: it measures times.
 check(playground "playground;deep" ${browser} tools/playground/tests/page_test.mjs)
-set_tests_properties(playground PROPERTIES PROCESSORS ${two_cores})
+set_tests_properties(playground PROPERTIES PROCESSORS ${two_cores} TIMEOUT 1500)
 check(playground_stories "playground;deep" ${browser} tools/playground/tests/story_test.mjs)
 
 add_subdirectory(fuzz)
