@@ -374,10 +374,9 @@ void Runner::print_left_out() const {
       print("not covered: {}: {}\n", what, count);
     }
   };
-  left_out(
-      sum_.faults_skipped,
-      "faults skipped, because no node had the role that they strike, they selected no link, or "
-      "their time, event or crash point never came");
+  left_out(sum_.faults_skipped,
+           "faults skipped, because no node had the role that they strike, they met no link or "
+           "crash point, or the run ended before their time");
   left_out(sum_.expectations_skipped,
            "`expect` lines not checked, because too few nodes were left to serve, no node led, or "
            "the run ended before their time");

@@ -106,16 +106,17 @@ sim::Outcome run(const std::string& scenario, std::uint64_t seed, bool refuses,
 
 BOOST_AUTO_TEST_SUITE(sim_boundary)
 
+// The two nodes share no data. So the clients only write, and end at node 1 with their final reads.
 BOOST_AUTO_TEST_CASE(messages_to_self_survive_network_faults_but_not_a_crash) {
   for (std::uint64_t seed = 1; seed <= 10; ++seed) {
     const auto outcome =
-        run("nodes 2\nload operations=3000 think=0s..1ms timeout=20ms\n"
+        run("nodes 2\nload operations=3000 gets=0 deletes=0 swaps=0 think=0s..1ms timeout=20ms\n"
             "disk snapshot_after=0 sync=1ms..3ms\n"
             "at 40ms for 500ms storm loss=20% repeat=20% flip=10%\n"
             "at 50ms for 400ms cut 1 2\n"
             "at 60ms for 20ms crash 1\nat 150ms for 100ms crash 2 point=before_write\n"
             "at 300ms for 100ms crash 1 point=after_sync\n"
-            "expect answers within=1s\n",
+            "expect answers within=1s from=1\n",
             seed, true);
     BOOST_TEST(outcome.counts.crashes >= 3);
     BOOST_TEST(outcome.counts.messages == 0);  // messages to self never use the network
