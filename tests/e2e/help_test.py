@@ -8,7 +8,7 @@ from harness.programs import ROOT, program, programs_with_flags, run
 COLUMNS_MAX = 100
 SUBCOMMANDS = ["run", "lesson", "ctl", "compare", "trace", "check", "judge", "cluster", "bench", "replay", "gateway",
                "watch", "lock", "backup", "restore", "copy"]
-# `make test` builds neither the benchmarks nor the gateway, so only the longer runs have them. bench_store has no flags.
+# `make test` builds neither the benchmarks nor the gateway, so only longer runs have them. bench_store has no flags.
 BENCHMARKS = re.findall(r"quintet_program\((bench_(?!store)\w+)", (ROOT / "cmake/libraries.cmake").read_text())
 COMMANDS = [*programs_with_flags(), *(f"quintet {name}" for name in SUBCOMMANDS),
             *(pytest.param(name, marks=pytest.mark.ci) for name in BENCHMARKS),
