@@ -135,7 +135,7 @@ run_load() {
   [ "$1" -ne 2 ] || target=rpc://$(places rpc)
   ! is_brief "$1" || load_s=$brief_s
   scenario_for "$1" >"$scratch/faults.scn"
-  "$bin/quintet" ctl --dir "$folder" play "$scratch/faults.scn" |
+  "$bin/quintet" ctl --dir "$folder" play "$scratch/faults.scn" 2>"$scratch/play.err" |
     sed -n 's/^[0-9]/  fault at &/p' &
   faults=$!
   children+=("$faults")
@@ -146,7 +146,9 @@ run_load() {
   children+=("$load")
   wait "$load" || { cat "$scratch/bench.err" >&2; fail "the load failed"; }
   show_errors
-  wait "$faults" || fail "the faults could not be played"
+  # A phase that can have none of the faults still gets its row.
+  wait "$faults" || grep -qE 'every fault .* was skipped|no faults to play' "$scratch/play.err" ||
+    fail "the faults could not be played: $(cat "$scratch/play.err")"
 }
 
 # A short run with every step logged. The report uses it to explain single operations.
