@@ -189,10 +189,14 @@ print(child.pid, file=open("pids", "a"), flush=True)
     eventually(lambda: all(map(has_ended, pids(box))))
 
 
-@pytest.mark.parametrize("fault, words", [("for 10ms disk 1 slow", "every fault of the scenario was skipped"),
-                                          ("pause 1", "the last fault has no length")])
-def test_a_scenario_without_an_effective_fault_gets_no_verdict(box, fault, words):
-    judged(box, EXAMPLE, 2, words, "--nodes", "1", "--scenario", box.write("a.scn", f"at 0s {fault}\n"))
+def test_a_scenario_whose_faults_are_all_skipped_gets_no_verdict(box):
+    judged(box, EXAMPLE, 2, "every fault of the scenario was skipped", "--nodes", "1",
+           "--scenario", box.write("a.scn", "at 0s for 10ms disk 1 slow\n"))
+
+
+def test_a_last_fault_without_a_length_lasts_long_enough_to_show_a_wrong_answer(box):
+    judged(box, EXAMPLE, 1, "has no `for`, so the judge gave it 5s", "--nodes", "3",
+           "--scenario", box.write("a.scn", "nodes 3\nat 0s partition 1|2,3\n"))
 
 
 @pytest.mark.parametrize("flags, program, words", [

@@ -27,6 +27,7 @@ namespace {
 constexpr const char* program = "quintet judge";
 constexpr int exit_cannot_tell = 2;
 constexpr std::size_t scenario_bytes_max = 1024 * 1024;
+constexpr Duration last_fault_length = std::chrono::seconds{5};
 constexpr std::uint64_t seconds_default = 40;
 constexpr host::Range seconds_range{.least = 1, .most = 600};
 constexpr Duration progress_within_least = std::chrono::seconds{1};
@@ -40,7 +41,7 @@ struct Settings {
   bool until_wrong = false;
   std::optional<std::uint64_t> seed;
   std::string scenario;
-  std::string unchecked;  // lines that name the scenario's expectations which the judge ignores
+  std::string unchecked;  // says which lines of the scenario the judge ignores or completes
   bool grades = false;
   bool lists = false;
   std::string only;  // the test names of --only, separated by commas
@@ -84,16 +85,16 @@ Result<> read_scenario(Settings& settings) {
   if (scenario.faults.empty()) {
     return Error{path + " has no faults: the judge needs a scenario with at least one"};
   }
-  const auto ends_at_once = [last = sim::calm_after(scenario)](const sim::Fault& fault) {
-    return !fault.lasts && fault.when.empty() && fault.until.empty() && fault.at == last;
-  };
-  if (std::ranges::any_of(scenario.faults, ends_at_once)) {
-    return Error{path +
-                 ": the last fault has no length, so the judge would end it at once: give it one, "
-                 "as in `at 1s for 5s`"};
-  }
-  settings.run.scenario = scenario;
   settings.unchecked = unchecked_expectations(wire::plain_text(*text));
+  // All faults end with the last one. Without a length, that one would end as soon as it begins.
+  const Duration last = sim::calm_after(scenario);
+  for (sim::Fault& fault : settings.run.scenario.emplace(scenario).faults) {
+    if (!fault.lasts && fault.when.empty() && fault.until.empty() && fault.at == last) {
+      fault.lasts = last_fault_length;
+      settings.unchecked += "A last fault of the scenario has no `for`, so the judge gave it " +
+                            sim::format_duration(last_fault_length) + ".\n";
+    }
+  }
   return {};
 }
 
