@@ -27,7 +27,7 @@ class Crowd:
         self.server.resume()
         holds = wait_until(lambda: condition() or self._has_crashed(), self.run.timeout_s + longer_s,
                            lambda: [*self.present(), *more])
-        require(not self._has_crashed(), SERVES, f"it ended with {self.server.process.returncode}")
+        require(not self._has_crashed(), SERVES, f"it ended with {self.server.process.status}")
         require(holds, rule, holds or detail())
 
     def _has_crashed(self):

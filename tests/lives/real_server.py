@@ -4,12 +4,11 @@ import fcntl
 import os
 import pathlib
 import re
-import select
 import signal
-import subprocess
 import threading
 
-from link import HOST, reserve_port
+from harness import server
+from harness.replicas import found
 from seeds import require
 
 PIPE_BYTES = 4096
@@ -57,23 +56,20 @@ class Server:
         return flags + ["--output-max", run.random.choice(["64KiB", "1MiB"])] + ["--legacy"] * self.legacy
 
     def _found_cluster(self):
-        own, other = (f"{HOST}:{self.run.keep(reserve_port()).getsockname()[1]}" for _ in range(2))
-        shared = ["--peers", f"1={own},2={other}", "--election-timeout", "100ms"]
+        own, other = self.run.free_address(), self.run.free_address()
+        peers = f"1={own},2={other}"
+        shared = ["--peers", peers, "--election-timeout", "100ms"]
         self.flags += ["--rpc", own, *shared]
         self._peer_flags = ["--node", 2, "--rpc", other, "--tcp", "off", "--udp", "off", "--data", "peer",
                             "--log", "peer.log", *shared, *self.run.tls_flags() * bool(self.tls_ports)]
         for node, data in (1, "data"), (2, "peer"):
-            step = self.run.start("phase5_server", ["--found", "--node", node, "--data", data, *shared],
-                                  stdout=subprocess.DEVNULL)
-            assert step.wait() == 0, f"--found has failed for node {node}"
+            found(self.run, 5, node, peers, data)
         self.restart_peer()
 
     def restart_peer(self):
         if self.peer:
             self.peer.kill()
-            self.peer.wait()
-        self.peer = self.run.start("phase5_server", self._peer_flags, stdout=subprocess.DEVNULL,
-                                   stderr=subprocess.DEVNULL)
+        self.peer = self.run.start(self.run.program("phase5_server"), *self._peer_flags)
 
     def _launch(self):
         self._errors, writing = os.pipe()
@@ -82,8 +78,8 @@ class Server:
             os.write(writing, b"x" * (fcntl.fcntl(writing, fcntl.F_GETPIPE_SZ) - 1) + b"\n")
         os.set_blocking(writing, self.log_to != "nonblocking_pipe")
         log = ["--log", "server.log" if self.log_to == "file" else "-"]
-        self.process = self.run.start(f"phase{self.phase}_server", self.flags + log, stdin=subprocess.DEVNULL,
-                                      stdout=subprocess.PIPE, stderr=writing)
+        self.process = self.run.start(self.run.program(f"phase{self.phase}_server"), *self.flags, *log,
+                                      kind=server.Server, stderr=writing)
         os.close(writing)
         self.run.tell(f"its log goes to: {self.log_to}")
         self._reader = threading.Thread(target=self._read_errors, daemon=True)
@@ -92,9 +88,7 @@ class Server:
         self._proc = pathlib.Path(f"/proc/{self.process.pid}")
 
     def await_ready(self):
-        ready = self.process.stdout.readline().decode() if self._has_printed(self.run.timeout_s) else ""
-        require(ready.startswith("ready "), "a server starts", f"it printed {ready!r}")
-        self.ports = {name: int(port) for name, port in re.findall(r"(\w+)=\S+:(\d+)", ready)}
+        self.ports = self.process.wait_until_ready(timeout_s=self.run.timeout_s).ports
 
     def _read_errors(self):
         with open(self._errors, "rb") as errors:
@@ -107,29 +101,24 @@ class Server:
 
     def pause(self):
         """What clients do now reaches the server all at once, as on a busy machine."""
-        self.process.send_signal(signal.SIGSTOP)
-        if self.process.returncode is None:
-            os.waitid(os.P_PID, self.process.pid, os.WSTOPPED | os.WEXITED | os.WNOWAIT)
+        self.process.pause()
         self.paused = True
 
     def resume(self):
         if self.paused:
             self.run.tell("the server continues")
-            self.process.send_signal(signal.SIGCONT)
+            self.process.resume()
             self.paused = False
 
     def has_ended(self):
-        return self.process.poll() is not None
+        return not self.process.is_running
 
     def awaits(self, ending):
         """Whether it has taken this signal over. Before that, the signal kills any program."""
         masks = re.findall(r"Sig(?:Blk|Cgt):\s*(\w+)", (self._proc / "status").read_text())
         # A thread that starts another one blocks all signals for a moment. jemalloc does that before main().
         lasting = [bits for bits in (int(mask, 16) for mask in masks) if not bits >> (signal.SIGSEGV - 1) & 1]
-        return any(bits >> (ending - 1) & 1 for bits in lasting) or bool(self._has_printed(0))
-
-    def _has_printed(self, timeout_s):
-        return select.select([self.process.stdout], [], [], timeout_s)[0]
+        return any(bits >> (ending - 1) & 1 for bits in lasting) or bool(self.process.out.text)
 
     def descriptors(self):
         """Without those of the journal, which opens and closes its files at its own times."""

@@ -58,7 +58,7 @@ def send_signal(run, crowd):
     ending = run.random.choice([signal.SIGTERM, signal.SIGINT])
     run.tell(f"the server gets {ending.name}")
     crowd.signalled = True
-    crowd.server.process.send_signal(ending)
+    crowd.server.process.signal(ending)
     crowd.server.resume()
 
 
@@ -98,7 +98,7 @@ def await_end(run, crowd, hurried):
     crowd.wait(is_over, ENDS, lambda: f"phase {server.phase} still runs; its log: {server.log_to}; open: "
                                       f"{[visitor.title for visitor in crowd.present()]}",
                longer_s=SHORT_DRAIN_S + LOG_CLOSE_S)
-    seeds.require(server.process.returncode == 0, ENDS, f"phase {server.phase} ended with {server.process.returncode}")
+    seeds.require(server.process.status == 0, ENDS, f"phase {server.phase} ended with {server.process.status}")
     while serve_ready(crowd.present()):
         pass
     readers = [visitor for visitor in crowd.present() if visitor.keeps_reading and not visitor.dialect.datagrams]
@@ -132,7 +132,7 @@ def interrupt_start(run, crowd):
     crowd.wait(lambda: crowd.server.awaits(ending), ENDS, lambda: f"it ignores {ending.name}")
     run.tell(f"the server gets {ending.name} while it starts")
     crowd.signalled = True
-    crowd.server.process.send_signal(ending)
+    crowd.server.process.signal(ending)
     await_end(run, crowd, hurried=False)
 
 

@@ -76,8 +76,9 @@ class Script:
         if run.chance(0.8):
             self.start_servers()
         addresses = ",".join(f"{HOST}:{server.address[1]}" for server in self.servers)
-        self.client = run.start(self.program, [addresses, *flags], bufsize=0, stdin=subprocess.PIPE,
-                                stdout=subprocess.PIPE, stderr=subprocess.DEVNULL)
+        self.process = run.start(run.program(self.program), addresses, *flags, stdin=subprocess.PIPE,
+                                 stdout=subprocess.PIPE)
+        self.client = self.process.popen  # for its pipes
         self.printed = b""
         self.reads = True
 
@@ -138,7 +139,7 @@ class Script:
         operation = self.operation
         result = re.compile(rb"  %s %s\b.* -> (.*)  \(.*\)\n" % (verb.encode(), key))
         self.wait(lambda: result.search(self.printed) or self.client.stdout.closed, SPEAKS, f"none for {operation}")
-        require(result.search(self.printed), SPEAKS, f"it has ended, with {self.client.poll()}")
+        require(result.search(self.printed), SPEAKS, f"it has ended, with {self.process.status}")
         operation.result = result.search(self.printed)[1].decode(errors="replace")
         operation.misdeeds.clear()
         while serve_ready(self.parties()):
@@ -230,11 +231,11 @@ def end_client(run, script):
             script.wait(lambda: script.operation.names or script.operation.key in script.printed, SPEAKS, "it hangs")
     run.tell(f"the client gets {ending.name}" if ending else "the input ends")
     if ending:
-        script.client.send_signal(ending)
+        script.process.signal(ending)
     else:
         script.client.stdin.close()
-    script.wait(lambda: script.client.poll() is not None, ENDS, "it still runs")
-    require(script.client.returncode in (0, 1), ENDS, f"its exit status is {script.client.returncode}")
+    script.wait(lambda: script.process.status is not None, ENDS, "it still runs")
+    require(script.process.status in (0, 1), ENDS, f"its exit status is {script.process.status}")
 
 
 def play(run):

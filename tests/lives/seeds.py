@@ -5,7 +5,6 @@ A seed fixes every choice of the test. The kernel schedules the programs, so a f
 import argparse
 import collections
 import concurrent.futures
-import contextlib
 import os
 import pathlib
 import random
@@ -15,7 +14,8 @@ import sys
 import tempfile
 import traceback
 
-sys.path.append(str(pathlib.Path(__file__).resolve().parents[1]))  # for the package `harness`
+sys.path.append(str(pathlib.Path(__file__).resolve().parents[1]))
+from harness.sandbox import Sandbox  # noqa: E402
 
 STORIES_MAX = 5
 MEMORY_FOLDER = "/dev/shm"
@@ -35,22 +35,15 @@ def require(holds, rule, detail):
         raise Fault(rule, detail)
 
 
-class Run:
-    """What one seed has: its random choices, its folder, its processes and its story."""
+class Run(Sandbox):
+    """The sandbox of one seed, with its random choices and its story."""
 
-    def __init__(self, options, seed, folder):
+    def __init__(self, options, seed):
+        super().__init__(options.programs, options.certificate.parent)
         self.random = random.Random(seed)
-        self.programs = options.programs
         self.timeout_s = options.timeout
         self.certificate = options.certificate
-        self.folder = pathlib.Path(folder)
         self.story = []
-        self.processes = []
-        self.at_end = contextlib.ExitStack()  # runs after the processes have ended
-
-    def keep(self, closable):
-        self.at_end.callback(closable.close)
-        return closable
 
     def tell(self, sentence):
         self.story.append(sentence)
@@ -61,11 +54,10 @@ class Run:
     def pick(self, **weights):
         return self.random.choices(list(weights), list(weights.values()))[0]
 
-    def start(self, program, arguments, **how):
-        arguments = [str(argument) for argument in arguments]
-        self.tell(" ".join([program, *arguments]))
-        self.processes.append(subprocess.Popen([self.programs / program, *arguments], cwd=self.folder, **how))
-        return self.processes[-1]
+    def start(self, *words, **how):
+        process = super().start(*words, **how)
+        self.tell(process.command)
+        return process
 
     def tls_flags(self):
         return ["--tls-cert", self.certificate, "--tls-key", self.certificate, "--tls-ca", self.certificate]
@@ -84,8 +76,7 @@ def make_certificate(folder):
 
 def play_seed(play, options, seed):
     """None, or the broken rule and the story."""
-    with tempfile.TemporaryDirectory(dir=options.certificate.parent) as folder:
-        run = Run(options, seed, folder)
+    with Run(options, seed) as run:
         try:
             play(run)
             return None
@@ -93,11 +84,6 @@ def play_seed(play, options, seed):
             return fault.rule, [*run.story, f"FAULT: {fault}"]
         except Exception:
             return "the test runs to its end", [*run.story, traceback.format_exc()]
-        finally:
-            for process in run.processes:
-                process.kill()
-                process.wait()
-            run.at_end.close()
 
 
 def parse_options(purpose):

@@ -2,12 +2,12 @@
 import pathlib
 import re
 import socket
-import subprocess
 import sys
 
 sys.path.append(str(pathlib.Path(__file__).parent.parent / "lives"))
 
 import seeds  # noqa: E402
+from harness.server import start_server  # noqa: E402
 from harness.waiting import eventually  # noqa: E402
 from link import tls_context  # noqa: E402
 
@@ -18,17 +18,13 @@ main, require = seeds.main, seeds.require
 def start_quintet(run, protocol):
     """A server of any phase, maybe with TLS; a replica is its cluster's only one. Returns a function that connects."""
     phase = run.random.choice([1, 1, 2, 3, 4, 5])
-    flags = ["--tcp", "off", "--udp", "off", "--http", "off", f"--{protocol}", 0, "--log", "server.log"]
-    flags += ["--rpc", 0] * (phase > 1)
-    flags += ["--data", "data", "--sync", "never"] if phase > 2 else ["--threads", run.random.choice([1, 2, 8])]
+    flags = ["--http", "off", f"--{protocol}", 0] + (["--threads", run.random.choice([1, 2, 8])] if phase < 3 else [])
     tls = tls_context(run.certificate) if run.chance(0.3) else None
     flags += run.tls_flags() if tls else []
-    ready = run.start(f"phase{phase}_server", flags, stdout=subprocess.PIPE).stdout.readline().decode()
-    port = re.search(rf"{protocol}=127.0.0.1:(\d+)", ready)
-    require(port, "a server starts", f"it printed {ready!r}")
+    port = start_server(run, phase, *flags, tcp="off", udp="off").ports[protocol]
 
     def connect():
-        link = socket.create_connection(("127.0.0.1", int(port[1])), run.timeout_s)
+        link = socket.create_connection(("127.0.0.1", port), run.timeout_s)
         link.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         return run.keep(tls.wrap_socket(link, server_hostname="127.0.0.1") if tls else link)
     return connect
@@ -36,14 +32,13 @@ def start_quintet(run, protocol):
 
 def start_original(run, program, flags):
     """`flags` make it listen on the file `socket` alone. Returns a function that connects."""
-    process = subprocess.Popen([program, *flags], cwd=run.folder, stdout=subprocess.DEVNULL)
-    run.processes.append(process)
+    process = run.start(program, *flags)
 
     def connect():
         link = run.keep(socket.socket(socket.AF_UNIX))
-        eventually(lambda: process.poll() is not None or link.connect_ex(str(run.folder / "socket")) == 0,
+        eventually(lambda: not process.is_running or link.connect_ex(str(run.folder / "socket")) == 0,
                    what=f"{program} does not listen", timeout_s=run.timeout_s)
-        require(process.poll() is None, f"{program} starts", "it has ended")
+        require(process.is_running, f"{program} starts", "it has ended")
         link.settimeout(run.timeout_s)
         return link
     return connect
