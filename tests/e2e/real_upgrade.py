@@ -205,7 +205,8 @@ class Upgrade:
                     self.redis.continues(set(NODES) - {node})
                 self.start(node, programs)
                 status = self.ctl.all_healthy(*NODES)
-                assert (status["members"][node]["feature_level_max"], status["feature_level"]) == (supported, self.level)
+                assert status["members"][node]["feature_level_max"] == supported
+                assert status["feature_level"] == self.level
 
 
 def check_that_old_programs_are_refused(box, upgrade):

@@ -253,7 +253,7 @@ BOOST_AUTO_TEST_CASE(freeing_a_full_volume_survives_a_power_loss_at_any_point) {
 }
 
 // On a full volume, the replica shortens segment files to make space for a snapshot.
-BOOST_AUTO_TEST_CASE(a_clean_stop_restores_the_length_of_shortened_segment_files) {
+BOOST_AUTO_TEST_CASE(a_replica_starts_from_shortened_segment_files_after_a_clean_stop) {
   Host host{90, std::nullopt};
   fill_as_release_0_4(host);
   for (int steps = 0; !has_short_segment(host); ++steps) {
@@ -261,7 +261,7 @@ BOOST_AUTO_TEST_CASE(a_clean_stop_restores_the_length_of_shortened_segment_files
     host.step();
   }
   host.process->journal.close_files();
-  BOOST_TEST(!has_short_segment(host));
+  BOOST_TEST(has_short_segment(host));
   host.restart();
   host.rest();
   BOOST_TEST(host.has_all());
