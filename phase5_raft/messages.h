@@ -98,7 +98,7 @@ struct ForwardedReply {
 struct Forwarded {
   std::uint64_t boot = 0;
   std::vector<ForwardedReply> replies;
-  Term term{};     // the sender's; 0 from releases up to 0.5.0, which send neither field
+  Term term{};     // the sender's
   Index commit{};  // its commit index, which covers the commands that have a result here
 
   static void fields(auto& self, auto& visit) {

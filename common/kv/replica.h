@@ -194,10 +194,4 @@ inline bool is_ordered(const Command& write) {
 
 inline constexpr std::size_t snapshot_piece_bytes_max = 256 * 1024;
 
-/// This number rises when a store executes the same command differently. Replicas with different
-/// numbers refuse each other, since their data would become different. 0: version 0.1.0, without
-/// this number. 1: keys to 4096 bytes; comparisons ignore a value's head (item.h). 2: values have
-/// kinds. 3: stamps, revisions and programs.
-inline constexpr std::uint32_t commands_version = 3;
-
 }  // namespace kv

@@ -41,8 +41,6 @@ class Reads {
   /// wait.
   bool on(NodeId from, const ReadQuery& query);
   void on(NodeId from, const ReadGrant& granted, Effects& out);
-  /// Asks the leader for its commit index, by a query without reads. A lost one is not repeated.
-  void ask_for_commit(Effects& out) const;
 
   /// Queries leave with the next tick(), or when the wait for the previous query ends.
   void want_flush() { flush_ = true; }
