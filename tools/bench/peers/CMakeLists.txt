@@ -10,8 +10,7 @@ function(peer name schema)
   list(TRANSFORM arg_GENERATED PREPEND ${peers}/)
   add_custom_command(OUTPUT ${arg_GENERATED} DEPENDS ${schema}
     COMMAND ${arg_COMMAND} WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR} VERBATIM)
-  add_executable(${name}_peer EXCLUDE_FROM_ALL ${name}_peer_main.cc ${arg_GENERATED}
-    ${PROJECT_SOURCE_DIR}/tools/load/histogram/load_histogram.cc)
+  add_executable(${name}_peer EXCLUDE_FROM_ALL ${name}_peer_main.cc ${arg_GENERATED})
   target_include_directories(${name}_peer PRIVATE ${PROJECT_SOURCE_DIR} ${peers})
   target_compile_options(${name}_peer PRIVATE -w)
   target_link_libraries(${name}_peer PRIVATE ${arg_LIBRARIES})
