@@ -386,6 +386,7 @@ void Clients::check_open_operations() {
 
 void Clients::check_answer_time(std::uint32_t number, const Client& client) {
   const Duration waited = world_.now() - std::max(client.called, calm_since_.value_or(Instant{}));
+  has_timed_answer_ = has_timed_answer_ || within_.has_value();
   if (within_ && waited > *within_) {
     world_.fail("every_client_is_answered_after_the_last_fault",
                 "client " + std::to_string(number) + " has waited " + format_duration(waited) +

@@ -47,8 +47,8 @@ class Clients {
 
   /// When calm() was called, if it was.
   std::optional<Instant> calm_since() const { return calm_since_; }
-  /// Whether operations must now be answered within a time.
-  bool demands_answers() const { return within_.has_value(); }
+  /// Whether the time limit for answers has applied to any operation.
+  bool has_timed_answer() const { return has_timed_answer_; }
   /// Fails the run if an open operation has waited for too long. Call this at the end of the run.
   void check_open_operations();
 
@@ -127,6 +127,7 @@ class Clients {
   std::size_t unfinished_clients_ = 0;
   std::optional<Instant> calm_since_;
   std::optional<Duration> within_;
+  bool has_timed_answer_ = false;
 };
 
 }  // namespace kv::sim

@@ -375,11 +375,11 @@ void Runner::print_left_out() const {
     }
   };
   left_out(sum_.faults_skipped,
-           "faults skipped, because no node had the role that they strike, they met no link or "
-           "crash point, or the run ended before their time");
+           "faults skipped, because no node had the role that they strike, they changed "
+           "nothing, they met no crash point, or the run ended before their time");
   left_out(sum_.expectations_skipped,
            "`expect` lines not checked, because too few nodes were left to serve, no node led, or "
-           "the run ended before their time");
+           "no request came in their time");
   left_out(
       sum_.operations_left_out,
       "operations not played, because too few nodes were left to serve, no node had the role that "

@@ -382,7 +382,7 @@ void Simulator::count_left_out() {
   const auto is_unused = [this](Duration after) {
     return history().empty() || history().back().call < Instant{} + after;
   };
-  for (const bool is_skipped : {expect.answers_within && !clients_->demands_answers(),
+  for (const bool is_skipped : {expect.answers_within && !clients_->has_timed_answer(),
                                 expect.same_leader_after && lasting_leader_ == NodeId{},
                                 expect.successes_after && is_unused(*expect.successes_after)}) {
     counts.expectations_skipped += is_skipped ? 1 : 0;

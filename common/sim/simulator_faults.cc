@@ -43,7 +43,7 @@ void Simulator::begin_fault(std::uint32_t index) {
     }
   }
   find_links(fault, active);
-  if (strikes_links(fault) && active.links.empty()) {
+  if ((strikes_links(fault) && active.links.empty()) || changes_nothing(fault, scenario_)) {
     return skip_unless(false, fault, active);
   }
   active.is_in_force = true;

@@ -44,6 +44,15 @@ Duration calm_after(const Scenario& scenario) {
   return calm;
 }
 
+bool changes_nothing(const Fault& fault, const Scenario& scenario) {
+  if (fault.kind == FaultKind::storm) {  // a calm one can still interrupt another storm
+    return fault.weather == scenario.weather &&
+           std::ranges::count(scenario.faults, FaultKind::storm, &Fault::kind) == 1;
+  }
+  return (fault.kind == FaultKind::slow && fault.delay + fault.per_kib == Duration{}) ||
+         (fault.kind == FaultKind::clock && fault.rate == percent(100) && fault.jump == Duration{});
+}
+
 bool has_triggers(const Scenario& scenario) {
   const auto fault_waits = [](const Fault& fault) {
     return !fault.when.empty() || !fault.until.empty();

@@ -409,6 +409,9 @@ inline constexpr const char* why_flood_is_wrong =
 /// Returns the time by which every fault with an end has ended, and all its links have healed.
 Duration calm_after(const Scenario& scenario);
 
+/// Whether the fault's settings leave everything as it is, as in `slow 1 2` without a delay.
+bool changes_nothing(const Fault& fault, const Scenario& scenario);
+
 /// Whether a fault or an operation waits for a trigger. Such a scenario needs `ends`.
 bool has_triggers(const Scenario& scenario);
 

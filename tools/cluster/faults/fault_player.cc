@@ -455,10 +455,11 @@ void FaultPlayer::play(const sim::Scenario& scenario, Tell tell, FaultTarget::Do
   const auto play = std::make_shared<Play>(
       Play{.left = scenario.faults.size(), .tell = std::move(tell), .done = finish});
   for (const Fault& fault : scenario.faults) {
-    if (!fault.when.empty() || !fault.until.empty()) {
-      after(fault.at, [play, fault] {
-        play->tell(sim::format_duration(fault.at) + " " + describe(fault) +
-                   ": skipped, only the simulator waits for events");
+    const bool waits = !fault.when.empty() || !fault.until.empty();
+    if (waits || sim::changes_nothing(fault, scenario)) {
+      after(fault.at, [play, fault, waits] {
+        play->tell(sim::format_duration(fault.at) + " " + describe(fault) + ": skipped, " +
+                   (waits ? "only the simulator waits for events" : "its settings change nothing"));
         play->one_over();
       });
       continue;
