@@ -146,7 +146,8 @@ void read_result(Fields& fields, Operation& operation) {
                              : operation.returned;
   }
   if (fields.find("result") == nullptr) {
-    if (operation.returned != never_returned) {
+    const json::value* const seen = operation.verb == Verb::get ? fields.find("value") : nullptr;
+    if (operation.returned != never_returned || (seen != nullptr && *seen != json::string{})) {
       fields.wrong("result", "is missing: " + std::string{results});
     }
     return;

@@ -97,6 +97,13 @@ BOOST_AUTO_TEST_CASE(an_operation_without_return_or_result_is_unknown) {
   }
 }
 
+BOOST_AUTO_TEST_CASE(a_get_that_has_read_a_value_needs_a_result) {
+  const std::string get = R"({"op":"get","key":"k","call":3,"retrun":4,"reslt":"ok","value":)";
+  BOOST_TEST(refusal_of(get + R"("z"})").find(R"("result" is missing)") != std::string::npos);
+  std::vector<Operation> history;
+  BOOST_TEST(error_text(read_history(get + "null}\n" + get + R"(""})", history)) == "");
+}
+
 BOOST_AUTO_TEST_CASE(a_line_that_is_no_operation_is_named_with_what_is_wrong) {
   const std::string good = R"({"client":1,"op":"get","key":"k","call":1,"return":null})";
   BOOST_TEST(refusal_of(good + "\n\r\n" + good + "x").starts_with("line 3: no JSON object: "));
