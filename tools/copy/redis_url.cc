@@ -1,7 +1,6 @@
 #include "tools/copy/redis_url.h"
 
 #include <event2/http.h>
-#include <fmt/format.h>
 
 #include <algorithm>
 #include <cstdlib>
@@ -44,7 +43,7 @@ Result<RedisUrl> read_redis_url(std::string_view text) {
     return Error{"it must begin with redis://, or with rediss:// for TLS"};
   }
   text.remove_prefix(text.find("//") + 2);
-  // People paste passwords with / or @ in them, which a parser of URLs would refuse.
+  // libevent's parser of URLs would refuse a password with / or @, and an IPv6 address with a zone.
   if (const std::size_t at = text.rfind('@'); at != text.npos) {
     if (const auto read = read_login(text.substr(0, at), url); !read) {
       return read.error();
@@ -54,17 +53,16 @@ Result<RedisUrl> read_redis_url(std::string_view text) {
   if (text.find_first_of("?#") != text.npos) {
     return Error{"it takes no options after ? or #"};
   }
-  const std::unique_ptr<evhttp_uri, void (*)(evhttp_uri*)> uri{
-      evhttp_uri_parse(fmt::format("//{}", text).c_str()), evhttp_uri_free};
-  const int port = uri ? evhttp_uri_get_port(uri.get()) : 0;  // -1 if the URL has none
-  const std::string address =
-      fmt::format("{}:{}", uri ? evhttp_uri_get_host(uri.get()) : "", port < 0 ? 6379 : port);
-  const bool is_port_empty = text.substr(0, text.find('/')).ends_with(':');  // as by $UNSET
-  if (port == 0 || is_port_empty || !host::read_endpoint(address, url.endpoint).empty()) {
+  const std::size_t slash = std::min(text.find('/'), text.size());
+  const std::string_view server = text.substr(0, slash);
+  const bool has_port = server.find(':') != server.npos && !server.ends_with(']');
+  const std::string address = std::string{server} + (has_port ? "" : ":6379");
+  if (address.starts_with(':') || !host::read_endpoint(address, url.endpoint).empty() ||
+      url.endpoint.port == 0) {
     return Error{"it needs HOST, HOST:PORT or [IPv6]:PORT, with a port from 1 to 65535"};
   }
-  if (const std::string_view path = evhttp_uri_get_path(uri.get()); path.size() > 1) {
-    url.database = wire::integer_of<std::uint32_t>(path.substr(1));
+  if (slash + 1 < text.size()) {
+    url.database = wire::integer_of<std::uint32_t>(text.substr(slash + 1));
     if (!url.database) {
       return Error{"only the number of a database may follow its /"};
     }

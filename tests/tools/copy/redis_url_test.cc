@@ -15,6 +15,7 @@ BOOST_AUTO_TEST_CASE(a_host_alone_has_the_usual_port_and_all_databases) {
     BOOST_TEST((!url.has_tls && !url.database && url.user.empty() && url.password.empty()));
   }
   BOOST_TEST(host::to_text(read_redis_url("redis://[::1]").value().endpoint) == "[::1]:6379");
+  BOOST_TEST(read_redis_url("redis://[fe80::1%lo]").value().endpoint.host == "fe80::1%lo");
 }
 
 BOOST_AUTO_TEST_CASE(every_part_is_read) {
