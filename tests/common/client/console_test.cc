@@ -278,6 +278,13 @@ BOOST_AUTO_TEST_CASE(a_wrong_line_is_explained_and_the_next_one_is_done) {
   BOOST_TEST(world.events.count("event=wrong_line") == 4U);
 }
 
+BOOST_AUTO_TEST_CASE(a_line_in_utf_16_without_a_mark_gets_the_advice_to_save_it_as_utf_8) {
+  World world;
+  world.terminal.lines = {std::string("G\0E\0T\0 \0a\0", 10)};
+  BOOST_TEST(!world.console().run());
+  BOOST_TEST(world.terminal.shows("save the file as UTF-8"));
+}
+
 BOOST_AUTO_TEST_CASE(help_del_and_quit_are_understood_in_any_letter_case) {
   World world;
   world.terminal.lines = {"Help", "PUT del quit", "dEl del", "delta a", "qUIT", "GET never"};
