@@ -26,8 +26,6 @@
 
 namespace kv::sockets {
 
-using kv::free_bytes;
-
 /// Returns true if `guess` is the password.
 using PasswordCheck = std::function<bool(ByteView guess)>;
 

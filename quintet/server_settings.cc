@@ -6,6 +6,7 @@
 #include <utility>
 #include <vector>
 
+#include "common/core/joined.h"
 #include "common/os/guest/anchored_path.h"
 #include "phase3_2pc/server/program.h"
 #include "phase4_paxos/server/program.h"
@@ -54,10 +55,10 @@ void add_addresses(Arguments& arguments, const Options& options) {
   }
   const auto own = options.peers.find(options.number);
   arguments.add("--rpc", own == options.peers.end() ? "0" : own->second);
-  std::string peers;
-  for (const auto& [number, address] : options.peers) {
-    peers += (peers.empty() ? "" : ",") + std::to_string(number) + "=" + address;
-  }
+  const auto text_of = [](const auto& peer) {
+    return std::to_string(peer.first) + "=" + peer.second;
+  };
+  const std::string peers = kv::joined(kv::transformed(options.peers, text_of), ",");
   // `flags` override the other options, but the parser would join two lists.
   const bool is_overridden = std::ranges::any_of(options.flags, [](const std::string& word) {
     return word == "--peers" || word.starts_with("--peers=");

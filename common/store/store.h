@@ -116,7 +116,7 @@ class Store : public Items {
     return !expiry_.empty() && expiry_.first().ms <= now_ms;
   }
   bool has_expired_in(unsigned database, std::uint64_t now_ms) const override {
-    const ExpiryIndex::Ends& ends = expiry_.of(database);
+    const SortedEnds& ends = expiry_.of(database);
     return !ends.empty() && ends.first().ms <= now_ms;
   }
   Totals totals() override;

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "common/core/check.h"
+#include "common/core/joined.h"
 #include "common/replica/members/fresh_id.h"
 #include "phase3_2pc/replica/notes.h"
 #include "phase3_2pc/replica/two_phase_replica.h"
@@ -285,10 +286,8 @@ void TwoPhaseReplica::advance_member_changes(Instant now, Effects& out) {
 void TwoPhaseReplica::adopt(Instant now, const Configured& configured, Effects& out) {
   note(out, options_.note_level, Level::info, participant_role, "members",
        [&](wire::LogFields& fields) {
-         std::string nodes;
-         for (const DiskOfMember& member : configured.now.members) {
-           nodes += (nodes.empty() ? "" : ",") + std::to_string(member.node.value);
-         }
+         const auto number_of = [](const DiskOfMember& member) { return member.node.value; };
+         const std::string nodes = joined(transformed(configured.now.members, number_of), ",");
          fields.add("list", configured.now.version).add("nodes", nodes);
        });
   const bool was_member = identity_.may_vote();

@@ -2,13 +2,13 @@
 
 #include <utility>
 
+#include "common/core/joined.h"
+
 namespace kv::raft {
 namespace {
 
 void append_nodes(std::string& text, const std::vector<NodeId>& nodes) {
-  for (std::size_t i = 0; i < nodes.size(); ++i) {
-    text += (i == 0 ? "" : ",") + std::to_string(nodes[i].value);
-  }
+  text += joined(transformed(nodes, &NodeId::value), ",");
 }
 
 bool has_repeats(std::vector<NodeId> nodes) {

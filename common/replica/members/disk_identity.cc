@@ -387,8 +387,8 @@ void DiskIdentity::note_members(NodeId from, const Introduction& accepted, Ident
 }
 
 /// Returns the feature level that `node` proposes for a new cluster. `disk` is 0 if the member list
-/// does not name the node's disk yet. A founder that has announced nothing may run an old release,
-/// so the function assumes level 1 for it.
+/// does not name the node's disk yet. A founder that has announced nothing may support only level
+/// 1, so the function assumes that level for it.
 FeatureLevel DiskIdentity::offer_of(NodeId node, std::uint64_t disk) const {
   const Announcement* const said = node == self_ ? &own_ : announced_.last_of(node);
   const bool counts = is_founder(node) && said != nullptr && (disk == 0 || disk == said->disk);

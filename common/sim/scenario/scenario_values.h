@@ -13,6 +13,7 @@
 #include <type_traits>
 #include <vector>
 
+#include "common/core/joined.h"
 #include "common/kv/names.h"
 #include "common/sim/scenario/duration_text.h"
 #include "common/sim/scenario/scenario.h"
@@ -201,19 +202,11 @@ requires std::is_enum_v<Enum> std::string format(Enum value) {
 }
 
 inline std::string format(const std::vector<NodeId>& nodes) {
-  std::string text;
-  for (const NodeId node : nodes) {
-    text += (text.empty() ? "" : ",") + std::to_string(node.value);
-  }
-  return text;
+  return joined(transformed(nodes, &NodeId::value), ",");
 }
 
 inline std::string format(const std::vector<std::vector<NodeId>>& groups) {
-  std::string text;
-  for (const auto& group : groups) {
-    text += (text.empty() ? "" : "|") + format(group);
-  }
-  return text;
+  return joined(transformed(groups, [](const auto& group) { return format(group); }), "|");
 }
 
 }  // namespace kv::sim::text

@@ -4,8 +4,7 @@
 // followed by the revision of the next entries, which is oldest_revision before that. After 0 0
 // comes the store's own state, with its length: time, revision, erasures. An empty state says that
 // the store awaits its epoch (Store::enter_epoch()). A state with time and revision 0 has both ends
-// of the skipped revisions in the form of two erasures. The real state follows it, so that release
-// 0.3.0 reads past it.
+// of the skipped revisions in the form of two erasures. The real state follows it.
 #pragma once
 
 #include <algorithm>

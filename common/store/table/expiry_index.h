@@ -17,7 +17,6 @@ namespace kv {
 class ExpiryIndex {
  public:
   using End = SortedEnds::End;
-  using Ends = SortedEnds;
 
   void add(const End& end) {
     spaces_.resize(key_spaces);
@@ -26,7 +25,7 @@ class ExpiryIndex {
     ++size_;
   }
   void remove(const End& end) {
-    Ends& ends = spaces_[end.space];
+    SortedEnds& ends = spaces_[end.space];
     ends.remove(end);
     used_ &= ~(ends.empty() ? 1U << end.space : 0);
     --size_;
@@ -34,8 +33,8 @@ class ExpiryIndex {
 
   bool empty() const { return used_ == 0; }
   std::size_t size() const { return size_; }
-  const Ends& of(unsigned space) const {
-    static const Lasting<Ends> none;
+  const SortedEnds& of(unsigned space) const {
+    static const Lasting<SortedEnds> none;
     return spaces_.empty() ? *none : spaces_[space];
   }
 
@@ -53,8 +52,8 @@ class ExpiryIndex {
   }
 
  private:
-  std::vector<Ends> spaces_;  // empty until an entry has an end
-  std::uint32_t used_ = 0;    // bit N: space N has entries
+  std::vector<SortedEnds> spaces_;  // empty until an entry has an end
+  std::uint32_t used_ = 0;          // bit N: space N has entries
   std::size_t size_ = 0;
 };
 

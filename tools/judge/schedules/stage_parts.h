@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include "common/core/joined.h"
 #include "tools/judge/names.h"
 #include "tools/judge/stage.h"
 
@@ -18,11 +19,7 @@ using Links = std::vector<sim::Link>;
 
 inline std::string names_of(Nodes nodes) {
   std::ranges::sort(nodes);
-  std::string names;
-  for (const NodeId node : nodes) {
-    names += (names.empty() ? "" : ", ") + node_name(node);
-  }
-  return names;
+  return joined(transformed(nodes, node_name), ", ");
 }
 
 template <class Item>
