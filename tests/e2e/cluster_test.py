@@ -163,7 +163,7 @@ def test_a_scenario_is_played_as_far_as_processes_can(box, five):
 
 @pytest.mark.parametrize("lines, words", [
     ("at 0s for 10ms disk 1 slow\nat 0s when event=leader crash 1\nend 1s", "every fault of the scenario was skipped"),
-    ("at 0s for 10ms slow 1 2\nat 0s for 10ms storm", "its settings change nothing"),
+    ("nodes 5\nat 0s for 10ms slow 1 2\nat 0s for 10ms storm", "its settings change nothing"),
     ("network loss=5%", "no faults to play")], ids=["skipped", "empty", "none"])
 def test_a_scenario_of_which_no_fault_is_played_fails(box, five, lines, words):
     assert words in five.ctl("play", box.write("faults.scn", lines), status=1).text
