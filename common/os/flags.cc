@@ -312,7 +312,8 @@ struct Flags::Parser {
   /// The error for an unknown flag, or else `parse_error`, or else that for an argument too many.
   /// CLI11's own error would repeat the value of an unknown flag, which may be a password.
   std::string why_refused(const std::string& parse_error) const {
-    const std::vector<std::string> extras = app.remaining();
+    std::vector<std::string> extras = app.remaining();
+    std::erase(extras, "--");                  // it only ends the flags
     for (const std::string& extra : extras) {  // first, because a missing flag may be misspelt
       if (extra.size() > 1 && extra.starts_with('-')) {
         return "there is no flag " + extra.substr(0, extra.find('='));

@@ -170,6 +170,14 @@ BOOST_AUTO_TEST_CASE(a_wrong_flag_is_one_line_that_says_which_and_why_and_exits_
                 "--memory: '1GB' is not a number of bytes: write 4096, 64KiB, 16MiB or 2GiB");
 }
 
+BOOST_AUTO_TEST_CASE(two_dashes_end_the_flags) {
+  Flags flags{"tool", "Does it."};
+  std::string file;
+  flags.add_positional("FILE", file, "what to read");
+  BOOST_TEST(parse(flags, {"--", "--odd-name"}).error == "");
+  BOOST_TEST(file == "--odd-name");
+}
+
 BOOST_AUTO_TEST_CASE(a_flag_without_its_value_is_refused) {
   Program program;
   const Outcome outcome = program.run({"--tcp"});
