@@ -70,6 +70,7 @@ def test_a_program_that_make_builds_is_graded(graded):
     assert "the node was started" in results["tests"][0]["output"]
     assert "Repeat it: quintet judge --grade --only one-client " in results["tests"][0]["output"]
     assert results["tests"][0]["output"].endswith(" -- ./node\n")
+    assert "The report:" not in json.dumps(results), "students can't open that file"
     assert {each["output_format"] for each in [results, *results["tests"]]} == {"text"}
 
 
