@@ -175,6 +175,13 @@ def test_a_played_scenario_names_each_line_and_setting_without_effect(box, five)
     assert "not played here: nodes, default_timeouts, expect " in played and "refusals ignored" in played
 
 
+def test_a_crash_wipes_the_disk_although_another_crash_outlasts_it(box, five):
+    stored = five.dir / "data/node1/stored"
+    stored.touch()
+    five.ctl("play", box.write("faults.scn", "at 0s for 1s crash 1\nat 10ms for 10ms crash 1 disk=wiped\n"))
+    assert five.status()[1].state == "running" and not stored.exists()
+
+
 def test_a_scenario_that_is_not_there_is_refused(box, five):
     five.ctl("play", box / "nothing.scn", status=1)
 
