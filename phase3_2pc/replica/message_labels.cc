@@ -2,6 +2,8 @@
 #include <array>
 #include <string>
 
+#include "common/core/joined.h"
+#include "common/core/transformed.h"
 #include "common/wire/logfmt.h"
 #include "common/wire/text/line.h"
 #include "phase3_2pc/catalogue/labels.h"
@@ -47,12 +49,8 @@ struct TransactionHead {
 /// `word_of` each item of the message, with commas between them.
 template <typename Item, typename WordOf>
 std::string words_of(ByteView body, WordOf word_of) {
-  std::string words;
   const auto message = wire::decode<ListMessage<Item>>(body).value_or(ListMessage<Item>{});
-  for (const Item& item : message.items) {
-    words.append(words.empty() ? "" : ",").append(word_of(item));
-  }
-  return words;
+  return joined(transformed(message.items, word_of), ",");
 }
 
 template <typename Item>

@@ -3,6 +3,8 @@
 #include <algorithm>
 
 #include "common/core/check.h"
+#include "common/core/joined.h"
+#include "common/core/transformed.h"
 #include "phase4_paxos/options.h"
 
 namespace kv::paxos {
@@ -23,14 +25,11 @@ const Voter* Configuration::find(NodeId node) const {
 }
 
 std::string Configuration::text() const {
-  std::string text;
-  for (const Voter& voter : voters) {
-    text += (text.empty() ? "" : ",") + std::to_string(voter.node.value);
-    if (voter.incarnation != 0) {
-      text += '.' + std::to_string(voter.incarnation);
-    }
-  }
-  return text;
+  const auto text_of = [](const Voter& voter) {
+    const std::string node = std::to_string(voter.node.value);
+    return voter.incarnation == 0 ? node : node + '.' + std::to_string(voter.incarnation);
+  };
+  return joined(transformed(voters, text_of), ",");
 }
 
 Configurations::Configurations(const std::vector<NodeId>& founders) {

@@ -307,7 +307,7 @@ BOOST_AUTO_TEST_CASE(a_prefix_before_the_timestamp_of_a_line_is_ignored) {
                                   log(1, "c event=answer op=c.1 result=ok us=9")}) {
     text += "client-1  | " + line;
   }
-  BOOST_TEST(check({files.add("compose", text)}).output == "linearizable: 1 operations on 1 key\n");
+  BOOST_TEST(check({files.add("compose", text)}).output == "linearizable: 1 operation on 1 key\n");
 }
 
 BOOST_AUTO_TEST_CASE(the_line_after_a_truncated_line_is_still_read) {

@@ -183,9 +183,8 @@ void TestPlayer::note_minority_write(const Request& request) {
   const std::string_view type = maelstrom::type_of(request.operation.verb);
   record_.minority_write = fmt::format(
       "{0} sent {1}_ok for a {1} of key {2}, which {3} received at {4:.3f} s. All that time, {5} "
-      "{6} "
-      "cut off, so no message could bring the {1} to a majority. Answer only after a majority has "
-      "it. Nodes must share nothing but messages.",
+      "{6} cut off, so no message could bring the {1} to a majority. Answer only after a majority "
+      "has it. Nodes must share nothing but messages.",
       node_name(request.answered_by), type, request.operation.key, node_name(request.node),
       std::chrono::duration<double>{called - record_.began}.count(), names_of(apart),
       apart.size() == 1 ? "was" : "were");

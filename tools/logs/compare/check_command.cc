@@ -42,8 +42,9 @@ Result<> read_one(const std::string& path, logs::Group& group) {
 }
 
 std::string summary(const sim::CheckResult& result) {
-  return std::to_string(result.operations) + " operations on " + std::to_string(result.keys) +
-         (result.keys == 1 ? " key" : " keys");
+  return std::to_string(result.operations) +
+         (result.operations == 1 ? " operation on " : " operations on ") +
+         std::to_string(result.keys) + (result.keys == 1 ? " key" : " keys");
 }
 
 std::string verdict_text(const logs::Group& group) {

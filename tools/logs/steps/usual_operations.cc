@@ -184,12 +184,10 @@ std::string outline_of(const Scene& scene) {
     const auto same = std::ranges::find(steps, row.name, &decltype(steps)::value_type::first);
     (same == steps.end() ? steps.emplace_back(row.name, 0) : *same).second += row.messages;
   }
-  std::string text;
-  for (const auto& [name, messages] : steps) {
-    text += (text.empty() ? "" : ", ") + name;
-    text += messages > 1 ? " ×" + std::to_string(messages) : "";
-  }
-  return text;
+  const auto text_of = [](const auto& step) {
+    return step.first + (step.second > 1 ? " ×" + std::to_string(step.second) : "");
+  };
+  return joined(transformed(steps, text_of), ", ");
 }
 
 std::string usual_lines(std::uint32_t phase, const std::optional<UsualOperation>& usual) {

@@ -1,5 +1,6 @@
 #include "tools/playground/views/view.h"
 
+#include "common/core/joined.h"
 #include "common/kv/command_group.h"
 
 namespace kv::playground {
@@ -20,11 +21,9 @@ std::string text_of(const Command& command) {
       return "nothing";
     case Verb::read_group:
     case Verb::write_group: {
-      std::string text;
-      for_each_command(command, [&text](const Command& each) {
-        (text += text.empty() ? "" : ", ") += text_of(each);
-      });
-      return text;
+      std::vector<std::string> texts;
+      for_each_command(command, [&texts](const Command& each) { texts.push_back(text_of(each)); });
+      return joined(texts, ", ");
     }
     case Verb::get:
     case Verb::erase:

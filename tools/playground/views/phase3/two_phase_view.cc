@@ -50,11 +50,8 @@ std::string text_of_item(const ForwardReply& reply) {
 template <typename Item>
 void add(JsonObject& out, ByteView body) {
   if (const auto message = wire::decode<ListMessage<Item>>(body)) {
-    std::string text;
-    for (const Item& item : message->items) {
-      (text += text.empty() ? "" : ", ") += text_of_item(item);
-    }
-    out("text", text)("fields", *message);
+    const auto text_of = [](const Item& item) { return text_of_item(item); };
+    out("text", joined(transformed(message->items, text_of), ", "))("fields", *message);
   }
 }
 

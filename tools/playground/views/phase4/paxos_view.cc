@@ -1,5 +1,6 @@
 #include <algorithm>
 
+#include "common/core/joined.h"
 #include "common/core/transformed.h"
 #include "phase4_paxos/messages.h"
 #include "phase4_paxos/replica/paxos_replica.h"
@@ -13,31 +14,28 @@ namespace {
 using playground::EntryShown;
 using wire::JsonObject;
 
-void append(std::string& list, std::string_view item) {
-  (list += list.empty() ? "" : ", ") += item;
-}
-
 std::string text_of_batch(ByteView batch) {
   if (unpack_change(batch)) {
     return "members";
   }
-  std::string text;
+  std::vector<std::string> texts;
   Command command;
   if (read_batch_id(batch)) {
     while (read_command(batch, command)) {
-      append(text, playground::text_of(command));
+      texts.push_back(playground::text_of(command));
     }
   }
-  return text;
+  return joined(texts, ", ");
 }
 
 std::string text_of_value(ByteView value) {
-  std::string text;
+  std::vector<std::string> texts;
   if (!value.empty() && read_time(value)) {
     while (const std::optional<ByteView> batch = read_string(value)) {
-      append(text, text_of_batch(*batch));
+      texts.push_back(text_of_batch(*batch));
     }
   }
+  const std::string text = joined(texts, ", ");
   return text.empty() ? "nothing" : text;
 }
 
@@ -174,12 +172,11 @@ void add(JsonObject& out, ByteView bytes, auto text, bool quiet = false) {
 }
 
 std::string places(const std::vector<SlotRange>& slots) {
-  std::string text;
-  for (const SlotRange& range : slots) {
-    append(text, "slot " + std::to_string(range.first.value) +
-                     (range.last == range.first ? "" : " to " + std::to_string(range.last.value)));
-  }
-  return text;
+  const auto text_of = [](const SlotRange& range) {
+    return "slot " + std::to_string(range.first.value) +
+           (range.last == range.first ? "" : " to " + std::to_string(range.last.value));
+  };
+  return joined(transformed(slots, text_of), ", ");
 }
 
 void PaxosView::message(NodeId, NodeId, ByteView bytes, JsonObject& out) {
@@ -224,7 +221,8 @@ void PaxosView::message(NodeId, NodeId, ByteView bytes, JsonObject& out) {
       });
     case Kind::learned:
       return add<Learned>(out, bytes, [](const Learned& message) {
-        return std::to_string(message.values.size()) + " values";
+        return std::to_string(message.values.size()) +
+               (message.values.size() == 1 ? " value" : " values");
       });
     case Kind::snapshot_ask:
       return add<SnapshotAsk>(out, bytes, nothing);

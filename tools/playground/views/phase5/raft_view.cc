@@ -2,6 +2,8 @@
 #include <map>
 #include <utility>
 
+#include "common/core/joined.h"
+#include "common/core/transformed.h"
 #include "common/replica/members/introduction.h"
 #include "common/wire/fields.h"
 #include "phase5_raft/messages.h"
@@ -90,11 +92,12 @@ class RaftView final : public playground::View {
     add(out, vote.granted ? "yes" : "no", false, vote);
   }
   void describe(NodeId, NodeId, const AppendEntries& append, JsonObject& out) {
-    std::string text;
+    std::vector<std::string> texts;
     ByteView entries = append.entries;
     while (const std::optional<EntryView> entry = take_entry(entries)) {
-      (text += text.empty() ? "" : ", ") += text_of_entry(*entry);
+      texts.push_back(text_of_entry(*entry));
     }
+    const std::string text = joined(texts, ", ");
     AppendEntries head = append;
     head.entries.clear();
     add(out, text, text.empty(), head);
@@ -125,20 +128,17 @@ class RaftView final : public playground::View {
     add(out, "", true, confirmed);
   }
   static void describe(NodeId, NodeId, const Forward& forward, JsonObject& out) {
-    std::string text;
-    for (const ForwardedCommand& each : forward.commands) {
+    const auto text_of = [](const ForwardedCommand& each) {
       const auto command = wire::decode<Command>(each.command);
-      (text += text.empty() ? "" : ", ") += command ? playground::text_of(*command) : "?";
-    }
-    out("text", text);
+      return command ? playground::text_of(*command) : "?";
+    };
+    out("text", joined(transformed(forward.commands, text_of), ", "));
   }
   static void describe(NodeId, NodeId, const Forwarded& forwarded, JsonObject& out) {
-    std::string text;
-    for (const ForwardedReply& each : forwarded.replies) {
-      (text += text.empty() ? "" : ", ") +=
-          each.not_taken != 0 ? "not taken" : name_of(each.reply.status);
-    }
-    out("text", text);
+    const auto text_of = [](const ForwardedReply& each) {
+      return each.not_taken != 0 ? "not taken" : name_of(each.reply.status);
+    };
+    out("text", joined(transformed(forwarded.replies, text_of), ", "));
   }
   static void describe(NodeId, NodeId, const ReadQuery& query, JsonObject& out) {
     add(out, "how far?", false, query);
