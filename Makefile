@@ -52,11 +52,11 @@ phase1 phase2 phase3 phase4 phase5 script_programs: $(BUILD)/build.ninja
 $(PHASE_FOLDERS): $(BUILD)/build.ninja
 	@$(build) $(PROGRAMS) quintet
 
-# `make CXX=clang++` only has an effect in a new build folder. CMake finds ccache by itself.
+# `make CXX=clang++-22` only has an effect in a new build folder. CMake finds ccache by itself.
 chosen_compiler = $(if $(filter-out default,$(origin CXX)),-DCMAKE_CXX_COMPILER='$(strip $(filter-out ccache,$(CXX)))')
 # Only clang has a fuzzer, and it compiles faster with AddressSanitizer. So one build serves both.
 wants_clang = $(and $(filter asan fuzz,$(MODE)),$(filter default,$(origin CXX)))
-clang = $$(echo 'int main() {}' | clang++ -xc++ -fsanitize=address - -o /dev/null 2>/dev/null && echo -DCMAKE_CXX_COMPILER=clang++)
+clang = $$(echo 'int main() {}' | clang++-22 -xc++ -fsanitize=address - -o /dev/null 2>/dev/null && echo -DCMAKE_CXX_COMPILER=clang++-22)
 compiler = $(if $(wants_clang),$(clang),$(chosen_compiler))
 $(BUILD)/build.ninja: $(if $(shell cmake/configure.sh --moved $(BUILD)),FORCE)
 	@[ -f $@ ] || tools/setup.sh build $(if $(wants_clang),fuzz)
@@ -243,7 +243,7 @@ mutants: ## plants bugs in copies of the programs, and expects each to be found
 
 fuzzers:
 	@tools/setup.sh fuzz
-	@$(MAKE) MODE=asan CXX=clang++ build/asan/build.ninja
+	@$(MAKE) MODE=asan CXX=clang++-22 build/asan/build.ninja
 	@grep -q fsanitize=fuzzer build/asan/build.ninja || \
 	  { echo 'The fuzzers need clang, and build/asan/ has another compiler. Remove that folder.' >&2; exit 1; }
 	@$(MAKE) MODE=asan build/asan/bin/fuzzers

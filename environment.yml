@@ -4,12 +4,12 @@ channels:
   - conda-forge
   - nodefaults
 dependencies:
-  - gcc=14
-  - gxx=14
+  - gcc=16
+  - gxx=16
   - binutils
   - sysroot_linux-64=2.34
   - make
-  - cmake>=3.25
+  - cmake>=4.4
   - ninja
   - pkg-config
   - libboost-devel>=1.81

@@ -2,13 +2,6 @@
 # compiles them with little optimization, so that a newcomer's first command ends sooner. (-O0 compiles more slowly than -Og.)
 # At -Og, GCC takes the move of an empty std::optional for a read of its value, and can't inline what xxHash demands.
 set(cold_options -Og -g0 -DXXH_NO_INLINE_HINTS=1 $<$<CXX_COMPILER_ID:GNU>:-Wno-maybe-uninitialized>)
-# Only this compiler is known to take the precompiled header of -O2. Others get a second one.
-if(CMAKE_CXX_COMPILER_ID STREQUAL GNU AND CMAKE_CXX_COMPILER_VERSION VERSION_LESS 13
-    AND CMAKE_SYSTEM_PROCESSOR STREQUAL x86_64)
-  set(cold_precompiled quintet_precompiled)
-else()
-  set(cold_precompiled quintet_precompiled_cold)
-endif()
 
 # Beginnings of paths.
 set(cold_paths common/client/ phase1_sockets/client/ phase1_sockets/admin/ phase2_rpc/console/rpc_client_main
@@ -52,7 +45,7 @@ function(compile_cold_sources_apart library)
   target_compile_options(${library}_cold PRIVATE ${cold_options})
   target_include_directories(${library}_cold PRIVATE ${PROJECT_SOURCE_DIR})
   target_link_libraries(${library}_cold PRIVATE quintet_dependencies)
-  target_precompile_headers(${library}_cold REUSE_FROM ${cold_precompiled})
+  use_precompiled_header(${library}_cold quintet_precompiled_cold)
   # Both targets read the library's headers, and larger batches make up for that.
   set_target_properties(${library} ${library}_cold PROPERTIES UNITY_BUILD_BATCH_SIZE 32)
   list(REMOVE_ITEM sources ${cold})

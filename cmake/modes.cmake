@@ -1,4 +1,12 @@
 # How sources are compiled. A project that contains Quintet decides most of it itself.
+set(oldest_GNU 16)
+set(oldest_Clang 22)
+if(CMAKE_CXX_COMPILER_VERSION VERSION_LESS "${oldest_${CMAKE_CXX_COMPILER_ID}}")
+  message(FATAL_ERROR "Quintet needs GCC ${oldest_GNU} or clang ${oldest_Clang}, and ${CMAKE_CXX_COMPILER} is version "
+    "${CMAKE_CXX_COMPILER_VERSION}. docs/BUILDING.md says how to get one. Then remove the build folder.")
+endif()
+set(CMAKE_CXX_SCAN_FOR_MODULES OFF)  # there are none, and a scanned source can't be in a unity build
+
 if(PROJECT_IS_TOP_LEVEL)
   include(cmake/own_modes.cmake)
 endif()

@@ -1,5 +1,5 @@
 # The build types release, debug, asan and tsan; warnings; the linker; ccache.
-set(CMAKE_CXX_STANDARD 20)
+set(CMAKE_CXX_STANDARD 23)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
 set(CMAKE_CXX_EXTENSIONS OFF)
 set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
@@ -25,6 +25,15 @@ set(CMAKE_CXX_FLAGS_TSAN "-O1 -g1 -fsanitize=thread")
 if(mode MATCHES "^[at]san$" AND CMAKE_CXX_COMPILER_ID STREQUAL GNU)
   # According to GCC's documentation, sanitizers cause false -Wmaybe-uninitialized findings. -Wtsan is about Asio's fences.
   add_compile_options(-Wno-maybe-uninitialized -Wno-tsan)
+endif()
+
+if(CMAKE_CXX_COMPILER_ID STREQUAL Clang)
+  # The standard library of `g++`. By itself, clang looks only in /usr, where an older one may be.
+  execute_process(COMMAND g++ -print-libgcc-file-name OUTPUT_VARIABLE libgcc COMMAND_ERROR_IS_FATAL ANY)
+  cmake_path(GET libgcc PARENT_PATH gcc_folder)
+  set(library_of_gcc --gcc-install-dir=${gcc_folder})
+  add_compile_options(${library_of_gcc})
+  add_link_options(${library_of_gcc})
 endif()
 
 # -Wno-missing-field-initializers: a designated initializer names the fields that it sets.

@@ -13,7 +13,7 @@ endfunction()
 # includes what it uses, because clang's tools read it without this.
 set(standard_headers <algorithm> <array> <atomic> <bit> <charconv> <chrono> <condition_variable> <cstdint>
   <cstdio> <cstring> <deque> <filesystem> <fstream> <functional> <future> <iterator> <map> <memory> <mutex>
-  <optional> <set> <span> <sstream> <string> <string_view> <system_error> <thread> <unordered_map> <utility>
+  <optional> <ranges> <set> <span> <sstream> <string> <string_view> <system_error> <thread> <unordered_map> <utility>
   <vector>)
 file(CONFIGURE OUTPUT precompiled.cc CONTENT "")
 
@@ -27,6 +27,12 @@ function(add_precompiled_header header)
 endfunction()
 add_precompiled_header(quintet_precompiled)
 add_precompiled_header(quintet_precompiled_cold ${cold_options})
+
+function(use_precompiled_header target header)
+  if(NOT CMAKE_DISABLE_PRECOMPILE_HEADERS)  # clang's tools turn them off, and CMake would warn at each target
+    target_precompile_headers(${target} REUSE_FROM ${header})
+  endif()
+endfunction()
 
 # library_targets(VARIABLE NAME...): the targets of these libraries.
 function(library_targets variable)
@@ -59,7 +65,7 @@ function(add_declared_library name)
   library_targets(used ${arg_USES})
   if(ARGN)
     add_library(${library} STATIC ${ARGN})
-    target_precompile_headers(${library} REUSE_FROM quintet_precompiled)
+    use_precompiled_header(${library} quintet_precompiled)
     set_target_properties(${library} PROPERTIES OUTPUT_NAME quintet_${name})
     compile_cold_sources_apart(${library})
     set(scope PUBLIC)
@@ -69,12 +75,12 @@ function(add_declared_library name)
   endif()
   set_target_properties(${library} PROPERTIES EXPORT_NAME internal_${name})
   target_include_directories(${library} ${scope} $<BUILD_INTERFACE:${PROJECT_SOURCE_DIR}>)
-  target_compile_features(${library} ${scope} cxx_std_20)
+  target_compile_features(${library} ${scope} cxx_std_23)
   target_link_libraries(${library} ${scope} ${used} quintet_dependencies)
   if(arg_FAST)
     # It makes the path of a request through parser, store and session 6 % shorter, and nothing else
-    # faster. At -O3, g++ 12 reports overlaps in std::string that do not exist (GCC bug 105651).
-    target_compile_options(${library} PRIVATE $<$<CONFIG:Release>:-O3 -Wno-restrict>)
+    # faster.
+    target_compile_options(${library} PRIVATE $<$<CONFIG:Release>:-O3>)
   endif()
   if(arg_OPTIONAL OR NOT PROJECT_IS_TOP_LEVEL)  # a project that contains Quintet builds only what it links
     set_target_properties(${library} PROPERTIES EXCLUDE_FROM_ALL ON)
@@ -118,9 +124,9 @@ function(quintet_program program main)
   cold_sources(cold ${main})
   if(cold)
     target_compile_options(${program} PRIVATE ${cold_options})
-    target_precompile_headers(${program} REUSE_FROM ${cold_precompiled})
+    use_precompiled_header(${program} quintet_precompiled_cold)
   else()
-    target_precompile_headers(${program} REUSE_FROM quintet_precompiled)
+    use_precompiled_header(${program} quintet_precompiled)
   endif()
   if(NOT arg_OPTIONAL)
     set_property(GLOBAL APPEND PROPERTY quintet_programs ${program})

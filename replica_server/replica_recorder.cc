@@ -53,6 +53,7 @@ class RecordingFile {
 
 const Replica& unwrapped(const Replica& replica) {
   const auto* const recorder = dynamic_cast<const host::RecordingReplica*>(&replica);
+  // NOLINTNEXTLINE(bugprone-return-const-ref-from-parameter): a replica is never a temporary
   return recorder != nullptr ? recorder->inner() : replica;
 }
 

@@ -33,9 +33,9 @@ check(shellcheck lint tests/needs git,shellcheck tests/lint shell)
 check(optimized lint tests/lint optimized)
 check(planted_bugs_fit lint tests/needs git tests/lint planted)
 check(scripts "lint;ci" tests/needs git,flake8,mypy,npm tests/lint scripts)
-check(tidy "lint;ci" tests/needs git,clang,clang-tidy tests/lint tidy)
+check(tidy "lint;ci" tests/needs git,clang-22,clang-tidy-22 tests/lint tidy)
 set_tests_properties(tidy PROPERTIES TIMEOUT 3600 PROCESSORS ${two_cores})  # an empty cache, and changes in every folder
-check(analyzer "analyzer;deep" tests/needs git,clang,clang-tidy tests/lint tidy analyzer)
+check(analyzer "analyzer;deep" tests/needs git,clang-22,clang-tidy-22 tests/lint tidy analyzer)
 set_tests_properties(analyzer PROPERTIES TIMEOUT 14400 PROCESSORS ${two_cores})  # half a minute for each changed source
 set_tests_properties(tidy analyzer PROPERTIES RESOURCE_LOCK lint_database)
 check(planted_bugs "mutants;ci" tests/mutants/run --two)

@@ -22,7 +22,7 @@ RUN_TIMEOUT_S = 300
 @pytest.fixture(scope="module")
 def other_programs():
     is_by_clang = b"clang version" in program("phase5_sim").read_bytes()
-    compiler = "g++" if is_by_clang else "clang++"
+    compiler = "g++" if is_by_clang else "clang++-22"
     needs(compiler)
     folder = os.path.relpath(BIN.parent / "other_compiler", ROOT)
     flags = "-funsigned-char -ffp-contract=fast" + (" -march=native" if platform.machine() == "x86_64" else "")

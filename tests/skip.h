@@ -18,7 +18,7 @@ inline boost::unit_test::precondition skipped_unless(bool (*possible)(), std::st
       return true;
     }
     const auto& test = boost::unit_test::framework::get<boost::unit_test::test_case>(id);
-    std::cout << "skipped " << test.p_name.get() << ": " << reason << std::endl;
+    std::cout << "skipped " << test.p_name.get() << ": " << reason << '\n' << std::flush;
     return false;
   }};
 }

@@ -16,13 +16,10 @@ endif()
 # libraries.
 add_library(test_settings INTERFACE)
 target_compile_options(test_settings INTERFACE -O0 $<$<CONFIG:release>:-g0>)
-if(mode STREQUAL asan AND CMAKE_CXX_COMPILER_ID STREQUAL Clang)  # clang 14 can't compile a coroutine with this check
-  target_compile_options(test_settings INTERFACE -fno-sanitize=function)
-endif()
-if(Boost_VERSION VERSION_GREATER 1.81.0)  # in 1.91, each BOOST_TEST with a message causes this warning
-  target_compile_options(test_settings INTERFACE -Wno-conversion)
-endif()
-target_compile_definitions(test_settings INTERFACE BOOST_TEST_DYN_LINK _GLIBCXX_ASSERTIONS)  # the default of newer GCCs at -O0
+# GCC warns at each BOOST_TEST with a message. clang-tidy still reports the conversions of the tests.
+target_compile_options(test_settings INTERFACE $<$<CXX_COMPILER_ID:GNU>:-Wno-conversion>)
+target_compile_options(test_settings INTERFACE $<$<CXX_COMPILER_ID:Clang>:-Wno-c2y-extensions>)  # Boost.Test's __COUNTER__
+target_compile_definitions(test_settings INTERFACE BOOST_TEST_DYN_LINK)
 target_link_libraries(test_settings INTERFACE quintet_lib_core Boost::unit_test_framework)
 
 add_library(tests_precompiled OBJECT ${PROJECT_BINARY_DIR}/precompiled.cc)
@@ -54,7 +51,7 @@ function(test_unit name pattern)
   add_library(tests_${name} OBJECT ${matching})
   set_target_properties(tests_${name} PROPERTIES UNITY_BUILD_BATCH_SIZE 0)
   target_link_libraries(tests_${name} PRIVATE test_settings)
-  target_precompile_headers(tests_${name} REUSE_FROM tests_precompiled)
+  use_precompiled_header(tests_${name} tests_precompiled)
   foreach(program tests ${ARGN})
     target_link_libraries(${program} PRIVATE tests_${name})
   endforeach()

@@ -1,5 +1,6 @@
 #!/bin/sh
 # Installs missing Debian packages: setup.sh SET…, with the sets of packages_of(). Says what it installs.
+# GCC, CMake and Node.js must be there already: see toolchain.sh.
 # The sets test, test_deep, bench and lint also put packages for Node.js into build/npm.
 #
 # If it can't install, it names the packages. It then fails, unless only optional libraries or tools of the tests are
@@ -16,12 +17,12 @@ say() {
 packages_of() {
   case "$1" in
     build)
-      echo "g++ make cmake ninja-build libevent-dev libspdlog-dev libfmt-dev libcli11-dev libxxhash-dev libssl-dev"
+      echo "libc6-dev binutils make ninja-build libevent-dev libspdlog-dev libfmt-dev libcli11-dev libxxhash-dev libssl-dev"
       echo "liblua5.1-0-dev lua-cjson-dev lua-bitop-dev libjemalloc-dev libboost"
       ;;
     test)
       echo "clang-format openssl shellcheck xfsprogs ccache git python3 python3-pytest"
-      echo "redis-tools python3-redis libmemcached-tools python3-pymemcache nodejs npm xz-utils iproute2"
+      echo "redis-tools python3-redis libmemcached-tools python3-pymemcache xz-utils iproute2"
       ;;
     ci) echo "netcat-openbsd pkg-config procps patch redis-server memcached locales libfaketime" ;;
     test_deep)
@@ -33,7 +34,7 @@ packages_of() {
     package) echo "dpkg-dev file" ;;
     gateway) echo "libgrpc++-dev libprotozero-dev etcd-server etcd-client" ;;
     bench)
-      echo "memcached redis-server redis-tools etcd-server zookeeper python3 python3-redis nodejs npm php-cli php-predis ruby-redis valgrind"
+      echo "memcached redis-server redis-tools etcd-server zookeeper python3 python3-redis php-cli php-predis ruby-redis valgrind"
       echo "strace python3-grpcio"
       ;;
     bench_rpc)
@@ -44,10 +45,10 @@ packages_of() {
     pytest) echo "python3-pytest" ;;
     chaos) echo "iptables iproute2 e2fsprogs" ;;
     soak) echo "openssl python3 python3-redis" ;;
-    lint) echo "clang clang-format clang-tidy shellcheck flake8 mypy nodejs npm libgrpc++-dev libprotozero-dev" ;;
-    fuzz) echo "clang libclang-rt-dev" ;;
-    playground) echo "clang-19 lld-19 libc++-19-dev-wasm32 libclang-rt-19-dev-wasm32 wasi-libc" ;;
-    playground_test) echo "chromium nodejs" ;;
+    lint) echo "clang-22 clang-tidy-22 clang-tools-22 clang-format shellcheck flake8 mypy libgrpc++-dev libprotozero-dev" ;;
+    fuzz) echo "clang-22 libclang-rt-22-dev" ;;
+    playground) echo "clang-22 lld-22 libc++-22-dev-wasm32 libclang-rt-22-dev-wasm32 wasi-libc" ;;
+    playground_test) echo chromium ;;
     fresh) echo "debootstrap debian-archive-keyring git" ;;
     container_test)
       echo "podman buildah runc netavark aardvark-dns iptables iproute2 catatonit docker-compose python3-pytest"
@@ -89,18 +90,25 @@ missing_of() {
     for package in $(packages_of "$set"); do
       case "$package" in
         libboost) boost_packages ;;
-        npm) command -v npm >/dev/null 2>&1 || echo npm ;;  # some packages of nodejs bring it
         *) is_installed "$package" || echo "$package" ;;
       esac
     done
   done
 }
 
+# has_version COMMAND OLDEST
+has_version() {
+  printf '%s\n' "$2" "$($1 --version 2>/dev/null | grep -oE '[0-9]+\.[0-9]+\.[0-9]+' | head -n 1)" | sort -VC
+}
+
 # install_for_node NAME@VERSION…: if it fails, the tests that need them say so.
 install_for_node() {
-  command -v npm >/dev/null 2>&1 || return 0
+  if ! has_version node 26; then
+    echo "setup: continuing without $*, which need Node.js 26 (docs/BUILDING.md)" >&2
+    return
+  fi
   for package in "$@"; do
-    [ ! -d "build/npm/node_modules/${package%@*}" ] || continue
+    ! grep -qs "\"version\": \"${package##*@}\." "build/npm/node_modules/${package%@*}/package.json" || continue
     say "installing $* into build/npm"
     npm install --silent --no-audit --no-fund --prefix build/npm "$@" || echo "setup: npm failed" >&2
     return
@@ -171,6 +179,15 @@ if [ "$(uname -s)" != Linux ]; then
   exit 1
 fi
 ! has_conda_environment || exit 0
+case " $* " in
+  *" build "*)
+    if ! has_version "${CXX:-c++}" 16 || ! has_version cmake 4.4; then
+      say "Quintet needs GCC 16 and CMake 4.4. On Debian, tools/toolchain.sh installs them" >&2
+      show_the_other_way
+      exit 1
+    fi
+    ;;
+esac
 if ! command -v dpkg-query >/dev/null 2>&1; then
   wanted=$(for set in "$@"; do packages_of "$set"; done | tr '\n' ' ')
   say "this system is not based on Debian; install its equivalents of these packages by hand: $wanted" >&2
@@ -203,5 +220,5 @@ case " $* " in
   *" bench "*) install_for_node redis@6 ioredis@6 ;;
 esac
 case " $* " in
-  *" lint "*) install_for_node eslint@9 @eslint/js@9 globals@16 typescript@5 @types/node@20 ;;
+  *" lint "*) install_for_node eslint@10 @eslint/js@10 globals@17 typescript@7 @types/node@26 ;;
 esac

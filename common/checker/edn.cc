@@ -11,7 +11,7 @@ constexpr std::string_view edn_openers = "([{";
 constexpr std::string_view edn_closers = ")]}";
 
 bool is_one_of(char letter, std::string_view letters) {
-  return letters.find(letter) != std::string_view::npos;
+  return letters.contains(letter);
 }
 
 Result<Edn> read_edn_at(std::string_view& text, std::size_t depth);

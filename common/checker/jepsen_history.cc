@@ -11,10 +11,6 @@ namespace {
 
 constexpr std::array<std::string_view, 4> event_types{":invoke", ":ok", ":fail", ":info"};
 
-bool has_part(std::string_view text, std::string_view part) {
-  return text.find(part) != std::string_view::npos;
-}
-
 template <typename Number>
 std::optional<Number> number_in(const Edn& value) {
   Number number = 0;
@@ -33,7 +29,7 @@ char first_in_braces(std::string_view text) {
 
 /// Whether the first two columns are a process and a type.
 bool begins_with_columns(std::string_view text) {
-  if (text.empty() || has_part("{[(", text.substr(0, 1)) || !read_edn(text)) {
+  if (text.empty() || std::string_view{"{[("}.contains(text.front()) || !read_edn(text)) {
     return false;
   }
   const Result<Edn> type = read_edn(text);
@@ -122,7 +118,7 @@ std::optional<JepsenReader::Form> JepsenReader::form_of(std::string_view line) {
   if (inside.starts_with('{')) {
     return std::nullopt;
   }
-  if (has_part(line, "jepsen") && (has_part(line, "INFO") || has_part(line, "WARN"))) {
+  if (line.contains("jepsen") && (line.contains("INFO") || line.contains("WARN"))) {
     return Form::log;
   }
   return begins_with_columns(line) ? std::optional{Form::columns} : std::nullopt;
@@ -135,7 +131,7 @@ Result<> JepsenReader::read(std::string_view line, std::uint64_t number) {
   }
   if (form_ == Form::log) {
     // Porcupine's logs are old ones. In them, a cas fails only if it does not find its value.
-    const bool is_old = has_part(line, "jepsen.util - ");
+    const bool is_old = line.contains("jepsen.util - ");
     line = columns_in_log(line);
     return line.empty() ? Result<>{} : read_columns(line, is_old ? ":precondition-failed" : "nil");
   }

@@ -51,7 +51,7 @@ struct Noticed {
     }
     if (appends) {  // its value stays a part of the key's, until that is replaced
       return presence || std::ranges::any_of(values, [&unknown](std::string_view value) {
-               return value.find(unknown.value) != std::string_view::npos;
+               return value.contains(unknown.value);
              });
     }
     return presence || std::ranges::binary_search(values, std::string_view{unknown.value});

@@ -187,7 +187,7 @@ const Operation* missing_append(const Operation& read, const Cited& operations) 
   }
   const auto found = std::ranges::find_if(operations, [&](const Operation* each) {
     return each->appends && is_acknowledged_write(*each) && each->call > replaced &&
-           each->returned < read.call && read.value.find(each->value) == std::string::npos;
+           each->returned < read.call && !read.value.contains(each->value);
   });
   return found == operations.end() ? nullptr : *found;
 }

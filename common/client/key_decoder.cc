@@ -8,7 +8,7 @@ namespace {
 
 /// `sequence` is complete, without its Esc: "[A", "OH", "[3~", or with Ctrl or Alt "[1;5D".
 Key key_of_sequence(std::string_view sequence) {
-  const bool modified = sequence.find(';') != std::string_view::npos;
+  const bool modified = sequence.contains(';');
   if (sequence.starts_with("[[")) {
     return unknown_key;
   }

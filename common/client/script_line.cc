@@ -235,8 +235,8 @@ bool resembles_script_line(std::string_view line) {
   // A faulty call counts too, as in `PUT (my key, v)`. `PUT (1,2) a` has a whole key in
   // parentheses.
   const Field key = field_until(field_until(line, padding).rest, padding);
-  return key.text.starts_with('(') && key.text.find(')') == std::string::npos &&
-         line.find(',') != line.npos && line.ends_with(')');
+  return key.text.starts_with('(') && !key.text.contains(')') && line.find(',') != line.npos &&
+         line.ends_with(')');
 }
 
 /// A value that is only a comma separates nothing.

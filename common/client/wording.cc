@@ -141,8 +141,7 @@ std::optional<std::string> with_blanks_for_tabs(std::string_view line) {
   const std::size_t before_key = end_before_key(line);
   const std::size_t key_end = word_end(line, before_key + 1);
   const std::string_view rest = line.substr(key_end);
-  if (rest.starts_with(' ') && line[before_key] == '\t' &&
-      rest.find('\t') != std::string_view::npos) {
+  if (rest.starts_with(' ') && line[before_key] == '\t' && rest.contains('\t')) {
     return std::nullopt;
   }
   if (begins_with_word(line, "put") || begins_with_word(line, "putfor")) {

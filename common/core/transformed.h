@@ -1,21 +1,15 @@
-// Makes a list from another list. std::views::transform does not compile with clang 14.
+// Makes a list from another list.
 #pragma once
 
 #include <functional>
-#include <iterator>
-#include <type_traits>
+#include <ranges>
 #include <vector>
 
 namespace kv {
 
 /// What `convert`, a function or a pointer to a member, gives for each item, in their order.
 auto transformed(auto&& items, auto&& convert) {
-  std::vector<std::decay_t<decltype(std::invoke(convert, *std::begin(items)))>> results;
-  results.reserve(std::size(items));
-  for (auto&& item : items) {
-    results.push_back(std::invoke(convert, item));
-  }
-  return results;
+  return items | std::views::transform(std::ref(convert)) | std::ranges::to<std::vector>();
 }
 
 }  // namespace kv

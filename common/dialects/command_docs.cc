@@ -437,7 +437,7 @@ void command_docs(Call& call) {
     }
   }
   for (const CommandInfo& command : all_commands()) {
-    if (call.size() == 2 && command.name.find('|') == std::string_view::npos) {
+    if (call.size() == 2 && !command.name.contains('|')) {
       asked.emplace(command.name, &command);
     }
   }

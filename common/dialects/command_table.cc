@@ -61,7 +61,7 @@ const CommandInfo* command_named(ByteView name) {
 
 const CommandInfo* command_of(const std::vector<ByteView>& words) {
   const CommandInfo* const command = command_named(words[0]);
-  if (command == nullptr || command->name.find('|') != std::string_view::npos) {
+  if (command == nullptr || command->name.contains('|')) {
     return nullptr;
   }
   if (words.size() == 1 || !has_subcommands(*command)) {

@@ -72,7 +72,7 @@ std::optional<Bytes> key_of_set(const std::vector<ByteView>& words) {
   }
   std::string letters;
   for (const ByteView flag : std::span{words}.subspan(3)) {
-    if (!is_flag_of_meta_set(flag) || letters.find(flag.front()) != std::string::npos) {
+    if (!is_flag_of_meta_set(flag) || letters.contains(flag.front())) {
       return std::nullopt;
     }
     letters += flag.front();

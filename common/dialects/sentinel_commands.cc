@@ -167,7 +167,7 @@ ClientVantage vantage_of(const DoorCall& call) {
   }
   // An IPv4 client of an IPv6 socket. It may be unable to use IPv6.
   if (constexpr std::string_view mapped = "::ffff:";
-      host.starts_with(mapped) && host.find('.') != std::string_view::npos) {
+      host.starts_with(mapped) && host.contains('.')) {
     host.remove_prefix(mapped.size());
   }
   const std::uint16_t port = wire::integer_of<std::uint16_t>(reached.substr(colon + 1)).value_or(0);

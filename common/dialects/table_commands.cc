@@ -11,7 +11,7 @@ namespace kv::commands {
 namespace {
 
 bool is_subcommand(const CommandInfo& command) {
-  return command.name.find('|') != std::string_view::npos;
+  return command.name.contains('|');
 }
 
 std::size_t main_command_count() {

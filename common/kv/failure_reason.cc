@@ -22,7 +22,7 @@ bool has_wording(std::string_view sentence, const FailureWording& wording) {
     case FailureWording::end:
       return sentence.ends_with(wording.words);
     case FailureWording::anywhere:
-      return sentence.find(wording.words) != std::string_view::npos;
+      return sentence.contains(wording.words);
   }
   return false;
 }

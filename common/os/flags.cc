@@ -102,7 +102,7 @@ std::string read_role_failure(std::string_view text, RoleFailure& failure) {
 
 /// An endpoint to connect to.
 std::string read_reachable(std::string_view text, Endpoint& endpoint) {
-  if (text.find("://") != std::string_view::npos) {
+  if (text.contains("://")) {
     return in_quotes(text) + " is a URL: give only HOST:PORT";
   }
   Endpoint read;
@@ -301,8 +301,7 @@ struct Flags::Parser {
       if (flag.find('=') == flag.size() - 1) {
         arguments[i].pop_back();
         arguments.insert(arguments.begin() + static_cast<std::ptrdiff_t>(++i), "");
-      } else if (flag.find('=') == std::string::npos && ++i < arguments.size() &&
-                 find(arguments[i]) != nullptr) {
+      } else if (!flag.contains('=') && ++i < arguments.size() && find(arguments[i]) != nullptr) {
         throw CLI::ValidationError(flag,
                                    "its value is missing, " + arguments[i] + " is the next flag");
       }

@@ -21,8 +21,7 @@ LogSample::Choice LogSample::choose(WallTime now, Level level, std::string_view 
   Choice choice;
   debug_.see_pause(now, choice);
   info_.see_pause(now, choice);
-  const bool is_step = level == Level::debug ||
-                       (level == Level::info && fields.find(" op=") != std::string_view::npos);
+  const bool is_step = level == Level::debug || (level == Level::info && fields.contains(" op="));
   if (is_step || !is_rare(now, fields)) {
     (level == Level::debug ? debug_ : info_).spend(now, std::ssize(fields), choice);
   }

@@ -26,9 +26,7 @@ std::uint64_t branches_reached(std::span<const RareBranch> branches, const Marks
   check(branches.size() <= branches_max);
   std::uint64_t reached = 0;
   for (std::size_t i = 0; i < branches.size(); ++i) {
-    const auto fits = [&](const std::string& mark) {
-      return mark.find(branches[i].mark) != std::string::npos;
-    };
+    const auto fits = [&](const std::string& mark) { return mark.contains(branches[i].mark); };
     reached |= std::ranges::any_of(marks, fits) ? std::uint64_t{1} << i : 0;
   }
   return reached;

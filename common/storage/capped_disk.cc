@@ -1,6 +1,7 @@
 #include "common/storage/capped_disk.h"
 
 #include <algorithm>
+#include <tuple>
 #include <utility>
 
 namespace kv::storage {
@@ -84,8 +85,9 @@ std::error_code CappedDisk::rename(const std::string& from, const std::string& t
 
 std::optional<std::uint64_t> CappedDisk::free_bytes(const std::string& directory) {
   std::uint64_t left = 0;
-  run_alone([&] {
-    const std::error_code error = measure();  // after an error, the last result still serves
+  // After an error, the last result still serves.
+  std::ignore = run_alone([&] {
+    const std::error_code error = measure();
     left = bytes_max_ - std::min(bytes_max_, used_bytes_.value_or(0));
     return error;
   });

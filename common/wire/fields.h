@@ -260,9 +260,10 @@ class FieldReader {
   void read(std::optional<T>& value) {
     bool there = false;
     read(there);
-    value.reset();
     if (good_ && there) {
       read(value.emplace());
+    } else {
+      value.reset();
     }
   }
 

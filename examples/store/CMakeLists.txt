@@ -1,6 +1,6 @@
 # cmake -B build -DCMAKE_PREFIX_PATH=PREFIX takes the Quintet that is installed there; -DQUINTET_GIT=URL
 # fetches and builds one.
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 project(store LANGUAGES CXX)
 
 if(QUINTET_GIT)

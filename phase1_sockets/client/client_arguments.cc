@@ -25,13 +25,13 @@ std::vector<std::string> split_at_commas(std::string_view text) {
 
 /// A bare IPv6 address has two colons at least.
 bool has_port(std::string_view server) {
-  return server.find("]:") != std::string_view::npos || std::ranges::count(server, ':') == 1;
+  return server.contains("]:") || std::ranges::count(server, ':') == 1;
 }
 
 /// A number alone is a port of this machine.
 bool lacks_port(std::string_view server) {
   return server.ends_with(']') ||
-         (server.find(':') == std::string_view::npos &&
+         (!server.contains(':') &&
           server.find_first_not_of("0123456789 ") != std::string_view::npos);
 }
 

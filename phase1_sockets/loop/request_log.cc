@@ -115,6 +115,9 @@ Instant RequestLog::read_clock() {
   end(Level::info, line);
 }
 
+// GCC loses track of which name has which length, and sees copy_ends<4>() read beyond "ok".
+#pragma GCC diagnostic push
+#pragma GCC diagnostic ignored "-Warray-bounds"
 [[gnu::flatten]] void RequestLog::answer(const LoggedClient& client, std::uint64_t number,
                                          const Command& command, const ReplyView& reply,
                                          Instant asked_at) {
@@ -131,6 +134,7 @@ Instant RequestLog::read_clock() {
   line.text(" us=").number(static_cast<std::uint64_t>(took.count()));
   end(Level::info, line);
 }
+#pragma GCC diagnostic pop
 
 void RequestLog::malformed(const LoggedClient& client, std::size_t bytes) {
   if (!writer_.wants(Level::warn)) {

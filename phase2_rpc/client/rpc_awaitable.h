@@ -6,8 +6,7 @@
 //     …
 //   }
 //
-// Includes Asio: for the .cc files that use it, not for headers. g++ 12 destroys some temporaries
-// of a co_await expression twice. So name aggregates and lambdas before it, as above.
+// Includes Asio: for the .cc files that use it, not for headers.
 #pragma once
 
 #include <atomic>

@@ -180,7 +180,7 @@ Dispatcher::Asked::~Asked() {
 
 void MethodCounts::count(Code code, Duration took) {
   const auto us = static_cast<std::uint64_t>(std::max<Duration::rep>(took.count(), 0));
-  const std::size_t bucket = std::min<std::size_t>(std::bit_width(us), buckets - 1);
+  const std::size_t bucket = std::min(static_cast<std::size_t>(std::bit_width(us)), buckets - 1);
   by_code[static_cast<std::size_t>(known_code(code))].fetch_add(1, std::memory_order_relaxed);
   latency[bucket].fetch_add(1, std::memory_order_relaxed);
   if (us > 0) {

@@ -40,6 +40,7 @@ class KnownProcesses {
   /// Returns the processes for a snapshot.
   std::vector<ProcessOfNode> all() const {
     std::vector<ProcessOfNode> all;
+    all.reserve(last_.size());
     for (const auto& [node, process] : last_) {
       all.push_back({.node = node, .process = process, .history = {}});
     }

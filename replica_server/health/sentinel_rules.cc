@@ -53,7 +53,7 @@ RespAddress resp_address_of(const PeerResp& peer, const PeerContact& link,
   if (is_loopback_host(machine)) {
     return {"127.0.0.1", report.port, same_host};
   }
-  const bool is_ipv6 = machine.find(':') != std::string::npos;
+  const bool is_ipv6 = machine.contains(':');
   return machine.empty() || (takes_only_ipv4 && is_ipv6) ? RespAddress{}
                                                          : RespAddress{machine, report.port};
 }

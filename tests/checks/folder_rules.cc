@@ -87,8 +87,7 @@ const FolderRule* rule_of(std::string_view path) {
 
 bool has_folder(std::string_view folders, std::string_view folder) {
   folder.remove_prefix(is_in(folder, "common") ? folder.find('/') + 1 : 0);
-  return (" " + std::string{folders} + " ").find(" " + std::string{folder} + " ") !=
-         std::string::npos;
+  return (" " + std::string{folders} + " ").contains(" " + std::string{folder} + " ");
 }
 
 /// Where a protocol meets threads, disks or faults: programs, the threads of Paxos's roles, and the
@@ -143,7 +142,7 @@ bool may_include(std::string_view path, std::string_view target) {
   return from != nullptr && to != nullptr &&
          (from == to || has_folder(from->includes, to->folder) ||
           (is_wiring(path) && has_folder(from->wiring_includes, to->folder)) ||
-          (path.find("/sim_protocol.") != std::string_view::npos && to->folder == "common/sim"));
+          (path.contains("/sim_protocol.") && to->folder == "common/sim"));
 }
 
 bool is_pure(std::string_view path) {

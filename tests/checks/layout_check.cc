@@ -330,7 +330,7 @@ class FileCheck {
     while (i < lines_.size() && lines_[i].starts_with("// ")) {
       first_paragraph += lines_[i++];
     }
-    if (first_paragraph.find('.') == std::string::npos) {
+    if (!first_paragraph.contains('.')) {
       add(0, "no sentence at the top", "header_opens_with_a_sentence",
           "say in a // comment what the file is for");
     }
@@ -368,7 +368,7 @@ class FileCheck {
 
   /// The include in this line, unless it is in a comment.
   Include include_in(std::size_t i) const {
-    const bool in_code = code_lines_[i].find('#') != std::string_view::npos;
+    const bool in_code = code_lines_[i].contains('#');
     return in_code ? include_of(lines_[i]) : Include{};
   }
 

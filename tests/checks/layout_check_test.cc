@@ -284,7 +284,7 @@ BOOST_AUTO_TEST_CASE(a_junk_drawer_is_found_by_its_name_in_common_alone) {
   for (const char* path :
        {"common/util/a.cc", "common/core/string_utils.cc", "common/os/helper.cc",
         "common/kv/lock_manager.cc", "common/wire/misc.cc", "common/sim/base.cc"}) {
-    BOOST_TEST(broken(path, "").find("no_junk_drawer:1") != std::string::npos, path);
+    BOOST_TEST(broken(path, "").contains("no_junk_drawer:1"), path);
   }
   BOOST_TEST(broken("common/core/database.cc", "").empty());
   BOOST_TEST(broken("phase1_sockets/base.cc", "").empty());
@@ -297,7 +297,7 @@ BOOST_AUTO_TEST_CASE(a_header_needs_a_sentence_and_pragma_once) {
              "header_opens_with_a_sentence:1");
   BOOST_TEST(broken("tools/a.h", "// A sentence.\n#include <string>\n") == "pragma_once:2");
   BOOST_TEST(broken("tools/a.h", "// A sentence.\n//\n// More.\n\n#pragma once\n").empty());
-  BOOST_TEST(broken("tools/a.h", "").find("pragma_once") != std::string::npos);
+  BOOST_TEST(broken("tools/a.h", "").contains("pragma_once"));
 }
 
 BOOST_AUTO_TEST_CASE(files_and_lines_beyond_their_size_are_found) {

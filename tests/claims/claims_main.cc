@@ -117,7 +117,7 @@ std::vector<logs::TimedLine> lines_after_restart(const WatchedRun& run) {
     const auto runs = [&](std::uint32_t node) {
       return truth.was(node, {line.at + 1, line.at + 1}, std::mem_fn(&NodeState::is_up));
     };
-    return line.text.find(" event=crash") != std::string::npos && truth.nodes_that(runs).empty();
+    return line.text.contains(" event=crash") && truth.nodes_that(runs).empty();
   });
   std::vector<logs::TimedLine> lines{restart, run.lines.end()};
   if (!lines.empty()) {

@@ -116,13 +116,13 @@ std::optional<Untruth> find_early_row(const std::vector<SceneRow>& rows, const T
 /// "3 of 5"
 bool has_true_count(const SceneRow& row, const Claim& claim, const Truth& truth) {
   if ((claim.fact != Fact::decision && claim.fact != Fact::unnoticed) ||
-      row.facts.find(" of ") == std::string::npos) {
+      !row.facts.contains(" of ")) {
     return true;
   }
   return std::ranges::any_of(truth.voters_for(claim), [&](const Voters& voters) {
     const std::string count = fmt::format("{} of {}", claim.nodes.size(), voters.front().size());
     return voters.size() == 1 && std::ranges::includes(voters.front(), claim.nodes) &&
-           row.facts.find(count) != std::string::npos;
+           row.facts.contains(count);
   });
 }
 

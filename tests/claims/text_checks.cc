@@ -37,10 +37,6 @@ Line line_of(std::string_view text) {
           text.substr(31, text.size() - 32)};
 }
 
-bool has(std::string_view text, std::string_view part) {
-  return text.find(part) != std::string_view::npos;
-}
-
 /// Whether the text is about this operation. A text without a value fits all values.
 bool names(std::string_view text, const sim::Operation& operation) {
   const std::string head = in_capitals(std::string{name_of(operation.verb)}) + " " + operation.key;
@@ -86,8 +82,8 @@ bool TextCheck::has_place(std::string_view text,
   const std::string_view last_word = text.substr(text.rfind(' ') + 1);
   return std::ranges::any_of(truth_.proposals, [&](const auto& each) {
     const auto& [place, proposal] = each;
-    const bool is_there = has(text, ", in transaction ") ? last_word == place.second
-                          : has(text, ", in slot ") || has(text, ", at index ")
+    const bool is_there = text.contains(", in transaction ") ? last_word == place.second
+                          : text.contains(", in slot ") || text.contains(", at index ")
                               ? number_at(last_word) == place.first
                               : true;
     return is_there && std::ranges::any_of(proposal.operations, is_named) && fits(place);
@@ -144,7 +140,7 @@ const char* TextCheck::broken_by(const Line& line) const {
   if (line.word == "on disk") {
     return unless(is_on_disk(line), "what_the_text_has_on_disk_was_synced");
   }
-  if (line.word == "apply" || (line.word == "decide" && !has(line.text, ": abort"))) {
+  if (line.word == "apply" || (line.word == "decide" && !line.text.contains(": abort"))) {
     return unless(has_place(line.text, commits), "what_the_text_applies_is_decided");
   }
   if (line.word == "send") {
@@ -191,7 +187,8 @@ std::optional<Untruth> find_missing_line(const std::vector<Line>& lines, const T
     }
     for (const std::string_view word : {"request", "propose", "decide", "apply", "answer"}) {
       if (!is_told(call.when, [&](const Line& line) {
-            return line.word == word && (names(line.text, operation) || has(line.text, "BATCH"));
+            return line.word == word &&
+                   (names(line.text, operation) || line.text.contains("BATCH"));
           })) {
         return Untruth{"the_text_has_each_write", fmt::format("{} of {}", word, operation.value)};
       }

@@ -190,7 +190,10 @@ std::vector<Item> items_of_paxos(ByteView message, Micros at, Truth& truth) {
                                            {Kind::snapshot_ask, MessageKind::snapshot_ask},
                                            {Kind::snapshot_chunk, MessageKind::snapshot_chunk}};
   const auto other = others.find(kind_of(message).value_or(Kind{}));
-  return other == others.end() ? std::vector<Item>{} : std::vector<Item>{{other->second}};
+  if (other == others.end()) {
+    return {};
+  }
+  return {Item{other->second}};
 }
 
 Facts facts_of_paxos(ByteView record, Micros at, Truth& truth) {

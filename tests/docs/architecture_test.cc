@@ -27,7 +27,7 @@ std::size_t check_paragraphs(const std::string& page, const std::string& source)
   while (at < end) {
     const std::size_t stop = std::min(document.find("\n\n", at), end);
     const std::string paragraph = document.substr(at, stop - at);
-    BOOST_TEST((tested.find(paragraph) != std::string::npos), paragraph << "\nis not there");
+    BOOST_TEST((tested.contains(paragraph)), paragraph << "\nis not there");
     ++paragraphs;
     at = stop + 2;
   }

@@ -423,9 +423,7 @@ BOOST_AUTO_TEST_CASE(every_example_of_the_protocol_page_is_what_the_codecs_do) {
 BOOST_AUTO_TEST_CASE(the_limits_the_protocol_page_names_are_those_of_the_code) {
   std::ifstream file{"docs/PROTOCOL.md"};
   const std::string page{std::istreambuf_iterator<char>{file}, {}};
-  const auto says = [&page](const std::string& text) {
-    return page.find(text) != std::string::npos;
-  };
+  const auto says = [&page](const std::string& text) { return page.contains(text); };
   static_assert(wire::line_bytes_max == 1'049'018);
   BOOST_TEST(says("1,049,018 bytes"));
   static_assert(wire::line_key_bytes_max == 250 && value_bytes_max == 1'048'576);

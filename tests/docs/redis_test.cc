@@ -44,7 +44,7 @@ BOOST_AUTO_TEST_CASE(the_manual_names_every_command_and_no_other) {
     WorldStore store{false};
     const Server server;
     const std::string answer = RespTalk{store, server}.ask(name + "\r\n");
-    BOOST_TEST(answer.find("unknown command") == std::string::npos, name);
+    BOOST_TEST(!answer.contains("unknown command"), name);
   }
   for (const CommandInfo& command : all_commands()) {
     std::string name{command.name.substr(0, command.name.find('|'))};

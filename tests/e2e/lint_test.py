@@ -11,7 +11,7 @@ pytestmark = [pytest.mark.ci, pytest.mark.busy]
 
 FILES = {
     ".gitignore": "/build/\n",
-    "CMakeLists.txt": """cmake_minimum_required(VERSION 3.25)
+    "CMakeLists.txt": """cmake_minimum_required(VERSION 4.4)
 project(Toy LANGUAGES CXX)
 set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
 set(CMAKE_UNITY_BUILD ON)
@@ -31,7 +31,7 @@ endforeach()
 }
 BAD_NAME = "int BadName();\n"
 NULL_READ = "int read_null() { int* none = nullptr; return *none; }\n"
-MOVE_THEN_USE = """namespace std { template <typename T> T&& move(T& value) { return static_cast<T&&>(value); } }
+MOVE_THEN_USE = """namespace std { template <class T> T&& move(T& t) { return static_cast<T&&>(t); } }  // NOLINT
 struct Box { Box(); Box(Box&&) noexcept; void use(); };
 void use_moved(Box& box) { Box other{std::move(box)}; box.use(); }
 """
@@ -65,8 +65,7 @@ class Toy:
 
 @pytest.fixture
 def toy(box):
-    needs("clang++")
-    needs("clang-tidy")
+    needs("clang++-22", "clang-tidy-22", "clang-scan-deps-22")
     toy = Toy(box / "a clone", box / "cache")
     for path, text in FILES.items():
         toy.add(path, text)

@@ -10,8 +10,9 @@ from harness.programs import ROOT
 STAND_INS = {
     "id": "echo 1000", "sudo": "touch asked_for_root; exit 1", "apt-get": "exit 100", "npm": "exit 1",
     "dpkg-query": '[ "$4" != "$LACKING" ] && printf installed', "nproc": "echo 100000",
-    "cmake": 'echo "cmake $*"; exit 1'}
-OUTER_SETTINGS = "CI", "CONDA_PREFIX", "MAKEFLAGS", "MFLAGS", "MAKELEVEL", "CMAKE_BUILD_PARALLEL_LEVEL"
+    "c++": 'echo "c++ (Some Linux) ${GCC:-16.1.0}"',
+    "cmake": 'if [ "$1" = --version ]; then echo "cmake version ${CMAKE:-4.10.0}"; else echo "cmake $*"; exit 1; fi'}
+OUTER_SETTINGS = "CI", "CONDA_PREFIX", "CXX", "MAKEFLAGS", "MFLAGS", "MAKELEVEL", "CMAKE_BUILD_PARALLEL_LEVEL"
 
 
 @pytest.fixture
@@ -35,12 +36,19 @@ def test_a_missing_tool_is_named_and_stops_the_tests_only_in_ci(student):
 
 
 def test_the_quick_tests_need_no_second_compiler(student):
-    assert "cmake --build" in student("make", "test", LACKING="clang", CI="true")
+    assert "cmake --build" in student("make", "test", LACKING="clang-22", CI="true")
 
 
 def test_a_missing_library_is_named_with_the_way_without_root(student):
     said = student("tools/setup.sh", "build", LACKING="libevent-dev", status=1)
     assert "apt-get install libevent-dev" in said and "environment.yml" in said
+
+
+@pytest.mark.parametrize("old", [{"GCC": "9.4.0"}, {"GCC": "15.2.0"}, {"CMAKE": "4.3.4"}, {"CXX": "no-such-compiler"}])
+def test_an_old_toolchain_is_refused_before_anything_is_installed(box, student, old):
+    said = student("tools/setup.sh", "build", LACKING="libevent-dev", status=1, **old)
+    assert "GCC 16 and CMake 4.4" in said and "environment.yml" in said
+    assert not (box / "asked_for_root").exists()
 
 
 def test_an_optional_library_stops_nothing(student):
@@ -55,7 +63,7 @@ def test_a_configured_build_needs_no_library_of_debian(box, student, command):
 
 
 def test_only_a_conda_environment_with_the_libraries_replaces_the_set_up(box, student):
-    words, env = ("tools/setup.sh", "build", "test"), {"LACKING": "g++", "CONDA_PREFIX": box / "conda"}
+    words, env = ("tools/setup.sh", "build", "test"), {"LACKING": "libevent-dev", "CONDA_PREFIX": box / "conda"}
     student(*words, **env, status=1)
     for name in "bin/c++", "include/boost/version.hpp":
         box.write(f"conda/{name}", "", 0o755)

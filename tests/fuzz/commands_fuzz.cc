@@ -52,8 +52,7 @@ void converse(ByteView input) {
   Random random{static_cast<std::uint8_t>(input.front())};
   input.remove_prefix(1);
   const std::string words = in_small_letters(input);
-  const bool lists =
-      words.find("keys") != std::string::npos || words.find("scan") != std::string::npos;
+  const bool lists = words.contains("keys") || words.contains("scan");
   Fuzzed whole{redis, Way::at_once};
   whole.feed(input);
   Fuzzed late{redis, Way::late};

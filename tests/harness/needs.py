@@ -14,7 +14,8 @@ from harness.programs import ROOT
 NODE_MODULES = ROOT / "build/npm/node_modules"
 # Debian's packages, where their names differ from those of the programs.
 PACKAGES = {name: package for package, names in {
-    "binutils": "as ld strip", "bsdutils": "script", "busybox-static": "busybox", "clang": "clang++",
+    "binutils": "as ld strip", "bsdutils": "script", "busybox-static": "busybox", "clang-22": "clang++-22",
+    "clang-tools-22": "clang-scan-deps-22",
     "coreutils": "env timeout", "dpkg": "dpkg-deb", "dpkg-dev": "dpkg-shlibdeps", "e2fsprogs": "mkfs.ext4",
     "etcd-client": "etcdctl", "etcd-server": "etcd", "gcc": "cc", "iproute2": "ip", "ninja-build": "ninja",
     "libmemcached-tools": "memccapable", "nodejs": "node", "php-cli": "php", "prometheus": "promtool",

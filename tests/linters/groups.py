@@ -13,6 +13,8 @@ from dataclasses import dataclass, field
 from functools import cache
 from pathlib import Path
 
+CLANG = "clang++-22"
+SCANNER = "clang-scan-deps-22"
 DATABASE = Path("build/lint/database")
 
 
@@ -43,9 +45,10 @@ def configure():
     """The compile commands of a unity build with clang, which finds the same libraries as build/."""
     settings = Path("build/CMakeCache.txt")
     prefixes = re.findall(r"^CMAKE_PREFIX_PATH:.*", settings.read_text(), re.MULTILINE) if settings.exists() else []
-    subprocess.run(["cmake", "-S", root(), "-B", f"{root()}/{DATABASE}", "-G", "Ninja", "-DCMAKE_CXX_COMPILER=clang++",
-                    "-DCMAKE_BUILD_TYPE=debug", "-DCMAKE_DISABLE_PRECOMPILE_HEADERS=ON",
-                    "-DCMAKE_COMPILE_WARNING_AS_ERROR=OFF", *("-D" + each for each in prefixes)],
+    subprocess.run(["cmake", "-S", root(), "-B", f"{root()}/{DATABASE}", "-G", "Ninja",
+                    f"-DCMAKE_CXX_COMPILER={CLANG}", "-DCMAKE_BUILD_TYPE=debug",
+                    "-DCMAKE_DISABLE_PRECOMPILE_HEADERS=ON", "-DCMAKE_COMPILE_WARNING_AS_ERROR=OFF",
+                    *("-D" + each for each in prefixes)],
                    stdout=subprocess.DEVNULL, check=True)
     return json.loads((DATABASE / "compile_commands.json").read_text())
 
@@ -96,14 +99,13 @@ def find_inputs(groups, scratch):
         file.write_text("".join(f'#include "{root()}/{source}"\n' for source in group.sources))
         by_file[str(file)] = group
     commands = scratch / "scan.json"
-    compiler = shutil.which("clang++")
+    compiler = shutil.which(CLANG)
     entries = [{"directory": root(), "file": file, "arguments": [compiler, *group.flags, "-c", file]}
                for file, group in by_file.items()]
     commands.write_text(json.dumps(entries))
-    scanner = Path(shutil.which("clang-tidy")).resolve().with_name("clang-scan-deps")
-    scan = subprocess.run([scanner, "--format=experimental-full", f"--compilation-database={commands}"],
+    scan = subprocess.run([SCANNER, "--format=experimental-full", f"--compilation-database={commands}"],
                           capture_output=True, text=True)
     if not scan.stdout:
-        sys.exit(f"lint: {scanner} failed\n{scan.stderr}")
-    for unit in json.loads(scan.stdout)["translation-units"]:
+        sys.exit(f"lint: {SCANNER} failed\n{scan.stderr}")
+    for unit in (command for each in json.loads(scan.stdout)["translation-units"] for command in each["commands"]):
         by_file[unit["input-file"]].inputs = {in_tree(path) for path in unit["file-deps"] if path not in by_file}

@@ -23,6 +23,7 @@ from groups import Group, all_groups, find_inputs, generate_headers, root
 JOBS = int(os.environ.get("LINT_JOBS") or len(os.sched_getaffinity(0)))
 # An empty file for each check that was clean. All clones share them.
 CACHE = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache") / "quintet/lint"
+TIDY = "clang-tidy-22"
 # These narrow the checks of .clang-tidy. The other checks would take about 10 s more for each single source.
 WITHOUT_ANALYZER = "-clang-analyzer-*"
 ONLY_ANALYZER = "-bugprone-*,-cert-*,-concurrency-*,-misc-*,-modernize-*,-performance-*,-readability-*"
@@ -35,7 +36,7 @@ def digest(path):
 
 @cache
 def tool_digest():
-    return digest(shutil.which("clang-tidy")) + digest(__file__)
+    return digest(shutil.which(TIDY)) + digest(__file__)
 
 
 def configurations(path):
@@ -78,7 +79,7 @@ def concatenate(sources, folder):
 
 
 def clang_tidy(file, check):
-    done = subprocess.run(["clang-tidy", "--quiet", f"--checks={check.left_out}", file, "--", *check.group.flags],
+    done = subprocess.run([TIDY, "--quiet", f"--checks={check.left_out}", file, "--", *check.group.flags],
                           stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
     said = re.sub(r"^\d+ warnings? generated\.\n", "", done.stdout.decode(errors="replace"), flags=re.MULTILINE)
     return done.returncode == 0, said

@@ -196,7 +196,7 @@ BOOST_AUTO_TEST_CASE(the_list_of_clients_has_all_that_are_connected) {
   TcpTalk asker{world.door->resp()};
   const auto is_listed = [&asker] {
     const std::size_t bytes = std::stoul(asker.ask("CLIENT LIST\r\n").substr(1));
-    return asker.receive(bytes + 2).find(" name=other ") != std::string::npos;
+    return asker.receive(bytes + 2).contains(" name=other ");
   };
   TcpTalk other{world.door->resp()};
   BOOST_TEST(other.ask("CLIENT SETNAME other\r\n") == "+OK\r\n");
@@ -210,7 +210,7 @@ BOOST_AUTO_TEST_CASE(the_totals_of_info_can_be_reset) {
   TcpTalk client{world.door->resp()};
   BOOST_TEST(client.ask("CONFIG RESETSTAT\r\n") == "+OK\r\n");
   const std::string info = client.receive(std::stoul(client.ask("INFO\r\n").substr(1)));
-  BOOST_TEST(info.find("received:0\r\ntotal_commands_processed:1\r\n") != std::string::npos, info);
+  BOOST_TEST(info.contains("received:0\r\ntotal_commands_processed:1\r\n"), info);
 }
 
 BOOST_AUTO_TEST_SUITE_END()

@@ -231,7 +231,7 @@ BOOST_AUTO_TEST_CASE(a_vanished_client_with_answers_owed_loses_its_place_and_a_p
   BOOST_TEST((paused.receive(expected.size()) == expected));
   BOOST_TEST(paused.ask("PING\n") == "OK\n");
   gone.reset();
-  BOOST_TEST(world.stop_and_read_log().find("why=vanished") != std::string::npos);
+  BOOST_TEST(world.stop_and_read_log().contains("why=vanished"));
 }
 
 BOOST_AUTO_TEST_CASE(a_silent_client_is_probed_after_a_minute) {

@@ -205,7 +205,7 @@ struct RecordedEvents final : client::EventSink {
   std::size_t count(std::string_view text) const {
     std::size_t found = 0;
     for (const std::string& line : lines) {
-      found += line.find(text) != std::string::npos ? 1 : 0;
+      found += line.contains(text) ? 1 : 0;
     }
     return found;
   }

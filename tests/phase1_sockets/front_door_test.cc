@@ -126,7 +126,7 @@ BOOST_AUTO_TEST_CASE(a_stop_waits_for_the_answers_that_are_owed) {
   BOOST_TEST(client.receive_until_closed() == "VALUE a\nVALUE b\n");
   BOOST_TEST(datagrams.receive() == "VALUE d\n");
   stopping.join();
-  BOOST_TEST(world.stop_and_read_log().find("event=drain_deadline") == std::string::npos);
+  BOOST_TEST(!world.stop_and_read_log().contains("event=drain_deadline"));
 }
 
 BOOST_AUTO_TEST_CASE(a_stop_closes_quiet_connections_at_once) {
@@ -184,7 +184,7 @@ BOOST_AUTO_TEST_CASE(a_stop_waits_no_longer_than_its_deadline) {
   world.door->stop();
   BOOST_TEST(client.receive_until_closed().empty());
   service.answer(0);  // as every service must, before the front door ends
-  BOOST_TEST(world.stop_and_read_log().find("event=drain_deadline") != std::string::npos);
+  BOOST_TEST(world.stop_and_read_log().contains("event=drain_deadline"));
 }
 
 BOOST_AUTO_TEST_CASE(a_client_that_does_not_read_cannot_hold_up_a_stop) {
@@ -228,7 +228,7 @@ BOOST_AUTO_TEST_CASE(the_error_for_a_port_in_use_names_its_protocol) {
 BOOST_AUTO_TEST_CASE(a_host_that_does_not_exist_is_told) {
   const std::string why =
       reason_against({.tcp = {.host = "no-such-host.invalid", .port = 0, .off = false}});
-  BOOST_TEST(why.find("no-such-host.invalid") != std::string::npos);
+  BOOST_TEST(why.contains("no-such-host.invalid"));
 }
 
 BOOST_AUTO_TEST_CASE(clients_come_over_ipv6_too, *needs_ipv6()) {
@@ -238,8 +238,8 @@ BOOST_AUTO_TEST_CASE(clients_come_over_ipv6_too, *needs_ipv6()) {
   BOOST_TEST(UdpTalk{world.door->udp()}.ask("GET a") == "VALUE 1\n");
   BOOST_TEST(world.door->ready_line().starts_with("ready tcp=[::1]:"));
   const std::string log = world.stop_and_read_log();
-  BOOST_TEST(log.find("from=[::1]:") != std::string::npos);
-  BOOST_TEST(log.find("transport=udp verb=get key=a\n") != std::string::npos);
+  BOOST_TEST(log.contains("from=[::1]:"));
+  BOOST_TEST(log.contains("transport=udp verb=get key=a\n"));
 }
 
 BOOST_AUTO_TEST_CASE(a_host_name_is_resolved) {
@@ -260,7 +260,7 @@ BOOST_AUTO_TEST_CASE(operators_ask_over_http) {
     client.send(std::string{"GET "} + path + " HTTP/1.0\r\n\r\n");
     const std::string page = client.receive_until_closed();
     BOOST_TEST(page.starts_with("HTTP/1.0 200 OK\r\n"), page);
-    BOOST_TEST(page.find(expected) != std::string::npos, page);
+    BOOST_TEST(page.contains(expected), page);
   }
 }
 
@@ -277,11 +277,11 @@ BOOST_AUTO_TEST_CASE(what_was_counted_is_shown) {
                            "quintet_requests_total{verb=\"put\"} 1\n",
                            "quintet_malformed_total 1\n", "quintet_received_bytes_total 12\n",
                            "quintet_items 7\n", "quintet_log_lines_dropped_total 0\n"}) {
-    BOOST_TEST(metrics.find(line) != std::string::npos, "no " << line << " in\n" << metrics);
+    BOOST_TEST(metrics.contains(line), "no " << line << " in\n" << metrics);
   }
   const std::string json = to_json(world.door->metrics());
   BOOST_TEST(json.starts_with("{\"connections\": 1, "));
-  BOOST_TEST(json.find("\"requests_total\": {\"get\": 0, \"put\": 1, ") != std::string::npos);
+  BOOST_TEST(json.contains("\"requests_total\": {\"get\": 0, \"put\": 1, "));
   BOOST_TEST(json.ends_with("\"items\": 7, \"healthy\": 1}\n"));
 }
 

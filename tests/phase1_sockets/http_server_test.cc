@@ -110,15 +110,14 @@ BOOST_AUTO_TEST_CASE(metrics_are_prometheus_text) {
   World world;
   const std::string answer = world.get("/metrics?x=1");
   BOOST_TEST(begins(answer, "200"), answer);
-  BOOST_TEST(answer.find("Content-Type: text/plain; version=0.0.4; charset=utf-8\r\n") !=
-             std::string::npos);
+  BOOST_TEST(answer.contains("Content-Type: text/plain; version=0.0.4; charset=utf-8\r\n"));
   BOOST_TEST(answer.ends_with("\r\n\r\nquintet_up 1\n"));
 }
 
 BOOST_AUTO_TEST_CASE(the_status_is_json) {
   World world;
   const std::string answer = world.get("/status");
-  BOOST_TEST(answer.find("Content-Type: application/json\r\n") != std::string::npos);
+  BOOST_TEST(answer.contains("Content-Type: application/json\r\n"));
   BOOST_TEST(answer.ends_with("\r\n\r\n{\"phase\":1}"));
 }
 
@@ -139,7 +138,7 @@ BOOST_AUTO_TEST_CASE(any_other_page_is_404_and_any_other_method_405) {
     const std::string answer =
         world.ask(std::string{method} + " /status HTTP/1.1\r\nContent-Length: 0\r\n\r\n");
     BOOST_TEST(begins(answer, "405"), method << ": " << answer);
-    BOOST_TEST(answer.find("Allow: GET, HEAD\r\n") != std::string::npos, method);
+    BOOST_TEST(answer.contains("Allow: GET, HEAD\r\n"), method);
   }
 }
 
@@ -154,7 +153,7 @@ BOOST_AUTO_TEST_CASE(every_connection_closes_after_its_answer) {
   World world;
   const std::string answer = world.ask(
       "GET /healthz HTTP/1.1\r\nConnection: keep-alive\r\n\r\nGET /healthz HTTP/1.1\r\n\r\n");
-  BOOST_TEST(answer.find("Connection: close\r\n") != std::string::npos);
+  BOOST_TEST(answer.contains("Connection: close\r\n"));
   BOOST_TEST(answer.find("HTTP/1.1", 1) == std::string::npos);
   BOOST_TEST(world.server->connections() <= 1);
 }

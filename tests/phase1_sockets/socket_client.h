@@ -20,10 +20,10 @@ namespace kv::sockets {
 inline constexpr int wait_ms_max = 60'000;  // on a loaded machine, under a sanitizer
 
 /// For any thread. Boost.Test's own checks work on one thread only.
-inline void need(bool truth, CallPlace at = CallPlace::current()) {
+inline void need(bool truth, std::source_location at = std::source_location::current()) {
   if (!truth) {
     throw std::runtime_error{std::string{"a client's socket failed at line "} +
-                             std::to_string(at.line) + " in " + at.function};
+                             std::to_string(at.line()) + " in " + at.function_name()};
   }
 }
 

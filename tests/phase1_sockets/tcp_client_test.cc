@@ -36,10 +36,6 @@ bool answered_with(const CallResult& result, Status status) {
   return result.outcome == Outcome::answered && result.reply.status == status;
 }
 
-bool has(const std::string& text, std::string_view part) {
-  return text.find(part) != std::string::npos;
-}
-
 }  // namespace
 
 BOOST_AUTO_TEST_CASE(operations_share_one_connection) {
@@ -152,7 +148,7 @@ BOOST_AUTO_TEST_CASE(a_megabyte_without_a_line_end_ends_the_connection_and_not_t
   Client client{server};
   const CallResult result = client.call(Verb::put, 1);
   BOOST_TEST((result.outcome == Outcome::lost));
-  BOOST_TEST(has(result.why, "it sends no line ends"));
+  BOOST_TEST(result.why.contains("it sends no line ends"));
   BOOST_TEST(answered_with(client.call(Verb::put, 2), Status::ok));
 }
 
@@ -181,7 +177,7 @@ BOOST_AUTO_TEST_CASE(half_an_answer_is_none) {
   Client client{server};
   const CallResult result = client.call(Verb::get, 1);
   BOOST_TEST((result.outcome == Outcome::lost));
-  BOOST_TEST(has(result.why, "the server closed it"));
+  BOOST_TEST(result.why.contains("the server closed it"));
 }
 
 BOOST_AUTO_TEST_CASE(a_connection_that_ended_between_operations_costs_none) {
@@ -220,7 +216,7 @@ BOOST_AUTO_TEST_CASE(where_nobody_listens_nothing_is_sent) {
   Client client{{unused_address(SOCK_STREAM)}};
   const CallResult result = client.call(Verb::put, 1);
   BOOST_TEST((result.outcome == Outcome::not_sent));
-  BOOST_TEST(has(result.why, "no connection to fake:1: Connection refused"));
+  BOOST_TEST(result.why.contains("no connection to fake:1: Connection refused"));
 }
 
 BOOST_AUTO_TEST_CASE(all_addresses_of_a_name_are_tried) {
@@ -241,7 +237,7 @@ BOOST_AUTO_TEST_CASE(a_server_that_accepts_nobody_is_given_up_in_time) {
   Client client{{address}};
   const CallResult result = client.call(Verb::put, 1, soon_over);
   BOOST_TEST((result.outcome == Outcome::not_sent));
-  BOOST_TEST(has(result.why, "it does not answer in time"));
+  BOOST_TEST(result.why.contains("it does not answer in time"));
   close(listener);
 }
 
@@ -259,7 +255,7 @@ BOOST_AUTO_TEST_CASE(after_half_a_request_the_connection_is_not_used_again) {
   const CallResult result = client.transport.call(large, soon_over);
   end.set_value();
   BOOST_TEST((result.outcome == Outcome::not_sent));
-  BOOST_TEST(has(result.why, "the server does not read"));
+  BOOST_TEST(result.why.contains("the server does not read"));
   BOOST_TEST(answered_with(client.call(Verb::put, 2), Status::ok));
 }
 
@@ -285,7 +281,7 @@ BOOST_AUTO_TEST_CASE(what_a_server_says_before_it_closes_is_handed_on) {
   Client client{server};
   const CallResult result = client.call(Verb::put, 1);
   BOOST_TEST((result.outcome == Outcome::not_sent));
-  BOOST_TEST(has(result.why, "its last message: too many connections"));
+  BOOST_TEST(result.why.contains("its last message: too many connections"));
 }
 
 BOOST_AUTO_TEST_CASE(a_connection_that_stays_silent_is_replaced) {

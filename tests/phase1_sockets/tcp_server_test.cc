@@ -144,11 +144,11 @@ BOOST_AUTO_TEST_CASE(a_megabyte_of_garbage_is_answered_with_errors_and_harms_nob
   client.half_close();
   answers += client.receive_until_closed();
   BOOST_TEST(answers.starts_with("ERROR "));
-  BOOST_TEST(answers.find("\nOK") == std::string::npos);
+  BOOST_TEST(!answers.contains("\nOK"));
   BOOST_TEST(is_served(world));
   const std::string log = world.stop_and_read_log();
-  BOOST_TEST(log.find("event=malformed bytes=") != std::string::npos);
-  BOOST_TEST(log.find('\xff') == std::string::npos);
+  BOOST_TEST(log.contains("event=malformed bytes="));
+  BOOST_TEST(!log.contains('\xff'));
 }
 
 BOOST_AUTO_TEST_CASE(an_oversized_line_is_told_so_and_the_connection_closed) {
@@ -156,7 +156,7 @@ BOOST_AUTO_TEST_CASE(an_oversized_line_is_told_so_and_the_connection_closed) {
   TcpTalk client{world.door->tcp()};
   client.send("PUT a 1\nPUT b " + std::string(wire::line_bytes_max, 'x'));
   BOOST_TEST(client.receive_until_closed() == "OK\nERROR the line is too long\n");
-  BOOST_TEST(world.stop_and_read_log().find("why=oversized") != std::string::npos);
+  BOOST_TEST(world.stop_and_read_log().contains("why=oversized"));
 }
 
 BOOST_AUTO_TEST_CASE(the_largest_value_comes_back_whole) {
@@ -503,7 +503,7 @@ BOOST_AUTO_TEST_CASE(of_1001_connections_at_a_limit_of_1000_one_is_told_so) {
   clients.clear();
   BOOST_REQUIRE(eventually([&] { return world.metric("connections") == 0; }));
   BOOST_TEST(is_served(world));
-  BOOST_TEST(world.stop_and_read_log().find("event=refused from=127.0.0.1:") != std::string::npos);
+  BOOST_TEST(world.stop_and_read_log().contains("event=refused from=127.0.0.1:"));
 }
 
 BOOST_AUTO_TEST_CASE(without_descriptors_a_client_is_told_so_and_later_ones_are_served) {
@@ -546,9 +546,9 @@ BOOST_AUTO_TEST_CASE(requests_and_answers_are_logged_with_the_clients_id_and_add
         "transport=tcp verb=put key=\"a\\\"b\" bytes=5\n", "event=answer op=c7.12 to=127.0.0.1:",
         "verb=put result=ok us=", "event=request op=tcp1.2 from=", "result=not_found us=",
         "event=closed connection=1 from=127.0.0.1:", "why=exit\n"}) {
-    BOOST_TEST(log.find(text) != std::string::npos, "no " << text << " in\n" << log);
+    BOOST_TEST(log.contains(text), "no " << text << " in\n" << log);
   }
-  BOOST_TEST(log.find("hello") == std::string::npos);
+  BOOST_TEST(!log.contains("hello"));
 }
 
 BOOST_AUTO_TEST_CASE(a_request_without_an_id_is_named_for_other_nodes_logs_where_that_is_asked) {
@@ -566,7 +566,7 @@ BOOST_AUTO_TEST_CASE(a_request_without_an_id_is_named_for_other_nodes_logs_where
   const std::string log = world.stop_and_read_log();
   for (const char* text : {"event=request op=.7000000 from=", "event=answer op=.7000000 to=",
                            "event=request op=c7.12 from=", "event=request op=.7000001 from="}) {
-    BOOST_TEST(log.find(text) != std::string::npos, "no " << text << " in\n" << log);
+    BOOST_TEST(log.contains(text), "no " << text << " in\n" << log);
   }
 }
 
@@ -575,8 +575,8 @@ BOOST_AUTO_TEST_CASE(malformed_bytes_are_counted_in_the_log_and_never_shown) {
   TcpTalk client{world.door->tcp()};
   BOOST_TEST(client.ask("secret nonsense\n").starts_with("ERROR "));
   const std::string log = world.stop_and_read_log();
-  BOOST_TEST(log.find("event=malformed bytes=15 from=127.0.0.1:") != std::string::npos);
-  BOOST_TEST(log.find("secret") == std::string::npos);
+  BOOST_TEST(log.contains("event=malformed bytes=15 from=127.0.0.1:"));
+  BOOST_TEST(!log.contains("secret"));
 }
 
 BOOST_AUTO_TEST_SUITE_END()

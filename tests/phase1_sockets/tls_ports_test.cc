@@ -119,7 +119,7 @@ BOOST_AUTO_TEST_CASE(a_page_has_its_length_and_a_proper_end) {
   const host::TlsFiles files = world.certificates.signed_by("ours", "client");
   for (const char* request : {"GET /healthz HTTP/1.0\r\n\r\n", "HEAD /healthz HTTP/1.1\r\n\r\n"}) {
     TlsTalk client{files, world.door.door->http()};
-    BOOST_TEST(client.ask_last(request).find("Content-Length: 3\r\n") != std::string::npos);
+    BOOST_TEST(client.ask_last(request).contains("Content-Length: 3\r\n"));
     BOOST_TEST(client.ended_properly());
   }
 }
@@ -154,10 +154,10 @@ BOOST_AUTO_TEST_CASE(who_has_no_certificate_of_the_authority_is_closed_and_logge
   BOOST_TEST(TlsTalk(stranger, door.resp()).ask("PING\r\n", SIZE_MAX) == "");
   TcpTalk plain{door.resp()};
   plain.send("PING\r\n");
-  BOOST_TEST(plain.receive_until_closed().find("PONG") == std::string::npos);
+  BOOST_TEST(!plain.receive_until_closed().contains("PONG"));
   TlsTalk good{world.certificates.signed_by("ours", "client"), door.resp()};
   BOOST_TEST(good.ask("PING\r\n", 7) == "+PONG\r\n");
-  BOOST_TEST(world.door.stop_and_read_log().find("event=tls_refused") != std::string::npos);
+  BOOST_TEST(world.door.stop_and_read_log().contains("event=tls_refused"));
 }
 
 BOOST_AUTO_TEST_CASE(a_handshake_that_never_comes_has_a_deadline) {
@@ -178,7 +178,7 @@ BOOST_AUTO_TEST_CASE(credentials_without_tls_leave_the_option_security_in_effect
   DoorWorld world{options};
   TcpTalk plain{world.door->resp()};
   plain.send("AUTH sesame\r\nQUIT\r\n");
-  BOOST_REQUIRE(plain.receive_until_closed().find("OK") == std::string::npos);
+  BOOST_REQUIRE(!plain.receive_until_closed().contains("OK"));
   TlsTalk talk{certificates.signed_by("ours", "client"), world.door->resp()};
   BOOST_TEST(talk.ask("GET k\r\n", 7).starts_with("-NOAUTH"));
 }

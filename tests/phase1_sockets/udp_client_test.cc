@@ -35,10 +35,6 @@ bool answered_with(const CallResult& result, Status status) {
   return result.outcome == Outcome::answered && result.reply.status == status;
 }
 
-bool has(const std::string& text, std::string_view part) {
-  return text.find(part) != std::string::npos;
-}
-
 /// Reads until the client's next operation. Repeats of an earlier one do not count.
 std::string read_operation(FakeUdpSocket& socket, std::string_view id) {
   std::string request;
@@ -161,7 +157,7 @@ BOOST_AUTO_TEST_CASE(a_write_whose_datagrams_were_all_refused_is_not_done) {
   Client client{{unused_address(SOCK_DGRAM)}};
   const CallResult result = client.transport.try_call(numbered(Verb::put, 1), long_enough);
   BOOST_TEST((result.outcome == Outcome::not_sent));
-  BOOST_TEST(has(result.advice, "Nothing listens there for UDP"));
+  BOOST_TEST(result.advice.contains("Nothing listens there for UDP"));
   BOOST_TEST(client.events.count("event=refused op=me.1") >= 1U);
 }
 
@@ -226,7 +222,7 @@ BOOST_AUTO_TEST_CASE(a_request_longer_than_a_datagram_is_not_sent) {
   command.value.assign(wire::datagram_bytes_max, 'v');
   const CallResult result = client.transport.call(command, long_enough);
   BOOST_TEST((result.outcome == Outcome::not_sent));
-  BOOST_TEST(has(result.why, "too long for a UDP datagram"));
+  BOOST_TEST(result.why.contains("too long for a UDP datagram"));
 }
 
 BOOST_AUTO_TEST_CASE(the_largest_datagrams_pass_both_ways) {

@@ -86,8 +86,8 @@ BOOST_AUTO_TEST_CASE(malformed_datagrams_are_answered_with_errors_and_logged_wit
   BOOST_TEST(client.ask("").starts_with("ERROR "));
   BOOST_TEST(client.ask("EXIT").starts_with("ERROR "));
   const std::string log = world.stop_and_read_log();
-  BOOST_TEST(log.find("event=malformed bytes=15 from=127.0.0.1:") != std::string::npos);
-  BOOST_TEST(log.find("secret") == std::string::npos);
+  BOOST_TEST(log.contains("event=malformed bytes=15 from=127.0.0.1:"));
+  BOOST_TEST(!log.contains("secret"));
 }
 
 BOOST_AUTO_TEST_CASE(what_is_an_answer_itself_is_not_answered) {
@@ -214,9 +214,9 @@ BOOST_AUTO_TEST_CASE(requests_and_answers_are_logged_with_the_clients_address) {
   UdpTalk client{world.door->udp()};
   BOOST_TEST(client.ask("@c.1 PUT a 1") == "@c.1 OK\n");
   const std::string log = world.stop_and_read_log();
-  BOOST_TEST(log.find("event=request op=c.1 from=127.0.0.1:") != std::string::npos);
-  BOOST_TEST(log.find("transport=udp verb=put key=a bytes=1\n") != std::string::npos);
-  BOOST_TEST(log.find("event=answer op=c.1 to=127.0.0.1:") != std::string::npos);
+  BOOST_TEST(log.contains("event=request op=c.1 from=127.0.0.1:"));
+  BOOST_TEST(log.contains("transport=udp verb=put key=a bytes=1\n"));
+  BOOST_TEST(log.contains("event=answer op=c.1 to=127.0.0.1:"));
 }
 
 BOOST_AUTO_TEST_SUITE_END()

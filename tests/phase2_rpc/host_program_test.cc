@@ -59,8 +59,7 @@ class StandardError {
   bool gets(std::string_view words) const {
     return eventually([&] {
       std::string text(4096, '\0');
-      return ::pread(file_.number(), text.data(), text.size(), 0) > 0 &&
-             text.find(words) != std::string::npos;
+      return ::pread(file_.number(), text.data(), text.size(), 0) > 0 && text.contains(words);
     });
   }
 
@@ -140,7 +139,7 @@ BOOST_AUTO_TEST_CASE(a_pool_that_is_missing_or_throws_fails_the_call) {
     RpcServer server{on_free_port(), dispatcher, {}};
     BOOST_REQUIRE_EQUAL(server.start(), "");
     RpcClient client{{.servers = {server.address()}}, {}};
-    BOOST_TEST(result_of(client, echo).why.find("pool") != std::string::npos);
+    BOOST_TEST(result_of(client, echo).why.contains("pool"));
   }
 }
 

@@ -32,7 +32,7 @@ BOOST_AUTO_TEST_CASE(the_example_stands_in_the_tested_file_as_it_is_shown) {
   BOOST_REQUIRE(at != std::string::npos);
   const std::size_t begin = at + fence.size();
   const std::string shown = document.substr(begin, document.find("```", begin) - begin);
-  BOOST_TEST((text_of("tests/phase2_rpc/example_service.h").find(shown) != std::string::npos));
+  BOOST_TEST((text_of("tests/phase2_rpc/example_service.h").contains(shown)));
   BOOST_TEST(std::ranges::count(shown, '\n') <= 25);
 }
 

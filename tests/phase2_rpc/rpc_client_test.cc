@@ -119,7 +119,7 @@ BOOST_AUTO_TEST_CASE(a_lone_server_is_sent_calls_before_it_has_said_hello) {
   tcp::socket heard = silent.accept();
   std::string bytes;
   std::array<char, 4096> some{};
-  while (bytes.find("early") == std::string::npos) {
+  while (!bytes.contains("early")) {
     bytes.append(some.data(), heard.read_some(boost::asio::buffer(some)));
   }
   BOOST_TEST(!client.connected());

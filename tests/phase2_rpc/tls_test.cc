@@ -46,7 +46,7 @@ class Notices {
     std::string found;
     came_.wait_for(lock, 30s, [&] {
       for (const std::string& line : lines_) {
-        found = line.find(text) == std::string::npos ? found : line;
+        found = !line.contains(text) ? found : line;
       }
       return !found.empty();
     });
@@ -106,7 +106,7 @@ BOOST_AUTO_TEST_CASE(a_client_of_another_authority_is_refused) {
   host::TlsFiles stranger = certificates.signed_by("theirs", "stranger");
   stranger.authority = ours;  // it would trust the server
   BOOST_TEST(!world.ask_with(stranger, 1s).answer);
-  BOOST_TEST(world.server_said.wait_for("verify failed").find("why=\"TLS: ") != std::string::npos);
+  BOOST_TEST(world.server_said.wait_for("verify failed").contains("why=\"TLS: "));
 }
 
 BOOST_AUTO_TEST_CASE(an_authority_that_another_one_vouches_for_is_believed_by_itself) {
@@ -125,10 +125,10 @@ BOOST_AUTO_TEST_CASE(who_is_refused_is_told_why) {
   World world{server};
   host::TlsFiles stranger = certificates.signed_by("theirs", "stranger");
   stranger.authority = server.authority;
-  BOOST_TEST(world.ask_with(stranger, 1s).result.why.find("unknown ca") != std::string::npos);
+  BOOST_TEST(world.ask_with(stranger, 1s).result.why.contains("unknown ca"));
   const host::TlsFiles servers_only = certificates.signed_by("ours", "servers-only", "serverAuth");
   const auto refused = world.ask_with(servers_only, 1s).result;
-  BOOST_TEST(refused.why.find("lacks client authentication") != std::string::npos, refused.why);
+  BOOST_TEST(refused.why.contains("lacks client authentication"), refused.why);
 }
 
 BOOST_AUTO_TEST_CASE(a_server_of_another_authority_is_refused_by_its_client) {
@@ -138,7 +138,7 @@ BOOST_AUTO_TEST_CASE(a_server_of_another_authority_is_refused_by_its_client) {
   World world{certificates.signed_by("theirs", "impostor")};
   const auto answered = world.ask_with(certificates.signed_by("ours", "client"), 1s);
   BOOST_TEST(!answered.answer);
-  BOOST_TEST(answered.result.why.find("verify failed") != std::string::npos);
+  BOOST_TEST(answered.result.why.contains("verify failed"));
 }
 
 BOOST_AUTO_TEST_CASE(a_server_is_spoken_to_only_under_the_name_that_was_asked_for) {
@@ -153,9 +153,9 @@ BOOST_AUTO_TEST_CASE(a_server_is_spoken_to_only_under_the_name_that_was_asked_fo
     const auto answered = world.ask_with(client, 1s);
     BOOST_TEST(!answered.answer);
     const bool is_address = other == "127.0.0.1";
-    BOOST_TEST(answered.result.why.find(is_address ? "IP address mismatch" : "hostname mismatch") !=
-                   std::string::npos,
-               answered.result.why);
+    BOOST_TEST(
+        answered.result.why.contains(is_address ? "IP address mismatch" : "hostname mismatch"),
+        answered.result.why);
   }
 }
 
@@ -173,8 +173,7 @@ BOOST_AUTO_TEST_CASE(a_client_without_a_certificate_is_refused) {
   while (!error) {  // the client's side of TLS 1.3 ends before the server has decided
     nameless.read_some(boost::asio::buffer(bytes), error);
   }
-  BOOST_TEST(world.server_said.wait_for("why=\"TLS: ").find("did not return a certificate") !=
-             std::string::npos);
+  BOOST_TEST(world.server_said.wait_for("why=\"TLS: ").contains("did not return a certificate"));
 }
 
 namespace {
@@ -255,11 +254,11 @@ BOOST_AUTO_TEST_CASE(a_file_that_cannot_be_used_is_named_in_one_line) {
   host::TlsFiles bad = good;
   bad.certificate = certificates.file("nowhere.pem");
   std::string why = host::open_tls(bad, host::TlsSide::server).error().message;
-  BOOST_TEST(why.find("nowhere.pem") != std::string::npos);
+  BOOST_TEST(why.contains("nowhere.pem"));
   bad = good;
   bad.key = certificates.file("ours.key");  // of another certificate
   why = host::open_tls(bad, host::TlsSide::server).error().message;
-  BOOST_TEST(why.find("ours.key") != std::string::npos);
+  BOOST_TEST(why.contains("ours.key"));
   bad.key = std::filesystem::temp_directory_path();
   why = host::open_tls(bad, host::TlsSide::server).error().message;
   BOOST_TEST(why.ends_with("is a folder, not a file"), why);
@@ -269,8 +268,8 @@ BOOST_AUTO_TEST_CASE(a_file_that_cannot_be_used_is_named_in_one_line) {
   bad = good;
   bad.authority.clear();
   why = host::open_tls(bad, host::TlsSide::server).error().message;
-  BOOST_TEST(why.find("--tls-ca") != std::string::npos);
-  BOOST_TEST(why.find('\n') == std::string::npos);
+  BOOST_TEST(why.contains("--tls-ca"));
+  BOOST_TEST(!why.contains('\n'));
 }
 
 BOOST_AUTO_TEST_CASE(files_that_were_saved_with_a_byte_order_mark_are_good) {
@@ -290,7 +289,7 @@ BOOST_AUTO_TEST_CASE(what_can_be_no_name_is_refused_in_one_line) {
   host::TlsFiles files = certificates.signed_by("ours", "client");
   files.name = std::string{"one\0two", 7};
   const std::string why = host::open_tls(files, host::TlsSide::client).error().message;
-  BOOST_TEST(why.find("--tls-name") != std::string::npos, why);
+  BOOST_TEST(why.contains("--tls-name"), why);
 }
 
 BOOST_AUTO_TEST_CASE(without_tls_only_this_machine_is_served_unless_somebody_says_so) {
@@ -299,7 +298,7 @@ BOOST_AUTO_TEST_CASE(without_tls_only_this_machine_is_served_unless_somebody_say
   const auto ignore = [](Level, std::string_view) {};
   RpcServer::Options options{.listen = {.host = "0.0.0.0", .port = 0}};
   RpcServer refusing{options, dispatcher, ignore};
-  BOOST_TEST(refusing.start().find("--insecure") != std::string::npos);
+  BOOST_TEST(refusing.start().contains("--insecure"));
   options.insecure = true;
   RpcServer daring{options, dispatcher, ignore};
   BOOST_TEST(daring.start() == "");

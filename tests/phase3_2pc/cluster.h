@@ -106,7 +106,7 @@ class Cluster : public test::ReplicaCluster {
       if (note.level == Level::error) {
         errors.push_back(note.fields);
       }
-      retries += note.level == Level::info && note.fields.find("event=retry") != std::string::npos;
+      retries += note.level == Level::info && note.fields.contains("event=retry");
     }
   }
 

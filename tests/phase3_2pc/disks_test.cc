@@ -94,7 +94,7 @@ BOOST_AUTO_TEST_CASE(a_replica_on_an_older_copy_of_its_disk_serves_nothing_and_s
   BOOST_TEST((cluster.told(1, put(key, "w")).status == Status::unavailable));  // at once
   BOOST_TEST(cluster.told(2, get(key)).value == "new");
   BOOST_TEST_REQUIRE(!cluster.errors.empty());
-  BOOST_TEST(cluster.errors.front().find("event=disk_lost") != std::string::npos);
+  BOOST_TEST(cluster.errors.front().contains("event=disk_lost"));
 }
 
 BOOST_AUTO_TEST_CASE(a_peer_with_a_dead_role_vouches_for_no_copy_of_a_disk) {

@@ -534,7 +534,7 @@ BOOST_AUTO_TEST_CASE(a_replica_that_holds_something_else_is_found_out_before_it_
   BOOST_TEST(reply.why == "the replicas hold different values");
   BOOST_TEST(cluster.told(2, get(key)).value == "v");
   BOOST_TEST_REQUIRE(cluster.errors.size() == 1U);
-  BOOST_TEST(cluster.errors.front().find("event=divergence") != std::string::npos);
+  BOOST_TEST(cluster.errors.front().contains("event=divergence"));
 }
 
 BOOST_AUTO_TEST_CASE(a_prepare_older_than_its_abort_finds_another_value_and_is_no_divergence) {

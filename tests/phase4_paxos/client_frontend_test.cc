@@ -236,7 +236,7 @@ BOOST_AUTO_TEST_CASE(a_replica_on_an_older_copy_of_its_disk_is_silent_once_the_l
   BOOST_TEST(process.replica.may_vote());
   process.learn_batch_of(3);
   BOOST_TEST(process.replica.refuses());
-  BOOST_TEST(process.notes.find("event=refused") != std::string::npos);
+  BOOST_TEST(process.notes.contains("event=refused"));
   process.replica.request(at(2), {1}, put("v"), process.out);
   BOOST_TEST((process.out.answers.at(0).reply.status == Status::unavailable));
   Third next{process.records};  // the copy has caught up, and is recognised anyway
@@ -265,8 +265,7 @@ struct WithChosenValue : Third {
     hear(two, pack(Heartbeat{.ballot = ballot(5, 2), .chosen = {1}}));
   }
   bool is_contradicted() const {
-    return replica.refuses() && replica.has_halted() &&
-           notes.find("event=contradicted") != std::string::npos;
+    return replica.refuses() && replica.has_halted() && notes.contains("event=contradicted");
   }
 };
 

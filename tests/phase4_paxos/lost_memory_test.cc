@@ -213,7 +213,7 @@ BOOST_AUTO_TEST_CASE(a_diskless_acceptor_votes_only_after_its_disk_shows_that_it
                                }};
   const auto leads = [&cluster] {
     return std::ranges::any_of(cluster.notes(), [](const test::NotedLine& line) {
-      return line.fields.find("event=leader ") != std::string::npos;
+      return line.fields.contains("event=leader ");
     });
   };
   cluster.on_effects = [&cluster](NodeId, const Effects& effects) {

@@ -37,7 +37,7 @@ sim::Scenario scenario(const char* text) {
 /// The nodes that have taken a snapshot from another one.
 struct SnapshotTakers final : sim::NoteSink {
   void line(Instant, NodeId node, Level, std::string_view fields) override {
-    if (fields.find("event=image_taken") != std::string_view::npos) {
+    if (fields.contains("event=image_taken")) {
       nodes.insert(node.value);
     }
   }

@@ -13,7 +13,7 @@ using std::chrono::seconds;
 int noted(RaftGroup& group, std::uint32_t node, const std::string& words) {
   int count = 0;
   for (const NotedLine& line : group.notes()) {
-    count += line.node.value == node && line.fields.find(words) != std::string::npos ? 1 : 0;
+    count += line.node.value == node && line.fields.contains(words) ? 1 : 0;
   }
   return count;
 }
@@ -293,7 +293,7 @@ void expect_halt_of_node_2(RaftGroup& group) {
   const Reply* const reply = group.answer(group.get(2, "k"));
   check(reply != nullptr);
   BOOST_TEST((reply->status == Status::unavailable));
-  BOOST_TEST(reply->why.find("Keep this replica's directory") != std::string::npos);
+  BOOST_TEST(reply->why.contains("Keep this replica's directory"));
   BOOST_TEST(group.replica(2).has_halted());
   BOOST_TEST(!group.replica(2).begin_snapshot());
 }

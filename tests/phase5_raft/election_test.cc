@@ -191,7 +191,7 @@ BOOST_AUTO_TEST_CASE(a_server_remains_a_follower_as_long_as_it_receives_valid_rp
   BOOST_TEST(group.raft(leader).leads());
   BOOST_TEST((group.raft(leader).term() == term));
   for (const NotedLine& line : group.notes()) {
-    BOOST_TEST(line.fields.find("event=pre_candidate") == std::string::npos);
+    BOOST_TEST(!line.fields.contains("event=pre_candidate"));
   }
 }
 

@@ -320,7 +320,7 @@ BOOST_AUTO_TEST_CASE(a_reply_without_a_term_is_refused_and_the_log_names_the_upg
   world.group.run(seconds{1});
   BOOST_TEST(world.group.is(world.put, Status::ok));
   BOOST_TEST(std::ranges::any_of(world.group.notes(), [](const NotedLine& line) {
-    return line.fields.find("stop all replicas") != std::string::npos;
+    return line.fields.contains("stop all replicas");
   }));
 }
 

@@ -541,7 +541,7 @@ BOOST_AUTO_TEST_CASE(snapshots_install_after_a_disconnection) {
     begins ? cluster.cut(node) : cluster.heal();
   });
   BOOST_TEST(std::ranges::any_of(cluster.notes(), [](const NotedLine& line) {
-    return line.fields.find("event=image_taken") != std::string::npos;
+    return line.fields.contains("event=image_taken");
   }));
 }
 

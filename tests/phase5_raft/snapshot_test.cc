@@ -99,7 +99,7 @@ BOOST_AUTO_TEST_CASE(a_follower_whose_state_is_in_doubt_sends_no_snapshot_after_
   };
   const auto has_begun_a_snapshot = [&group] {
     return std::ranges::any_of(group.notes(), [](const NotedLine& line) {
-      return line.fields.find("event=image_begins") != std::string::npos;
+      return line.fields.contains("event=image_begins");
     });
   };
   BOOST_REQUIRE(group.make_leader(1));
@@ -134,7 +134,7 @@ BOOST_AUTO_TEST_CASE(a_follower_that_restarts_goes_on_with_the_piece_it_wanted) 
   group.run(seconds{2});
   BOOST_TEST((group.raft(3).commit() == group.raft(1).commit()));
   for (const NotedLine& line : group.notes()) {
-    BOOST_TEST(line.fields.find("event=image_begins") == std::string::npos);
+    BOOST_TEST(!line.fields.contains("event=image_begins"));
   }
 }
 
@@ -173,7 +173,6 @@ BOOST_AUTO_TEST_CASE(a_replica_is_where_it_was_after_its_own_snapshot) {
   group.cut(3);
   group.put(1, "open", "v");  // in the log, not committed
   group.settle();
-  const std::string terms = group.terms(1);
   const std::uint64_t checksum = group.replica(1).raft_node()->checksum();
   BOOST_REQUIRE(group.snapshot(1));
   group.restart(1);
@@ -243,7 +242,7 @@ BOOST_AUTO_TEST_CASE(a_state_that_differs_from_the_leaders_is_noted_and_serves_n
   group.post(1, 2, AppendEntries{.term = {1}, .sampled = {4}, .checksum = 0xbad});
   group.settle();
   BOOST_REQUIRE(!group.notes().empty());
-  BOOST_TEST(group.notes().back().fields.find("event=divergence") != std::string::npos);
+  BOOST_TEST(group.notes().back().fields.contains("event=divergence"));
   const RequestId read = group.get(2, "k");
   BOOST_TEST(group.is(read, Status::unavailable));
 }

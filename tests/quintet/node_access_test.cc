@@ -59,7 +59,7 @@ BOOST_AUTO_TEST_CASE(a_node_with_peers_refuses_a_certificate_that_is_only_for_se
   certificates.signed_by("ours", "node", "serverAuth");
   const auto refused = node.reload();
   BOOST_REQUIRE(refused.has_error());
-  BOOST_TEST(refused.error().message.find("lacks client authentication") != std::string::npos);
+  BOOST_TEST(refused.error().message.contains("lacks client authentication"));
   certificates.signed_by("ours", "node", "serverAuth,clientAuth");
   BOOST_TEST(node.reload().has_value());
 }

@@ -89,7 +89,7 @@ BOOST_AUTO_TEST_CASE(a_callback_may_be_empty_and_what_one_throws_is_a_warning) {
   node.get("k", [](const Reply& reply) { throw std::runtime_error{reply.value}; });
   BOOST_TEST(node.get("k").value == "v");
   destroy();
-  BOOST_TEST(warnings.find("a callback has thrown: v\n") != std::string::npos);
+  BOOST_TEST(warnings.contains("a callback has thrown: v\n"));
 }
 
 BOOST_AUTO_TEST_CASE(a_callback_may_destroy_the_node_and_the_others_are_called_before_that_ends) {

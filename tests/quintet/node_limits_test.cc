@@ -56,7 +56,7 @@ BOOST_AUTO_TEST_CASE(with_too_few_descriptors_open_returns_the_reason_and_spoils
       BOOST_TEST(((*node)->put("k", "v").status == Status::ok));
     } else {
       const std::string why = node.error().message;
-      BOOST_TEST((!why.empty() && why.find('\n') == std::string::npos), why);
+      BOOST_TEST((!why.empty() && !why.contains('\n')), why);
     }
   }
   BOOST_TEST(served);
@@ -70,7 +70,7 @@ BOOST_AUTO_TEST_CASE(an_extreme_duration_or_path_works_or_is_refused) {
   for (const milliseconds time : {milliseconds::min(), milliseconds::max()}) {
     for (const Timeouts& wrong : {Timeouts{.answer = time}, {.drain = time}, {.election = time}}) {
       options.timeouts = wrong;
-      BOOST_TEST(Node::open(options).error().message.find(" --") != std::string::npos);
+      BOOST_TEST(Node::open(options).error().message.contains(" --"));
     }
   }
   options = nodes.options(1);

@@ -108,8 +108,8 @@ BOOST_AUTO_TEST_CASE(a_node_with_peers_refuses_a_folder_without_data_until_it_is
     const Options options = world.options(1);
     const auto refused = Node::open(options);
     BOOST_REQUIRE(!refused);
-    BOOST_TEST(refused.error().message.find("--found") != std::string::npos);
-    BOOST_TEST(refused.error().message.find("--join") != std::string::npos);
+    BOOST_TEST(refused.error().message.contains("--found"));
+    BOOST_TEST(refused.error().message.contains("--join"));
     BOOST_TEST(!std::filesystem::exists(options.data));
     BOOST_REQUIRE(Node::found(options));
     BOOST_TEST(Node::open(options).has_value());
@@ -146,7 +146,7 @@ BOOST_AUTO_TEST_CASE(a_node_with_a_certificate_works_only_with_a_peer_that_has_o
   std::atomic<bool> names_tls{false};
   Options one = with_tls(1);
   one.on_warning = [&](const std::string& line) {
-    names_tls = names_tls || line.find("(TLS: ") != std::string::npos;
+    names_tls = names_tls || line.contains("(TLS: ");
   };
   world.open(one);
   Node& plain = world.open(world.options(2));
@@ -162,7 +162,7 @@ BOOST_AUTO_TEST_CASE(the_election_timeout_is_checked_as_its_protocol_needs_it) {
     Nodes world{protocol, 1};
     Options options = world.options(1);
     options.timeouts.election = std::chrono::milliseconds{0};
-    BOOST_TEST(Node::open(options).error().message.find("election") != std::string::npos);
+    BOOST_TEST(Node::open(options).error().message.contains("election"));
     options.timeouts.election = std::chrono::milliseconds{50};
     BOOST_TEST(Node::open(options).has_value() == (protocol != Protocol::two_phase_commit));
   }
@@ -228,7 +228,7 @@ BOOST_AUTO_TEST_CASE(what_cannot_be_opened_is_one_line_that_says_why) {
   options.peers[1] = "127.0.0.1:port";
   const auto opened = Node::open(options);
   BOOST_TEST(!opened);
-  BOOST_TEST(opened.error().message.find('\n') == std::string::npos);
+  BOOST_TEST(!opened.error().message.contains('\n'));
   options = world.options(1);
   options.flags = {"--record", world.folder};
   BOOST_TEST(Node::open(options).error().message == "--record: only a server can record");

@@ -22,7 +22,7 @@ BOOST_AUTO_TEST_CASE(disk_max_becomes_the_flag_and_is_checked_like_it) {
   BOOST_REQUIRE(settings.has_value());
   BOOST_TEST(settings->flags.disk_max.value == 1U << 30);
   const auto tiny = settings_of({.data = "data", .disk_max = 100}, Purpose::serve);
-  BOOST_TEST((!tiny && tiny.error().message.find("--disk-max") != std::string::npos));
+  BOOST_TEST((!tiny && tiny.error().message.contains("--disk-max")));
 }
 
 BOOST_AUTO_TEST_SUITE_END()

@@ -38,7 +38,7 @@ struct SlowRun final : sim::NoteSink {
   }
 
   void line(Instant at, NodeId, Level, std::string_view fields) override {
-    if (fields.find("event=leader ") != std::string_view::npos) {
+    if (fields.contains("event=leader ")) {
       elections.push_back(at.time_since_epoch());
     }
   }

@@ -114,9 +114,9 @@ BOOST_AUTO_TEST_CASE(replicas_replicate_over_tls_and_serve_only_rpc_clients_that
   BOOST_REQUIRE_MESSAGE(got.answer.has_value(), got.result.why);
   BOOST_TEST(got.answer->value == "1");
   BOOST_TEST(!get_with({}, std::chrono::milliseconds{200}).answer);
-  BOOST_TEST(world.log_of(1).find("event=started") != std::string::npos);
+  BOOST_TEST(world.log_of(1).contains("event=started"));
   world.servers.clear();
-  BOOST_TEST(world.log_of(1).find(" tls=mutual ") != std::string::npos);
+  BOOST_TEST(world.log_of(1).contains(" tls=mutual "));
 }
 
 BOOST_AUTO_TEST_CASE(a_replica_with_an_unreadable_tls_file_does_not_start_and_names_the_file) {
@@ -127,7 +127,7 @@ BOOST_AUTO_TEST_CASE(a_replica_with_an_unreadable_tls_file_does_not_start_and_na
   flags.server.security.tls = certificates.signed_by("ours", "node");
   flags.server.security.tls.authority = certificates.file("nowhere.pem");
   BOOST_TEST(!world.start(1, flags));
-  BOOST_TEST(world.why.find("nowhere.pem") != std::string::npos, world.why);
+  BOOST_TEST(world.why.contains("nowhere.pem"), world.why);
 }
 
 BOOST_AUTO_TEST_SUITE_END()

@@ -95,7 +95,7 @@ struct Station {
   }
   bool said(std::string_view words) {
     const std::lock_guard lock{mutex};
-    return notes.find(words) != std::string::npos;
+    return notes.contains(words);
   }
   /// Blocks the threads that deliver messages, until release().
   void hold() {

@@ -104,15 +104,14 @@ BOOST_AUTO_TEST_CASE(a_replica_with_fixed_members_refuses_to_restart_with_other_
   ReplicaFlags other = world.flags(1);
   other.server.peers.push_back({.node = {3}, .rpc = other.server.peers.back().rpc});
   BOOST_TEST(!world.start(1, other));
-  BOOST_TEST(world.why.find("was founded with --peers of nodes 1,2, but") != std::string::npos,
-             world.why);
+  BOOST_TEST(world.why.contains("was founded with --peers of nodes 1,2, but"), world.why);
   // An earlier release may have begun the directory without --found.
   BOOST_REQUIRE(std::filesystem::remove(other.server.data + "/founded"));
   BOOST_TEST(!world.start(1, other));
-  BOOST_TEST(
-      world.why.find("was first started with --peers of nodes 1,2, and this is nodes 1,2,3: start "
-                     "it with the same nodes as the first time") != std::string::npos,
-      world.why);
+  BOOST_TEST(world.why.contains(
+                 "was first started with --peers of nodes 1,2, and this is nodes 1,2,3: start "
+                 "it with the same nodes as the first time"),
+             world.why);
   world.start(1);
 }
 
@@ -122,19 +121,18 @@ BOOST_AUTO_TEST_CASE(a_replica_is_refused_if_its_value_of_a_cluster_wide_flag_di
   ReplicaWorld world{2, primary_backup};
   world.program.choices = [] { return "--presumed abort"; };
   world.start(1);
-  BOOST_TEST(world.log_of(1).find("--presumed") == std::string::npos);
+  BOOST_TEST(!world.log_of(1).contains("--presumed"));
   world.program.choices = [] { return "--presumed commit"; };
   world.start(2);
   const std::string refusal =
       "node 2 was started with --presumed commit, node 1 with --presumed abort: give all replicas "
       "the same";
-  BOOST_REQUIRE(eventually([&] { return world.log_of(2).find(refusal) != std::string::npos; }));
+  BOOST_REQUIRE(eventually([&] { return world.log_of(2).contains(refusal); }));
   world.servers[0].reset();
   BOOST_TEST(!world.start(1, world.flags(1)));
-  BOOST_TEST(
-      world.why.find("was first started with --presumed abort, and this is --presumed "
-                     "commit: this can't change while the disk is used") != std::string::npos,
-      world.why);
+  BOOST_TEST(world.why.contains("was first started with --presumed abort, and this is --presumed "
+                                "commit: this can't change while the disk is used"),
+             world.why);
 }
 
 BOOST_AUTO_TEST_CASE(a_replica_whose_members_are_fixed_refuses_a_change_of_members_over_rpc) {
@@ -146,7 +144,7 @@ BOOST_AUTO_TEST_CASE(a_replica_whose_members_are_fixed_refuses_a_change_of_membe
       {}, std::chrono::seconds{10});
   BOOST_REQUIRE(change.answer.has_value());
   BOOST_TEST((change.answer->status == Status::bad_request));
-  BOOST_TEST(change.answer->why.find("cannot change") != std::string::npos);
+  BOOST_TEST(change.answer->why.contains("cannot change"));
   const auto list = client.call_and_wait(members_list, Nothing{}, {}, std::chrono::seconds{10});
   BOOST_REQUIRE(list.answer.has_value());
   BOOST_TEST(list.answer->members.empty());
@@ -158,7 +156,7 @@ BOOST_AUTO_TEST_CASE(a_failed_start_gives_its_reason_in_one_line) {
   ReplicaFlags flags = world.flags(2);
   flags.server.data = world.flags(1).server.data;
   BOOST_TEST(!world.start(2, flags));
-  BOOST_TEST(world.why.find("is in use by another process") != std::string::npos, world.why);
+  BOOST_TEST(world.why.contains("is in use by another process"), world.why);
   flags = world.flags(2);
   flags.server.joins = true;  // so the world founds no directory
   flags.server.rpc = world.flags(1).server.rpc;
@@ -170,7 +168,7 @@ BOOST_AUTO_TEST_CASE(a_failed_start_gives_its_reason_in_one_line) {
   flags.server.joins = true;
   flags.server.tcp.port = world.at(1).tcp().port();
   BOOST_TEST(!world.start(2, flags));
-  BOOST_TEST(world.why.find("in use") != std::string::npos, world.why);
+  BOOST_TEST(world.why.contains("in use"), world.why);
   BOOST_TEST(!std::filesystem::exists(flags.server.data));
   flags = world.flags(2);
   flags.secret_file = world.file("missing");
@@ -181,10 +179,10 @@ BOOST_AUTO_TEST_CASE(a_failed_start_gives_its_reason_in_one_line) {
   flags = world.flags(2);
   flags.server.data = world.flags(1).server.data;
   BOOST_TEST(!world.start(2, flags));
-  BOOST_TEST(world.why.find("belongs to phase=3 node=1 cluster=quintet, and this is phase=3 "
-                            "node=2 cluster=quintet") != std::string::npos,
+  BOOST_TEST(world.why.contains("belongs to phase=3 node=1 cluster=quintet, and this is phase=3 "
+                                "node=2 cluster=quintet"),
              world.why);
-  BOOST_TEST(world.log_of(2).find("error phase=3 node=2 event=not_started") != std::string::npos);
+  BOOST_TEST(world.log_of(2).contains("error phase=3 node=2 event=not_started"));
 }
 
 BOOST_AUTO_TEST_CASE(a_damaged_journal_keeps_its_replica_from_starting) {
@@ -202,7 +200,7 @@ BOOST_AUTO_TEST_CASE(a_damaged_journal_keeps_its_replica_from_starting) {
     }
   }
   BOOST_TEST(!world.start(1, world.flags(1)));
-  BOOST_TEST(world.why.find("acknowledged records may be lost") != std::string::npos, world.why);
+  BOOST_TEST(world.why.contains("acknowledged records may be lost"), world.why);
 }
 
 BOOST_AUTO_TEST_CASE(the_http_pages_show_requests_peers_protocol_gauges_and_health) {
@@ -224,15 +222,13 @@ BOOST_AUTO_TEST_CASE(the_http_pages_show_requests_peers_protocol_gauges_and_heal
        {"\nquintet_replica_requests_total 1\n",
         "\nquintet_replica_answers_total{status=\"ok\"} 1\n", "\nquintet_records_total 1\n",
         "\nquintet_peer_connected{peer=\"2\"} 1\n", "\n# TYPE quintet_places gauge\n"}) {
-    BOOST_TEST(metrics.find(line) != std::string::npos, line << " is not in\n" << metrics);
+    BOOST_TEST(metrics.contains(line), line << " is not in\n" << metrics);
   }
-  BOOST_TEST(world.get_page(1, "/status").find("\"messages_sent_total\": {\"2\": ") !=
-             std::string::npos);
+  BOOST_TEST(world.get_page(1, "/status").contains("\"messages_sent_total\": {\"2\": "));
   *serves = false;
   // The write makes the host's loop run once more, after which the host calls `serving`.
   BOOST_TEST(world.ask(1, "PUT k w") == "OK");
-  BOOST_TEST(
-      eventually([&] { return world.get_page(1, "/healthz").find(" 503 ") != std::string::npos; }));
+  BOOST_TEST(eventually([&] { return world.get_page(1, "/healthz").contains(" 503 "); }));
 }
 
 BOOST_AUTO_TEST_CASE(wrong_flags_are_refused_with_a_message_that_says_what_is_allowed) {

@@ -108,7 +108,7 @@ Descriptor open_socket(const SocketAddress& address, kv::Duration timeout) {
 void await_stop(std::uint64_t process) {
   const std::string path = "/proc/" + std::to_string(process) + "/stat";
   const auto deadline = Clock::now() + give_up_after;
-  for (std::string line; line.find(") T ") == std::string::npos; std::this_thread::sleep_for(1ms)) {
+  for (std::string line; !line.contains(") T "); std::this_thread::sleep_for(1ms)) {
     if (!std::getline(std::ifstream{path}, line) || Clock::now() > deadline) {
       give_up("process " + std::to_string(process) + " has not stopped");
     }

@@ -156,6 +156,7 @@ Histogram syncs_at_once(const std::string& directory, std::uint64_t times, std::
                         std::size_t writers) {
   std::vector<Histogram> taken(writers);
   std::vector<std::thread> threads;
+  threads.reserve(writers);
   for (std::size_t i = 0; i < writers; ++i) {
     threads.emplace_back([&, i] {
       taken[i] = syncs(directory + "/bench_floor." + std::to_string(i) + ".tmp", times, bytes);

@@ -127,7 +127,7 @@ class PeerLoad final : public Driver {
     send_all(link);
   }
 
-  void finish(ClientIndex index, const typename Calls::Answer& answer, Moment now) {
+  void finish(ClientIndex index, const Calls::Answer& answer, Moment now) {
     const Client& client = clients_[index];
     if (!answer.answered) {
       outcome().count_error(1, "the server did not do it");

@@ -73,7 +73,7 @@ bool belongs_to_the_run(const Plan& plan, const std::string& name) {
   if (has_peers(plan.phase) && name.starts_with("server-")) {
     return false;
   }
-  if (!has_peers(plan.phase) && name.find("_client.log") != std::string::npos) {
+  if (!has_peers(plan.phase) && name.contains("_client.log")) {
     return false;
   }
   return name != control_socket_name;

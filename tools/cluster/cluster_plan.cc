@@ -145,8 +145,7 @@ host::TlsFiles tls_files_of(const Plan& plan) {
 
 bool has_tls_at_tcp(const Plan& plan) {
   const std::string ports = joined(values_of(plan, "--tls-ports"), ",");
-  return !values_of(plan, "--tls-cert").empty() &&
-         (ports.empty() || ports.find("tcp") != std::string::npos);
+  return !values_of(plan, "--tls-cert").empty() && (ports.empty() || ports.contains("tcp"));
 }
 
 std::vector<std::string> arguments_of(const Plan& plan, NodeId node, const Company& company,

@@ -48,7 +48,7 @@ bool names(const json::object& page, std::string_view member, std::string_view r
     return false;
   }
   const std::string_view text = value->get_string();
-  return fmt::format(" {} ", text).find(fmt::format(" {} ", role)) != std::string::npos;
+  return fmt::format(" {} ", text).contains(fmt::format(" {} ", role));
 }
 
 }  // namespace

@@ -55,7 +55,7 @@ std::string ctl_advice_in(std::string_view clause) {
 
 /// Whether it only says who speaks: "node 1 did not start", "phase5_server", "journal".
 bool is_speaker(const Clause& clause) {
-  return clause.text.find(' ') == std::string_view::npos ||
+  return !clause.text.contains(' ') ||
          (clause.separator.empty() && clause.text.starts_with("node "));
 }
 

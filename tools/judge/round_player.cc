@@ -293,7 +293,7 @@ void RoundPlayer::on_sent(Instant now, sim::Link link, std::string_view line) {
     progress_.reached[link.from].insert(link.to);
   }
   if (link.from == stage.replicator && !is_among(stage.apart, link.to) &&
-      line.find(burst_values_[link.from]) != std::string_view::npos) {
+      line.contains(burst_values_[link.from])) {
     progress_.copies.insert(link.to);
     if (stage.stops_replicator) {
       router_.hold(link);

@@ -20,7 +20,7 @@ namespace {
 using Words = std::vector<std::string>;
 
 bool writes(const LogEntry& entry, std::string_view value) {
-  return (entry.text + ',').find(fmt::format(" = {},", value)) != std::string::npos;
+  return (entry.text + ',').contains(fmt::format(" = {},", value));
 }
 
 bool holds(const ReplicaState& state, std::string_view value) {

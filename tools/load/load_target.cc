@@ -46,7 +46,7 @@ std::string read_target(std::string_view text, Target& target) {
        at = addresses.find(again)) {
     addresses.replace(at, again.size(), ",");
   }
-  if (addresses.find("://") != std::string::npos) {
+  if (addresses.contains("://")) {
     return fmt::format("all targets of a run must have the same scheme, here {}", name);
   }
   std::vector<host::Endpoint> endpoints;

@@ -17,7 +17,9 @@ sources_of = $(filter-out %_main.cc $(left_out),$(wildcard $1/*.cc $1/*/*.cc $1/
 name_of = $(subst /,_,$1)
 objects := $(foreach folder,$(folders),$(out)/$(call name_of,$(folder)).o)
 
-compile := $(if $(shell command -v ccache),ccache) clang++-19 --target=wasm32-wasi -std=c++20 -Os -fno-exceptions -DFMT_HEADER_ONLY -DFMT_EXCEPTIONS=0 \
+# clang prefers the name wasm32-wasip1, but Debian 12 has its libraries under the old one.
+clang := clang++-22 --target=wasm32-wasi -Wno-deprecated
+compile := $(if $(shell command -v ccache),ccache) $(clang) -std=c++23 -Os -fno-exceptions -DFMT_HEADER_ONLY -DFMT_EXCEPTIONS=0 \
   -DBOOST_NO_EXCEPTIONS -DBOOST_SYSTEM_DISABLE_THREADS -Wall -Wextra -Wno-missing-field-initializers \
   -I$(out)/one_thread -I. -isystem $(out)/include
 
@@ -34,7 +36,7 @@ tools/playground/page/stories.js: $(wildcard phase?_*/lessons/*.lesson) | $(out)
 	@cmp -s $(out)/stories.js $@ || cp $(out)/stories.js $@
 
 $(out)/module.wasm: $(objects)
-	@clang++-19 --target=wasm32-wasi -mexec-model=reactor -fno-exceptions -Wl,--strip-all,--gc-sections \
+	@$(clang) -mexec-model=reactor -fno-exceptions -Wl,--strip-all,--gc-sections \
 	  -Wl,-z,stack-size=1048576 $^ -o $@
 
 # Only these of the system's headers: the others are for this machine, not for WebAssembly.

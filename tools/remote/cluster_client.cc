@@ -5,6 +5,7 @@
 #include <optional>
 #include <utility>
 
+#include "common/core/transformed.h"
 #include "common/kv/failure_reason.h"
 #include "common/os/clock.h"
 #include "common/os/process/start_failure.h"
@@ -230,10 +231,8 @@ std::vector<std::string> RpcClusterClient::given_addresses() const {
   if (options_.own_addresses) {
     return options_.own_addresses();
   }
-  std::vector<std::string> addresses;
-  for (const host::Endpoint& server : options_.access.servers) {
-    addresses.push_back(host::to_text(server));
-  }
+  auto addresses = transformed(options_.access.servers,
+                               [](const host::Endpoint& server) { return host::to_text(server); });
   addresses.insert(addresses.end(), answered_.begin(), answered_.end());
   return addresses;
 }

@@ -189,7 +189,7 @@ std::size_t work_of_order(const RawValue& left, const RawValue& right) {
       break;
     }
     work += block_bytes / string_bytes_in_work;
-    if (block.find('\0') != std::string_view::npos) {
+    if (block.contains('\0')) {
       work += work_of_a_piece * static_cast<std::size_t>(std::ranges::count(block, '\0'));
     }
   }

@@ -55,7 +55,7 @@ std::string split(std::string_view text, std::string_view& host, std::string_vie
   } else {
     host = text.substr(0, colon);
     port = text.substr(colon + 1);
-    if (port.find(':') != std::string_view::npos) {
+    if (port.contains(':')) {
       return "'" + std::string{text} + "' is ambiguous: write IPv6 as [ADDRESS]:PORT";
     }
   }
@@ -119,7 +119,7 @@ std::string to_text(const Endpoint& endpoint) {
   if (endpoint.off) {
     return "off";
   }
-  const bool brackets = endpoint.host.find(':') != std::string::npos;
+  const bool brackets = endpoint.host.contains(':');
   return (brackets ? "[" + endpoint.host + "]" : endpoint.host) + ":" +
          std::to_string(endpoint.port);
 }

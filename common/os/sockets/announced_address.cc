@@ -26,14 +26,13 @@ bool is_wildcard_host(const std::string& host) {
 
 bool may_be_in_host(char letter) {
   return (letter >= '0' && letter <= '9') || (letter >= 'a' && letter <= 'z') ||
-         (letter >= 'A' && letter <= 'Z') ||
-         std::string_view{".-_:%"}.find(letter) != std::string_view::npos;
+         (letter >= 'A' && letter <= 'Z') || std::string_view{".-_:%"}.contains(letter);
 }
 
 }  // namespace
 
 Result<Endpoint> read_announced_address(std::string_view text) {
-  const bool has_port = text.find(':') != std::string_view::npos && !text.ends_with(']');
+  const bool has_port = text.contains(':') && !text.ends_with(']');
   Endpoint endpoint;
   if (std::string why = read_endpoint(std::string{text} + (has_port ? "" : ":0"), endpoint);
       !why.empty()) {

@@ -117,8 +117,8 @@ void send_server_name(SSL* connection, std::string_view dialed) {
   if (name.ends_with('.')) {
     name.pop_back();
   }
-  const bool is_address = name.find(':') != std::string::npos ||
-                          name.find_first_not_of("0123456789.") == std::string::npos;
+  const bool is_address =
+      name.contains(':') || name.find_first_not_of("0123456789.") == std::string::npos;
   if (!is_address && name.size() <= TLSEXT_MAXLEN_host_name) {
     SSL_set_tlsext_host_name(connection, name.c_str());
   }

@@ -5,6 +5,7 @@
 
 #include "common/core/check.h"
 #include "common/core/quorum.h"
+#include "common/core/transformed.h"
 
 namespace kv {
 namespace {
@@ -592,10 +593,7 @@ DiskNote DiskIdentity::note_of(NodeId node) const {
 }
 
 std::vector<DiskNote> DiskIdentity::notes() const {
-  std::vector<DiskNote> notes;
-  for (const auto& [node, disk] : disks_) {
-    notes.push_back(note_of(node));
-  }
+  auto notes = transformed(disks_, [&](const auto& entry) { return note_of(entry.first); });
   for (const auto& [node, start] : starts_) {
     if (!disks_.contains(node)) {
       notes.push_back(note_of(node));

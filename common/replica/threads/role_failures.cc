@@ -42,7 +42,7 @@ std::optional<RoleFailures::Event> RoleFailures::next() {
   if (first == schedules_.end()) {
     return std::nullopt;
   }
-  const Event event = first->next;
+  Event event = first->next;
   plan(*first, !event.dies);
   return event;
 }

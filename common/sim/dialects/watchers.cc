@@ -154,7 +154,7 @@ void Watchers::ask(Watcher& watcher) {
 
 void Watchers::handle_changes(Watcher& watcher, const Answer& answer) {
   world_.witness(answer.text);
-  if (answer.text.starts_with("GONE") && answer.text.find("never") == std::string::npos) {
+  if (answer.text.starts_with("GONE") && !answer.text.contains("never")) {
     world_.marks.emplace("a watcher fell behind;");
     watcher.span = nullptr;
   } else if (answer.text.starts_with("ERR two-phase") && watcher.key.empty()) {

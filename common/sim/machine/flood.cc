@@ -114,7 +114,7 @@ void Flood::on_answer(const Told& told) {
   const Instant now = world_.now();
   const Reply& reply = told.reply;
   const bool is_ok = reply.status == Status::ok;
-  if (reply.why.find("majority") != std::string::npos) {
+  if (reply.why.contains("majority")) {
     return fail("overload_blames_no_majority", reply.why);
   }
   if (now < overload_begins_) {

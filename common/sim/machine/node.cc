@@ -378,7 +378,7 @@ void Node::note(Level level, std::string_view fields) {
   // A replica logs `why_contradicted` if a peer contradicts the replica's data. With a correct
   // protocol, that happens only after too many disks were lost. The simulator ends such a run
   // before the contradiction, so this log line reveals a bug.
-  if (level == Level::error && fields.find(why_contradicted) != std::string_view::npos) {
+  if (level == Level::error && fields.contains(why_contradicted)) {
     world_.fail("no_replica_is_contradicted",
                 "node " + std::to_string(self_.value) +
                     " has stopped, because a peer contradicts what it has committed");

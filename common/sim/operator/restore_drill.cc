@@ -49,10 +49,6 @@ bool needs_newest_level(const Scenario& scenario) {
   return scenario.follows_restore && scenario.has_default_timeouts;
 }
 
-bool says(const std::string& advice, std::string_view words) {
-  return advice.find(words) != std::string::npos;
-}
-
 }  // namespace
 
 ProtocolTraits traits_of_restores(const ProtocolTraits& usual) {
@@ -372,7 +368,7 @@ bool RestoreDrill::bring_into(const std::vector<NodeId>& cluster) {
     const std::string refusals =
         connections_.why_unreached(id, *leader) + connections_.why_unreached(*leader, id);
     if (seen->introduction.standing == DiskStanding::waiting ||
-        says(refusals, "--join and an empty --data")) {
+        refusals.contains("--join and an empty --data")) {
       empty(id);
       start(id);
       return true;
@@ -392,14 +388,14 @@ bool RestoreDrill::found_anew() {
     const Directory& directory = machine(id).directory;
     const bool waits = seen->introduction.standing == DiskStanding::waiting;
     const std::string mismatch = mismatch_at(id);
-    if ((waits && !directory.restored_from.empty()) || says(mismatch, restore_all_again)) {
+    if ((waits && !directory.restored_from.empty()) || mismatch.contains(restore_all_again)) {
       log_command("restores_all_again", id);
       std::ranges::for_each(all_, [this](NodeId each) { stop(each); });
       std::ranges::for_each(all_, [this](NodeId each) { restore_correctly(each); });
       return true;
     }
-    if (waits || says(mismatch, "stop " + node_text(id) + ", and restore there") ||
-        (says(mismatch, "restore the same file") && directory.restored_from != latest_backup)) {
+    if (waits || mismatch.contains("stop " + node_text(id) + ", and restore there") ||
+        (mismatch.contains("restore the same file") && directory.restored_from != latest_backup)) {
       restore_correctly(id);
       return true;
     }

@@ -13,7 +13,7 @@ namespace {
 std::size_t read_escape(std::string_view escape, std::string& text) {
   constexpr std::string_view letters = "\"\\nrt";
   constexpr std::string_view meanings = "\"\\\n\r\t";
-  if (!escape.empty() && letters.find(escape.front()) != std::string_view::npos) {
+  if (!escape.empty() && letters.contains(escape.front())) {
     text += meanings[letters.find(escape.front())];
     return 1;
   }

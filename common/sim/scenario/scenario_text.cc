@@ -111,7 +111,7 @@ std::variant<Scenario, ScenarioError> Parser::parse(std::string_view text) {
 }
 
 void Parser::parse_line(std::string_view text) {
-  const bool may_ask = text.find("ask") != std::string_view::npos;
+  const bool may_ask = text.contains("ask");
   const std::size_t bytes_max = may_ask ? asking_line_bytes_max : line_bytes_max;
   if (text.size() > bytes_max) {
     return fail("this line is too long: it may have at most " + std::to_string(bytes_max) +
@@ -243,7 +243,7 @@ Trigger Parser::parse_trigger() {
   Trigger trigger;
   do {
     std::vector<std::string>& fields = trigger.lines.emplace_back();
-    while (peek().find('=') != std::string_view::npos) {
+    while (peek().contains('=')) {
       fields.emplace_back(take("a field"));
     }
     if (fields.empty()) {

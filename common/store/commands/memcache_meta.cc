@@ -73,7 +73,7 @@ bool read(MemcacheCall& call, std::size_t first_flag, std::string_view known, Me
   meta.key_word = call[1];
   meta.flags.assign(call.words.begin() + static_cast<std::ptrdiff_t>(first_flag), call.words.end());
   for (const ByteView flag : meta.flags) {
-    if (known.find(flag.front()) == std::string_view::npos) {
+    if (!known.contains(flag.front())) {
       call.line("CLIENT_ERROR invalid flag");
       return false;
     }

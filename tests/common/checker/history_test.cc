@@ -99,7 +99,7 @@ BOOST_AUTO_TEST_CASE(an_operation_without_return_or_result_is_unknown) {
 
 BOOST_AUTO_TEST_CASE(a_get_that_has_read_a_value_needs_a_result) {
   const std::string get = R"({"op":"get","key":"k","call":3,"retrun":4,"reslt":"ok","value":)";
-  BOOST_TEST(refusal_of(get + R"("z"})").find(R"("result" is missing)") != std::string::npos);
+  BOOST_TEST(refusal_of(get + R"("z"})").contains(R"("result" is missing)"));
   std::vector<Operation> history;
   BOOST_TEST(error_text(read_history(get + "null}\n" + get + R"(""})", history)) == "");
 }

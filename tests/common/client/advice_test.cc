@@ -9,8 +9,8 @@ BOOST_AUTO_TEST_SUITE(client_advice)
 BOOST_AUTO_TEST_CASE(only_the_rpc_client_says_that_phase_1_has_no_rpc) {
   for (const auto advice : {advice_no_listener, advice_no_greeting}) {
     for (const char* const server : {"127.0.0.1:7111", "127.0.0.1:1111"}) {
-      BOOST_TEST(advice(Protocol::rpc, server).find("Phase 1 has no RPC") != std::string::npos);
-      BOOST_TEST(advice(Protocol::tcp, server).find("Phase 1") == std::string::npos);
+      BOOST_TEST(advice(Protocol::rpc, server).contains("Phase 1 has no RPC"));
+      BOOST_TEST(!advice(Protocol::tcp, server).contains("Phase 1"));
     }
   }
 }

@@ -61,7 +61,7 @@ struct FakeTerminal final : Terminal {
   void print(std::string_view text) override { printed += text; }
   std::string_view ended() const override { return end; }
 
-  bool shows(std::string_view text) const { return printed.find(text) != std::string::npos; }
+  bool shows(std::string_view text) const { return printed.contains(text); }
 
   std::deque<std::string> lines;
   std::vector<std::string> prompts;
@@ -77,8 +77,8 @@ struct FakeEvents final : EventSink {
     lines.emplace_back(fields);
   }
   std::size_t count(std::string_view text) const {
-    return static_cast<std::size_t>(std::ranges::count_if(
-        lines, [&](const std::string& line) { return line.find(text) != std::string::npos; }));
+    return static_cast<std::size_t>(
+        std::ranges::count_if(lines, [&](const std::string& line) { return line.contains(text); }));
   }
   std::function<void()> on_event = [] {};
   std::vector<Level> levels;

@@ -103,7 +103,7 @@ BOOST_FIXTURE_TEST_CASE(a_read_moves_on_and_the_client_stays_there, ServerList) 
   servers[0].to_others = says(Status::ok);
   call(Verb::get);
   BOOST_TEST(servers[1].operations == 2);
-  BOOST_TEST(told.find("answered a PING") != std::string::npos);  // so it is not paused
+  BOOST_TEST(told.contains("answered a PING"));  // so it is not paused
 }
 
 BOOST_FIXTURE_TEST_CASE(a_replica_that_cannot_serve_is_left, ServerList) {

@@ -86,7 +86,7 @@ BOOST_AUTO_TEST_CASE(a_faulty_line_gets_its_cause) {
 BOOST_AUTO_TEST_CASE(not_each_line_with_punctuation_resembles_a_scripts_line) {
   const auto resembles = [](std::string_view line) {
     const Result<> checked = check_plain_line(line, {.verb = Verb::put, .key = "k"});
-    return !checked && checked.error().message.find("drop the blank") != std::string::npos;
+    return !checked && checked.error().message.contains("drop the blank");
   };
   for (const char* line :
        {"PUT (k, v)", "PUT\t(k, v)", "PUT (my key, v)", "GET (k)", "PUT , k, v"}) {

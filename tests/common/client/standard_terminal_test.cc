@@ -99,7 +99,7 @@ class Pty {
       std::string shown;
       for (const Turn& turn : turns) {
         char byte = 0;
-        while (shown.find(turn.prompt) == std::string::npos && read(person_, &byte, 1) == 1) {
+        while (!shown.contains(turn.prompt) && read(person_, &byte, 1) == 1) {
           shown += byte;
         }
         await_listener();

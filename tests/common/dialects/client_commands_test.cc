@@ -17,7 +17,7 @@ struct World {
   }
 
   bool other_has(const std::string& fields) {
-    return asker.ask("CLIENT LIST ID 2\n").find(" " + fields + " ") != std::string::npos;
+    return asker.ask("CLIENT LIST ID 2\n").contains(" " + fields + " ");
   }
 
   Instant now{};
@@ -55,9 +55,9 @@ BOOST_AUTO_TEST_CASE(age_counts_from_the_connection_and_idle_from_the_last_input
 BOOST_AUTO_TEST_CASE(the_list_has_the_oldest_client_first_and_takes_filters) {
   World world;
   const std::string all = world.asker.ask("CLIENT LIST TYPE normal\n");
-  BOOST_REQUIRE(all.find("\nid=2 ") != std::string::npos);
+  BOOST_REQUIRE(all.contains("\nid=2 "));
   BOOST_TEST(all.find("\nid=1 ") < all.find("\nid=2 "));
-  BOOST_TEST(world.asker.ask("CLIENT LIST ID 2 7\n").find("\nid=1 ") == std::string::npos);
+  BOOST_TEST(!world.asker.ask("CLIENT LIST ID 2 7\n").contains("\nid=1 "));
   BOOST_TEST(world.asker.ask("CLIENT LIST TYPE pubsub\n") == "$0\r\n\r\n");
 }
 

@@ -73,8 +73,8 @@ BOOST_AUTO_TEST_CASE(each_command_has_a_summary_and_a_group) {
   RespTalk talk{store, server};
   for (const CommandInfo& command : all_commands()) {
     const std::string docs = talk.ask("COMMAND DOCS " + std::string{command.name} + "\n");
-    BOOST_TEST(docs.find("summary") != std::string::npos, command.name);
-    BOOST_TEST(docs.find("$0\r\n") == std::string::npos, command.name);
+    BOOST_TEST(docs.contains("summary"), command.name);
+    BOOST_TEST(!docs.contains("$0\r\n"), command.name);
   }
   BOOST_TEST(talk.ask("COMMAND DOCS lpush\n") == "*0\r\n");
 }

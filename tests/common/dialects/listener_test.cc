@@ -123,7 +123,7 @@ BOOST_AUTO_TEST_CASE(a_long_backlog_comes_before_the_answer_although_more_keeps_
     replica.apply("c", message);
   }
   std::string output = replica.send("PUNSUBSCRIBE\r\n");
-  for (int turn = 0; turn < 100 && output.find("punsubscribe") == std::string::npos; ++turn) {
+  for (int turn = 0; turn < 100 && !output.contains("punsubscribe"); ++turn) {
     replica.apply("c", std::string(100'000, 'x'));
     output += replica.reads.empty() ? replica.acknowledge() : replica.answer_read();
   }

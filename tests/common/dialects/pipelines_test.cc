@@ -115,7 +115,7 @@ BOOST_AUTO_TEST_CASE(a_pipeline_shares_its_round_trips) {
       pipeline += numbered(requests, i);
     }
     BOOST_TEST_CONTEXT(requests) {
-      BOOST_TEST(world.talk.ask(pipeline).find('-') == std::string::npos);
+      BOOST_TEST(!world.talk.ask(pipeline).contains('-'));
       BOOST_TEST(world.store.answered == trips);
     }
   }

@@ -257,8 +257,8 @@ BOOST_AUTO_TEST_CASE(walks_give_all_keys) {
     BOOST_TEST(world.talk.ask("RANDOMKEY\n").starts_with("$"));
     BOOST_TEST(world.talk.ask("SCAN x\n") == "-ERR invalid cursor\r\n");
     BOOST_TEST(world.talk.ask("SCAN 0 COUNT 0\n") == "-ERR syntax error\r\n");
-    BOOST_TEST(world.talk.ask("SCAN 0 COUNT 5\n").find("*5\r\n") != std::string::npos);
-    BOOST_TEST(world.talk.ask("SCAN 0 MATCH x*\n").find("*0\r\n") != std::string::npos);
+    BOOST_TEST(world.talk.ask("SCAN 0 COUNT 5\n").contains("*5\r\n"));
+    BOOST_TEST(world.talk.ask("SCAN 0 MATCH x*\n").contains("*0\r\n"));
     BOOST_TEST(world.talk.ask("FLUSHDB\n") == "+OK\r\n");
     BOOST_TEST(world.store.store.size() == 0U);
     BOOST_TEST(world.talk.ask("RANDOMKEY\n") == "$-1\r\n");
@@ -335,7 +335,7 @@ BOOST_AUTO_TEST_CASE(a_flush_of_an_empty_database_makes_no_room) {
   world.talk.ask("SET a 1\n");
   world.store.store.set_memory_max(1);
   const std::string flush_and_set = "MULTI\nFLUSHDB\nSET b 1\nEXEC\n";
-  BOOST_TEST(world.talk.ask("SELECT 1\n" + flush_and_set).find("-OOM") != std::string::npos);
+  BOOST_TEST(world.talk.ask("SELECT 1\n" + flush_and_set).contains("-OOM"));
   BOOST_TEST(world.talk.ask("SELECT 0\n" + flush_and_set).ends_with("*2\r\n+OK\r\n+OK\r\n"));
 }
 
@@ -453,7 +453,7 @@ BOOST_AUTO_TEST_CASE(clients_greet_and_are_greeted) {
   BOOST_TEST(world.talk.ask("CLIENT SETNAME me\nCLIENT GETNAME\n") == "+OK\r\n$2\r\nme\r\n");
   BOOST_TEST(world.talk.ask("SELECT 15\nSELECT 16\n") ==
              "+OK\r\n-ERR DB index is out of range\r\n");
-  BOOST_TEST(world.talk.ask("INFO\n").find("redis_version:7.0.15\r\n") != std::string::npos);
+  BOOST_TEST(world.talk.ask("INFO\n").contains("redis_version:7.0.15\r\n"));
   BOOST_TEST(world.talk.ask("QUIT\nPING\n") == "+OK\r\n");
   BOOST_TEST((world.talk.state == Conversation::State::finished));
 }

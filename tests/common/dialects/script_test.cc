@@ -34,8 +34,7 @@ struct World {
 void is_stopped(const std::string& script, const char* words) {
   World world;
   const std::string answer = world.eval("redis.call('set', 'a', 1) " + script).substr(0, 200);
-  BOOST_TEST((answer.starts_with("-ERR ") && answer.find(words) != std::string::npos),
-             script << ": " << answer);
+  BOOST_TEST((answer.starts_with("-ERR ") && answer.contains(words)), script << ": " << answer);
   BOOST_TEST(world.store.store.size() == 0U, script);
   BOOST_TEST(world.eval("return 1") == ":1\r\n");
 }
@@ -97,7 +96,7 @@ BOOST_AUTO_TEST_CASE(errors_are_told) {
   World world;
   BOOST_TEST(world.eval("return redis.call('incr')").starts_with("-ERR Wrong number of args"));
   BOOST_TEST(world.eval("return redis.pcall('incr')").starts_with("-ERR Wrong number"));
-  BOOST_TEST(world.eval("return redis.call('auth', 'x')").find("not allowed") != std::string::npos);
+  BOOST_TEST(world.eval("return redis.call('auth', 'x')").contains("not allowed"));
   BOOST_TEST(world.eval("error('oh')").starts_with("-ERR "));
   BOOST_TEST(world.eval("not lua").starts_with("-ERR "));
   BOOST_TEST(world.eval("return 1", "2 a") ==
@@ -136,7 +135,7 @@ BOOST_AUTO_TEST_CASE(each_run_of_a_transaction_finds_the_same_scripts) {
   World world{true};
   const std::string by_name = "EVALSHA " + sha1_of("return 1") + " 0\n";
   BOOST_TEST(world.talk.ask("MULTI\n" + by_name + "SCRIPT LOAD 'return 1'\nGET a\nEXEC\n")
-                 .find("-NOSCRIPT") != std::string::npos);
+                 .contains("-NOSCRIPT"));
   BOOST_TEST(world.talk.ask("MULTI\n" + by_name + "SCRIPT FLUSH\nGET a\nEXEC\n")
                  .ends_with("*3\r\n:1\r\n+OK\r\n$-1\r\n"));
   BOOST_TEST(world.talk.ask(by_name).starts_with("-NOSCRIPT"));
@@ -205,7 +204,7 @@ BOOST_AUTO_TEST_CASE(a_script_that_needs_too_much_memory_writes_nothing, *needs_
 BOOST_AUTO_TEST_CASE(nothing_in_a_script_overflows_the_stack, *needs_lua_libraries()) {
   is_stopped("string.find(string.rep('x', 4e5), string.rep('.?', 4e5))", "a pattern has at most");
   World world;
-  BOOST_TEST(world.eval("local t = {} t[1] = t return t").find("stack limit") != std::string::npos);
+  BOOST_TEST(world.eval("local t = {} t[1] = t return t").contains("stack limit"));
   for (const char* const script :
        {"unpack({}, -2, 2^31 - 1)", "cmsgpack.unpack(string.rep(string.char(0x91), 1e5))",
         "cjson.decode_max_depth(1e9) cjson.decode(string.rep('[', 1e5))",

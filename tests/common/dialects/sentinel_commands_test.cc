@@ -17,9 +17,7 @@ struct SentinelWorld {
     Talk<RespConversation> talk{store, server, Client{.id = 1, .reached = reached}};
     return talk.ask(lines + "\r\n");
   }
-  bool says(const std::string& lines, const std::string& part) {
-    return ask(lines).find(part) != std::string::npos;
-  }
+  bool says(const std::string& lines, const std::string& part) { return ask(lines).contains(part); }
   std::string named() { return ask("SENTINEL GET-MASTER-ADDR-BY-NAME quintet"); }
 
   WorldStore store{true};

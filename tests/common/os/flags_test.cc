@@ -182,7 +182,7 @@ BOOST_AUTO_TEST_CASE(a_flag_without_its_value_is_refused) {
   Program program;
   const Outcome outcome = program.run({"--tcp"});
   BOOST_TEST(outcome.exit_code.value_or(-1) == 2);
-  BOOST_TEST(outcome.error.find("--tcp") != std::string::npos, outcome.error);
+  BOOST_TEST(outcome.error.contains("--tcp"), outcome.error);
   BOOST_TEST(std::ranges::count(outcome.error, '\n') == 1);
 }
 
@@ -213,7 +213,7 @@ BOOST_AUTO_TEST_CASE(a_value_with_line_ends_still_makes_one_line) {
   Program program;
   const Outcome outcome = program.run({"--log-level", "a\nb\x1b"});
   BOOST_TEST(std::ranges::count(outcome.error, '\n') == 1);
-  BOOST_TEST(outcome.error.find('\x1b') == std::string::npos);
+  BOOST_TEST(!outcome.error.contains('\x1b'));
 }
 
 BOOST_AUTO_TEST_CASE(help_lists_each_flag_with_its_default_and_exits_0) {
@@ -223,7 +223,7 @@ BOOST_AUTO_TEST_CASE(help_lists_each_flag_with_its_default_and_exits_0) {
   BOOST_TEST(outcome.error.empty());
   for (const char* text : {"--tcp", "[HOST:]PORT", "127.0.0.1:1111", "2s", "64MiB", "HOST", "PORT",
                            "always|never", "--legacy", "--version"}) {
-    BOOST_TEST(outcome.output.find(text) != std::string::npos, text);
+    BOOST_TEST(outcome.output.contains(text), text);
   }
 }
 
@@ -373,8 +373,8 @@ BOOST_AUTO_TEST_CASE(help_lists_the_roles_of_this_server_and_no_others) {
   ServerFlags server;
   add_server_flags(flags, Phase::paxos, server, {"proposer", "acceptor"});
   const std::string help = parse(flags, {"--help"}).output;
-  BOOST_TEST(help.find("proposer, acceptor, all") != std::string::npos, help);
-  BOOST_TEST(help.find("coordinator") == std::string::npos, help);
+  BOOST_TEST(help.contains("proposer, acceptor, all"), help);
+  BOOST_TEST(!help.contains("coordinator"), help);
 }
 
 BOOST_AUTO_TEST_CASE(a_replica_that_its_peers_do_not_name_is_refused) {

@@ -128,8 +128,7 @@ BOOST_AUTO_TEST_CASE(a_log_that_cannot_be_opened_anew_goes_on_in_the_old_file) {
     log->close();
   }
   BOOST_TEST(lines_of(folder.file("a.log.1")).at(0).ends_with("event=after"));
-  BOOST_TEST(lines_of(folder.file("errors")).at(0).find("continuing in the old file") !=
-             std::string::npos);
+  BOOST_TEST(lines_of(folder.file("errors")).at(0).contains("continuing in the old file"));
 }
 
 BOOST_AUTO_TEST_CASE(a_line_written_in_place_is_as_any_other_however_long) {
@@ -227,10 +226,10 @@ BOOST_AUTO_TEST_CASE(the_folders_on_the_way_are_made_and_an_old_log_is_appended_
 BOOST_AUTO_TEST_CASE(a_log_that_cannot_be_opened_is_refused_with_the_reason) {
   const Folder folder;
   std::string why = error_text(Log::open({.path = folder.path.string()}));
-  BOOST_TEST(why.find("Is a directory") != std::string::npos, why);
+  BOOST_TEST(why.contains("Is a directory"), why);
   std::ofstream{folder.file("file")} << "x";
   why = error_text(Log::open({.path = folder.file("file/a.log")}));
-  BOOST_TEST(why.find(folder.file("file")) != std::string::npos, why);
+  BOOST_TEST(why.contains(folder.file("file")), why);
   BOOST_TEST_REQUIRE(mkfifo(folder.file("pipe").c_str(), 0600) == 0);
   BOOST_TEST(!Log::open({.path = folder.file("pipe")}), "a pipe without a reader");
 }
@@ -396,8 +395,8 @@ BOOST_AUTO_TEST_CASE(a_pipe_that_nobody_reads_does_not_hold_up_the_end) {
   ::close(reader);
   const auto lines = lines_of(folder.file("errors"));
   BOOST_TEST_REQUIRE(lines.size() == 2U);
-  BOOST_TEST(lines[0].find("no program reads it") != std::string::npos);
-  BOOST_TEST(lines[1].find("lines are missing at the end") != std::string::npos);
+  BOOST_TEST(lines[0].contains("no program reads it"));
+  BOOST_TEST(lines[1].contains("lines are missing at the end"));
 }
 
 BOOST_AUTO_TEST_SUITE_END()

@@ -146,10 +146,10 @@ BOOST_AUTO_TEST_CASE(either_side_refuses_a_certificate_of_another_authority) {
   stranger.authority = ours;  // it would trust us
   Pair asked{stranger, good};
   BOOST_TEST(!asked.carry(1000));
-  BOOST_TEST(asked.server.why().find("verify failed") != std::string::npos, asked.server.why());
+  BOOST_TEST(asked.server.why().contains("verify failed"), asked.server.why());
   Pair asking{good, stranger};
   BOOST_TEST(!asking.carry(1000));
-  BOOST_TEST(asking.client.why().find("verify failed") != std::string::npos, asking.client.why());
+  BOOST_TEST(asking.client.why().contains("verify failed"), asking.client.why());
 }
 
 BOOST_AUTO_TEST_CASE(a_peer_is_spoken_to_only_under_the_name_that_was_asked_for) {
@@ -163,8 +163,7 @@ BOOST_AUTO_TEST_CASE(a_peer_is_spoken_to_only_under_the_name_that_was_asked_for)
   client.name = "other.example";
   Pair wrong{client, server};
   BOOST_TEST(!wrong.carry(1000));
-  BOOST_TEST(wrong.client.why().find("verify failed: hostname mismatch") != std::string::npos,
-             wrong.client.why());
+  BOOST_TEST(wrong.client.why().contains("verify failed: hostname mismatch"), wrong.client.why());
 }
 
 BOOST_AUTO_TEST_CASE(a_small_message_does_not_touch_the_memory_that_a_large_one_used) {

@@ -24,7 +24,7 @@ namespace {
 
 std::vector<std::string> names_with(MemoryDisk& disk, const std::string& prefix) {
   std::vector<std::string> names;
-  disk.list("d", names);
+  BOOST_REQUIRE(!disk.list("d", names));
   std::erase_if(names, [&](const auto& name) { return !name.starts_with(prefix); });
   return names;
 }
@@ -172,11 +172,11 @@ BOOST_AUTO_TEST_CASE(a_replica_that_has_snapshots_but_no_journal_refuses_to_star
   const auto snapshots = names_with(disk, "snapshot-");
   BOOST_REQUIRE(snapshots.size() == 2U);
   for (const std::string& name : names_with(disk, "segment-")) {
-    disk.remove("d/" + name);
+    BOOST_REQUIRE(!disk.remove("d/" + name));
   }
   Running again{disk};
   BOOST_TEST(!again.start());
-  BOOST_TEST(again.why.find("the journal's files (segment-…) are gone") != std::string::npos);
+  BOOST_TEST(again.why.contains("the journal's files (segment-…) are gone"));
   BOOST_TEST(names_with(disk, "snapshot-") == snapshots);
 }
 
@@ -386,7 +386,7 @@ BOOST_AUTO_TEST_CASE(a_replica_recovers_from_one_damaged_snapshot_but_refuses_to
   damage(names[0]);
   Running refused{disk};
   BOOST_TEST(!refused.start());
-  BOOST_TEST(refused.why.find("is needed from record 0 on") != std::string::npos);
+  BOOST_TEST(refused.why.contains("is needed from record 0 on"));
 }
 
 BOOST_AUTO_TEST_CASE(after_a_disk_sync_has_failed_no_request_succeeds) {
@@ -559,7 +559,7 @@ BOOST_AUTO_TEST_CASE(a_replica_that_defers_a_snapshot_is_asked_again_and_the_del
   running.log->close();
   std::ifstream file{path};
   const std::string log{std::istreambuf_iterator<char>{file}, {}};
-  BOOST_TEST(log.find("warn event=snapshot_late bytes=4096") != std::string::npos, log);
+  BOOST_TEST(log.contains("warn event=snapshot_late bytes=4096"), log);
   std::filesystem::remove(path);
 }
 
@@ -595,9 +595,9 @@ BOOST_AUTO_TEST_CASE(a_stopping_host_logs_its_totals_of_requests_messages_record
   running.log->close();
   std::ifstream file{path};
   const std::string log{std::istreambuf_iterator<char>{file}, {}};
-  BOOST_TEST(log.find("event=totals requests=1 answers=1 conflict=1 refused=0 messages_sent=1 "
-                      "messages_received=0 bytes_sent=4 bytes_received=0 records=1 "
-                      "record_bytes=6 syncs=1") != std::string::npos,
+  BOOST_TEST(log.contains("event=totals requests=1 answers=1 conflict=1 refused=0 messages_sent=1 "
+                          "messages_received=0 bytes_sent=4 bytes_received=0 records=1 "
+                          "record_bytes=6 syncs=1"),
              log);
   const std::string msg = log.substr(log.find("event=send msg=") + 15);
   BOOST_TEST(msg.find(" to=2 bytes=4\n") < 24U, log);

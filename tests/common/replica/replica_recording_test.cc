@@ -123,7 +123,7 @@ BOOST_AUTO_TEST_CASE(every_recorded_run_of_a_raft_replica_replays_with_the_same_
 BOOST_AUTO_TEST_CASE(replaying_a_recording_with_a_different_seed_reports_that_the_effects_differ) {
   const Recorded boot = run(raft, "").at(0);
   const ReplayOutcome outcome = replay_of(boot, raft, /*other_seed=*/1);
-  BOOST_TEST(outcome.divergence.find("has different effects") != std::string::npos);
+  BOOST_TEST(outcome.divergence.contains("has different effects"));
 }
 
 BOOST_AUTO_TEST_CASE(a_replay_still_makes_the_call_during_which_the_recording_was_cut_off) {

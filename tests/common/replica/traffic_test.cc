@@ -115,7 +115,7 @@ BOOST_AUTO_TEST_CASE(random_bytes_from_a_peer_are_logged_as_one_line_with_a_mess
     }
     for (const auto& replica : replicas) {
       const std::string line = receive_line(replica.get(), 1, near_peer, message);
-      if (line.find(" name=") == std::string::npos || line.find('\n') != std::string::npos ||
+      if (!line.contains(" name=") || line.contains('\n') ||
           label_of(replica.get(), message).name == MessageLabel{}.name) {
         BOOST_ERROR(line);
       }

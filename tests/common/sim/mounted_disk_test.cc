@@ -275,7 +275,7 @@ BOOST_AUTO_TEST_CASE(recovery_uses_the_previous_snapshot_if_the_newest_one_is_da
   machine.start();
   BOOST_TEST((machine.chunks == std::vector<Bytes>{"20"}));
   BOOST_TEST(machine.records.size() == 10U);
-  BOOST_TEST(machine.damage.find("has a header that does not match") != std::string::npos);
+  BOOST_TEST(machine.damage.contains("has a header that does not match"));
 }
 
 // The snapshots have made an old segment unnecessary, so the journal could expect free space soon.

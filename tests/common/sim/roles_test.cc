@@ -39,8 +39,8 @@ BOOST_AUTO_TEST_CASE(a_killed_role_restarts_without_losing_any_acknowledged_writ
     OneRoleProtocol protocol;
     struct Count final : sim::NoteSink {
       void line(Instant, NodeId, Level, std::string_view fields) override {
-        deaths += fields.find("event=role_died") != std::string_view::npos ? 1 : 0;
-        restarts += fields.find("event=role_born") != std::string_view::npos ? 1 : 0;
+        deaths += fields.contains("event=role_died") ? 1 : 0;
+        restarts += fields.contains("event=role_born") ? 1 : 0;
       }
       int deaths = 0;
       int restarts = 0;

@@ -105,7 +105,7 @@ Ran run(Flaw flaw, sim::RunnerOptions options) {
   BOOST_REQUIRE(options.out != nullptr);
   const int exit_code = sim::run_simulations(
       traits, [flaw] { return std::make_unique<FlawedProtocol>(flaw); }, options);
-  std::rewind(options.out);
+  BOOST_REQUIRE(std::fseek(options.out, 0, SEEK_SET) == 0);
   std::string said;
   for (int byte = std::fgetc(options.out); byte != EOF; byte = std::fgetc(options.out)) {
     said += static_cast<char>(byte);
@@ -124,7 +124,7 @@ void a_flaw_is_found_and_shrunk(Flaw flaw, std::string_view invariant) {
   BOOST_REQUIRE(found.exit_code == sim::exit_broken);
   for (const std::string_view words : {invariant, std::string_view{" s, after "},
                                        std::string_view{"repeat: flawed_sim --seed "}}) {
-    BOOST_TEST(found.said.find(words) != std::string::npos, found.said);
+    BOOST_TEST(found.said.contains(words), found.said);
   }
   BOOST_REQUIRE(!fs::is_empty(folder.path));
   const fs::path file = fs::directory_iterator {
@@ -190,7 +190,7 @@ BOOST_AUTO_TEST_CASE(a_scenario_file_may_be_plain_text_windows_text_or_utf16) {
   for (const std::string& saved : {text, windows, utf16}) {
     std::ofstream{options.scenario, std::ios::binary} << saved;
     const Ran ran = run(Flaw::none, options);
-    BOOST_TEST(ran.said.find(" crashes=1 ") != std::string::npos, ran.said);
+    BOOST_TEST(ran.said.contains(" crashes=1 "), ran.said);
   }
 }
 
@@ -201,7 +201,7 @@ BOOST_AUTO_TEST_CASE(a_run_without_faults_plays_all_operations) {
   std::ofstream{options.scenario} << "load clients=1 operations=400 keys=1\nexpect linearizable\n";
   const Ran ran = run(Flaw::none, options);
   // The load has 400 operations, and one final read follows.
-  BOOST_TEST(ran.said.find(" operations=401 ") != std::string::npos, ran.said);
+  BOOST_TEST(ran.said.contains(" operations=401 "), ran.said);
 }
 
 BOOST_AUTO_TEST_CASE(the_summary_lists_skipped_faults_and_operations_as_not_covered) {
@@ -210,10 +210,9 @@ BOOST_AUTO_TEST_CASE(the_summary_lists_skipped_faults_and_operations_as_not_cove
   options.scenario = folder.path / "skipped.scn";
   std::ofstream{options.scenario} << "at 5ms crash coordinator\nat 6ms crash 1\n";
   const Ran ran = run(Flaw::none, options);
-  BOOST_TEST(ran.said.find("not covered: faults skipped, because no node had the role") !=
-                 std::string::npos,
+  BOOST_TEST(ran.said.contains("not covered: faults skipped, because no node had the role"),
              ran.said);
-  BOOST_TEST(ran.said.find("not covered: operations not played") != std::string::npos, ran.said);
+  BOOST_TEST(ran.said.contains("not covered: operations not played"), ran.said);
 }
 
 BOOST_AUTO_TEST_CASE(the_summary_counts_faults_and_operations_cut_off_by_the_end_time) {
@@ -222,10 +221,8 @@ BOOST_AUTO_TEST_CASE(the_summary_counts_faults_and_operations_cut_off_by_the_end
   options.scenario = folder.path / "short.scn";
   std::ofstream{options.scenario} << "load operations=400\nat 50ms crash 1\nend 1us\n";
   const Ran ran = run(Flaw::none, options);
-  BOOST_TEST(ran.said.find("or the run ended before their time: 1\n") != std::string::npos,
-             ran.said);
-  BOOST_TEST(ran.said.find("or the run ended before their time: 400\n") != std::string::npos,
-             ran.said);
+  BOOST_TEST(ran.said.contains("or the run ended before their time: 1\n"), ran.said);
+  BOOST_TEST(ran.said.contains("or the run ended before their time: 400\n"), ran.said);
 }
 
 // The runner must not report an unwritable log as a failure of the protocol.
@@ -236,7 +233,7 @@ BOOST_AUTO_TEST_CASE(an_unwritable_log_is_a_usage_error) {
   options.log = folder.path / "file";
   const Ran nowhere = run(Flaw::none, options);
   BOOST_TEST(nowhere.exit_code == sim::exit_wrong_use);
-  BOOST_TEST(nowhere.said.find("broken") == std::string::npos);
+  BOOST_TEST(!nowhere.said.contains("broken"));
 
   options.log = folder.path / "full";
   fs::create_directories(folder.path / "full");
@@ -251,9 +248,8 @@ BOOST_AUTO_TEST_CASE(a_run_writes_logs_in_the_real_format_with_virtual_time) {
   BOOST_REQUIRE(run(Flaw::none, options).exit_code == sim::exit_all_hold);
   const std::string node = text_of(folder.path / "logs/node-1.log");
   BOOST_TEST(node.find("2000-01-01T00:00:00.000000Z info phase=0 node=1 event=start") == 0);
-  BOOST_TEST(node.find("info phase=0 node=1 event=request op=c0.1 ") != std::string::npos);
-  BOOST_TEST(text_of(folder.path / "logs/clients.log").find("event=answered op=c0.1") !=
-             std::string::npos);
+  BOOST_TEST(node.contains("info phase=0 node=1 event=request op=c0.1 "));
+  BOOST_TEST(text_of(folder.path / "logs/clients.log").contains("event=answered op=c0.1"));
   std::vector<sim::Operation> history;
   BOOST_TEST(error_text(sim::read_history(text_of(folder.path / "logs/history.jsonl"), history)) ==
              "");

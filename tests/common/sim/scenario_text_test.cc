@@ -89,7 +89,7 @@ BOOST_AUTO_TEST_CASE(a_line_that_would_replace_an_earlier_one_is_refused) {
     const std::string first = "nodes 3\n" + line;
     const ScenarioError error = bad(first + line);
     BOOST_TEST(error.line == 3, line);
-    BOOST_TEST(error.why.find("appears twice") != std::string::npos, error.why);
+    BOOST_TEST(error.why.contains("appears twice"), error.why);
   }
 }
 

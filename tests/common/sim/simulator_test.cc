@@ -26,7 +26,7 @@ struct Notes final : sim::NoteSink {
     sim::append_virtual_time(text, at);
     text.append(name_of(level)).append(std::to_string(node.value)).append(fields).append("\n");
   }
-  bool contain(std::string_view words) const { return text.find(words) != std::string::npos; }
+  bool contain(std::string_view words) const { return text.contains(words); }
   std::string text;
 };
 

@@ -162,7 +162,7 @@ struct Host final : host::HostDriver, storage::DiskDriver {
     limit(bytes, true);
     capped.set_bytes_max(bytes);
   }
-  bool logged(const char* text) const { return log.find(text) != std::string::npos; }
+  bool logged(const char* text) const { return log.contains(text); }
 
   std::optional<host::SnapshotRule> rule;
   Random random{1};

@@ -38,7 +38,7 @@ struct LimitedDisk {
 Instant time_of(std::string_view words, const std::string& text) {
   struct Search final : NoteSink {
     void line(Instant at, NodeId /*node*/, Level /*level*/, std::string_view fields) override {
-      found = found == never && fields.find(wanted) != std::string_view::npos ? at : found;
+      found = found == never && fields.contains(wanted) ? at : found;
     }
     std::string_view wanted;
     Instant found = never;

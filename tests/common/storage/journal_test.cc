@@ -22,7 +22,7 @@ constexpr std::ptrdiff_t unit = wire::journal_unit_bytes;
 
 std::vector<std::string> segments_of(MemoryDisk& disk) {
   std::vector<std::string> names;
-  disk.list("d", names);
+  BOOST_REQUIRE(!disk.list("d", names));
   std::erase_if(names, [](const auto& name) { return !name.starts_with("segment-"); });
   return names;
 }
@@ -153,8 +153,8 @@ BOOST_AUTO_TEST_CASE(a_flipped_bit_in_any_segment_is_refused_and_the_line_says_w
     disk.set_content("d/" + name, bad);
     Opened again;
     BOOST_TEST(!again.open(disk));
-    BOOST_TEST(again.why.find(name + " at offset 4608 ") != std::string::npos);
-    BOOST_TEST(again.why.find("join again as a new member") != std::string::npos);
+    BOOST_TEST(again.why.contains(name + " at offset 4608 "));
+    BOOST_TEST(again.why.contains("join again as a new member"));
     disk.set_content("d/" + name, good);
   }
 }
@@ -170,10 +170,10 @@ BOOST_AUTO_TEST_CASE(a_segment_that_is_missing_or_short_is_refused) {
   const Bytes second = disk.content("d/" + names[1]);
   disk.set_content("d/" + names[1], second.substr(0, second.size() - 1));
   BOOST_TEST(!Opened{}.open(disk));
-  disk.remove("d/" + names[1]);
+  BOOST_REQUIRE(!disk.remove("d/" + names[1]));
   Opened gap;
   BOOST_TEST(!gap.open(disk));
-  BOOST_TEST(gap.why.find("does not follow the segment before it") != std::string::npos);
+  BOOST_TEST(gap.why.contains("does not follow the segment before it"));
 }
 
 BOOST_AUTO_TEST_CASE(files_that_only_begin_like_those_of_a_journal_are_left_alone) {
@@ -183,7 +183,7 @@ BOOST_AUTO_TEST_CASE(files_that_only_begin_like_those_of_a_journal_are_left_alon
   }
   BOOST_TEST(error_text(Journal::open(disk, {.directory = "d", .companions = {"owner"}})) == "");
   std::vector<std::string> names;
-  disk.list("d", names);
+  BOOST_REQUIRE(!disk.list("d", names));
   BOOST_TEST(std::ranges::count(names, "spare-parts.csv") == 1);
 }
 
@@ -193,10 +193,10 @@ BOOST_AUTO_TEST_CASE(a_directory_that_has_lost_its_journal_is_refused_and_left_a
     disk.set_content(std::string{"d/"} + companion, "…");
     const std::string why =
         error_text(Journal::open(disk, {.directory = "d", .companions = {"snapshot-", "owner"}}));
-    BOOST_TEST(why.find(companion) != std::string::npos);
-    BOOST_TEST(why.find("put them back") != std::string::npos);
+    BOOST_TEST(why.contains(companion));
+    BOOST_TEST(why.contains("put them back"));
     std::vector<std::string> names;
-    disk.list("d", names);
+    BOOST_REQUIRE(!disk.list("d", names));
     BOOST_TEST(names == std::vector<std::string>{companion});
   }
 }
@@ -209,10 +209,10 @@ BOOST_AUTO_TEST_CASE(a_newest_segment_that_is_missing_is_noticed) {
     opened.append_durably(numbered(0, 40, 900));
   }
   const std::string name = segments_of(disk).back();
-  disk.remove("d/" + name);
+  BOOST_REQUIRE(!disk.remove("d/" + name));
   Opened again;
   BOOST_TEST(!again.open(disk));
-  BOOST_TEST(again.why.find("those after it are gone") != std::string::npos);
+  BOOST_TEST(again.why.contains("those after it are gone"));
 }
 
 BOOST_AUTO_TEST_CASE(a_segment_of_another_journal_is_refused) {
@@ -284,7 +284,7 @@ BOOST_AUTO_TEST_CASE(truncation_frees_whole_segments_and_keeps_every_record_from
   }
   Opened from_start;
   BOOST_TEST(!from_start.open(disk, 0));
-  BOOST_TEST(from_start.why.find("is needed from record 0 on") != std::string::npos);
+  BOOST_TEST(from_start.why.contains("is needed from record 0 on"));
   from_start.journal.reset();
   Opened again;
   BOOST_REQUIRE(again.open(disk, 31));
@@ -386,7 +386,7 @@ BOOST_AUTO_TEST_CASE(two_cannot_have_one_directory) {
   BOOST_REQUIRE(first.open(disk, 0, 16 * 1024, directory.path + "/a/b"));
   Opened second;
   BOOST_TEST(!second.open(disk, 0, 16 * 1024, directory.path + "/a/b"));
-  BOOST_TEST(second.why.find("in use by another process") != std::string::npos);
+  BOOST_TEST(second.why.contains("in use by another process"));
 }
 
 BOOST_AUTO_TEST_CASE(the_systems_disk_keeps_records_too) {
@@ -413,11 +413,11 @@ BOOST_AUTO_TEST_CASE(a_journal_that_ends_before_its_snapshot_is_refused) {
   }
   Opened late;
   BOOST_TEST(!late.open(disk, 6));
-  BOOST_TEST(late.why.find("before the snapshot at record 6") != std::string::npos);
+  BOOST_TEST(late.why.contains("before the snapshot at record 6"));
   MemoryDisk empty;
   Opened gone;
   BOOST_TEST(!gone.open(empty, 6));
-  BOOST_TEST(gone.why.find("ends at record 0, before the snapshot") != std::string::npos);
+  BOOST_TEST(gone.why.contains("ends at record 0, before the snapshot"));
 }
 
 BOOST_AUTO_TEST_CASE(what_was_appended_can_be_read_again_from_any_record_while_it_goes_on) {
@@ -456,7 +456,7 @@ BOOST_AUTO_TEST_CASE(a_segment_that_is_being_read_is_freed_only_afterwards) {
   BOOST_TEST(next == 200U);
   BOOST_TEST(opened.journal->first_record() > 0U);
   const std::string why = error_text(opened.journal->read(0, [](ByteView) {}));
-  BOOST_TEST(why.find("no longer has record 0") != std::string::npos);
+  BOOST_TEST(why.contains("no longer has record 0"));
 }
 
 BOOST_AUTO_TEST_SUITE_END()

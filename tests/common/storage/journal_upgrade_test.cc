@@ -55,7 +55,7 @@ BOOST_AUTO_TEST_CASE(it_is_refused_without_its_first_new_segment) {
   OldJournal journal;
   BOOST_TEST(journal.run({"new"}) == "");
   journal.lose_new_segment();
-  BOOST_TEST(journal.run().find("those after it are gone") != std::string::npos);
+  BOOST_TEST(journal.run().contains("those after it are gone"));
 }
 
 BOOST_AUTO_TEST_CASE(an_old_segment_that_was_continued_without_a_marker_gets_it_at_the_next_start) {
@@ -64,7 +64,7 @@ BOOST_AUTO_TEST_CASE(an_old_segment_that_was_continued_without_a_marker_gets_it_
   journal.put_old_segment_back();
   BOOST_TEST(journal.run() == "");
   journal.lose_new_segment();
-  BOOST_TEST(journal.run().find("those after it are gone") != std::string::npos);
+  BOOST_TEST(journal.run().contains("those after it are gone"));
 }
 
 BOOST_AUTO_TEST_SUITE_END()

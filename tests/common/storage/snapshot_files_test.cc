@@ -126,7 +126,7 @@ BOOST_AUTO_TEST_CASE(any_flipped_bit_and_any_cut_is_told) {
   }
   disk.set_content(kept.path, good + '\0');
   BOOST_TEST(!reads(files, kept, pieces, why));
-  BOOST_TEST(why.find("has data after its end") != std::string::npos);
+  BOOST_TEST(why.contains("has data after its end"));
 }
 
 BOOST_AUTO_TEST_CASE(one_of_another_journal_is_no_snapshot_of_this_one) {
@@ -160,7 +160,7 @@ BOOST_AUTO_TEST_CASE(one_that_cannot_be_opened_now_is_not_called_damaged) {
   const auto verdict = files.read(
       files.kept()[0], [](ByteView) {}, why);
   BOOST_TEST((verdict == SnapshotFiles::Verdict::not_read));
-  BOOST_TEST(why.find("cannot open d/snapshot-") != std::string::npos);
+  BOOST_TEST(why.contains("cannot open d/snapshot-"));
 }
 
 BOOST_AUTO_TEST_CASE(one_that_finds_no_descriptor_at_its_end_counts_for_nothing_and_goes_later) {

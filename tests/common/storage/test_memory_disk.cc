@@ -53,7 +53,7 @@ class MemoryFile final : public File {
     std::unique_lock lock{disk_.mutex_};
     disk_.released_.wait(lock, [&] { return !disk_.held_; });
     const auto names_segment = [this](const auto& entry) {
-      return entry.second == content_ && entry.first.find("/segment-") != std::string::npos;
+      return entry.second == content_ && entry.first.contains("/segment-");
     };
     if (disk_.failing_ && std::ranges::any_of(disk_.names_, names_segment)) {
       disk_.failing_ = false;

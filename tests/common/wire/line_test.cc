@@ -30,10 +30,6 @@ std::string_view refusal_of(ByteView line) {
   return request.kind == Kind::malformed ? request.why : "it was not refused";
 }
 
-bool mentions(std::string_view text, std::string_view part) {
-  return text.find(part) != std::string_view::npos;
-}
-
 Bytes answer_line(Verb verb, const Reply& reply, const Origin& origin = {}) {
   Bytes out;
   append_line_answer(out, origin, verb, reply);
@@ -89,9 +85,9 @@ BOOST_AUTO_TEST_CASE(a_verb_is_read_in_any_case) {
 
 BOOST_AUTO_TEST_CASE(what_only_resembles_a_verb_is_none) {
   for (const ByteView line : {"GE", "GETS k", "G\x05T k", "DELETES k", "7ET k", "P5T k v", "X"}) {
-    BOOST_TEST(mentions(refusal_of(line), "unknown verb"), line);
+    BOOST_TEST(refusal_of(line).contains("unknown verb"), line);
   }
-  BOOST_TEST(mentions(refusal_of(ByteView{"\0GET k", 6}), "unknown verb"));
+  BOOST_TEST(refusal_of(ByteView{"\0GET k", 6}).contains("unknown verb"));
 }
 
 BOOST_AUTO_TEST_CASE(a_value_is_the_rest_of_the_line_to_the_byte) {
@@ -101,34 +97,34 @@ BOOST_AUTO_TEST_CASE(a_value_is_the_rest_of_the_line_to_the_byte) {
 }
 
 BOOST_AUTO_TEST_CASE(a_malformed_line_is_told_what_would_be_right) {
-  BOOST_TEST(mentions(refusal_of(""), "no verb"));
-  BOOST_TEST(mentions(refusal_of("@a.1"), "no verb"));
-  BOOST_TEST(mentions(refusal_of("@a.1 "), "no verb"));
-  BOOST_TEST(mentions(refusal_of("GET"), "GET key"));
-  BOOST_TEST(mentions(refusal_of("GET "), "GET key"));
-  BOOST_TEST(mentions(refusal_of("GET a b"), "GET key"));
-  BOOST_TEST(mentions(refusal_of("GET a "), "GET key"));
-  BOOST_TEST(mentions(refusal_of("DELETE"), "DELETE key"));
-  BOOST_TEST(mentions(refusal_of("PUT"), "PUT key value"));
-  BOOST_TEST(mentions(refusal_of("PUT k"), "PUT key value"));
-  BOOST_TEST(mentions(refusal_of("PUT  v"), "a bad key"));
-  BOOST_TEST(mentions(refusal_of("PING "), "PING takes nothing"));
-  BOOST_TEST(mentions(refusal_of("EXIT now"), "EXIT takes nothing"));
+  BOOST_TEST(refusal_of("").contains("no verb"));
+  BOOST_TEST(refusal_of("@a.1").contains("no verb"));
+  BOOST_TEST(refusal_of("@a.1 ").contains("no verb"));
+  BOOST_TEST(refusal_of("GET").contains("GET key"));
+  BOOST_TEST(refusal_of("GET ").contains("GET key"));
+  BOOST_TEST(refusal_of("GET a b").contains("GET key"));
+  BOOST_TEST(refusal_of("GET a ").contains("GET key"));
+  BOOST_TEST(refusal_of("DELETE").contains("DELETE key"));
+  BOOST_TEST(refusal_of("PUT").contains("PUT key value"));
+  BOOST_TEST(refusal_of("PUT k").contains("PUT key value"));
+  BOOST_TEST(refusal_of("PUT  v").contains("a bad key"));
+  BOOST_TEST(refusal_of("PING ").contains("PING takes nothing"));
+  BOOST_TEST(refusal_of("EXIT now").contains("EXIT takes nothing"));
 }
 
 BOOST_AUTO_TEST_CASE(cas_takes_exactly_three_words) {
   for (const ByteView line : {"CAS", "CAS k", "CAS k a", "CAS k a ", "CAS k a b ", "CAS k a b c",
                               "CAS k  b", "CAS  a b"}) {
-    BOOST_TEST(mentions(refusal_of(line), "CAS key old new"), line);
+    BOOST_TEST(refusal_of(line).contains("CAS key old new"), line);
   }
 }
 
 BOOST_AUTO_TEST_CASE(a_key_has_1_to_250_bytes_without_control_bytes) {
   const Bytes longest(line_key_bytes_max, 'k');
   BOOST_TEST(command_in("GET " + longest).key == longest);
-  BOOST_TEST(mentions(refusal_of("GET " + longest + "k"), "a bad key"));
-  BOOST_TEST(mentions(refusal_of("PUT " + longest + "k v"), "a bad key"));
-  BOOST_TEST(mentions(refusal_of("CAS " + longest + "k a b"), "a bad key"));
+  BOOST_TEST(refusal_of("GET " + longest + "k").contains("a bad key"));
+  BOOST_TEST(refusal_of("PUT " + longest + "k v").contains("a bad key"));
+  BOOST_TEST(refusal_of("CAS " + longest + "k a b").contains("a bad key"));
 }
 
 BOOST_AUTO_TEST_CASE(a_byte_that_no_key_may_hold_is_found_wherever_it_stands) {
@@ -146,11 +142,11 @@ BOOST_AUTO_TEST_CASE(a_byte_that_no_key_may_hold_is_found_wherever_it_stands) {
 BOOST_AUTO_TEST_CASE(a_value_has_at_most_a_mebibyte_without_line_ends) {
   const Bytes longest(value_bytes_max, 'v');
   BOOST_TEST(command_in("PUT k " + longest).value.size() == value_bytes_max);
-  BOOST_TEST(mentions(refusal_of("PUT k " + longest + "v"), "a bad value"));
-  BOOST_TEST(mentions(refusal_of("PUT k a\rb"), "a bad value"));
-  BOOST_TEST(mentions(refusal_of("PUT k a\nb"), "a bad value"));
-  BOOST_TEST(mentions(refusal_of("CAS k a\r b"), "a bad value"));
-  BOOST_TEST(mentions(refusal_of("CAS k a b\r"), "a bad value"));
+  BOOST_TEST(refusal_of("PUT k " + longest + "v").contains("a bad value"));
+  BOOST_TEST(refusal_of("PUT k a\rb").contains("a bad value"));
+  BOOST_TEST(refusal_of("PUT k a\nb").contains("a bad value"));
+  BOOST_TEST(refusal_of("CAS k a\r b").contains("a bad value"));
+  BOOST_TEST(refusal_of("CAS k a b\r").contains("a bad value"));
 }
 
 BOOST_AUTO_TEST_CASE(an_id_that_ends_in_a_number_is_a_client_and_a_sequence) {
@@ -185,7 +181,7 @@ BOOST_AUTO_TEST_CASE(what_is_no_id_is_refused) {
         Bytes{"a\xff.1"}, Bytes{"a b.1"}, part + "p.1", "1." + part + "p"}) {
     BOOST_TEST(!parse_origin(id, origin), id);
     BOOST_TEST((origin == Origin{}));
-    BOOST_TEST(mentions(refusal_of("@" + id + " GET k"), "a bad ID"), id);
+    BOOST_TEST(refusal_of("@" + id + " GET k").contains("a bad ID"), id);
   }
 }
 

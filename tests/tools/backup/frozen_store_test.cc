@@ -189,12 +189,10 @@ BOOST_AUTO_TEST_CASE(a_file_that_is_cut_changed_or_longer_is_refused) {
 }
 
 BOOST_AUTO_TEST_CASE(a_file_of_a_higher_feature_level_or_with_wrong_counts_is_refused) {
-  BOOST_TEST(read_file(small_file(newest_feature_level + 1)).error().message.find("newer") !=
-             std::string::npos);
+  BOOST_TEST(read_file(small_file(newest_feature_level + 1)).error().message.contains("newer"));
   wire::BackupWriter writer;
   const Bytes head = writer.head({.moment = {.items = 1, .entries = 1}});
-  BOOST_TEST(read_file(head + writer.end()).error().message.find("other entries") !=
-             std::string::npos);
+  BOOST_TEST(read_file(head + writer.end()).error().message.contains("other entries"));
 }
 
 BOOST_AUTO_TEST_SUITE_END()

@@ -77,7 +77,7 @@ BOOST_AUTO_TEST_CASE(an_unknown_verb_is_answered_with_all_that_there_are) {
   const std::string why = wrong("foo");
   BOOST_TEST(why.starts_with("'foo' is not a verb; the verbs are "));
   for (const char* const verb : {"add NODE", "transfer NODE", "partition", "status", "stop"}) {
-    BOOST_TEST(why.find(verb) != std::string::npos, verb);
+    BOOST_TEST(why.contains(verb), verb);
   }
 }
 

@@ -37,7 +37,7 @@ BOOST_AUTO_TEST_CASE(a_wrong_url_is_refused_without_being_repeated) {
         "redis://:secret%@a", "redis://:secret%4x@a"}) {
     const auto url = read_redis_url(text);
     BOOST_TEST_REQUIRE(!url, text);
-    BOOST_TEST(url.error().message.find("secret") == std::string::npos);
+    BOOST_TEST(!url.error().message.contains("secret"));
   }
 }
 

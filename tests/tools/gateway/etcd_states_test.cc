@@ -167,7 +167,7 @@ BOOST_AUTO_TEST_CASE(lists_omit_expired_items_although_etcd_omits_their_leases) 
   BOOST_REQUIRE(etcd.keys("/q/items/").size() == 302U);
   BOOST_TEST(read({"dbsize"}) == ":2\r\n");
   BOOST_TEST(read({"keys", "brief*"}) == "*0\r\n");
-  BOOST_TEST(read({"scan", "0", "count", "100"}).find("brief") == std::string::npos);
+  BOOST_TEST(!read({"scan", "0", "count", "100"}).contains("brief"));
 }
 
 BOOST_AUTO_TEST_CASE(a_list_omits_an_expired_item_that_is_erased_while_its_lease_is_unknown) {

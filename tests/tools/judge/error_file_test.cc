@@ -145,7 +145,7 @@ BOOST_AUTO_TEST_CASE(the_trace_of_a_dead_thread_is_not_hidden_by_other_traces) {
   const std::string report =
       report_on_errors(caught("A") + python_thread + caught("B") + caught("C"));
   BOOST_TEST(report.starts_with("\nn0 has lost a thread. The trace is in line 4 "), report);
-  BOOST_TEST(report.find("CError") != std::string::npos, report);
+  BOOST_TEST(report.contains("CError"), report);
 }
 
 // Also checks that control characters in the last line are escaped.
@@ -166,12 +166,11 @@ BOOST_AUTO_TEST_CASE(a_stack_trace_survives_when_the_judge_empties_an_error_file
   std::ofstream{file.path(), std::ios::app} << "panic: later\n";
   std::set<std::string> reported;
   const std::string report = file.traces_text("n0", reported);
-  BOOST_TEST(report.find("near the end of " + file.path() + ": KeyError") != std::string::npos,
-             report);
+  BOOST_TEST(report.contains("near the end of " + file.path() + ": KeyError"), report);
   BOOST_TEST(report.ends_with("in line 2 of " + file.path() + ": panic: later"), report);
   std::ifstream kept{file.path()};
   const std::string text{std::istreambuf_iterator<char>{kept}, {}};
-  BOOST_TEST(text.find("    body[\"term\"]\n") != std::string::npos, text);
+  BOOST_TEST(text.contains("    body[\"term\"]\n"), text);
 }
 
 BOOST_AUTO_TEST_CASE(only_the_beginning_and_the_end_of_a_flood_of_output_are_searched) {

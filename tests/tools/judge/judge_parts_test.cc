@@ -70,8 +70,8 @@ BOOST_AUTO_TEST_CASE(a_passing_verdict_reports_the_played_and_the_omitted_rounds
   record.kinds_left_out = 3;
   record.rounds_stalled = 1;
   const std::string proof = verdict_of(record, "h").proof;
-  BOOST_TEST(proof.find("\n1 of these rounds ended early") != std::string::npos);
-  BOOST_TEST(proof.find("\nThere was no time for 3 of the rounds") != std::string::npos);
+  BOOST_TEST(proof.contains("\n1 of these rounds ended early"));
+  BOOST_TEST(proof.contains("\nThere was no time for 3 of the rounds"));
 }
 
 // The verdict is "Cannot tell" if no read, no write or no cas succeeds. The same holds if nothing

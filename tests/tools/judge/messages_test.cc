@@ -52,7 +52,7 @@ std::string report_on(const std::string& line) {
 }
 
 void expect_part(const std::string& text, const std::string& part) {
-  BOOST_TEST(text.find(part) != std::string::npos, text << " lacks " << part);
+  BOOST_TEST(text.contains(part), text << " lacks " << part);
 }
 
 }  // namespace

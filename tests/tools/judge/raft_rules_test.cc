@@ -470,7 +470,7 @@ BOOST_FIXTURE_TEST_CASE(fields_that_are_huge_or_not_integers_count_as_absent, Ra
       }
     }
   }
-  BOOST_TEST(found().find("rule 5") == std::string::npos);
+  BOOST_TEST(!found().contains("rule 5"));
   BOOST_TEST(leaders_text(trace) == "Leaders: n0 in term 1.\n");
 }
 

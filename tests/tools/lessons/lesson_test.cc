@@ -29,8 +29,7 @@ std::string course_of(const Lesson& lesson) {
   BOOST_REQUIRE(run.has_value());
   BOOST_TEST(damage_in(*run, lesson.phase).empty());
   BOOST_TEST(joined(mismatches_of(lesson, *run, Rule::kept), " ") == "");
-  std::string course =
-      steps_text(lesson, *run).find("split vote") == std::string::npos ? "" : "split; ";
+  std::string course = !steps_text(lesson, *run).contains("split vote") ? "" : "split; ";
   std::vector<sim::Operation> history = run->history;
   std::ranges::sort(history, {}, &sim::Operation::call);
   for (const sim::Operation& operation : history) {

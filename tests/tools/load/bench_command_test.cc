@@ -65,9 +65,9 @@ BOOST_AUTO_TEST_CASE(the_report_has_what_was_run_and_what_came_of_it) {
        {R"("target": "udp://[::1]:5555")", R"("clients": 3)", R"("keys": 77)",
         R"("ops_per_s": 250.000)", R"("p50_us": 1.000)", R"("p99_us": 1.000)",
         R"("p999_us": 1.000)", R"("max_us": 1.000)", R"("errors": 4)"}) {
-    BOOST_TEST(json.find(member) != std::string::npos, member << " in " << json);
+    BOOST_TEST(json.contains(member), member << " in " << json);
   }
-  BOOST_TEST(json.find('\n') == std::string::npos);
+  BOOST_TEST(!json.contains('\n'));
 }
 
 BOOST_AUTO_TEST_CASE(a_wrong_flag_is_exit_2) {

@@ -199,7 +199,7 @@ BOOST_AUTO_TEST_CASE(a_history_that_cannot_be_written_is_said_at_once) {
   plan.history = "/nowhere/at/all";
   const auto load = connect_load(plan);
   BOOST_REQUIRE(load.has_error());
-  BOOST_TEST(load.error().message.find("/nowhere/at/all") != std::string::npos);
+  BOOST_TEST(load.error().message.contains("/nowhere/at/all"));
 }
 
 BOOST_AUTO_TEST_CASE(an_interrupted_run_says_what_it_came_to) {

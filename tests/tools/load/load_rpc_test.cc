@@ -137,7 +137,7 @@ BOOST_AUTO_TEST_CASE(a_wrong_answer_is_an_error) {
   world.service.lies = true;
   const Outcome outcome = world.play();
   BOOST_TEST(outcome.errors > 0U);
-  BOOST_TEST(outcome.first_error.find("a lie") != std::string::npos);
+  BOOST_TEST(outcome.first_error.contains("a lie"));
 }
 
 BOOST_AUTO_TEST_CASE(a_refusal_is_counted_as_what_it_says) {
@@ -156,8 +156,7 @@ BOOST_AUTO_TEST_CASE(a_server_that_is_not_there_is_said_so) {
   plan.patience = std::chrono::milliseconds{50};
   const auto load = connect_load(plan);
   BOOST_REQUIRE(load.has_error());
-  BOOST_TEST(load.error().message.find("rpc://127.0.0.1:" + std::to_string(port)) !=
-             std::string::npos);
+  BOOST_TEST(load.error().message.contains("rpc://127.0.0.1:" + std::to_string(port)));
 }
 
 BOOST_AUTO_TEST_SUITE_END()

@@ -321,7 +321,7 @@ BOOST_AUTO_TEST_CASE(a_server_that_is_not_there_is_said_at_once) {
   const auto load = connect_load(plan);
   BOOST_REQUIRE(load.has_error());
   const std::string& why = load.error().message;
-  BOOST_TEST(why.find("refused") != std::string::npos, why);
+  BOOST_TEST(why.contains("refused"), why);
 }
 
 BOOST_AUTO_TEST_CASE(in_the_open_loop_nothing_is_sent_into_connections_that_were_closed) {
@@ -333,7 +333,7 @@ BOOST_AUTO_TEST_CASE(in_the_open_loop_nothing_is_sent_into_connections_that_were
   const Outcome outcome = load->run();
   // Each request was answered, or was unfinished when the server closed its connection.
   BOOST_TEST(outcome.ops + outcome.errors == 60U);
-  BOOST_TEST(outcome.first_error.find("no answer came") == std::string::npos);
+  BOOST_TEST(!outcome.first_error.contains("no answer came"));
 }
 
 BOOST_AUTO_TEST_CASE(of_several_addresses_the_one_with_a_server_is_taken) {

@@ -77,10 +77,6 @@ Micros sum_of(const std::vector<Part>& parts) {
   return sum;
 }
 
-bool has(const std::string& text, std::string_view part) {
-  return text.find(part) != std::string::npos;
-}
-
 }  // namespace
 
 BOOST_AUTO_TEST_CASE(in_two_phase_commit_a_write_waits_for_the_vote_of_the_node_that_is_down) {
@@ -90,7 +86,7 @@ BOOST_AUTO_TEST_CASE(in_two_phase_commit_a_write_waits_for_the_vote_of_the_node_
   BOOST_TEST(parts[0].what == "for node 4's vote: node 4 was down from 5.10 s to 6.00 s");
   BOOST_TEST(parts[0].node == 4U);
   BOOST_TEST(parts[0].length == 900'000);
-  BOOST_TEST(has(std::string{parts[0].rule}, "voted yes"));
+  BOOST_TEST((std::string{parts[0].rule}).contains("voted yes"));
   BOOST_TEST(!parts[1].logged);
   BOOST_TEST(sum_of(parts) == 1'200'000);
   // A read needs no vote, so no logged fault explains its delay.
@@ -112,11 +108,11 @@ BOOST_AUTO_TEST_CASE(an_election_delay_is_measured_from_the_leader_crash) {
   const Causes run = causes(
       5, {leads(1, 2), down(5.1, 2), line(5.5, "node=4 event=candidate"), leads(5.6, 4), up(9, 2)});
   const std::string text = run.explain(operation("put k", 5, 5.7), {});
-  BOOST_TEST(has(text,
-                 "It waited 500 ms for an election: the leader, node 2, was down from 5.10 s to "
-                 "9.00 s; node 4 led from 5.60 s on (only a leader"),
-             text);
-  BOOST_TEST(has(text, "Raft, 5.2). Not logged: 200 ms."), text);
+  BOOST_TEST(
+      text.contains("It waited 500 ms for an election: the leader, node 2, was down from 5.10 s to "
+                    "9.00 s; node 4 led from 5.60 s on (only a leader"),
+      text);
+  BOOST_TEST(text.contains("Raft, 5.2). Not logged: 200 ms."), text);
 }
 
 BOOST_AUTO_TEST_CASE(a_follower_that_is_down_delays_neither_paxos_nor_raft) {
@@ -138,7 +134,7 @@ BOOST_AUTO_TEST_CASE(a_partition_is_blamed_only_for_delays_on_its_minority_side)
     return run.divide(operation("put k", 5, 6), {step(5, node, "request", "transport=tcp")});
   };
   BOOST_TEST(asked(2).front().node == 2U);
-  BOOST_TEST(has(asked(2).front().what, "was cut off"));
+  BOOST_TEST(asked(2).front().what.contains("was cut off"));
   BOOST_TEST(asked(3).front().what == "for the leader, node 4, to get the write stored");
 }
 
@@ -181,9 +177,9 @@ BOOST_AUTO_TEST_CASE(when_all_nodes_stall_together_no_single_disk_is_blamed) {
     }
     return causes(5, {}, {}, disks).explain(operation("put k", 5, 5.3), steps);
   };
-  BOOST_TEST(has(words(5), "It waited 298 ms while all nodes stalled together"), words(5));
-  BOOST_TEST(!has(words(5), "disk"), words(5));
-  BOOST_TEST(has(words(3), "the disks of nodes 3, 4, 5 were slow together"), words(3));
+  BOOST_TEST(words(5).contains("It waited 298 ms while all nodes stalled together"), words(5));
+  BOOST_TEST(!words(5).contains("disk"), words(5));
+  BOOST_TEST(words(3).contains("the disks of nodes 3, 4, 5 were slow together"), words(3));
 }
 
 BOOST_AUTO_TEST_CASE(a_pause_of_all_nodes_is_blamed_on_no_single_node) {
@@ -253,8 +249,8 @@ BOOST_AUTO_TEST_CASE(a_refused_first_try_explains_the_pause_before_the_retry) {
 
 BOOST_AUTO_TEST_CASE(an_operation_with_an_unknown_outcome_is_described_without_a_duration) {
   const std::string text = causes(3, {}).explain(operation("put k", 5, 5, Status::unknown), {});
-  BOOST_TEST(has(text, "unknown: it may or may not have been executed"), text);
-  BOOST_TEST(!has(text, "took"), text);
+  BOOST_TEST(text.contains("unknown: it may or may not have been executed"), text);
+  BOOST_TEST(!text.contains("took"), text);
 }
 
 BOOST_AUTO_TEST_SUITE_END()

@@ -80,8 +80,8 @@ BOOST_AUTO_TEST_CASE(line_numbers_in_a_violation_report_start_at_1_in_each_file)
   const std::string reader = files.add("reader", "\n\n" + read_nothing);
   const std::string writer = files.add("writer", "\n" + write_a);
   const std::string output = check({reader, files.add("empty", ""), writer}).output;
-  BOOST_TEST(output.find("in line 3 of " + reader + ":") != std::string::npos, output);
-  BOOST_TEST(output.find("(" + writer + ":2)") != std::string::npos, output);
+  BOOST_TEST(output.contains("in line 3 of " + reader + ":"), output);
+  BOOST_TEST(output.contains("(" + writer + ":2)"), output);
 }
 
 // In the reader's log, the answer's line comes before the request's line. The report must still
@@ -95,9 +95,9 @@ BOOST_AUTO_TEST_CASE(a_violation_report_cites_the_line_of_the_answer) {
       files.add("reader", log(30, "r event=answer op=r.1 result=not_found us=9000") +
                               log(20, "r event=request op=r.1 verb=get key=k"));
   const std::string output = check({writer, reader}).output;
-  BOOST_TEST(output.find("in line 1 of " + reader + ":") != std::string::npos, output);
-  BOOST_TEST(output.find("(" + writer + ":2)") != std::string::npos, output);
-  BOOST_TEST(output.find("20000.000 ..    30000.000 us") != std::string::npos, output);
+  BOOST_TEST(output.contains("in line 1 of " + reader + ":"), output);
+  BOOST_TEST(output.contains("(" + writer + ":2)"), output);
+  BOOST_TEST(output.contains("20000.000 ..    30000.000 us"), output);
 }
 
 BOOST_AUTO_TEST_CASE(an_unreadable_file_or_line_is_reported_with_its_name_and_line_number) {
@@ -141,7 +141,7 @@ BOOST_AUTO_TEST_CASE(the_logs_of_clients_are_judged_like_a_history) {
   const CheckReport bad =
       check({files.add("writer", written), files.add("reader", asked + missed)});
   BOOST_TEST(bad.exit_code == 1);
-  BOOST_TEST(bad.output.find("client reader get k") != std::string::npos, bad.output);
+  BOOST_TEST(bad.output.contains("client reader get k"), bad.output);
   // A put without an answer may still have taken effect. So a read that finds its value is correct.
   const std::string open = log(0, "writer event=request op=w.1 verb=put key=k value=\"a b\"");
   BOOST_TEST(check({files.add("open", open + asked + read)}).exit_code == 0);
@@ -163,13 +163,13 @@ BOOST_AUTO_TEST_CASE(an_incomplete_client_log_gets_no_verdict_and_a_one_line_rea
     const CheckReport told = check({files.add("log", text)});
     BOOST_TEST(told.exit_code == 2);
     const std::string said = told.output + told.error;
-    BOOST_TEST(said.find(why) != std::string::npos, said);
+    BOOST_TEST(said.contains(why), said);
     BOOST_TEST(std::count(said.begin(), said.end(), '\n') == 1, said);
   }
   const std::string good = log(0, "c event=request op=w.1 verb=put key=k value=a") + end;
   const CheckReport mixed = check({files.add("log", good), files.add("history", write_a)});
   BOOST_TEST(mixed.exit_code == 2);
-  BOOST_TEST(mixed.error.find("different clocks") != std::string::npos, mixed.error);
+  BOOST_TEST(mixed.error.contains("different clocks"), mixed.error);
 }
 
 BOOST_AUTO_TEST_CASE(a_search_that_reaches_its_step_limit_says_cannot_tell) {
@@ -184,7 +184,7 @@ BOOST_AUTO_TEST_CASE(more_steps_are_advised_only_if_no_other_limit_stops_the_sea
   const auto advises = [&files](const std::string& text, const sim::CheckLimits& limits) {
     const CheckReport told = check({files.add("history", text)}, limits);
     BOOST_TEST(told.exit_code == 2);
-    return told.output.find("--steps") != std::string::npos;
+    return told.output.contains("--steps");
   };
   const auto overlapping_puts = [](const std::string& key, std::size_t count) {
     std::string text;
@@ -217,7 +217,7 @@ BOOST_AUTO_TEST_CASE(a_wrong_answer_in_a_damaged_last_line_does_not_pass) {
                                   open + R"(,"client":"one"})", whole + zeros, zeros + whole}) {
     const CheckReport told = check({files.add("history", write_a + last)});
     BOOST_TEST(told.exit_code == 2, last);
-    BOOST_TEST(told.error.find(": line 2") != std::string::npos, told.error);
+    BOOST_TEST(told.error.contains(": line 2"), told.error);
   }
   const std::string right = read_a.substr(0, read_a.size() - 2);
   BOOST_TEST(check({files.add("history", write_a + right)}).exit_code == 0);
@@ -358,9 +358,7 @@ BOOST_AUTO_TEST_CASE(a_log_whose_middle_part_is_missing_gets_no_verdict) {
   BOOST_TEST(check({files.add("whole", older + gone + newer)}).exit_code == 0);
   const CheckReport told = check({files.add("log.2", older), files.add("log", newer)});
   BOOST_TEST(told.exit_code == 2);
-  BOOST_TEST(
-      told.error.find("some operations of c-120000-x9qap are in no file") != std::string::npos,
-      told.error);
+  BOOST_TEST(told.error.contains("some operations of c-120000-x9qap are in no file"), told.error);
 }
 
 BOOST_AUTO_TEST_CASE(lost_lines_prevent_a_verdict_unless_they_end_the_file) {
@@ -369,7 +367,7 @@ BOOST_AUTO_TEST_CASE(lost_lines_prevent_a_verdict_unless_they_end_the_file) {
                              log(5, "c event=answer op=c-120000-x9qap.2 result=not_found us=9");
   const CheckReport later = check({files.add("log", second)});
   BOOST_TEST(later.exit_code == 2);
-  BOOST_TEST(later.error.find("c-120000-x9qap are in no file") != std::string::npos, later.error);
+  BOOST_TEST(later.error.contains("c-120000-x9qap are in no file"), later.error);
   const std::string zeros(100, '\0');
   const std::vector<std::pair<std::string, int>> cases{
       {write_a + read_a + zeros, 0},
@@ -392,9 +390,7 @@ BOOST_AUTO_TEST_CASE(an_unexplained_value_is_a_violation_only_after_a_logged_put
                            log(1, "c event=answer op=c.1 result=ok us=900 value=old");
   const CheckReport before = check({files.add("log", read)});
   BOOST_TEST(before.exit_code == 2);
-  BOOST_TEST(
-      before.output.find("\"k\" had a value before the first operation") != std::string::npos,
-      before.output);
+  BOOST_TEST(before.output.contains("\"k\" had a value before the first operation"), before.output);
   const std::string again = log(4, "c event=request op=c.3 verb=get key=k") +
                             log(5, "c event=answer op=c.3 result=ok us=900 value=other");
   const std::string put = log(2, "c event=request op=c.2 verb=put key=k value=new") +
@@ -462,7 +458,7 @@ BOOST_AUTO_TEST_CASE(a_log_whose_clock_was_set_back_gets_no_verdict) {
   const std::string get = operation(2, 100, " verb=get key=k", " result=ok us=900 value=a");
   const CheckReport told = check({files.add("log", put + get)});
   BOOST_TEST(told.exit_code == 2);
-  BOOST_TEST(told.error.find("line 3: the clock was set back") != std::string::npos, told.error);
+  BOOST_TEST(told.error.contains("line 3: the clock was set back"), told.error);
 }
 
 BOOST_AUTO_TEST_CASE(a_history_in_which_no_operation_has_an_outcome_gets_no_verdict) {

@@ -194,8 +194,8 @@ BOOST_AUTO_TEST_CASE(a_run_that_is_not_linearizable_is_shown_with_the_operations
   const std::vector<Row> rows = logs.rows();
   BOOST_TEST((rows.at(0).linearizable.verdict == Verdict::no));
   const std::string text = to_text(rows);
-  BOOST_TEST(text.find(" NO\n") != std::string::npos, text);
-  BOOST_TEST(text.find("-> not_found") != std::string::npos, text);
+  BOOST_TEST(text.contains(" NO\n"), text);
+  BOOST_TEST(text.contains("-> not_found"), text);
 }
 
 BOOST_AUTO_TEST_CASE(a_log_that_has_only_the_length_of_a_value_cannot_be_judged) {
@@ -227,8 +227,7 @@ BOOST_AUTO_TEST_CASE(if_there_are_too_many_operations_only_some_keys_are_judged)
   BOOST_TEST(judged(40).one_key_in >= 4U);
   // Each key has about five operations, so a limit of two leaves no key to judge.
   BOOST_TEST((judged(2).verdict == Verdict::cannot_tell));
-  BOOST_TEST(to_text({{.name = "some", .linearizable = judged(40)}}).find("one key in") !=
-             std::string::npos);
+  BOOST_TEST(to_text({{.name = "some", .linearizable = judged(40)}}).contains("one key in"));
 }
 
 BOOST_AUTO_TEST_CASE(blanks_in_a_json_history_line_do_not_change_the_operation) {
@@ -293,7 +292,7 @@ BOOST_AUTO_TEST_CASE(the_table_prints_the_rounded_numbers_of_a_row) {
   const std::string text = to_text({row});
   const std::size_t begin = text.find("phase3_2pc");
   std::string line = text.substr(begin, text.find('\n', begin) - begin);
-  while (line.find("  ") != std::string::npos) {
+  while (line.contains("  ")) {
     line.erase(line.find("  "), 1);
   }
   BOOST_TEST(line == "phase3_2pc 1234 457 1.50 0 - 16.0 2.35 - yes");
@@ -302,7 +301,7 @@ BOOST_AUTO_TEST_CASE(the_table_prints_the_rounded_numbers_of_a_row) {
 BOOST_AUTO_TEST_CASE(comparing_a_missing_folder_or_a_folder_without_operations_is_an_error) {
   const auto nowhere = tools::read_groups({"/nowhere/at/all"});
   BOOST_TEST(nowhere.has_error());
-  BOOST_TEST(nowhere.error().message.find("/nowhere/at/all") != std::string::npos);
+  BOOST_TEST(nowhere.error().message.contains("/nowhere/at/all"));
   Logs logs;
   logs.write("phase1_sockets/server-1.log", "no log line\n");
   BOOST_TEST(tools::read_groups({logs.root()}).has_error());
@@ -323,7 +322,7 @@ BOOST_AUTO_TEST_CASE(lines_that_appear_in_both_a_rotated_log_and_its_copy_are_co
   BOOST_TEST(row.unknown == 0U);
   BOOST_TEST((row.linearizable.verdict == Verdict::yes), row.linearizable.why);
   const std::string text = to_text({row});
-  BOOST_TEST(text.find(": 2 lines appear twice, as in copies") != std::string::npos, text);
+  BOOST_TEST(text.contains(": 2 lines appear twice, as in copies"), text);
 }
 
 BOOST_AUTO_TEST_CASE(a_compressed_part_of_a_log_is_not_read_and_gets_a_note) {
@@ -333,7 +332,7 @@ BOOST_AUTO_TEST_CASE(a_compressed_part_of_a_log_is_not_read_and_gets_a_note) {
   logs.write("run/client.log.1.gz", "\x1f\x8b");
   const Row row = logs.rows().at(0);
   BOOST_TEST((row.linearizable.verdict == Verdict::cannot_tell));
-  BOOST_TEST(row.notes.at(0).find("client.log.1.gz is compressed") != std::string::npos);
+  BOOST_TEST(row.notes.at(0).contains("client.log.1.gz is compressed"));
   fs::remove(logs.root() + "/run/client.log");
   // The note about the compressed file appears even if the run has no other file.
   BOOST_TEST(logs.rows().at(0).notes.at(0) == row.notes.at(0));
@@ -369,12 +368,12 @@ BOOST_AUTO_TEST_CASE(unreadable_files_are_named_and_the_other_files_are_still_co
   BOOST_TEST(rows[0].operations == 2U);
   BOOST_TEST((rows[0].linearizable.verdict == Verdict::cannot_tell));
   std::string text = to_text(rows);
-  while (text.find("\n  ") != std::string::npos) {
+  while (text.contains("\n  ")) {
     text.erase(text.find("\n  "), 2);  // joins wrapped lines
   }
   for (const std::string_view why :
        {"/b.jsonl: ", "/c.jsonl: line 1: no JSON object", "/d: Permission denied"}) {
-    BOOST_TEST(text.find(why) != std::string::npos, text);
+    BOOST_TEST(text.contains(why), text);
   }
   BOOST_TEST((rows[1].linearizable.verdict == Verdict::yes));
 }

@@ -30,7 +30,7 @@ int exit_for(const Lines& lines, const std::string& before = "") {
 void expect_refusal(const Lines& lines, const std::string& why) {
   const CheckReport report = report_for(lines);
   BOOST_TEST(report.exit_code == 2);
-  BOOST_TEST(report.error.find(why) != std::string::npos, report.error);
+  BOOST_TEST(report.error.contains(why), report.error);
 }
 
 /// Returns the events of a write of 3, followed by `more`.
@@ -144,7 +144,7 @@ BOOST_AUTO_TEST_CASE(porcupine_histories_with_appends_are_checked) {
                                  {":get", ""}})) == 0);
   const auto expect_reason = [](const Lines& lines, const std::string& reason) {
     const std::string output = report_for(lines).output;
-    BOOST_TEST(output.find(reason) != std::string::npos, output);
+    BOOST_TEST(output.contains(reason), output);
   };
   expect_reason(porcupine({{":append", "a"}, {":append", "b"}, {":get", "a"}}),
                 "A read that lacks an append: the get found \"a\", but append k b (");

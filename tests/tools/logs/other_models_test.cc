@@ -45,7 +45,7 @@ void expect_in_each_form(const std::vector<Call>& calls, int exit_code,
     }
     const CheckReport report = report_on(text);
     BOOST_TEST(report.exit_code == exit_code, text << report.output << report.error);
-    BOOST_TEST(report.error.find(why) != std::string::npos, text << report.error);
+    BOOST_TEST(report.error.contains(why), text << report.error);
   }
 }
 
@@ -92,7 +92,7 @@ BOOST_AUTO_TEST_CASE(a_json_history_with_a_collection_or_an_unknown_operation_is
   for (const std::string fields : {R"("op":"get","value":[7,8])", R"("op":"add","value":1)"}) {
     const CheckReport report =
         report_on("{" + fields + R"(,"key":"k","call":1,"return":2,"result":"ok"})" + "\n");
-    BOOST_TEST((report.exit_code == 2 && report.error.find("line 1: ") != std::string::npos));
+    BOOST_TEST((report.exit_code == 2 && report.error.contains("line 1: ")));
   }
 }
 
@@ -111,7 +111,7 @@ BOOST_AUTO_TEST_CASE(a_value_that_a_batch_may_have_written_is_not_a_violation) {
   };
   const CheckReport report = with_batch("ok");
   BOOST_TEST(report.exit_code == 2);
-  BOOST_TEST(report.error.find("line 4: this batch") != std::string::npos, report.error);
+  BOOST_TEST(report.error.contains("line 4: this batch"), report.error);
   BOOST_TEST(with_batch("aborted").exit_code == 1);
 }
 

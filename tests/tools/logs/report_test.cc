@@ -6,10 +6,6 @@
 namespace kv::logs {
 namespace {
 
-bool has(const std::string& text, std::string_view part) {
-  return text.find(part) != std::string::npos;
-}
-
 std::string json_of(const Row& row, std::vector<CloseUp> close_ups = {}) {
   const Group group{"x"};
   const std::string page =
@@ -33,18 +29,18 @@ BOOST_AUTO_TEST_CASE(a_statistic_is_written_as_a_json_number_or_as_null_if_it_is
   some.messages_per_write = 8;
   some.elections = 3;
   const std::string json = json_of(some);
-  BOOST_TEST(has(json, R"("messages":8E0,)"), json);
-  BOOST_TEST(has(json, R"("elections":3,)"), json);
-  BOOST_TEST(has(json, R"("syncs":null,)"), json);
-  BOOST_TEST(has(json, R"("trust":"nothing yet","because":"Nothing failed)"), json);
+  BOOST_TEST(json.contains(R"("messages":8E0,)"), json);
+  BOOST_TEST(json.contains(R"("elections":3,)"), json);
+  BOOST_TEST(json.contains(R"("syncs":null,)"), json);
+  BOOST_TEST(json.contains(R"("trust":"nothing yet","because":"Nothing failed)"), json);
 }
 
 BOOST_AUTO_TEST_CASE(text_from_the_logs_cannot_close_the_html_script_element) {
   Row evil = row();
   evil.name = "</script><script>alert(1)</script><!-- \"'\\ \x01";
   const std::string json = json_of(evil);
-  BOOST_TEST(!has(json, "<"));
-  BOOST_TEST(!has(json, "\x01"));
+  BOOST_TEST(!json.contains("<"));
+  BOOST_TEST(!json.contains("\x01"));
 }
 
 BOOST_AUTO_TEST_CASE(the_report_data_includes_the_steps_of_each_operation_that_is_shown_in_detail) {
@@ -55,7 +51,7 @@ BOOST_AUTO_TEST_CASE(the_report_data_includes_the_steps_of_each_operation_that_i
                                             .nodes = 3,
                                             .steps = {step}}});
   BOOST_TEST(
-      has(json, R"("near":[{"op":"c.7","words":"slow","nodes":3,"steps":[{"at":5,"node":2,)"),
+      json.contains(R"("near":[{"op":"c.7","words":"slow","nodes":3,"steps":[{"at":5,"node":2,)"),
       json);
 }
 
@@ -64,12 +60,12 @@ BOOST_AUTO_TEST_CASE(the_report_page_has_no_unfilled_placeholders_and_loads_no_e
   const std::string page =
       report_html({{.group = &group, .row = row(), .slow = {}, .close_ups = {}}});
   BOOST_TEST(page.starts_with("<!doctype html>"));
-  BOOST_TEST(has(page, R"("name":"phase5_raft")"));
+  BOOST_TEST(page.contains(R"("name":"phase5_raft")"));
   for (const std::string_view mark : {"@STYLE@", "@SPACE_TIME@", "@DATA@"}) {
-    BOOST_TEST(!has(page, mark), mark);
+    BOOST_TEST(!page.contains(mark), mark);
   }
   for (const std::string_view outside : {"http://", "https://", "src=", "@import", "fetch("}) {
-    BOOST_TEST(!has(page, outside), outside);
+    BOOST_TEST(!page.contains(outside), outside);
   }
 }
 

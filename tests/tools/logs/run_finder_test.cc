@@ -197,7 +197,7 @@ BOOST_AUTO_TEST_CASE(an_unlogged_operation_counts_for_the_server_that_was_listen
     stop();
   }
   BOOST_TEST(table() == "phase2_rpc 2 yes; phase3_2pc 2 yes; ");
-  BOOST_TEST(notes().find("1 operation is left out") != std::string::npos, notes());
+  BOOST_TEST(notes().contains("1 operation is left out"), notes());
 }
 
 BOOST_AUTO_TEST_CASE(operations_of_a_run_that_was_moved_away_are_left_out_with_a_note) {
@@ -209,7 +209,7 @@ BOOST_AUTO_TEST_CASE(operations_of_a_run_that_was_moved_away_are_left_out_with_a
   start(1, "phase1_sockets");
   get("");
   BOOST_TEST(table() == "phase1_sockets 1 yes; ");
-  BOOST_TEST(notes().find("tcp_client.log: 2 operations are left out") != std::string::npos);
+  BOOST_TEST(notes().contains("tcp_client.log: 2 operations are left out"));
 }
 
 // A client's log lies in the folder of phase 2, but was written before that folder's server
@@ -224,7 +224,7 @@ BOOST_AUTO_TEST_CASE(operations_older_than_the_servers_are_left_out) {
   new_client();
   get("");
   BOOST_TEST(table() == "phase2_rpc 1 yes; ");
-  BOOST_TEST(notes().find("1 operation is left out") != std::string::npos, notes());
+  BOOST_TEST(notes().contains("1 operation is left out"), notes());
 }
 
 // A server of phase 1 is stopped on purpose, and restarts empty. The operations before and after
@@ -242,7 +242,7 @@ BOOST_AUTO_TEST_CASE(a_clean_restart_is_neither_an_outage_nor_a_data_loss) {
   BOOST_TEST(table() == "phase1_sockets 3 yes; ");
   BOOST_TEST(row().longest_stall_s < 0.01);
   BOOST_TEST(advice_of(row()).because.starts_with("Nothing failed"));
-  BOOST_TEST(notes().find("each store is judged alone") != std::string::npos);
+  BOOST_TEST(notes().contains("each store is judged alone"));
 }
 
 BOOST_AUTO_TEST_CASE(a_diskless_server_that_loses_its_data_when_killed_is_recommended_for_caches) {
@@ -325,14 +325,14 @@ BOOST_AUTO_TEST_CASE(writes_that_fail_while_a_majority_is_down_do_not_count_agai
   wait(2000);
   BOOST_TEST(table() == "phase5_raft 2 yes; ");
   BOOST_TEST(advice_of(row()).trust == "nothing yet");
-  BOOST_TEST(advice_of(row()).because.find("no majority") != std::string::npos);
+  BOOST_TEST(advice_of(row()).because.contains("no majority"));
   cluster_says("replica_ready on=3");
   wait(1000);
   put("3");
   get("3");
   table();
   BOOST_TEST(advice_of(row()).trust.ends_with("must stay writable"), advice_of(row()).trust);
-  BOOST_TEST(advice_of(row()).because.find("no majority") != std::string::npos);
+  BOOST_TEST(advice_of(row()).because.contains("no majority"));
 }
 
 // A cluster fails to start. Five seconds later a single server starts in the same folder, and works

@@ -19,8 +19,7 @@ Row replicated(double without_writes_s) {
 }
 
 bool says(const Advice& advice, std::string_view trust, std::string_view because) {
-  return advice.trust.find(trust) != std::string::npos &&
-         advice.because.find(because) != std::string::npos;
+  return advice.trust.contains(trust) && advice.because.contains(because);
 }
 
 }  // namespace

@@ -26,13 +26,9 @@ std::vector<TimedLine> lines_of(int phase, const Fields& fields) {
 std::string text_of(int phase, const Fields& fields) {
   std::string text;
   make_server_text(lines_of(phase, fields), [&text](const std::string& line) {
-    text += line.find("  all     log  ") == std::string::npos ? line.substr(14) : "";
+    text += !line.contains("  all     log  ") ? line.substr(14) : "";
   });
   return text;
-}
-
-bool has(const std::string& text, std::string_view part) {
-  return text.find(part) != std::string::npos;
 }
 
 const std::string typed = "client=c event=request op=c.1 verb=put key=k value=blue";
@@ -93,13 +89,13 @@ BOOST_AUTO_TEST_CASE(one_operation_has_the_same_lines_as_in_the_whole_text) {
 BOOST_AUTO_TEST_CASE(a_record_is_on_disk_only_after_a_sync) {
   Fields fields = raft_write;
   std::erase(fields, "node=2 event=sync records=1");
-  BOOST_TEST(has(text_of(5, fields), "node 2  store    PUT k blue"));
+  BOOST_TEST(text_of(5, fields).contains("node 2  store    PUT k blue"));
 }
 
 BOOST_AUTO_TEST_CASE(a_repeated_write_of_one_server_is_applied_once) {
   const std::string text = text_of(1, {typed, asked, answered, asked, answered});
   BOOST_TEST(text.find("apply") == text.rfind("apply"), text);
-  BOOST_TEST(has(text, "apply    PUT k blue, in memory\n"), text);
+  BOOST_TEST(text.contains("apply    PUT k blue, in memory\n"), text);
 }
 
 BOOST_AUTO_TEST_CASE(a_request_is_marked_as_repeated_if_its_client_has_sent_the_id_before) {
@@ -107,7 +103,7 @@ BOOST_AUTO_TEST_CASE(a_request_is_marked_as_repeated_if_its_client_has_sent_the_
              "node 1  request  PUT k blue, from 10.0.0.1:5 over TCP\n"
              "node 2  request  PUT k blue, repeated with the same ID, from 10.0.0.1:5 over TCP\n");
   const std::string numbered = "event=request op=.7 verb=get key=k";
-  BOOST_TEST(!has(text_of(3, {"node=1 " + numbered, "node=2 " + numbered}), "repeated"));
+  BOOST_TEST(!text_of(3, {"node=1 " + numbered, "node=2 " + numbered}).contains("repeated"));
 }
 
 BOOST_AUTO_TEST_CASE(a_replay_is_told_after_the_restart_of_a_process_but_not_of_a_role) {
@@ -116,9 +112,9 @@ BOOST_AUTO_TEST_CASE(a_replay_is_told_after_the_restart_of_a_process_but_not_of_
   const std::string born = "node=1 event=role_born role=acceptor";
   const std::string text = text_of(4, {first, born, first, born, first, second});
   BOOST_TEST(text.find("DELETE a") == text.rfind("DELETE a"), text);
-  BOOST_TEST(has(text, "apply    DELETE b\n"), text);
-  BOOST_TEST(has(text_of(4, {first, born, first, "node=1 event=started", first}),
-                 "started\nnode 1  apply    DELETE a, again, from its disk\n"));
+  BOOST_TEST(text.contains("apply    DELETE b\n"), text);
+  BOOST_TEST(text_of(4, {first, born, first, "node=1 event=started", first})
+                 .contains("started\nnode 1  apply    DELETE a, again, from its disk\n"));
 }
 
 BOOST_AUTO_TEST_CASE(two_threads_apply_their_writes_in_the_order_of_their_locks) {
@@ -134,7 +130,7 @@ BOOST_AUTO_TEST_CASE(a_value_is_left_out_if_it_may_belong_to_another_request_wit
   for (const Fields& fields : {Fields{typed, asked, answered, other, asked, answered},
                                Fields{typed, elsewhere, asked, answered}}) {
     const std::string text = text_of(1, fields);
-    BOOST_TEST((has(text, "PUT k …") && !has(text, "blue") && !has(text, "red")), text);
+    BOOST_TEST((text.contains("PUT k …") && !text.contains("blue") && !text.contains("red")), text);
   }
 }
 
@@ -142,7 +138,7 @@ BOOST_AUTO_TEST_CASE(a_key_or_value_cannot_begin_a_line_or_reach_the_terminal) {
   const std::string text =
       text_of(1, {R"(client=c event=request op=c.1 verb=put key="a\u001b" value="b\nc")",
                   R"(event=request op=c.1 verb=put key="a\u001b")"});
-  BOOST_TEST((!has(text, "\x1b") && text.find('\n') == text.size() - 1), text);
+  BOOST_TEST((!text.contains("\x1b") && text.find('\n') == text.size() - 1), text);
 }
 
 BOOST_AUTO_TEST_CASE(the_text_says_where_a_log_has_a_gap) {

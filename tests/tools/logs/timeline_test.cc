@@ -16,7 +16,7 @@ namespace {
 RunLog finished(const std::vector<std::pair<Micros, std::string>>& lines) {
   RunLog run;
   for (const auto& [at, event] : lines) {
-    const bool of_cluster = event.find(" on=") != std::string::npos;
+    const bool of_cluster = event.contains(" on=");
     const std::string fields =
         fmt::format("phase=4 {} event={}", of_cluster ? "process=cluster" : "node=1", event);
     if (run.skim(head_of(fields))) {

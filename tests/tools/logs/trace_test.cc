@@ -242,8 +242,8 @@ BOOST_AUTO_TEST_CASE(a_raft_trace_shows_only_the_append_that_stores_its_entry) {
 BOOST_AUTO_TEST_CASE(a_printed_trace_marks_each_step_in_the_column_of_its_node) {
   const std::string text = to_text(steps_of("c.7"), 3);
   BOOST_TEST(text.find("          ms  cl  1 2 3\n") == 0U, text);
-  BOOST_TEST(text.find("0.300      . o    prepare txn=1.2.3 from=1\n") != std::string::npos, text);
-  BOOST_TEST(text.find("---- fault_begins on=3") != std::string::npos, text);
+  BOOST_TEST(text.contains("0.300      . o    prepare txn=1.2.3 from=1\n"), text);
+  BOOST_TEST(text.contains("---- fault_begins on=3"), text);
 }
 
 BOOST_AUTO_TEST_CASE(a_trace_warns_of_a_clock_that_was_set_back) {
@@ -251,9 +251,8 @@ BOOST_AUTO_TEST_CASE(a_trace_warns_of_a_clock_that_was_set_back) {
       "2026-11-20T12:00:01.000000Z info client=c event=request op=c.1 verb=ping\n";
   const std::string early =
       "2026-11-20T12:00:00.500000Z info client=c event=answer op=c.1 result=ok\n";
-  BOOST_TEST(to_text(steps_of("c.1", late + early), 1).find("a clock was set back") !=
-             std::string::npos);
-  BOOST_TEST(to_text(steps_of("c.7"), 1).find("clock") == std::string::npos);
+  BOOST_TEST(to_text(steps_of("c.1", late + early), 1).contains("a clock was set back"));
+  BOOST_TEST(!to_text(steps_of("c.7"), 1).contains("clock"));
 }
 
 BOOST_AUTO_TEST_CASE(a_copy_of_a_log_does_not_duplicate_steps) {
@@ -275,8 +274,8 @@ BOOST_AUTO_TEST_CASE(log_text_cannot_close_the_script_element_of_a_trace_page) {
     ++ends;
   }
   BOOST_TEST(ends == 2U);
-  BOOST_TEST(page.find("\\u003c/script>") != std::string::npos);
-  BOOST_TEST(page.find("http") == std::string::npos);
+  BOOST_TEST(page.contains("\\u003c/script>"));
+  BOOST_TEST(!page.contains("http"));
 }
 
 BOOST_AUTO_TEST_SUITE_END()

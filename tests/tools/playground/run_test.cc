@@ -126,7 +126,7 @@ BOOST_AUTO_TEST_CASE(every_message_has_a_name_and_what_it_says) {
       if (fields.at("e") == "send" && !is_quiet) {
         BOOST_TEST(fields.contains("text"), program << ": " << event);
         const bool asks = fields.at("name") == "learn" || fields.at("name") == "read_query";
-        const bool unknown = fields.at("text").as_string().find('?') != std::string::npos;
+        const bool unknown = std::string_view{fields.at("text").as_string()}.contains('?');
         BOOST_TEST((asks || !unknown), program << ": " << event);
         ++told;
       }
@@ -182,7 +182,7 @@ BOOST_AUTO_TEST_CASE(a_broken_invariant_is_told_once) {
              "at 850ms ask 1 put colour blue\nat 882ms for 70ms cut 1 to 2\nend 9s\n",
              2);
   run->run_until(milliseconds{900});
-  BOOST_TEST(run->events().find(R"("e": "broken")") == std::string::npos);
+  BOOST_TEST(!run->events().contains(R"("e": "broken")"));
   run->run_until(milliseconds{1000});
   run->run_until(milliseconds{1001});
   const std::string& events = run->events();

@@ -21,7 +21,7 @@ std::string output_of(FakeCluster& cluster, const ChangeRequest& request,
 
 bool output_has(const std::string& output, std::string_view part) {
   BOOST_TEST_INFO(output);
-  return output.find(part) != std::string::npos;
+  return output.contains(part);
 }
 
 }  // namespace

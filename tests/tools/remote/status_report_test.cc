@@ -10,7 +10,7 @@ namespace {
 
 bool report_has(const std::string& report, std::string_view part) {
   BOOST_TEST_INFO(report);
-  return report.find(part) != std::string::npos;
+  return report.contains(part);
 }
 
 }  // namespace

@@ -45,8 +45,8 @@ Cluster::Done answer_to(const std::shared_ptr<ControlCall>& call) {
 /// Where ROLE stands in `[for TIME] kill NODE ROLE`. Nothing for another command.
 std::optional<std::size_t> place_of_role(const std::vector<std::string>& words) {
   const std::size_t verb = !words.empty() && words.front() == "for" ? 2 : 0;
-  const bool has_role = verb + 2 < words.size() && words[verb] == "kill" &&
-                        words[verb + 2].find('=') == std::string::npos;
+  const bool has_role =
+      verb + 2 < words.size() && words[verb] == "kill" && !words[verb + 2].contains('=');
   return has_role ? std::optional{verb + 2} : std::nullopt;
 }
 

@@ -47,7 +47,7 @@ constexpr CtlVerb verbs[] = {
 };
 
 bool is_setting(const std::string& word) {
-  return word.find('=') != std::string::npos;
+  return word.contains('=');
 }
 
 }  // namespace

@@ -150,8 +150,8 @@ std::optional<MemberStatus> decode_status(ByteView bytes) try {
                       .is_learner = number_in(in, 10) != 0};
   while (in.next(8, protozero::pbf_wire_type::length_delimited)) {
     const std::string error = in.get_string();
-    status.is_full = status.is_full || error.find("NOSPACE") != std::string::npos;
-    status.is_corrupt = status.is_corrupt || error.find("CORRUPT") != std::string::npos;
+    status.is_full = status.is_full || error.contains("NOSPACE");
+    status.is_corrupt = status.is_corrupt || error.contains("CORRUPT");
   }
   return status;
 } catch (const protozero::exception&) {

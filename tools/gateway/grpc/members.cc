@@ -259,9 +259,7 @@ void Members::call(const std::string& method, const Bytes& request, Duration tim
 /// Only errors that etcd raises before it proposes a call, or instead of applying it, are certain.
 Response Members::response_of_error(Member& member, const grpc::Status& status) {
   const std::string words = words_of(status);
-  const auto says = [&words](std::string_view part) {
-    return words.find(part) != std::string::npos;
-  };
+  const auto says = [&words](std::string_view part) { return words.contains(part); };
   if (says("lease already exists")) {
     return {};
   }

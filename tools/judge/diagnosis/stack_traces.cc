@@ -21,8 +21,8 @@ constexpr std::uint64_t message_lines_max = 30;
 constexpr std::uint64_t source_place_lines_max = 4;
 
 bool has_phrase(std::string_view line, Phrases phrases) {
-  return std::ranges::any_of(
-      phrases, [line](std::string_view each) { return line.find(each) != std::string_view::npos; });
+  return std::ranges::any_of(phrases,
+                             [line](std::string_view each) { return line.contains(each); });
 }
 
 bool begins_with_phrase(std::string_view line, Phrases phrases) {
@@ -45,8 +45,7 @@ bool is_indented(std::string_view line) {
 std::string_view class_name_in(std::string_view line) {
   const auto is_in_name = [](char each) {
     return (each >= 'a' && each <= 'z') || (each >= 'A' && each <= 'Z') ||
-           (each >= '0' && each <= '9') ||
-           std::string_view{"_.$<>"}.find(each) != std::string::npos;
+           (each >= '0' && each <= '9') || std::string_view{"_.$<>"}.contains(each);
   };
   const std::string_view name{line.begin(), std::ranges::find_if_not(line, is_in_name)};
   const std::string_view rest = line.substr(name.size());

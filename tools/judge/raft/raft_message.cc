@@ -19,7 +19,7 @@ std::string plain_name(std::string_view name) {
 }
 
 bool names_a_pre_vote(std::string_view name) {
-  return name.find("prevote") != std::string_view::npos || name == "pre";
+  return name.contains("prevote") || name == "pre";
 }
 
 bool names_a_node(const boost::json::value& value) {
@@ -80,7 +80,7 @@ bool may_hold_data(const std::string& name, const boost::json::value& value) {
 RaftNumber highest_term_in(const RaftFields& fields) {
   RaftNumber highest;
   for (const auto& [name, value] : fields.rest) {
-    if (name.find("term") != std::string::npos) {
+    if (name.contains("term")) {
       highest = std::max(highest, raft_number_of(*value));
     }
   }
@@ -191,8 +191,8 @@ std::optional<RaftMessage> read_raft_message(const maelstrom::Message& message) 
   RaftFields fields{message.body};
   RaftMessage read{.kind = request_kind(type), .highest_term = highest_term_in(fields)};
   read.term = fields.take_number("term");
-  read.may_be_snapshot = type.find("snap") != std::string::npos ||
-                         fields.has(read.is_request() ? is_list_or_object : may_hold_data);
+  read.may_be_snapshot =
+      type.contains("snap") || fields.has(read.is_request() ? is_list_or_object : may_hold_data);
   const IsReply is_reply =
       read.is_request() ? is_reply_of_same_type(fields, read.kind) : IsReply::no;
   if (is_reply == IsReply::yes) {

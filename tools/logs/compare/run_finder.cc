@@ -337,9 +337,9 @@ std::uint32_t RunFinder::run_of(const Operation& operation) const {
 }
 
 void RunFinder::share_operations() {
-  std::vector<bool> stays;
+  std::vector<bool> stays(uses_.size());
   for (std::uint32_t file = 0; file < uses_.size(); ++file) {
-    stays.push_back(stays_in_its_folder(file));
+    stays[file] = stays_in_its_folder(file);
   }
   // A run checks that no sequence number of a client's operations is missing. So the run must read
   // all log files of each client that used its servers, even files that hold only operations sent

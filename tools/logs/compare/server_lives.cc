@@ -43,7 +43,7 @@ void take_addresses(ServerLife& life, std::string_view fields) {
       // A replica's `ready` line ends with its RPC address, so keep only that part.
       value.erase(0, rpc + std::string_view{" rpc="}.size());
     }
-    if (value.find(':') != std::string::npos) {
+    if (value.contains(':')) {
       life.addresses.push_back(value.substr(0, value.find(' ')));
       life.doors.emplace_back(field.name == "at" ? "rpc" : field.name);
     }

@@ -37,8 +37,8 @@ void RunFacts::see(const LineHead& head, std::string_view fields) {
     const std::string choices = text_in(fields, "choices");
     is_simulated = head.id == Event::simulated;
     is_operated = find_field(fields, "operated") == "yes";
-    is_leaderless = choices.find("leader none") != std::string::npos;
-    is_diskless = choices.find("acceptor diskless") != std::string::npos;
+    is_leaderless = choices.contains("leader none");
+    is_diskless = choices.contains("acceptor diskless");
     logs_steps = phase > 2 ? logs_steps : find_field(fields, "steps") == "yes";
   }
 }

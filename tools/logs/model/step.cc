@@ -50,7 +50,7 @@ bool is_campaign(Event event, std::string_view fields) {
 /// A client marks a PING that probes a server address with "-ping." in the operation ID (see
 /// Failover::failure_of_ping()).
 bool is_address_probe(std::string_view op, std::string_view fields) {
-  return op.find("-ping.") != std::string_view::npos && find_field(fields, "verb") == "ping";
+  return op.contains("-ping.") && find_field(fields, "verb") == "ping";
 }
 
 Step step_of(Micros at, std::string_view fields) {

@@ -365,9 +365,9 @@ std::vector<SceneRow> rows_of(const Scene& scene) {
     if (own != tries.end() && (tries.size() > 1 || scene.kind != Scene::Kind::operation)) {
       const std::string about = scene.phase == 3 ? round_text(claim, scene)
                                                  : slot_or_index_text({.last = claim.last}, scene);
-      const bool is_said = row.facts.find(scene.phase == 3   ? "transaction "
-                                          : scene.phase == 4 ? "slot "
-                                                             : "index ") != std::string::npos;
+      const bool is_said = row.facts.contains(scene.phase == 3   ? "transaction "
+                                              : scene.phase == 4 ? "slot "
+                                                                 : "index ");
       row.facts = is_said ? row.facts : about + (row.facts.empty() ? "" : ", ") + row.facts;
       row.attempt = scene.kind == Scene::Kind::operation
                         ? static_cast<std::uint32_t>(own - tries.begin()) + 1

@@ -158,7 +158,7 @@ int candidate_score(const UsualOperation& usual, const NodeSet& members) {
   const bool is_plain = !scene.writes || scene.title.starts_with("PUT ");
   const bool is_direct = scene.phase == 2 ? scene.transport == "RPC" : usual.forwarding == 0;
   const bool is_whole = std::ranges::all_of(members, [&](std::uint32_t node) {
-    return !scene.writes || usual.lines.find(node_text(node) + "  apply  ") != std::string::npos;
+    return !scene.writes || usual.lines.contains(node_text(node) + "  apply  ");
   });
   const bool is_calm = usual.fault.empty();
   return (is_calm ? 8 : 0) + (is_plain ? 4 : 0) + (is_whole ? 2 : 0) + (is_direct ? 1 : 0);
@@ -284,7 +284,7 @@ std::string usual_operations_text(const std::vector<UsualOperations>& runs) {
   const auto head = [](std::string_view title) {
     return fmt::format("{:<{}} messages syncs\n", title, outline_end);
   };
-  const bool forwards = (writes + reads).find(" +") != std::string::npos;
+  const bool forwards = (writes + reads).contains(" +");
   return writes.empty() ? ""
                         : head("one write") + writes + head("one read") + reads +
                               (forwards ? "+: forwarding, because the client did not ask the "

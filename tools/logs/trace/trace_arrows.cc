@@ -16,7 +16,7 @@ bool is_other_end(const Step& step, const Step& other, std::uint32_t node,
   const bool any_round =
       step.round.empty() || other.round.empty() || type_of(step).sender == OtherEnd::decider;
   return other.node == node && other.author != Author::cluster &&
-         (" " + std::string{events} + " ").find(" " + other.event + " ") != std::string::npos &&
+         (" " + std::string{events} + " ").contains(" " + other.event + " ") &&
          (any_round || step.round == other.round);
 }
 

@@ -193,8 +193,7 @@ std::string read_interval(std::string_view text, logs::Interval& interval) {
 std::vector<std::string> with_intervals_joined(int argc, const char* const* argv) {
   std::vector<std::string> arguments(argv, argv + argc);
   for (std::size_t i = 0; i + 2 < arguments.size(); ++i) {
-    const bool is_pair =
-        arguments[i + 1].find(' ') == std::string::npos && !arguments[i + 2].starts_with('-');
+    const bool is_pair = !arguments[i + 1].contains(' ') && !arguments[i + 2].starts_with('-');
     if (arguments[i] == "--between" && is_pair) {
       arguments[i + 1] += " " + arguments[i + 2];
       arguments.erase(arguments.begin() + static_cast<std::ptrdiff_t>(i) + 2);

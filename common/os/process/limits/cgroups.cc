@@ -9,7 +9,7 @@ namespace kv::host {
 namespace {
 
 bool has_controller(const std::string& list, const std::string& controller) {
-  return ("," + list + ",").find("," + controller + ",") != std::string::npos;
+  return ("," + list + ",").contains("," + controller + ",");
 }
 
 /// A line of the file is ID:CONTROLLERS:PATH. In version 2 it names no controllers.

@@ -8,8 +8,6 @@
 #include <optional>
 #include <string_view>
 
-#include "common/core/transformed.h"
-
 namespace kv::host {
 namespace {
 
@@ -58,10 +56,14 @@ Result<> store_marks(storage::Disk& disk, const std::string& directory, const Au
   }
   const auto path_of = [&](const std::string& name) { return directory + "/" + name; };
   std::error_code error;
-  for (const std::string& name : marks.is_damaged ? std::vector{std::string{damaged_name}}
-                                                  : transformed(marks.disputes, file_name_of)) {
+  const auto create = [&](const std::string& name) {
     std::unique_ptr<storage::File> file;
     error = error ? error : disk.open(path_of(name), storage::Disk::Open::create, file);
+  };
+  if (marks.is_damaged) {
+    create(std::string{damaged_name});
+  } else {
+    std::ranges::for_each(marks.disputes, create, file_name_of);
   }
   for (const Difference& old : stored->disputes) {
     if (!error && !marks.is_damaged && std::ranges::count(marks.disputes, old) == 0) {

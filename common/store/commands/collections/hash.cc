@@ -183,7 +183,8 @@ void sort_round(const Hash::Fields& fields, const SortRound& round, std::vector<
     if (same.size() == 1 || (piece & 0xff) <= piece_bytes) {
       continue;
     }
-    budget.spend_from_level_2(same.size() * (work_of_a_piece + std::bit_width(same.size()) / 2));
+    const auto bits = static_cast<std::size_t>(std::bit_width(same.size()));
+    budget.spend_from_level_2(same.size() * (work_of_a_piece + bits / 2));
     if (same.size() <= few_keys) {
       std::ranges::sort(same, {}, [&](const SortKey& key) { return fields[key.field].first; });
     } else {

@@ -35,7 +35,7 @@ struct Place final : IdentityOutput {
   }
   void note(Level, std::string_view fields) override { log += std::string{fields} + "\n"; }
 
-  bool said(const std::string& words) const { return log.find(words) != std::string::npos; }
+  bool said(const std::string& words) const { return log.contains(words); }
 
   NodeId node;
   std::deque<Mail>& mail;

@@ -142,7 +142,7 @@ BOOST_AUTO_TEST_CASE(foreseen_work_is_refused_without_being_spent) {
   BOOST_TEST(!budget.foresee(Budget::work_max / 8, 8));
   BOOST_TEST(budget.work() == 8U);
   BOOST_TEST(!budget.spend(0));
-  BOOST_TEST(std::string{budget.refusal()}.find("SSCAN") != std::string::npos);
+  BOOST_TEST(std::string{budget.refusal()}.contains("SSCAN"));
   BOOST_TEST(!Budget{2}.foresee(UINT64_MAX / 2 + 1, 2));
 }
 
@@ -150,14 +150,14 @@ BOOST_AUTO_TEST_CASE(a_front_door_counts_all_work_up_to_a_higher_limit) {
   Budget budget = Budget::of_front_door();
   BOOST_TEST(budget.spend_from_level_2(Budget::front_door_work_max));
   BOOST_TEST(!budget.spend_from_level_2(1));
-  BOOST_TEST(std::string{budget.refusal()}.find("1 s") != std::string::npos);
+  BOOST_TEST(std::string{budget.refusal()}.contains("1 s"));
 }
 
 BOOST_AUTO_TEST_CASE(level_3_has_more_work_but_not_for_patterns) {
   Budget budget{3};
   BOOST_TEST(budget.spend(25 * Budget::work_max));
   BOOST_TEST(!budget.spend(1));
-  BOOST_TEST(std::string{budget.refusal()}.find("5 s") != std::string::npos);
+  BOOST_TEST(std::string{budget.refusal()}.contains("5 s"));
   BOOST_TEST(Budget{3}.spend_on_pattern(Budget::work_max));
   BOOST_TEST(!Budget{3}.spend_on_pattern(Budget::work_max + 1));
 }
