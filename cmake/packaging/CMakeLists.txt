@@ -19,6 +19,20 @@ foreach(target ${package_targets} ${from_the_top})
   endif()
 endforeach()
 
+# A compiler that is not the system's has a newer C++ runtime than the system. The programs take it with them.
+foreach(name libstdc++.so.6 libgcc_s.so.1)
+  execute_process(COMMAND ${CMAKE_CXX_COMPILER} ${library_of_gcc} -print-file-name=${name}
+    OUTPUT_VARIABLE runtime OUTPUT_STRIP_TRAILING_WHITESPACE COMMAND_ERROR_IS_FATAL ANY)
+  if(IS_ABSOLUTE "${runtime}")  # otherwise it is the system's
+    file(REAL_PATH ${runtime} runtime)
+    if(NOT runtime MATCHES "^(/usr)?/lib")
+      install(FILES ${runtime} DESTINATION lib/quintet RENAME ${name})
+      set_target_properties(${programs} etcd_gateway PROPERTIES
+        INSTALL_RPATH $ORIGIN/../lib/quintet INSTALL_RPATH_USE_LINK_PATH ON BUILD_WITH_INSTALL_RPATH ON)
+    endif()
+  endif()
+endforeach()
+
 install(TARGETS ${programs})
 # A component of its own, so that the package does not depend on gRPC.
 install(PROGRAMS $<TARGET_FILE:etcd_gateway> TYPE BIN COMPONENT gateway EXCLUDE_FROM_ALL OPTIONAL)

@@ -52,6 +52,11 @@ def test_it_depends_on_the_libraries_that_its_programs_are_linked_with(package):
     assert "libevent" in run("dpkg-deb", "--field", package, "Depends").out
 
 
+def test_its_programs_need_no_library_from_the_folder_of_the_compiler(usr):
+    libraries = re.findall(r"=> (\S+)", run("ldd", *(usr / "bin").glob("phase?_server"), usr / "bin/quintet").out)
+    assert libraries and [path for path in libraries if not path.startswith((str(usr), "/lib", "/usr/lib"))] == []
+
+
 def test_its_units_name_its_programs_and_a_replica_can_be_enabled(root):
     assert "=/usr/bin/phase" in (root / "usr/lib/systemd/system/quintet@.service").read_text()
     run("systemctl", "--root", root, "enable", "quintet@5.service")
