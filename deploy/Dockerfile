@@ -1,8 +1,10 @@
 # All programs, in an image of their own files and busybox. Without a command it runs phase 1.
 #   docker build -t quintet -f deploy/Dockerfile .
-FROM debian:12-slim AS build
+FROM docker.io/mambaorg/micromamba:debian12-slim AS build
+USER root
 WORKDIR /src
-COPY tools/setup.sh tools/
+COPY tools/setup.sh tools/toolchain.sh tools/
+RUN tools/toolchain.sh
 RUN tools/setup.sh build && apt-get install -y -qq --no-install-recommends busybox-static
 COPY . .
 RUN make phase1_sockets phase2_rpc phase3_2pc phase4_paxos phase5_raft

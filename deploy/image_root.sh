@@ -13,8 +13,12 @@ for program in "$@"; do
   strip -o "$root/bin/$(basename "$program")" "$program"
 done
 for library in $(ldd "$@" | grep -o '/[^ :]*\.so[^ :]*' | sort -u); do
-  mkdir -p "$root$(dirname "$library")"
-  cp -L "$library" "$root$library"
+  case $library in
+    /lib* | /usr/lib*) folder=$(dirname "$library") ;;
+    *) folder=/usr/lib ;;  # the loader searches no other folder without its cache
+  esac
+  mkdir -p "$root$folder"
+  cp -L "$library" "$root$folder"
 done
 cp "$(command -v busybox)" "$root/bin/busybox"
 for tool in sh wget cat ls; do

@@ -12,8 +12,8 @@ jobs:
     runs-on: ubuntu-latest
     timeout-minutes: ${{ github.event_name == 'schedule' && 360 || 90 }}
     container:
-      image: debian:12  # tools/setup.sh installs the packages
-      options: --init  # reaps the orphans of processes that the tests kill
+      image: mambaorg/micromamba:debian12-slim  # tools/setup.sh installs the packages
+      options: --user root --init  # the init process reaps the orphans of processes that the tests kill
     env:
       CCACHE_DIR: /var/cache/ccache
       CCACHE_MAXSIZE: 2G
@@ -36,6 +36,7 @@ jobs:
           restore-keys: |
             ccache-${{ github.event_name }}-
             ccache-
+      - run: tools/toolchain.sh
       - if: github.event_name != 'schedule'
         run: .ci/run
       - if: github.event_name == 'schedule'

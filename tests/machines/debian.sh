@@ -48,12 +48,18 @@ make_debian() {
 # inside FOLDER COMMAND…: as root of that system. After a chroot the kernel would refuse user namespaces.
 inside() {
   # shellcheck disable=SC2016 # for the inner shell
-  env -i PATH=/usr/sbin:/usr/bin LANG=C.UTF-8 HOME=/ unshare --mount sh -ec '
+  env -i PATH=/usr/local/bin:/usr/sbin:/usr/bin LANG=C.UTF-8 HOME=/ unshare --mount sh -ec '
     mount --rbind "$0" "$0" && cd "$0"
     for folder in dev sys proc; do mount --rbind /$folder $folder; done
     pivot_root . mnt
     umount --lazy /mnt
     exec "$@"' "$@" </dev/null
+}
+
+# add_toolchain FOLDER: runs tools/toolchain.sh in that system, with this one's micromamba.
+add_toolchain() {
+  install "$(command -v micromamba)" tools/toolchain.sh "$1/usr/local/bin" || fail "it needs micromamba"
+  inside "$1" toolchain.sh
 }
 
 # clone_to FOLDER: of the last commit. Under sudo, the repository is another user's.

@@ -1,6 +1,6 @@
 #!/bin/bash
-# On a minimal Debian, an ordinary user with sudo types the README's two commands in a clone of the last commit:
-# fresh.sh 12|13. The last line is that of `make test`. The logs of failed tests go to build/test-logs/.
+# On a minimal Debian with the toolchain, an ordinary user with sudo types the README's two commands in a clone of the
+# last commit: fresh.sh 12|13. The last line is that of `make test`. The logs of failed tests go to build/test-logs/.
 #
 # With CCACHE=FOLDER, the system gets ccache, and the folder keeps its cache. QUINTET_WERROR is passed on.
 set -euo pipefail
@@ -12,6 +12,7 @@ isolate "$@"
 system=$scratch/system
 home=$system/home/student
 make_debian "${1:-}" "$system" --include="sudo,git,make,ca-certificates${CCACHE:+,ccache}"
+add_toolchain "$system"
 inside "$system" useradd --create-home --shell /bin/bash student
 echo 'student ALL=(ALL) NOPASSWD: ALL' >"$system/etc/sudoers.d/student"
 clone_to "$home/quintet"

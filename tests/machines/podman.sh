@@ -10,7 +10,8 @@ isolate "$@"
 
 clone_to "$scratch/clone"
 base=$scratch/base
-make_debian 12 "$base"
+make_debian 12 "$base" --include=ca-certificates
+add_toolchain "$base"
 cp tools/setup.sh "$base/tmp"
 inside "$base" sh -c '/tmp/setup.sh build package && apt-get install -y -qq busybox-static >/dev/null && apt-get clean'
 
