@@ -104,8 +104,8 @@ list(REMOVE_ITEM dependency_includes ${CMAKE_CXX_IMPLICIT_INCLUDE_DIRECTORIES})
 add_library(quintet_dependencies INTERFACE)
 set_target_properties(quintet_dependencies PROPERTIES EXPORT_NAME dependencies)
 target_compile_definitions(quintet_dependencies INTERFACE SPDLOG_COMPILED_LIB SPDLOG_FMT_EXTERNAL)
-# A GCC that was built for an old glibc, such as conda-forge's, times a condition variable by the time of day. If that
-# is set back, our timers would sleep for as long. With this, they take the steady clock.
+# A GCC that was built for an old glibc, such as conda-forge's, times a condition variable by the time of day. If the
+# clock is set back by an hour, a timer sleeps an hour longer. This definition makes it use the steady clock.
 target_compile_definitions(quintet_dependencies INTERFACE _GLIBCXX_USE_PTHREAD_COND_CLOCKWAIT=1)
 target_link_libraries(quintet_dependencies INTERFACE
   "$<BUILD_INTERFACE:${dependencies};CLI11::CLI11>" "$<INSTALL_INTERFACE:${dependency_names}>")

@@ -1,6 +1,6 @@
 #!/bin/sh
 # Makes GCC 16, CMake 4.4 and Node.js 26 the defaults of a Debian system, whose own packages are older.
-# It needs root and micromamba. They go to /opt/quintet-toolchain/, and their commands to /usr/local/bin/.
+# It needs root and micromamba. It installs them in /opt/quintet-toolchain/, and their commands in /usr/local/bin/.
 # The compiler takes Debian's headers and libraries, which tools/setup.sh installs.
 set -eu
 if [ $# -ne 0 ] || [ "$(id -u)" -ne 0 ] || ! command -v micromamba >/dev/null; then
@@ -17,7 +17,8 @@ create() {
   micromamba create --yes --quiet --override-channels --channel conda-forge --prefix "$home/$folder" "$@"
 }
 
-# The compiler has a folder of its own, so that programs get only its runtime in place of Debian's libraries.
+# Every program will load libraries from the compiler's folder. CMake and Node.js get another folder, so that their
+# libraries, such as OpenSSL, don't replace Debian's.
 create gcc "gxx_impl_linux-$(echo "$machine" | sed s/x86_//)=16"
 create tools cmake=4.4 nodejs=26
 micromamba clean --yes --quiet --all
