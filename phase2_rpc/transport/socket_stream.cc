@@ -9,6 +9,13 @@
 #include "common/core/check.h"
 
 namespace kv::rpc {
+namespace {
+
+/// A larger output buffer is freed once it is sent. A server limits the answers that wait, not the
+/// empty buffers, so otherwise each connection could keep as much as all may hold together.
+constexpr std::size_t kept_buffer_bytes_max = std::size_t{512} * 1024;
+
+}  // namespace
 
 SocketStream::SocketStream(int socket, boost::asio::ssl::context* tls, host::TlsSide side,
                            std::size_t sealed_bytes_max, std::string_view dialed)
@@ -59,6 +66,9 @@ SocketStream::Sent SocketStream::send_taken() {
   if (sent == Sent::all) {
     taken_.clear();
     taken_begin_ = 0;
+    if (taken_.capacity() > kept_buffer_bytes_max) {
+      free_bytes(taken_);
+    }
   }
   return sent;
 }

@@ -276,3 +276,4 @@ def test_rpc_clients_that_read_late_get_all_long_answers_of_a_replica(box, phase
     for link in links:
         with link.makefile("rb") as stream:
             assert all(LONG in rpc.read_frame(stream, rpc.ANSWER).body for _ in range(calls))
+    assert memory_kib(server.pid, "VmHWM") < 160 * 1024  # a connection that is done keeps no long buffer
