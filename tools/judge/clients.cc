@@ -286,7 +286,12 @@ std::string Clients::take_own_key() {
 /// Returns the next operation of the client with Habit::swaps: a cas, or a write if its last
 /// operation has not succeeded. Once in a run, the client uses a cas to set its key to 0, and then
 /// a cas that expects 0. That catches a program which mistakes 0 for an absent key.
+///
+/// The client first reads its key. Every run writes that key, so the read finds any old data.
 sim::Operation Clients::next_swap() {
+  if (!has_read_swapped_key_) {
+    return {.verb = Verb::get, .key = std::string{swapped_key}};
+  }
   const auto seen = last_seen_.extract(std::string{swapped_key});
   const bool is_to_zero = seen && seen.mapped() != "0" && !has_swapped_zero_;
   return {.verb = seen ? Verb::compare_and_set : Verb::put,
@@ -321,6 +326,7 @@ void Clients::learn(const sim::Operation& operation) {
   }
   if (operation.verb == Verb::get && operation.result <= Status::not_found) {
     std::erase(unread_, operation.key);
+    has_read_swapped_key_ = has_read_swapped_key_ || operation.key == swapped_key;
   }
 }
 

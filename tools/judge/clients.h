@@ -165,6 +165,7 @@ class Clients {
   std::set<std::uint64_t> used_keys_;   // the keys of all attempted writes
   bool keeps_keys_ = false;
   std::uint64_t puts_ = 0;
+  bool has_read_swapped_key_ = false;
   bool has_swapped_zero_ = false;
   std::map<std::string, std::string> last_seen_;
   std::deque<std::string> unread_;

@@ -96,6 +96,19 @@ BOOST_AUTO_TEST_CASE(the_judge_does_not_pass_a_program_with_too_few_successes) {
              }).starts_with("Cannot tell: no read succeeded after the last fault"));
 }
 
+// Only a read before the first write is sure to find what an earlier run has left.
+BOOST_AUTO_TEST_CASE(the_key_that_every_run_writes_is_read_first) {
+  const Record record = record_of_a_proxy_to("lin-kv");
+  std::vector<Verb> verbs;
+  for (const Request& request : record.requests) {
+    if (request.operation.key == "99999") {
+      verbs.push_back(request.operation.verb);
+    }
+  }
+  BOOST_REQUIRE(verbs.size() > 2U);
+  BOOST_TEST((verbs[0] == Verb::get && verbs[1] == Verb::put));
+}
+
 // After a timeout, a client continues under a new name. The late answer goes to its old name.
 BOOST_AUTO_TEST_CASE(an_answer_is_recorded_even_after_its_client_has_timed_out) {
   Clients clients{1, 200, Random{1}};
