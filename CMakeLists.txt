@@ -48,6 +48,7 @@ if(PROJECT_IS_TOP_LEVEL)
   get_property(programs GLOBAL PROPERTY quintet_programs)
   add_custom_target(programs DEPENDS ${programs})
   target_link_libraries(quintet_lib_etcd PUBLIC grpc++ grpc gpr absl_synchronization)  # `make gateway` installs them
+  target_compile_options(quintet_lib_etcd PUBLIC $<$<CXX_COMPILER_ID:GNU>:-Wno-cpp>)  # Debian 12's Abseil includes <ciso646>
   enable_testing()
   add_subdirectory(tests)
   list(FILTER programs EXCLUDE REGEX ^bench_)
