@@ -175,6 +175,15 @@ BOOST_AUTO_TEST_CASE(values_adopted_from_earlier_ballots_are_shown_without_their
   BOOST_TEST(times_in(text, "earlier ballots") == 1, text);
 }
 
+BOOST_AUTO_TEST_CASE(a_late_winner_of_a_lower_ballot_is_not_called_the_leader) {
+  const std::string text = narrated({"phase=4 node=5 event=leader ballot=9.5.1",
+                                     "phase=4 node=1 event=leader ballot=9.1.1",
+                                     "phase=4 node=2 event=leader ballot=10.2.1"});
+  BOOST_TEST(times_in(text, "node 5 is the leader") == 1, text);
+  BOOST_TEST(times_in(text, "node 1 is the leader") == 0, text);
+  BOOST_TEST(times_in(text, "node 2 is the leader") == 1, text);
+}
+
 BOOST_AUTO_TEST_CASE(a_restart_of_an_acceptor_is_shown_before_its_next_promise) {
   const std::string text =
       narrated({"phase=4 node=2 event=role_died role=acceptor",

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <cstring>
 #include <iterator>
 #include <utility>
 
@@ -275,6 +276,15 @@ void SceneReader::report_changes(const Step& step) {
     add_scene(std::move(scene));
   }
   if (step.duty == Duty::leads && !log_.cluster().is_stopping() && !log_.facts().is_leaderless) {
+    // Two nodes can win at nearly the same time, and the one with the lower ballot may log it last.
+    // strverscmp() compares the numbers in a ballot by their values.
+    const std::string round{step.round};
+    if (step.node != named_leader_ && leaders.contains(named_leader_) &&
+        ::strverscmp(round.c_str(), named_round_.c_str()) < 0) {
+      return;
+    }
+    named_leader_ = step.node;
+    named_round_ = round;
     report(Scene::Kind::leader, claim_of(Fact::leads, step, Role::leader));
     scenes_.back().lead = step.node;
     scenes_.back().postscript =

@@ -132,6 +132,8 @@ class SceneReader {
   std::uint64_t hidden_ = 0;  // operations not shown since the last notice
   std::uint64_t hidden_drops_ = 0;
   Micros noticed_at_ = INT64_MIN / 2;
+  std::uint32_t named_leader_ = 0;  // the last node that a scene has called the leader
+  std::string named_round_;         // its ballot or term
 };
 
 /// A log line with its timestamp.
