@@ -288,9 +288,19 @@ def test_the_ping_with_which_a_client_chooses_a_server_does_not_count_as_an_oper
 
 
 def test_the_steps_show_that_a_forwarded_write_was_sent_again(box):
-    run = Run(box, 3)
-    run.ctl("slow", 1, 4, "delay=150ms")
-    assert re.search(r"1 → 4 +forward .*sent again", run.type(1, "PUT colour blue"))
+    def write_with_several_copies():
+        """Replicas that have measured the slow link wait for it, and send one copy. So each try has a new cluster."""
+        run = Run(box.another(), 3)
+        run.ctl("slow", 1, 4, "delay=150ms")
+        block = run.type(1, "PUT colour blue")
+        run.process.stop()
+        if sum(" event=send " in line and " name=forward " in line for line in run.server_lines()) > 1:
+            return block
+        assert not re.search("forward .*sent again", block), block
+        note_repetition("the replicas had measured the slow link before the write")
+
+    write = eventually(write_with_several_copies, what="a write that is forwarded twice", timeout_s=CALM_S)
+    assert re.search(r"1 → 4 +forward .*sent again", write), write
 
 
 def test_a_vote_that_is_lost_is_shown_as_not_arrived(box):
