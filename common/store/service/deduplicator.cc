@@ -27,6 +27,28 @@ XXH128_hash_t wide_hash_of(const Origin& origin, std::uint64_t seed) {
 
 }  // namespace
 
+/// Lists an ID as running, and releases its shard's lock. The destructor takes the lock again, also
+/// if the write throws.
+class Deduplicator::RunningWrite {
+ public:
+  RunningWrite(Shard& shard, MutexLock& lock, IdHash id) : shard_(shard), lock_(lock), id_(id) {
+    shard_.running.push_back(id_);
+    lock_.unlock();
+  }
+  RunningWrite(const RunningWrite&) = delete;
+  RunningWrite& operator=(const RunningWrite&) = delete;
+  ~RunningWrite() {
+    lock_.lock();
+    std::erase(shard_.running, id_);
+    shard_.write_ended.notify_all();
+  }
+
+ private:
+  Shard& shard_;
+  MutexLock& lock_;
+  const IdHash id_;
+};
+
 Deduplicator::Deduplicator(Service& inner, Options options) : inner_(inner), seed_(options.seed) {
   check(inner.is_local());
   while (shards_.size() < shards) {
@@ -59,7 +81,10 @@ void Deduplicator::submit(const Command& command, Done done) {
 /// Executes the write unless its ID is known. Returns true if it is a repetition.
 bool Deduplicator::admit(Shard& shard, IdHash id, const Command& command, ReplyView& reply) {
   const std::uint64_t request = request_hash(command);
-  const MutexLock lock{shard.mutex};
+  MutexLock lock{shard.mutex};
+  while (std::ranges::contains(shard.running, id)) {
+    shard.write_ended.wait(lock);
+  }
   if (WriteResult first; shard.table.find(id, first)) {
     if (first.request != request) {
       reply = {Status::bad_request, {}, "this ID was used for another request"};
@@ -68,7 +93,10 @@ bool Deduplicator::admit(Shard& shard, IdHash id, const Command& command, ReplyV
     reply = {first.status, {}, shard.reasons[first.reason], first.revision};
     return true;
   }
-  check(inner_.try_now(command, reply));
+  {
+    const RunningWrite running{shard, lock, id};
+    check(inner_.try_now(command, reply));
+  }
   if (is_final(reply.status)) {
     shard.table.add(id, {request, reply.revision, reply.status, number_of(shard, reply.why)});
   }

@@ -13,6 +13,7 @@
 // Even then the client gets an error, unless both requests are the same too.
 #pragma once
 
+#include <condition_variable>
 #include <cstdint>
 #include <deque>
 #include <functional>
@@ -28,7 +29,7 @@
 namespace kv::sockets {
 
 /// The class is as thread-safe as the inner service. IDs are divided into shards with one lock
-/// each. A write holds that lock while it runs, so a retry on another thread waits for its result.
+/// each. A write runs without that lock, so only its own retries wait here for its result.
 /// Other commands pass without a lock.
 class Deduplicator final : public Service {
  public:
@@ -80,10 +81,14 @@ class Deduplicator final : public Service {
     explicit Shard(std::size_t capacity) : table(capacity) {}
 
     mutable Mutex mutex;
+    std::vector<IdHash> running QUINTET_GUARDED_BY(mutex);  // at most one for each thread
+    std::condition_variable write_ended;
     IdTable table QUINTET_GUARDED_BY(mutex);
     /// The texts of WriteResult::reason. They never move, so a reply may point to them.
     std::deque<std::string> reasons QUINTET_GUARDED_BY(mutex) = {""};
   };
+
+  class RunningWrite;
 
   static bool needs_entry(const Command& command) {
     return !command.origin.client.empty() && changes_something(command.verb);

@@ -23,6 +23,8 @@ namespace kv::sockets {
 struct IdHash {
   std::uint64_t low = 0;
   std::uint32_t high = 0;
+
+  bool operator==(const IdHash&) const = default;
 };
 
 struct WriteResult {

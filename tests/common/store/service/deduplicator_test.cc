@@ -5,6 +5,7 @@
 #include <functional>
 #include <latch>
 #include <map>
+#include <new>
 #include <string>
 #include <thread>
 #include <utility>
@@ -14,6 +15,7 @@
 
 #include "common/core/random.h"
 #include "common/store/service/store_service.h"
+#include "tests/eventually.h"
 
 namespace kv::sockets {
 BOOST_AUTO_TEST_SUITE(service_deduplicator)
@@ -23,7 +25,10 @@ namespace {
 /// The revision of a reply says how many commands were executed until then.
 class CountingService final : public Service {
  public:
-  bool try_now(const Command&, ReplyView& reply) override {
+  bool try_now(const Command& command, ReplyView& reply) override {
+    if (before_write) {
+      before_write(command);
+    }
     reply = {.status = status, .value = {}, .why = why, .revision = ++executed};
     return true;
   }
@@ -33,6 +38,7 @@ class CountingService final : public Service {
   bool is_local() const override { return true; }
   bool healthy() const override { return is_healthy; }
 
+  std::function<void(const Command&)> before_write;
   std::atomic<std::uint64_t> executed = 0;
   Status status = Status::ok;
   std::string why;
@@ -270,6 +276,43 @@ BOOST_AUTO_TEST_CASE(many_threads_that_repeat_each_other_execute_each_id_once) {
   for (const std::vector<Revision>& own : revisions) {
     BOOST_TEST((own == revisions.front()));
   }
+}
+
+BOOST_AUTO_TEST_CASE(a_running_write_holds_up_its_retry_but_no_write_with_another_id) {
+  constexpr std::uint64_t others = 20 * Deduplicator::shards;  // so that some share its shard
+  World world;
+  std::latch has_begun{1};
+  std::latch may_end{1};
+  world.inner.before_write = [&](const Command& command) {
+    if (command.origin.client == "slow") {
+      has_begun.count_down();
+      may_end.wait();
+    }
+  };
+  Reply first;
+  Reply retry;
+  {
+    const std::jthread slow{[&] { first = world.ask(put("slow", 1)); }};
+    has_begun.wait();
+    const std::jthread again{[&] { retry = world.ask(put("slow", 1)); }};
+    const std::jthread quick{[&] {
+      for (std::uint64_t sequence = 1; sequence <= others; ++sequence) {
+        world.ask(put("quick", sequence));
+      }
+    }};
+    BOOST_TEST(eventually([&] { return world.inner.executed == others; }));
+    may_end.count_down();
+  }
+  BOOST_TEST(world.inner.executed == others + 1);
+  BOOST_TEST((retry == first));
+}
+
+BOOST_AUTO_TEST_CASE(a_write_that_threw_may_be_tried_again) {
+  World world;
+  world.inner.before_write = [](const Command&) { throw std::bad_alloc{}; };
+  BOOST_CHECK_THROW(world.ask(put("c", 1)), std::bad_alloc);
+  world.inner.before_write = nullptr;
+  BOOST_TEST((world.ask(put("c", 1)) == Reply{.status = Status::ok, .revision = 1}));
 }
 
 BOOST_AUTO_TEST_SUITE_END()
