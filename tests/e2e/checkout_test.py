@@ -108,3 +108,16 @@ def test_a_copied_or_renamed_clone_builds_its_own_sources_with_the_same_options(
 
     check(copy)
     check(first.rename(box / "renamed"))
+
+
+def test_two_clones_share_the_precompiled_header_if_the_compilers_name_does_not_show_that_it_is_gcc(box, origin):
+    """GCC writes other bytes each time. With a header of its own, the second clone would get no object from ccache."""
+    needs("ccache")
+    env = {"CXX": box.write("path/c++", '#!/bin/sh\nexec g++ "$@"\n', 0o755), "CCACHE_DIR": box / "cache"}
+    headers = []
+    for name in "first", "second":
+        folder = shutil.copytree(origin, box / name, symlinks=True)
+        configure(folder, "build", env=env)
+        build(folder, "cmake", "--build", "build", "--target", "quintet_precompiled", env=env)
+        headers.append(folder / "build/CMakeFiles/quintet_precompiled.dir/cmake_pch.hxx.gch")
+    run("cmp", *headers)
