@@ -1,6 +1,7 @@
 // Sets up jemalloc in a server, before main(). allocator.cmake says which programs link this file.
 #include <jemalloc/jemalloc.h>
 #include <link.h>
+#include <malloc.h>
 #include <pthread.h>
 #include <sys/mman.h>
 #include <sys/resource.h>
@@ -141,6 +142,12 @@ void start_background_thread() {
 }
 
 }  // namespace
+
+/// conda-forge's jemalloc lacks this function. Asio would then get a block from glibc, and give it
+/// to jemalloc's free().
+extern "C" void* aligned_alloc(std::size_t alignment, std::size_t bytes) noexcept {
+  return ::memalign(alignment, bytes);
+}
 
 void* kv::allocate_value(std::size_t bytes) {
   void* const memory = is_under_valgrind ? std::malloc(bytes) : mallocx(bytes, 0);
