@@ -8,6 +8,7 @@ import pytest
 from harness import resp
 from harness.certificates import make_certificate
 from harness.clients import connect
+from harness.needs import lacks
 from harness.programs import flag_words
 from harness.waiting import eventually
 
@@ -99,7 +100,7 @@ def test_a_child_is_refused_and_leaves_its_parents_node_alone(box):
 
 
 def test_the_program_keeps_its_log_of_libevent(box):
-    assert "libevent: event_add" in start(box, "hear_libevent open annoy_libevent").finish().out
+    assert "libevent: event_assign" in start(box, "hear_libevent open annoy_libevent").finish().out
 
 
 def test_a_node_does_not_take_the_numbers_of_closed_outputs(box):
@@ -134,7 +135,10 @@ def test_answers_do_not_depend_on_the_locale(box, language, charset):
     client = box.keep(resp.Client(connect(port)))
     assert [client.call("INCRBYFLOAT", "price", "1.25") for _ in range(2)] == ["1.25", "2.5"]
     assert client.call("ZINCRBY", "scores", "0.5", "a") == "0.5"
-    script = "return {tostring(1.5), tonumber('2.5') * 2, tostring('B' < 'a'), string.upper('i'), cjson.encode({0.5})}"
-    assert client.call("EVAL", script, 0) == ["1.5", 5, "true", "I", "[0.5]"]
+    script = "return {tostring(1.5), tonumber('2.5') * 2, tostring('B' < 'a'), string.upper('i')}"
+    assert client.call("EVAL", script, 0) == ["1.5", 5, "true", "I"]
     assert "used_memory_rss:" in client.call("INFO", "memory")
     assert "CLIENT ID" in client.call("CLIENT", "HELP")
+    if client.call("EVAL", "return type(rawget(_G, 'cjson'))", 0) == "nil":
+        lacks("Lua's cjson", "lua-cjson-dev lua-bitop-dev")
+    assert client.call("EVAL", "return cjson.encode({0.5})", 0) == "[0.5]"

@@ -105,9 +105,8 @@ void hear_libevent() {
 }
 
 void annoy_libevent() {
-  event* const without_base = event_new(nullptr, -1, 0, nullptr, nullptr);
-  event_add(without_base, nullptr);
-  event_free(without_base);
+  require(event_new(nullptr, -1, EV_SIGNAL | EV_READ, nullptr, nullptr) == nullptr,
+          "libevent has accepted flags that exclude each other");
 }
 
 void close_outputs() {
