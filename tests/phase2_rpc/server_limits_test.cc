@@ -102,7 +102,8 @@ BOOST_AUTO_TEST_CASE(calls_in_the_pool_run_as_fast_as_their_answers_are_taken) {
   glutton.hear_answers(calls);
   BOOST_TEST(world.served == calls);
   BOOST_TEST(glutton.not_executed == 0U);
-  BOOST_TEST(world.dispatcher.in_flight() == 0);
+  // The pool's thread frees a call only after it has passed the answer on.
+  BOOST_TEST(eventually([&] { return world.dispatcher.in_flight() == 0; }));
 }
 
 BOOST_AUTO_TEST_CASE(calls_that_wait_for_a_client_that_goes_are_forgotten_with_it) {
