@@ -18,8 +18,7 @@ if(NOT jemalloc_version VERSION_GREATER_EQUAL 5.3)
   return()
 endif()
 
-add_library(quintet_allocator OBJECT EXCLUDE_FROM_ALL ${CMAKE_CURRENT_LIST_DIR}/allocator.cc
-  ${CMAKE_CURRENT_LIST_DIR}/allocator_clock.cc)
+add_library(quintet_allocator OBJECT EXCLUDE_FROM_ALL server/allocator/allocator.cc server/allocator/allocator_clock.cc)
 set_target_properties(quintet_allocator PROPERTIES UNITY_BUILD OFF)
 target_link_libraries(quintet_allocator PUBLIC quintet::jemalloc ${CMAKE_DL_LIBS})
 target_include_directories(quintet_allocator PRIVATE ${PROJECT_SOURCE_DIR})

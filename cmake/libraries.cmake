@@ -26,7 +26,7 @@ quintet_library(sim HAS common/sim/ USES main_loop os scenario checker)
 # --- phases 1 and 2 ------------------------------------------------------------------------------
 quintet_library(console HAS common/client/ phase1_sockets/client/ phase1_sockets/tcp_client.cc phase1_sockets/udp_client.cc
   USES os)
-quintet_library(front_door HAS phase1_sockets/ common/store/service/ USES net dialects members FAST)
+quintet_library(front_door HAS server/ phase1_sockets/ common/store/service/ USES net dialects members FAST)
 quintet_library(dialects_sim HAS common/sim/dialects/ common/sim/program/ USES sim front_door)
 quintet_program(tcp_client phase1_sockets/client/tcp_client_main.cc USES console)
 quintet_program(udp_client phase1_sockets/client/udp_client_main.cc USES console)
@@ -35,13 +35,13 @@ quintet_program(phase1_server phase1_sockets/server_main.cc USES front_door)
 quintet_library(rpc HAS phase2_rpc/ USES os changes)
 quintet_library(rpc_console HAS phase2_rpc/console/ USES rpc console)
 quintet_library(rpc_server HAS phase2_rpc/server/ USES rpc net)
-quintet_library(service_program HAS phase2_rpc/program/ USES rpc_server front_door)
+quintet_library(service_program HAS server/program/ USES rpc_server front_door)
 quintet_program(rpc_client phase2_rpc/console/rpc_client_main.cc USES rpc_console)
 quintet_program(phase2_server phase2_rpc/server_main.cc USES service_program)
 
 # --- phases 3 to 5 -------------------------------------------------------------------------------
-quintet_library(operator HAS replica_server/operator/ USES rpc members)
-quintet_library(replica_server HAS replica_server/ USES replica_host front_door rpc_server operator)
+quintet_library(operator HAS server/replica/operator/ USES rpc members)
+quintet_library(replica_server HAS server/replica/ USES replica_host front_door rpc_server operator)
 
 quintet_library(catalogues HAS phase3_2pc/catalogue/ phase4_paxos/catalogue/ phase5_raft/catalogue/ USES kv)
 

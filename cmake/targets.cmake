@@ -89,9 +89,9 @@ endfunction()
 
 # Gives each source to its library, and makes the libraries' targets.
 function(quintet_add_libraries)
-  find_files(unowned GLOB_RECURSE common/*.cc phase?_*/*.cc replica_server/*.cc quintet/*.cc tools/*.cc tests/checks/*.cc
+  find_files(unowned GLOB_RECURSE common/*.cc phase?_*/*.cc server/*.cc quintet/*.cc tools/*.cc tests/checks/*.cc
     tests/claims/*.cc)
-  list(FILTER unowned EXCLUDE REGEX "_(main|test)\\.cc$")
+  list(FILTER unowned EXCLUDE REGEX "_(main|test)\\.cc$|^server/allocator/")  # see allocator.cmake
   get_property(paths GLOBAL PROPERTY quintet_paths)
   list(SORT paths ORDER DESCENDING)  # so a folder comes before those around it
   foreach(path ${paths})

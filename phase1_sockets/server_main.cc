@@ -18,7 +18,7 @@
 #include "common/store/service/backend.h"
 #include "common/wire/hop_fields.h"
 #include "common/wire/logfmt.h"
-#include "phase1_sockets/front_door.h"
+#include "server/front_door.h"
 
 namespace kv::sockets {
 namespace {

@@ -1,7 +1,7 @@
 // phase3_server: one replica of the store, by two-phase commit.
 #include "common/os/process/before_main.h"
 #include "phase3_2pc/server/program.h"
-#include "replica_server/replica_server.h"
+#include "server/replica/replica_server.h"
 
 int main(int argc, char** argv) {
   return kv::rpc::run_replica_server(quintet::two_phase_program(), argc, argv);

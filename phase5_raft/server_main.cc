@@ -1,7 +1,7 @@
 // phase5_server: one replica of the store, by Raft.
 #include "common/os/process/before_main.h"
 #include "phase5_raft/server/program.h"
-#include "replica_server/replica_server.h"
+#include "server/replica/replica_server.h"
 
 int main(int argc, char** argv) {
   return kv::rpc::run_replica_server(quintet::raft_program(), argc, argv);

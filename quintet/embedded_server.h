@@ -23,7 +23,7 @@
 #include "common/store/changes/watch.h"
 #include "quintet/callback_thread.h"
 #include "quintet/options.h"
-#include "replica_server/replica_server.h"
+#include "server/replica/replica_server.h"
 
 namespace quintet {
 

@@ -5,7 +5,7 @@
 
 #include "common/core/result.h"
 #include "quintet/options.h"
-#include "replica_server/replica_server.h"
+#include "server/replica/replica_server.h"
 
 namespace quintet {
 

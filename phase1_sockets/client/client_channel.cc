@@ -9,10 +9,10 @@
 #include <string>
 #include <utility>
 
+#include "common/client/program/client_socket.h"
 #include "common/core/secret_text.h"
 #include "common/core/utf8.h"
 #include "common/wire/text/line.h"
-#include "phase1_sockets/client/client_socket.h"
 
 namespace kv::sockets {
 namespace {

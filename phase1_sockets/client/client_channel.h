@@ -15,10 +15,10 @@
 #include <optional>
 #include <string_view>
 
+#include "common/client/program/client_access.h"
 #include "common/core/bytes.h"
 #include "common/core/result.h"
 #include "common/os/sockets/tls_pipe.h"
-#include "phase1_sockets/client/client_access.h"
 
 namespace kv::sockets {
 

@@ -13,12 +13,12 @@
 #include <string_view>
 
 #include "common/client/line_codec.h"
+#include "common/client/program/client_socket.h"
 #include "common/core/bytes.h"
 #include "common/core/result.h"
 #include "common/kv/command.h"
 #include "common/os/sockets/address.h"
 #include "phase1_sockets/client/client_channel.h"
-#include "phase1_sockets/client/client_socket.h"
 
 namespace kv::sockets {
 

@@ -3,8 +3,8 @@
 
 #include <vector>
 
-#include "phase1_sockets/client/client_access.h"
-#include "phase1_sockets/client/client_program.h"
+#include "common/client/program/client_access.h"
+#include "common/client/program/client_program.h"
 #include "phase1_sockets/client/tcp_transport.h"
 
 int main(int argc, char** argv) {

@@ -1,7 +1,7 @@
 // udp_client HOST PORT, or HOST:PORT[,HOST:PORT…]: the client console over UDP.
 #include <sys/socket.h>
 
-#include "phase1_sockets/client/client_program.h"
+#include "common/client/program/client_program.h"
 #include "phase1_sockets/client/udp_transport.h"
 
 int main(int argc, char** argv) {

@@ -9,13 +9,13 @@
 #include <optional>
 #include <string>
 
+#include "common/client/program/call_deadline.h"
+#include "common/client/program/server_addresses.h"
 #include "common/client/transport.h"
 #include "common/core/result.h"
 #include "common/os/sockets/address.h"
 #include "phase1_sockets/client/answer_filter.h"
-#include "phase1_sockets/client/call_deadline.h"
 #include "phase1_sockets/client/client_driver.h"
-#include "phase1_sockets/client/server_addresses.h"
 
 namespace kv::sockets {
 

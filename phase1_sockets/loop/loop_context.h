@@ -20,8 +20,8 @@
 #include "common/os/process/server_process.h"
 #include "phase1_sockets/line_conversation.h"
 #include "phase1_sockets/loop/counters.h"
-#include "phase1_sockets/loop/dialect_log.h"
 #include "phase1_sockets/loop/request_log.h"
+#include "server/dialects/dialect_log.h"
 
 namespace kv::sockets {
 

@@ -5,8 +5,8 @@
 #include "common/core/check.h"
 #include "common/dialects/memcache_conversation.h"
 #include "common/dialects/resp_conversation.h"
-#include "phase1_sockets/dialects/command_connection.h"
 #include "phase1_sockets/line_connection.h"
+#include "server/dialects/command_connection.h"
 
 namespace kv::sockets {
 

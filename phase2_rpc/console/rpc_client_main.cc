@@ -7,6 +7,9 @@
 #include <utility>
 #include <vector>
 
+#include "common/client/program/client_access.h"
+#include "common/client/program/client_arguments.h"
+#include "common/client/program/client_program.h"
 #include "common/core/check.h"
 #include "common/os/disk/secret_file.h"
 #include "common/os/process/server_process.h"
@@ -14,9 +17,6 @@
 #include "common/os/process/start_failure.h"
 #include "common/os/sockets/address.h"
 #include "common/os/sockets/tls.h"
-#include "phase1_sockets/client/client_access.h"
-#include "phase1_sockets/client/client_arguments.h"
-#include "phase1_sockets/client/client_program.h"
 #include "phase2_rpc/client/rpc_client.h"
 #include "phase2_rpc/console/rpc_transport.h"
 #include "phase2_rpc/kv_methods.h"

@@ -2,7 +2,7 @@
 
 #include "phase3_2pc/replica/choices.h"
 #include "phase3_2pc/replica/two_phase_replica.h"
-#include "replica_server/health/progress_gauges.h"
+#include "server/replica/health/progress_gauges.h"
 
 namespace kv {
 namespace {

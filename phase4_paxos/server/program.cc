@@ -9,7 +9,7 @@
 #include "phase4_paxos/replica/paxos_replica.h"
 #include "phase4_paxos/roles/threads_default.h"
 #include "phase4_paxos/threads/role_threads.h"
-#include "replica_server/health/progress_gauges.h"
+#include "server/replica/health/progress_gauges.h"
 
 namespace {
 

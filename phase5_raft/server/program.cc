@@ -4,7 +4,7 @@
 #include <memory>
 
 #include "phase5_raft/replica/raft_replica.h"
-#include "replica_server/health/progress_gauges.h"
+#include "server/replica/health/progress_gauges.h"
 
 namespace kv::raft {
 namespace {

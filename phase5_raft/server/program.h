@@ -2,7 +2,7 @@
 // replica. For phase5_server and quintet::Node.
 #pragma once
 
-#include "replica_server/replica_program.h"
+#include "server/replica/replica_program.h"
 
 namespace quintet {
 

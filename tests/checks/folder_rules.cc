@@ -20,6 +20,7 @@ constexpr FolderRule folder_rules[] = {
     {"common/kv", "core", "", true},
     {"common/wire", "core kv", "", true},
     {"common/client", "core kv wire"},
+    {"common/client/program", "core kv wire client os"},
     {"common/store", "core kv wire", "", true},
     {"common/store/service", "core kv store os replica"},
     {"common/dialects", "core kv wire store"},
@@ -32,45 +33,45 @@ constexpr FolderRule folder_rules[] = {
     {"common/sim", "core kv wire store storage replica replica/loop checker", "os", true},
     {"common/sim/dialects", "core kv wire store dialects replica replica/loop sim", "", true},
     {"common/sim/program", "os sim sim/dialects"},
-    {"phase1_sockets", "core kv wire client store store/service dialects os"},
-    {"phase2_rpc", "core kv wire client store os", "store/service phase1_sockets"},
-    {"replica_server", "core kv wire store os replica replica/threads phase1_sockets phase2_rpc"},
+    {"phase1_sockets", "core kv wire client client/program store store/service dialects os"},
+    {"phase2_rpc", "core kv wire client store os", "client/program store/service"},
+    {"server", "core kv wire store store/service dialects os phase1_sockets phase2_rpc"},
+    {"server/replica", "core kv wire store os replica replica/threads phase2_rpc server"},
     {"phase3_2pc", "core kv wire store replica", "os sim sim/program", true},
     {"phase4_paxos", "core kv wire store replica", "os replica/threads sim sim/program", true},
     {"phase5_raft", "core kv wire store replica", "os sim sim/program", true},
-    {"phase3_2pc/server", "core kv os replica_server phase3_2pc"},
-    {"phase4_paxos/server", "core kv os replica_server phase4_paxos"},
-    {"phase5_raft/server", "core kv os replica_server phase5_raft"},
+    {"phase3_2pc/server", "core kv os server/replica phase3_2pc"},
+    {"phase4_paxos/server", "core kv os server/replica phase4_paxos"},
+    {"phase5_raft/server", "core kv os server/replica phase5_raft"},
     {"phase5_raft/cs3700", "core kv wire phase5_raft", "os", true},
     {"tools/playground",
      "core kv wire replica replica/loop sim phase3_2pc phase4_paxos phase5_raft", "", true},
     {"quintet",
-     "core kv wire store os replica replica_server phase3_2pc/server phase4_paxos/server "
+     "core kv wire store os replica server/replica phase3_2pc/server phase4_paxos/server "
      "phase5_raft/server"},
     {"tools", "os sim",
      "tools/lessons tools/gateway tools/backup tools/cluster tools/copy tools/watch tools/load "
      "tools/logs tools/judge"},
     {"tools/lessons",
-     "core wire client store/service os checker sim phase1_sockets phase2_rpc tools/playground "
-     "tools/logs",
+     "core wire client store/service os checker sim phase1_sockets phase2_rpc server "
+     "client/program tools/playground tools/logs",
      "tools"},
-    {"tools/gateway", "core kv wire store os phase2_rpc"},
-    {"tools/remote", "core kv wire os replica phase2_rpc replica_server"},
+    {"tools/gateway", "core kv wire store os phase2_rpc server"},
+    {"tools/remote", "core kv wire os replica phase2_rpc server/replica"},
     {"tools/backup",
-     "core kv wire store storage os replica replica/loop phase2_rpc replica_server phase3_2pc "
+     "core kv wire store storage os replica replica/loop phase2_rpc server/replica phase3_2pc "
      "phase4_paxos phase5_raft tools/remote"},
     {"tools/cluster",
-     "core kv wire client os replica/threads sim phase1_sockets phase2_rpc replica_server "
+     "core kv wire client os replica/threads sim phase1_sockets phase2_rpc server/replica "
      "tools/remote tools/logs"},
     {"tools/copy", "core kv wire store os"},
     {"tools/watch", "core kv wire store os phase2_rpc tools/remote"},
-    {"tools/load", "core kv wire client os checker sim phase1_sockets phase2_rpc"},
+    {"tools/load", "core kv wire client client/program os checker sim phase1_sockets phase2_rpc"},
     {"tools/logs", "core kv wire os checker sim tools/load"},
     {"tools/maelstrom", "core kv", "os phase4_paxos/server phase5_raft/server"},
     {"tools/judge", "core wire os checker sim tools/cluster tools/logs tools/maelstrom"},
     {"tools/bench", "core kv wire os sim tools/watch tools/load", "store replica/threads"},
     {"tests/checks", "os sim"},
-    {"cmake", "store"},  // the servers' allocator
 };
 
 /// The rule of the innermost folder around `path` that has one; null if none has.
@@ -94,7 +95,7 @@ bool has_folder(std::string_view folders, std::string_view folder) {
 /// runner of seeds.
 bool is_wiring(std::string_view path) {
   return path.ends_with("_main.cc") || is_in(path, "phase4_paxos/threads") ||
-         is_in(path, "phase2_rpc/program") || path.starts_with("common/sim/runner.");
+         path.starts_with("common/sim/runner.");
 }
 
 /// Files of pure folders that are not pure themselves.
@@ -132,10 +133,13 @@ bool may_include(std::string_view path, std::string_view target) {
   if (is_in(path, "common/sim/dialects") && target == "phase1_sockets/line_conversation.h") {
     return true;  // it has no socket
   }
+  if (path.ends_with("/server_main.cc") && to != nullptr && to->folder == "server") {
+    return true;
+  }
   if (path.ends_with("/server_main.cc") && to != nullptr && to->folder.ends_with("/server")) {
     return is_in(target, path.substr(0, path.find('/')));  // only the phase's own program
   }
-  if (path.ends_with("/server_main.cc") && target == "replica_server/replica_server.h") {
+  if (path.ends_with("/server_main.cc") && target == "server/replica/replica_server.h") {
     return !is_in(path, "phase1_sockets") && !is_in(path, "phase2_rpc");
   }
   const FolderRule* const from = rule_of(path);

@@ -24,8 +24,7 @@ bool is_source(const fs::path& path) {
 
 bool is_source_folder(const std::string& name) {
   return name == "common" || name == "tools" || name == "tests" || name == "deploy" ||
-         name == "cmake" || name == "quintet" || name == "replica_server" ||
-         name.starts_with("phase");
+         name == "cmake" || name == "quintet" || name == "server" || name.starts_with("phase");
 }
 
 std::vector<kv::tools::SourceFile> read_tree(const fs::path& root) {

@@ -1,4 +1,4 @@
-"""jemalloc (cmake/allocator.cc) where the kernel may refuse to overcommit, and under valgrind."""
+"""jemalloc (server/allocator/allocator.cc) where the kernel may refuse to overcommit, and under valgrind."""
 import pathlib
 import re
 

@@ -14,8 +14,8 @@
 #include "common/os/net/listen.h"
 #include "tests/eventually.h"
 #include "tests/must.h"
-#include "tests/phase1_sockets/door_world.h"
 #include "tests/phase1_sockets/socket_client.h"
+#include "tests/server/door_world.h"
 #include "tests/vanish.h"
 
 namespace kv::sockets {

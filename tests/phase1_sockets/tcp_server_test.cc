@@ -19,8 +19,8 @@
 #include "common/wire/text/line.h"
 #include "tests/eventually.h"
 #include "tests/must.h"
-#include "tests/phase1_sockets/door_world.h"
 #include "tests/phase1_sockets/socket_client.h"
+#include "tests/server/door_world.h"
 
 namespace kv::sockets {
 BOOST_AUTO_TEST_SUITE(sockets_tcp)

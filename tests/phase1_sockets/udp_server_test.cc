@@ -6,8 +6,8 @@
 #include <boost/test/unit_test.hpp>
 
 #include "tests/must.h"
-#include "tests/phase1_sockets/door_world.h"
 #include "tests/phase1_sockets/socket_client.h"
+#include "tests/server/door_world.h"
 #include "tests/skip.h"
 
 namespace kv::sockets {

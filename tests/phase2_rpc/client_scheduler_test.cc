@@ -6,10 +6,10 @@
 #include <boost/test/unit_test.hpp>
 
 #include "phase2_rpc/kv_methods.h"
-#include "replica_server/peers/peer_messages.h"
+#include "server/replica/peers/peer_messages.h"
 #include "tests/eventually.h"
 #include "tests/phase2_rpc/raw_client.h"
-#include "tests/replica_server/peer_world.h"
+#include "tests/server/replica/peer_world.h"
 
 namespace kv::rpc {
 BOOST_AUTO_TEST_SUITE(phase2_client_scheduler)

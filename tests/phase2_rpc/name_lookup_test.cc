@@ -7,7 +7,7 @@
 #include "phase2_rpc/client/rpc_client.h"
 #include "tests/phase2_rpc/held_names.h"
 #include "tests/phase2_rpc/rpc_world.h"
-#include "tests/replica_server/peer_world.h"
+#include "tests/server/replica/peer_world.h"
 
 namespace kv::rpc {
 BOOST_AUTO_TEST_SUITE(phase2_name_lookup)

@@ -4,7 +4,7 @@
 #include <boost/test/unit_test.hpp>
 
 #include "tests/phase2_rpc/rpc_world.h"
-#include "tests/replica_server/peer_world.h"
+#include "tests/server/replica/peer_world.h"
 
 namespace kv::rpc {
 BOOST_AUTO_TEST_SUITE(phase2_slow_link)

@@ -12,7 +12,7 @@
 #include "quintet/node.h"
 #include "tests/eventually.h"
 #include "tests/must.h"
-#include "tests/replica_server/replica_world.h"
+#include "tests/server/replica/replica_world.h"
 
 namespace quintet {
 

@@ -12,8 +12,8 @@
 #include "common/os/flags.h"
 #include "common/os/process/standard_output.h"
 #include "common/store/backup/restored_state.h"
-#include "replica_server/operator/founding.h"
-#include "replica_server/replica_flags.h"
+#include "server/replica/operator/founding.h"
+#include "server/replica/replica_flags.h"
 #include "tools/backup/backup_file.h"
 #include "tools/backup/restored_founder.h"
 

@@ -1,6 +1,6 @@
 // Makes a founder's data directory from a backup.
 //
-// The directory is marked first (replica_server/backup/restored_directory.h), and no replica starts
+// The directory is marked first (server/replica/backup/restored_directory.h), and no replica starts
 // on it until the last step renames that mark. A failure removes its files again. After a crash the
 // next restore removes them. Other files in the directory stay as they are.
 #pragma once

@@ -15,7 +15,7 @@
 #include "common/core/transformed.h"
 #include "common/os/clock.h"
 #include "common/os/process/server_process.h"
-#include "replica_server/backup/backup_method.h"
+#include "server/replica/backup/backup_method.h"
 #include "tools/remote/remote_flags.h"
 
 namespace kv::backup {

@@ -25,9 +25,9 @@
 #include "phase3_2pc/replica/two_phase_replica.h"
 #include "phase4_paxos/replica/paxos_replica.h"
 #include "phase5_raft/replica/raft_replica.h"
-#include "replica_server/backup/restored_directory.h"
-#include "replica_server/operator/founding.h"
-#include "replica_server/second_cluster.h"
+#include "server/replica/backup/restored_directory.h"
+#include "server/replica/operator/founding.h"
+#include "server/replica/second_cluster.h"
 #include "tools/backup/locked_disk.h"
 
 namespace kv::backup {

@@ -11,7 +11,7 @@
 #include "common/os/disk/disk.h"
 #include "common/os/sockets/address.h"
 #include "common/wire/logfmt.h"
-#include "replica_server/operator/founding.h"
+#include "server/replica/operator/founding.h"
 #include "tools/cluster/etcd_replica.h"
 
 namespace kv::cluster {

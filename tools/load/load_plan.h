@@ -7,8 +7,8 @@
 #include <functional>
 #include <string>
 
+#include "common/client/program/client_access.h"
 #include "common/core/time.h"
-#include "phase1_sockets/client/client_access.h"
 #include "phase2_rpc/transport/spin.h"
 #include "tools/load/load_outcome.h"
 #include "tools/load/load_pacer.h"

@@ -9,7 +9,7 @@
 #include "common/kv/failure_reason.h"
 #include "common/os/clock.h"
 #include "common/os/process/start_failure.h"
-#include "replica_server/operator/operator_methods.h"
+#include "server/replica/operator/operator_methods.h"
 
 namespace kv::remote {
 namespace {

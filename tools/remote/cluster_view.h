@@ -14,7 +14,7 @@
 
 #include "common/core/result.h"
 #include "common/os/process/server_flags.h"
-#include "replica_server/operator/operator_methods.h"
+#include "server/replica/operator/operator_methods.h"
 
 namespace kv::remote {
 

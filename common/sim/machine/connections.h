@@ -1,7 +1,7 @@
 // The connections between simulated replicas. Each process has an address, flags, and the real
 // PeerTable, which decides which peers the process dials and accepts messages from.
 //
-// This class drives the PeerTable as replica_server/peers/peer_link.cc and peer_intake.cc do in a
+// This class drives the PeerTable as server/replica/peers/peer_link.cc and peer_intake.cc do in a
 // server, with the same intervals. A hello or a poll takes no time, and only needs an open path.
 // Messages travel through the Network, and arrive only if the table then accepts their connection.
 //

@@ -1,5 +1,6 @@
 // The memory of values that are too long for a subtable's chunks. It comes from operator new,
-// unless the program defines both functions itself, as the servers do (cmake/allocator.cc).
+// unless the program defines both functions itself, as the servers do
+// (server/allocator/allocator.cc).
 #pragma once
 
 #include <cstddef>

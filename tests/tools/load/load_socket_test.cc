@@ -2,7 +2,7 @@
 
 #include <boost/test/unit_test.hpp>
 
-#include "tests/phase1_sockets/door_world.h"
+#include "tests/server/door_world.h"
 
 namespace kv::load {
 BOOST_AUTO_TEST_SUITE(tools_load_socket)

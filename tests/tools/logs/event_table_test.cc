@@ -223,7 +223,7 @@ BOOST_AUTO_TEST_CASE(the_step_by_step_output_of_simulated_runs_is_complete) {
 BOOST_AUTO_TEST_CASE(the_event_table_declares_every_event_in_the_server_sources) {
   const std::map<std::string, std::uint32_t> folders{{"phase3_2pc", 3},  {"phase4_paxos", 4},
                                                      {"phase5_raft", 5}, {"common/replica", 5},
-                                                     {"common/os", 5},   {"replica_server", 5}};
+                                                     {"common/os", 5},   {"server/replica", 5}};
   for (const auto& [folder, phase] : folders) {
     const std::set<std::string> events = events_in_sources(folder);
     BOOST_TEST(!events.empty(), folder);

@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "phase2_rpc/program/service_program.h"
+#include "server/program/service_program.h"
 
 namespace kv::etcd {
 

@@ -8,7 +8,7 @@
 #include "common/store/service/backend.h"
 #include "common/wire/hop_fields.h"
 #include "phase1_sockets/client/udp_transport.h"
-#include "phase1_sockets/front_door.h"
+#include "server/front_door.h"
 #include "tools/lessons/sockets/socket_stage.h"
 
 namespace kv::lessons {

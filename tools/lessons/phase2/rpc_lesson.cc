@@ -14,12 +14,12 @@
 #include "common/os/process/this_thread.h"
 #include "common/store/service/backend.h"
 #include "phase2_rpc/console/rpc_transport.h"
-#include "phase2_rpc/program/lock_log.h"
 #include "phase2_rpc/rpc_frame.h"
 #include "phase2_rpc/server/access_log.h"
 #include "phase2_rpc/server/kv_skeleton.h"
 #include "phase2_rpc/server/rpc_server.h"
 #include "phase2_rpc/server/work_pool.h"
+#include "server/program/lock_log.h"
 #include "tools/lessons/sockets/socket_stage.h"
 
 namespace kv::lessons {

@@ -10,10 +10,10 @@
 #include <string>
 #include <vector>
 
+#include "common/client/program/client_socket.h"
 #include "common/core/result.h"
 #include "common/os/process/descriptor.h"
 #include "common/os/sockets/address.h"
-#include "phase1_sockets/client/client_socket.h"
 #include "tools/load/load_target.h"
 
 namespace kv::load {

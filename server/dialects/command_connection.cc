@@ -1,0 +1,110 @@
+#include "server/dialects/command_connection.h"
+
+#include <utility>
+
+namespace kv::sockets {
+
+CommandConnection::CommandConnection(ConnectionHome& home, ClientSocket client,
+                                     std::unique_ptr<commands::Conversation> conversation,
+                                     std::shared_ptr<commands::ClientActivity> activity)
+    : Connection(home, std::move(client)),
+      conversation_(std::move(conversation)),
+      activity_(std::move(activity)) {
+  needs_auth_ = conversation_->is_stranger();
+}
+
+Connection::State CommandConnection::feed(ByteView bytes, Bytes& out) {
+  if (activity_ && !bytes.empty()) {
+    activity_->input_at.set(host::run_now());
+  }
+  output_ = &out;
+  const commands::Conversation::State state = conversation_->feed(bytes, out, *this);
+  output_ = nullptr;
+  if (conversation_->quiet()) {
+    writes_.on_quiet();
+  }
+  if (activity_) {
+    activity_->input_bytes.set(held_bytes());
+  }
+  needs_auth_ = needs_auth_ && conversation_->is_stranger();
+  switch (state) {
+    case commands::Conversation::State::need_input:
+      return State::need_input;
+    case commands::Conversation::State::paused:
+      return State::paused;
+    case commands::Conversation::State::full:
+      return State::full;
+    case commands::Conversation::State::finished:
+      break;
+  }
+  return State::finished;
+}
+
+void CommandConnection::on_output_size(std::size_t bytes) {
+  if (activity_) {
+    activity_->output_bytes.set(bytes);
+  }
+}
+
+bool CommandConnection::may_go_on() {
+  if (requests_left_ == 0 || !has_room()) {
+    return false;
+  }
+  --requests_left_;
+  ++requests_done_;
+  context_.counters.commands.add();
+  return true;
+}
+
+bool CommandConnection::is_idle(State state) const {
+  return state == State::full && conversation_->quiet() && held_bytes() == 0 &&
+         close_reason().empty() && !is_listening();
+}
+
+/// Even an immediate reply goes through the loop's inbox, because the conversation must not get it
+/// during feed().
+Service::Done CommandConnection::later() {
+  return [this](const Reply& reply) { late_replies_.hand_over(0, reply, ReplySpace::reserved); };
+}
+
+void CommandConnection::deliver(std::uint64_t, const Reply& reply, ReplySpace) {
+  conversation_->answer(reply, late_output(), *this);
+  if (conversation_->quiet()) {
+    writes_.on_quiet();
+  }
+  late_replies_.schedule_send();
+}
+
+std::function<void()> CommandConnection::waker() {
+  if (!alarm_) {
+    alarm_ = std::make_shared<Alarm>(*context_.loop, [this] {
+      alarm_at_ = never;
+      late_replies_.schedule_feed();
+    });
+  }
+  return [this, &loop = *context_.loop, is_alive = std::weak_ptr{alarm_}] {
+    loop.post([this, is_alive] {
+      if (!is_alive.expired()) {
+        late_replies_.schedule_feed();
+      }
+    });
+  };
+}
+
+/// The conversation calls waker() before this, so the alarm exists.
+void CommandConnection::wake_at(Instant at) {
+  if (std::exchange(alarm_at_, at) == at) {
+    return;
+  }
+  alarm_->disarm();
+  if (at != never) {
+    alarm_->arm(at - host::run_now());
+  }
+}
+
+void CommandConnection::malformed(std::size_t bytes) {
+  context_.counters.malformed.add();
+  context_.log.malformed(logged_client(), bytes);
+}
+
+}  // namespace kv::sockets

@@ -1,0 +1,65 @@
+// Carries messages between replicas over RPC: one connection to each peer, and one one-way call for
+// each batch of messages to that peer.
+//
+// The sending thread writes to the sockets directly, so sending wakes no other thread. The
+// transport's own thread connects, says hello, pings, and writes the bytes that a full socket did
+// not accept. The RPC server's threads receive messages from peers, a batch at a time.
+//
+// The transport dials an unreachable peer again and again, with pauses below retry_max. Meanwhile
+// messages for that peer go back over the peer's own connection, or are dropped.
+// common/replica/members/peer_table.h has the rules.
+#pragma once
+
+#include <memory>
+#include <vector>
+
+#include "common/os/flags.h"
+#include "common/replica/threads/peer_transport.h"
+#include "phase2_rpc/server/dispatcher.h"
+#include "server/replica/peers/peer_contact.h"
+#include "server/replica/peers/peer_options.h"
+
+namespace kv::rpc {
+
+class PeerIntake;
+
+class RpcPeerTransport final : public host::PeerTransport {
+ public:
+  using Options = PeerOptions;
+  using Notice = PeerNotice;
+
+  /// Adds the peers' RPC methods to `dispatcher`, which must not be serving yet. The transport and
+  /// the dispatcher must outlive the RPC server. Several threads call `notice`.
+  RpcPeerTransport(Options options, Dispatcher& dispatcher, Notice notice);
+  ~RpcPeerTransport() override;  // calls stop()
+
+  /// Sets the addresses of all replicas; this replica's own entry is ignored. Call it before
+  /// start(). Until this call, no peer's messages are accepted.
+  void know(const std::vector<host::Peer>& peers);
+
+  void meet(const MemberList& list) override;
+  void start(OnMessages on_messages) override;
+  void send(std::vector<Send>& sends, std::uint64_t first_msg) override;
+  /// True if the connection that this replica opened to `peer` is up. A connection that the peer
+  /// opened does not count.
+  bool connected(NodeId peer) const override;
+  bool lends_threads() const override { return true; }
+  bool carries_link_signals() const override { return knows_phase_; }
+  void send_busy(Duration length) override;
+  void stop() override;
+
+  PeerCounts counts() const;
+  /// Any thread may call this.
+  PeerContacts contacts() const;
+  /// Sets the report that the peers get with the next polls. Any thread may call this.
+  void set_own_resp(const RespReport& report);
+
+ private:
+  class Links;
+
+  const bool knows_phase_;
+  std::unique_ptr<PeerIntake> intake_;
+  std::unique_ptr<Links> links_;
+};
+
+}  // namespace kv::rpc

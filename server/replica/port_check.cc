@@ -1,0 +1,92 @@
+#include "server/replica/port_check.h"
+
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "common/kv/failure_reason.h"
+#include "common/os/net/listen.h"
+#include "server/admin/access_policy.h"
+#include "server/replica/flag_mistakes.h"
+
+namespace kv::rpc {
+
+Result<> check_ports(const host::ServerFlags& server, RpcServer& rpc) {
+  std::optional<Error> first;
+  std::vector<std::string> taken;  // collects all ports in use, so that one correction is enough
+  const auto note_failure = [&](const std::string& flag, const Error& error) {
+    if (!first) {
+      first = error;
+    }
+    if (reason_in(error.message) == FailureReason::address_is_taken) {
+      taken.push_back(flag);
+    }
+  };
+  if (std::string why = server.rpc.off ? "" : rpc.bind(); !why.empty()) {
+    if (reason_in(why) == FailureReason::address_is_foreign) {
+      why +=
+          ". --rpc must be an address of this machine: correct --rpc, or check that --node names "
+          "the replica that runs here";
+    }
+    note_failure("--rpc", Error{std::move(why)});
+  }
+  std::vector<host::Descriptor> held;  // kept open, so that two flags with one port fail here
+  for (const auto& [name, endpoint] : {std::pair{"tcp", server.tcp},
+                                       {"http", server.http},
+                                       {"resp", server.resp},
+                                       {"memcache", server.memcache}}) {
+    if (endpoint.off) {
+      continue;
+    }
+    if (auto socket = sockets::listen_tcp(endpoint, name)) {
+      held.push_back(std::move(*socket));
+    } else {
+      note_failure(std::string{"--"} + name, socket.error());
+    }
+  }
+  if (!server.udp.off) {
+    if (const auto bound = sockets::bind_udp(server.udp, 1); !bound) {
+      note_failure("--udp", bound.error());
+    }
+  }
+  if (!first) {
+    return {};
+  }
+  if (!taken.empty()) {
+    first->message += ". " + advice_for_ports(server, taken);
+  }
+  return *first;
+}
+
+Result<> check_exposure(const host::ServerFlags& server,
+                        const std::shared_ptr<host::Credentials>& credentials, host::Log& log) {
+  sockets::AccessPolicy::Options options;
+  options.security = server.security;
+  options.tls_ports = server.tls_ports;
+  options.credentials = credentials;
+  commands::Server without_clients;
+  sockets::AccessPolicy policy{std::move(options), log};
+  if (Result<> opened = policy.open(without_clients); !opened) {
+    return opened;
+  }
+  using enum sockets::Protocol;
+  for (const auto& [protocol, endpoint] :
+       {std::pair{line, server.tcp}, {resp, server.resp}, {memcache, server.memcache}}) {
+    if (endpoint.off) {
+      continue;
+    }
+    const auto bound = sockets::listen_tcp_all(endpoint, flag_of(protocol));
+    if (!bound) {
+      return bound.error();
+    }
+    for (const host::Descriptor& socket : *bound) {
+      if (Result<> may = policy.may_listen(protocol, host::address_of(socket.number())); !may) {
+        return may;
+      }
+    }
+  }
+  return {};
+}
+
+}  // namespace kv::rpc

@@ -1,0 +1,133 @@
+#include "server/replica/replica_flags.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "common/core/joined.h"
+#include "common/core/result.h"
+#include "common/os/disk/directory_owner.h"
+#include "server/replica/flag_mistakes.h"
+
+namespace kv::rpc {
+namespace {
+
+Result<> check_failing_roles(const ReplicaProgram& program, const ReplicaFlags& flags) {
+  for (const host::RoleFailure& failure : flags.server.failures) {
+    if (failure.role != "all" &&
+        std::ranges::find(program.roles, failure.role) == program.roles.end()) {
+      return Error{fmt::format("--fail: {} has no role {}; choose from {}{}all", program.name,
+                               failure.role, joined(program.roles, ", "),
+                               program.roles.empty() ? "" : ", ")};
+    }
+  }
+  return {};
+}
+
+bool names_others(const host::ServerFlags& server) {
+  return std::ranges::any_of(
+      server.peers, [&server](const host::Peer& peer) { return peer.node != server.node; });
+}
+
+void declare_snapshots(host::Flags& flags, ReplicaFlags& target) {
+  target.uses_snapshot_rule = true;
+  const auto read = [&target](std::string_view text) {
+    target.uses_snapshot_rule = text == "auto";
+    target.snapshot_every = ReplicaFlags{}.snapshot_every;
+    const std::string error =
+        target.uses_snapshot_rule ? "" : host::read_bytes(text, target.snapshot_every);
+    return error.empty() ? error : error + ", or auto";
+  };
+  flags.add_value("--snapshot-every", "BYTES", "auto", read,
+                  "bytes of journal between two snapshots; auto derives the number from the "
+                  "store's size and the free disk space");
+  flags.finally([&]() -> std::string {
+    return target.snapshot_every.value == 0 ? "--snapshot-every: 0 would take a snapshot after "
+                                              "each record; give a size such as 256MiB, or auto"
+                                            : "";
+  });
+}
+
+void declare_disk_max(host::Flags& flags, ReplicaFlags& target) {
+  flags.add("--disk-max", target.disk_max,
+            "the quota of --data: the replica treats that directory as a volume of this size; 0: "
+            "no quota");
+  flags.finally([&]() -> std::string {
+    constexpr std::uint64_t bytes_least = std::uint64_t{2} * 1024 * 1024;
+    return target.disk_max.value > 0 && target.disk_max.value < bytes_least
+               ? "--disk-max: even an empty replica needs 2MiB; give a size such as 10GiB, or 0"
+               : "";
+  });
+}
+
+}  // namespace
+
+std::optional<host::SnapshotRule> snapshot_rule_of(const ReplicaFlags& flags) {
+  const bool is_fixed =
+      !flags.uses_snapshot_rule || flags.snapshot_every != ReplicaFlags{}.snapshot_every;
+  return is_fixed ? std::nullopt : std::optional{host::SnapshotRule{}};
+}
+
+std::string why_unsafe_with_peers(const ReplicaFlags& flags) {
+  return flags.server.security.tls.client_certificates_optional && flags.secret_file.empty()
+             ? "--tls-client-certs optional would let every client act as a replica: give all "
+               "replicas a --cluster-secret"
+             : "";
+}
+
+void declare(host::Flags& flags, const ReplicaProgram& program, ReplicaFlags& target) {
+  flags.topic("Protocol");  // named first, so that --help shows this topic first
+  host::add_server_flags(flags, program.phase, target.server, program.roles);
+  flags.topic("Cluster and disk");
+  flags.add("--cluster", target.cluster,
+            "the cluster's name; replicas with another name are refused", "NAME");
+  flags.topic("Passwords and TLS");
+  flags.add("--cluster-secret", target.secret_file,
+            "a file with the secret that all replicas must know", "FILE");
+  flags.finally([&] {
+    return names_others(target.server) || target.server.joins ? why_unsafe_with_peers(target) : "";
+  });
+  flags.topic("Limits and timeouts");
+  flags.add("--connections-max", target.connections_max, {.least = 1},
+            "connections at once, of TCP and of RPC; more are refused");
+  flags.topic("Cluster and disk");
+  declare_snapshots(flags, target);
+  declare_disk_max(flags, target);
+  flags.topic("Limits and timeouts");
+  flags.add("--answer-timeout", target.answer_patience,
+            "how long a request may take before it is answered with UNKNOWN or UNAVAILABLE. Under "
+            "overload, a write may first wait this long in a queue");
+  flags.add("--drain-timeout", target.drain_patience,
+            "after SIGTERM: how long the server may take to answer the requests that have arrived");
+  flags.topic("Debugging");
+  flags.add("--record", target.record,
+            "record every input of the replica in this directory, for quintet replay", "DIR");
+  flags.add(
+      "--feature-level-max", target.feature_level_max, {.least = 1, .most = 1000},
+      "the highest feature level that the replica claims to support; only to rehearse an upgrade");
+  flags.topic("Protocol");
+  program.add_flags(flags);
+  flags.topic({});
+  flags.finally([&]() -> std::string {
+    const Result<> roles = check_failing_roles(program, target);
+    return roles ? "" : roles.error().message;
+  });
+  flags.finally([&] { return why_another_node(target.server); });
+  flags.finally([&]() -> std::string {
+    const host::ServerFlags& server = target.server;
+    if (target.founds && !server.peers.empty() && own_entry(server).empty()) {
+      return "--found: --peers must name all founders, including this replica";
+    }
+    return server.joins && !target.founds && !names_others(server) && !host::holds_data(server.data)
+               ? "--join: --peers has no other node: name the cluster's members in --peers, or "
+                 "leave --join out"
+               : "";
+  });
+  flags.finally([&]() -> std::string {
+    return target.server.joins && !program.members_change
+               ? "--join: the members of " + program.name + " cannot change, so leave --join out"
+               : "";
+  });
+}
+
+}  // namespace kv::rpc

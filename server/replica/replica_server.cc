@@ -1,0 +1,684 @@
+#include "server/replica/replica_server.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <functional>
+#include <utility>
+
+#include "common/core/random.h"
+#include "common/core/transformed.h"
+#include "common/kv/roles.h"
+#include "common/os/clock.h"
+#include "common/os/disk/directory_owner.h"
+#include "common/os/disk/disk.h"
+#include "common/os/guest/anchored_path.h"
+#include "common/os/log.h"
+#include "common/os/process/limits/memory_limit.h"
+#include "common/os/process/server_process.h"
+#include "common/os/process/start_failure.h"
+#include "common/os/process/version.h"
+#include "common/wire/logfmt.h"
+#include "phase2_rpc/server/access_log.h"
+#include "phase2_rpc/server/kv_skeleton.h"
+#include "phase2_rpc/server/rpc_metrics.h"
+#include "phase2_rpc/server/rpc_server.h"
+#include "phase2_rpc/server/server_methods.h"
+#include "server/front_door.h"
+#include "server/replica/admin/role_method.h"
+#include "server/replica/admin/server_status.h"
+#include "server/replica/backup/backup_method.h"
+#include "server/replica/backup/restored_directory.h"
+#include "server/replica/clock_watch.h"
+#include "server/replica/diagnosis.h"
+#include "server/replica/flag_mistakes.h"
+#include "server/replica/health/startup_pages.h"
+#include "server/replica/member_methods.h"
+#include "server/replica/operator/founding.h"
+#include "server/replica/peers/peer_transport.h"
+#include "server/replica/peers/peer_watch.h"
+#include "server/replica/port_check.h"
+#include "server/replica/replica_metrics.h"
+#include "server/replica/replica_server_parts.h"
+#include "server/replica/restart/hand_over.h"
+#include "server/replica/restart/other_peers.h"
+#include "server/replica/second_cluster.h"
+
+namespace kv::rpc {
+namespace {
+
+using wire::LogFields;
+
+constexpr std::size_t descriptors_for_files = 2;  // the next segment and a snapshot
+constexpr std::size_t descriptors_per_peer = 2;   // a connection in each direction
+
+/// Returns the flags that must be the same at all replicas, which peers compare in their hellos.
+std::string flags_that_must_match(const ReplicaProgram& program) {
+  const std::string choices = program.choices();
+  const std::string manners = program.manners();
+  return choices + (choices.empty() || manners.empty() ? "" : " ") + manners;
+}
+
+/// For the log: "--acceptor durable --leader one" becomes "acceptor durable, leader one".
+std::string without_dashes(std::string_view words) {
+  std::string text;
+  for (std::size_t at = words.find("--"); at != words.npos; at = words.find("--")) {
+    words.remove_prefix(at + 2);
+    text.append(text.empty() ? "" : ", ").append(words.substr(0, words.find(" --")));
+  }
+  return text;
+}
+
+/// Returns the line that the data directory stores about how this replica began: it lists the
+/// cluster's first members (the founders), or says that the replica joined later.
+std::string founders_text(const host::ServerFlags& server) {
+  return server.joins ? std::string{joiners_line} : founders_line(founders_of(server));
+}
+
+/// A replica on a directory without data can't tell a new cluster from a forgotten mount. So a
+/// replica with peers founds a cluster only if --found has prepared the directory for a cluster
+/// with peers. `prepared` are the founders that --found has stored. The check writes nothing.
+Result<> refuse_unplanned_founding(host::Disk& disk, const host::ServerFlags& server,
+                                   const std::vector<NodeId>& prepared) {
+  const auto is_other = [&server](NodeId node) { return node != server.node; };
+  if (std::ranges::none_of(server.peers, is_other, &host::Peer::node) ||
+      std::ranges::any_of(prepared, is_other) || (server.joins && prepared.empty())) {
+    return {};
+  }
+  const Result<bool> has_data = has_replica_data(disk, server.data);
+  if (!has_data) {
+    return has_data.error();
+  }
+  if (*has_data) {
+    return {};
+  }
+  const std::string directory = host::anchored(server.data);
+  if (!prepared.empty()) {
+    return Error{fmt::format(
+        "--found has prepared {} for a cluster of this node alone, but --peers names other nodes. "
+        "For a new cluster of all these nodes, run --found again with this --peers. To add this "
+        "replica to their cluster, delete the directory and start with --join",
+        directory)};
+  }
+  return Error{fmt::format(
+      "{} has no data, but --peers names other nodes. If this replica had data, check --data and "
+      "that its disk is mounted. If the replica is new in a running cluster, or has lost its disk, "
+      "start it with --join. Only for a new cluster: first run each replica once with --found",
+      directory)};
+}
+
+/// Returns the address at which the other replicas reach this one. That is its entry in --peers,
+/// which all replicas share. Without an entry it is the listening address, unless that is a
+/// wildcard.
+std::string address_of(const host::ServerFlags& server, const RpcServer& rpc) {
+  if (std::string entry = own_entry(server); !entry.empty() || server.rpc.off) {
+    return entry;
+  }
+  const host::Endpoint listens = rpc.address();
+  return listens.host == "0.0.0.0" || listens.host == "::" ? "" : host::to_text(listens);
+}
+
+std::string log_context(const ReplicaProgram& program, const host::ServerFlags& server) {
+  return "phase=" + std::to_string(static_cast<int>(program.phase)) +
+         " node=" + std::to_string(server.node.value);
+}
+
+/// Adds the gauge `plays_leader`, from which `quintet ctl kill leader` finds the leader in /status.
+ReplicaProgram with_roles(ReplicaProgram program) {
+  // The result of the dynamic_cast is cached: the host reads this gauge after each turn, and the
+  // cast costs more than the query.
+  const auto read = [cast = static_cast<const Replica*>(nullptr),
+                     roles = static_cast<const Roles*>(nullptr)](const Replica& replica) mutable {
+    if (std::exchange(cast, &replica) != &replica) {
+      roles = dynamic_cast<const Roles*>(&replica);
+    }
+    return roles != nullptr && roles->plays("leader") ? 1.0 : 0.0;
+  };
+  program.gauges.push_back({.name = "plays_leader",
+                            .help = "Whether this replica currently acts as the leader",
+                            .read = read,
+                            .always_fresh = true});
+  return program;
+}
+
+}  // namespace
+
+std::vector<NodeId> founders_of(const host::ServerFlags& server) {
+  std::vector<NodeId> nodes;
+  if (!server.joins) {
+    nodes.push_back(server.node);
+  }
+  for (const host::Peer& peer : server.peers) {
+    if (peer.node != server.node) {
+      nodes.push_back(peer.node);
+    }
+  }
+  std::ranges::sort(nodes);
+  return nodes;
+}
+
+Result<> found_replica(host::ServerFlags server) {
+  server.joins = false;
+  host::SystemDisk disk;
+  return found_directory(disk, server.data, founders_of(server));
+}
+
+// --- the parts -----------------------------------------------------------------------------------
+
+ReplicaServer::Parts::Parts(const ReplicaProgram& its_program, const ReplicaFlags& its_flags)
+    : program(with_roles(its_program)),
+      flags(its_flags),
+      guard(flags.server.node, disk, flags.server.data),
+      clock(flags.server.node,
+            flags.server.resident_bytes_max == 0 ? flags.server.memory_max.value : 0, notice()),
+      dispatcher([] { return host::run_now(); }, [](auto&&) { return false; }) {
+  if (const host::ServerFlags& server = flags.server; server.resident_bytes_max != 0) {
+    memory_guard.emplace(server.memory_max.value, server.resident_bytes_max, host::resident_bytes);
+  }
+}
+
+/// A leader first hands leadership to another voter. Then the server answers its last clients,
+/// while it is still connected to its peers.
+void ReplicaServer::Parts::stop() {
+  if (health) {
+    health->stop();
+  }
+  if (std::exchange(may_lead, false)) {
+    const Result<> handed =
+        hand_over(*replica, flags.server.node, std::bind_front(&Parts::connected, this),
+                  std::min(resign_timeout, flags.drain_patience));
+    if (!handed) {
+      note(LogFields{}.add("event", "no_successor").add("why", handed.error().message));
+    }
+  }
+  const Instant deadline = host::run_now() + flags.drain_patience;
+  if (open_watches) {
+    open_watches->stop();
+  }
+  if (rpc) {
+    rpc->dismiss_clients();
+  }
+  if (watch) {
+    watch->stop();
+  }
+  if (door) {
+    door->stop();
+  }
+  if (replica) {
+    replica->stop();
+  }
+  if (rpc) {
+    rpc->stop(deadline - host::run_now());
+  }
+}
+
+Result<> ReplicaServer::Parts::open_log() {
+  auto opened = host::Log::open({.path = flags.server.log,
+                                 .context = log_context(program, flags.server),
+                                 .level = flags.server.log_level,
+                                 .steps = flags.server.log_steps,
+                                 .hidden_from_others = flags.server.guards_keys()});
+  if (!opened) {
+    return opened.error();
+  }
+  log = std::move(*opened);
+  access = std::make_unique<AccessLog>(*log);
+  host::CredentialFiles files = host::credential_files_of(flags.server);
+  files.secret = flags.secret_file;
+  files.has_peers = true;
+  files.has_other_members = [this] { return !peers_now().empty(); };
+  files.connected_peers = [this] {
+    std::vector<host::Endpoint> peers;
+    for (const PeerContact& link : transport->contacts().links) {
+      host::Endpoint peer;
+      if (link.connected_since != never && host::read_endpoint(link.address, peer).empty()) {
+        peers.push_back(std::move(peer));
+      }
+    }
+    return peers;
+  };
+  auto read = host::Credentials::read(std::move(files));
+  if (!read) {
+    return read.error();
+  }
+  credentials = std::move(*read);
+  return {};
+}
+
+/// Runs the steps of a start that follow open_log().
+Result<> ReplicaServer::Parts::open_rest() {
+  rpc = std::make_unique<RpcServer>(rpc_options(), dispatcher, notice());
+  if (Result<> ports = check_ports(flags.server, *rpc); !ports) {
+    return ports;
+  }
+  if (Result<> guarded = check_exposure(flags.server, credentials, *log); !guarded) {
+    return guarded;
+  }
+  // Check the free file descriptors early, so that a hopeless start fails before it touches the
+  // data directory. open_doors() checks again, when the number of peers is known.
+  if (Result<> descriptors = host::ensure_descriptors(descriptors_for_files); !descriptors) {
+    return descriptors;
+  }
+  if (Result<> memory = host::ensure_memory(); !memory) {
+    return memory;
+  }
+  if (Result<> known = find_founders(); !known) {
+    return known;
+  }
+  if (Result<> recovered = open_replica(); !recovered) {
+    return recovered;
+  }
+  // The recovered member list may have peers that the flags don't name, so check the flags again.
+  if (std::string why = why_unsafe_with_peers(flags);
+      !why.empty() && replica->members().members.size() > 1) {
+    return Error{std::move(why)};
+  }
+  make_health_watch();
+  if (Result<> doors = open_doors(); !doors) {
+    return doors;
+  }
+  start_watch();
+  door->start();
+  if (Result<> memory = host::ensure_memory(); !memory) {
+    return memory;
+  }
+  may_lead = program.members_change && program.quorum == Quorum::majority;
+  note(LogFields{}.add("event", "ready").add("at", ready_line()));
+  return {};
+}
+
+void ReplicaServer::Parts::make_watch() {
+  const host::ServerFlags& server = flags.server;
+  ReplicaSetup setup{.self = server.node,
+                     .quorum = program.quorum,
+                     .joins = joins(),
+                     .listens = host::to_text(listens()),
+                     .address = entry_that_differs(server, listens()),
+                     .data = server.data,
+                     .restored_from = backup};
+  setup.silence_max = std::max(setup.silence_max, program.election_max());
+  setup.probes = program.quorum != Quorum::none && !program.reads_are_recorded();
+  watch = std::make_unique<PeerWatch>(
+      std::move(setup), *transport, guard, [this](const Advice& advice) {
+        access->write(advice.kind.empty() ? Level::info : Level::warn, log_fields_of(advice));
+        if (flags.on_advice) {
+          flags.on_advice(advice.text);
+        }
+      });
+}
+
+void ReplicaServer::Parts::start_watch() {
+  std::vector<Advice> first;
+  host::ServerFlags server = flags.server;
+  // A directory that was used before founds no cluster now, so treat it like --join.
+  server.joins = server.joins || other_first_start;
+  if (std::string doubt = doubt_about(server, listens()); !doubt.empty()) {
+    first.push_back({"flags", "doubt", std::move(doubt)});
+  }
+  if (!doubt_about_peers.empty()) {
+    first.push_back({"peers", "doubt", doubt_about_peers});
+  }
+  watch->start(*replica, std::move(first));
+  health->start(*door);
+}
+
+void ReplicaServer::Parts::make_health_watch() {
+  health = std::make_unique<HealthWatch>(HealthWatch::Sources{
+      .host = *replica,
+      .transport = *transport,
+      .peers = *watch,
+      .lag_gauge = lag_gauge_among(program.gauges),
+      .trouble = trouble,
+      .notice = notice(),
+      .tell_peers = [this](const RespReport& resp) { transport->set_own_resp(resp); }});
+  disk_usage.start(flags.server.data, flags.disk_max.value);
+}
+
+Result<> ReplicaServer::Parts::read_restore() {
+  const Result<bool> is_alone = was_restored_alone(disk, flags.server.data);
+  if (!is_alone) {
+    return is_alone.error();
+  }
+  is_restored_alone = *is_alone;
+  return check_restored_for(disk, flags.server.data, owner());
+}
+
+/// The program's gauges. The one with the store's size also feeds the guard, after each turn.
+std::vector<host::ReplicaGauge> ReplicaServer::Parts::guarded_gauges() {
+  std::vector<host::ReplicaGauge> gauges = program.gauges;
+  const auto size = std::ranges::find(gauges, "store_used_bytes", &host::ReplicaGauge::name);
+  if (memory_guard && size != gauges.end()) {
+    size->always_fresh = true;
+    size->read = [this, &limits = *memory_guard, read = size->read](const Replica& own) {
+      const double bytes = read(own);
+      if (default_limit_binds) {
+        clock.set_memory_max(limits.limit_at(static_cast<std::uint64_t>(bytes)));
+      }
+      return bytes;
+    };
+  }
+  return gauges;
+}
+
+void ReplicaServer::Parts::on_members(const MemberList& members) {
+  clock.set_members(members);
+  // The lowest limit binds all members. So a default waits until an operator has raised the level,
+  // and `ctl upgrade` has checked that the data fits.
+  if (memory_guard && members.feature_level >= fifth_feature_level &&
+      !default_limit_binds.exchange(true)) {
+    clock.set_memory_max(flags.server.memory_max.value);
+  }
+  if (members.introduction.list.members.size() > 1 && is_restored_alone.exchange(false)) {
+    const std::string path = flags.server.data + "/" + restored_alone_file;
+    if (const std::error_code error = disk.remove(path)) {
+      const std::string why = "cannot remove " + path + ": " + error.message();
+      access->write(Level::warn, LogFields{}.add("event", "advice").add("why", why).text());
+    }
+  }
+}
+
+Result<> ReplicaServer::Parts::find_founders() {
+  const host::ServerFlags& server = flags.server;
+  auto restored = restored_from(disk, server.data);
+  if (!restored) {
+    return restored.error();
+  }
+  backup = std::move(*restored);
+  if (Result<> own = backup.empty() ? Result<>{} : read_restore(); !own) {
+    return own;
+  }
+  const auto noted = founders_by_step(disk, server.data);
+  if (!noted) {
+    return noted.error();
+  }
+  if (Result<> planned = refuse_unplanned_founding(disk, server, *noted); !planned) {
+    return planned;
+  }
+  founded_by_step = !noted->empty();
+  founders = founded_by_step ? *noted : founders_of(server);
+  if (auto first = first_start_on(disk, server.data);
+      first && program.members_change && !server.joins && first->line != founders_text(server)) {
+    founders = first->founders;
+    if (founders.empty()) {
+      founders = founders_of(server);
+      std::erase(founders, server.node);
+    }
+    other_first_start = std::move(
+        first);  // accept_peers() checks the differing flags later, once the members are known.
+    return {};
+  }
+  if (!server.joins && founders != founders_of(server)) {
+    return Error{
+        fmt::format("{} was founded with --peers of {}, but --peers now has {}: start this replica "
+                    "with the original nodes in --peers, or with --join",
+                    server.data, founders_line(founders), founders_text(server))};
+  }
+  return {};
+}
+
+RpcPeerTransport::Options ReplicaServer::Parts::transport_options(std::uint64_t seed) {
+  const host::ServerFlags& server = flags.server;
+  return {.self = server.node,
+          .cluster = flags.cluster,
+          .founders = joins() ? std::vector<NodeId>{} : founders,
+          .choices = flags_that_must_match(program),
+          .routes = server.routes,
+          .address = address_of(server, *rpc),
+          .secret = credentials->peer_secret(),
+          .tls = credentials->client_tls(),
+          .seed = seed,
+          .advised = program.advised(),
+          .phase = static_cast<std::uint32_t>(program.phase),
+          .hooks = {.on_welcome = std::bind_front(&SecondClusterGuard::on_welcome, &guard),
+                    .is_listed_at = std::bind_front(&SecondClusterGuard::is_listed_at, &guard),
+                    .on_listed = std::bind_front(&Parts::on_listed, this)},
+          .own_clock = std::bind_front(&ClockWatch::report, &clock),
+          .on_clock = std::bind_front(&ClockWatch::hear, &clock),
+          .reloaded_secret = std::bind_front(&host::Credentials::peer_secret, credentials),
+          .own_trouble = [this] { return trouble.load(); },
+          .restored_from = backup,
+          .on_clock_answer = std::bind_front(&ClockWatch::hear_answer, &clock)};
+}
+
+void ReplicaServer::Parts::on_listed(const Introduction& own, const DisksOfCluster& list) {
+  if (founded_by_flags && guard.on_listed(own, list)) {
+    access->write(Level::error,
+                  LogFields{}.add("event", "second_cluster").add("why", guard.why()).text());
+    // The replica must now refuse clients. But the host updates `serving` only at the end of an
+    // iteration of its loop. So submit a read, which makes the loop run once before the next
+    // client's request.
+    replica->submit({.verb = Verb::get, .key = "any"}, [](const Reply&) {});
+  }
+}
+
+Result<> ReplicaServer::Parts::open_replica() {
+  const host::ServerFlags& server = flags.server;
+  const std::uint64_t seed = host::seed_or_drawn(server.seed);
+  Random chance{seed};
+  for (std::uint32_t i = 0; i < server.node.value; ++i) {
+    chance = Random{chance.next()};  // nodes with the same --seed still get different numbers
+  }
+  note(LogFields{}
+           .add("event", "started")
+           .add("version", host::version())
+           .add("nodes", founders.size())
+           .add("cluster", flags.cluster)
+           .add("secret", flags.secret_file.empty() ? "none" : "given")
+           .add("tls", server.security.tls.kind())
+           .add("sync", server.sync)
+           .add("data", server.data)
+           .add("seed", seed)
+           .add("choices", without_dashes(flags_that_must_match(program))));
+  transport =
+      std::make_unique<RpcPeerTransport>(transport_options(chance.next()), dispatcher, notice());
+  transport->know(server.peers);
+  make_watch();
+  clock.set_members(founders);
+  const StartupPages pages{server, *credentials};
+  host::Disk& volume = flags.disk_max.value > 0 ? static_cast<host::Disk&>(capped_disk) : disk;
+  auto started = host::ReplicaHost::start(
+      program.make({.self = server.node,
+                    .nodes = founders,
+                    .seed = chance.next(),
+                    .note_level = server.log_level,
+                    .syncs = server.sync != "never",
+                    .address = address_of(server, *rpc),
+                    .feature_level_max = static_cast<FeatureLevel>(flags.feature_level_max)}),
+      volume, *transport, *log, host_options(chance));
+  if (!started) {
+    Error error = started.error();
+    if (storage::is_full(error.code)) {
+      error.message =
+          host::VolumeNeed{.declared_bytes = flags.disk_max.value}.added_to(error.message);
+    }
+    return error;
+  }
+  replica = std::move(*started);
+  founded_by_flags = !founded_by_step && began_as_founder(disk, server.data);
+  if (Result<> accepted = accept_data(server.data, replica->members()); !accepted) {
+    return accepted;
+  }
+  return accept_peers();
+}
+
+Result<> ReplicaServer::Parts::accept_peers() {
+  const host::ServerFlags& server = flags.server;
+  const MemberList members = replica->members();
+  if (std::string why = is_restored_alone ? refusal_of_lone_restore(server.node, server.data,
+                                                                    founders_of(server), members)
+                                          : "";
+      !why.empty()) {
+    return Error{std::move(why)};
+  }
+  if (!other_first_start) {
+    doubt_about_peers = doubt_about_strangers(server, founders, members);
+    return {};
+  }
+  auto doubt = judge_other_peers(server, *other_first_start, members);
+  if (!doubt) {
+    return doubt.error();
+  }
+  doubt_about_peers = std::move(*doubt);
+  return {};
+}
+
+host::ReplicaHost::Options ReplicaServer::Parts::host_options(Random& chance) {
+  const host::ServerFlags& server = flags.server;
+  const bool has_begun =
+      founded_by_step || host::has_owner(server.data) || began_as_founder(disk, server.data);
+  return {
+      .self = server.node,
+      // The host refuses a directory whose stored founders differ from `founders`. An empty string
+      // turns that check off. That is needed because a replica that already has data may be
+      // restarted with --join, or with other --peers than the first time.
+      .claims = {.owner = owner(),
+                 .founders =
+                     other_first_start || (server.joins && has_begun) ? "" : founders_text(server),
+                 .choices = program.choices()},
+      .directory = server.data,
+      .journal_id = chance.next(),
+      .sync = server.sync == "never" ? host::Journal::Sync::never : host::Journal::Sync::always,
+      .segment_bytes = flags.segment_bytes,
+      .patience = flags.answer_patience,
+      .drain_patience = flags.drain_patience,
+      .snapshot_every_bytes = flags.snapshot_every.value,
+      .gauges = guarded_gauges(),
+      .serving =
+          [this](const Replica& own) {
+            return !guard.has_stopped() && (!program.serving || program.serving(own));
+          },
+      .failures = server.failures,
+      .roles = program.roles,
+      .failure_seed = chance.next(),
+      .fatal = flags.on_disk_failure,
+      .outage = [this](const MemberList& members) { return watch->outage(members); },
+      .stamp = std::bind_front(&ClockWatch::stamp, &clock),
+      .on_members = std::bind_front(&Parts::on_members, this),
+      .outage_known_after = watch->judges_after(),
+      .history_bytes = server.history_max.value,
+      .gives_views = true,
+      .snapshot_rule = snapshot_rule_of(flags),
+      // A server never changes its working directory, and a Node has resolved the path already.
+      .anchors_directory = false};
+}
+
+RpcServer::Options ReplicaServer::Parts::rpc_options() const {
+  RpcServer::Options options;
+  options.listen = flags.server.rpc;
+  options.connections_max = flags.connections_max;
+  options.peer_connections_max = 64;
+  options.insecure = flags.server.security.insecure;
+  options.credentials = credentials;
+  options.core.memory = flags.cluster;  // all replicas of a cluster remember the same operations
+  return options;
+}
+
+/// Returns the nodes to connect to: the other members, or the other founders if the members never
+/// change.
+std::vector<NodeId> ReplicaServer::Parts::peers_now() const {
+  std::vector<NodeId> peers = transformed(replica->members().members, &Member::node);
+  if (peers.empty()) {
+    peers = founders;
+  }
+  std::erase(peers, flags.server.node);
+  return peers;
+}
+
+sockets::FrontDoorOptions ReplicaServer::Parts::door_options() {
+  sockets::FrontDoorOptions options;
+  options.take(flags.server);
+  options.credentials = credentials;
+  options.on_warning = flags.on_advice;
+  options.connections_max = flags.connections_max;
+  options.drain_patience = flags.drain_patience;
+  options.sweeps.overdue_now = [this] {
+    return sockets::ExpirySweeper::overdue_at(flags.server.node, replica->members(),
+                                              program.phase != host::Phase::two_phase);
+  };
+  if (program.reads_are_recorded()) {
+    options.sweeps.is_watched = [this] { return replica->feed()->has_readers(); };
+  }
+  if (flags.server.memory_max.value != 0) {
+    // Sweep for expired keys more often. The sweeps also detect a full store, which /healthz should
+    // report soon.
+    options.sweeps.pause /= 4;
+  }
+  // The server numbers the operations that arrive on its client ports. The numbers must not repeat
+  // after a restart, so they begin at the start time in microseconds, times 4096. That allows 4096
+  // operations per microsecond.
+  options.names_from = static_cast<std::uint64_t>(host::wall_now().time_since_epoch().count())
+                       << 12;
+  options.more_figures = [this](std::vector<host::Metric>& metrics) {
+    append_replica_metrics(*replica, program.gauges, *transport, peers_now(), metrics);
+    append_metrics(dispatcher, *rpc, metrics);
+    append_store_metrics(door->is_store_full(), clock.skew(), metrics);
+    metrics.push_back(
+        {.kind = host::Metric::Kind::gauge,
+         .name = "memory_max_default_bytes",
+         .help = "The default of --memory-max, which binds from feature level 5; 0: none",
+         .label = {},
+         .value = static_cast<double>(memory_guard ? flags.server.memory_max.value : 0)});
+    disk_usage.append_to(metrics);
+  };
+  options.health = [this] { return health->health(); };
+  options.time_ahead_ms = [this] { return clock.time_ahead_ms(); };
+  options.service_name = flags.cluster;
+  return options;
+}
+
+Result<> ReplicaServer::Parts::open_doors() {
+  serve_service(dispatcher, *replica);
+  open_watches = std::make_unique<OpenWatches>(*replica);
+  serve_watches(dispatcher, *open_watches);
+  serve_members(dispatcher, *replica, operators());
+  serve_roles(dispatcher, *replica, operators());
+  serve_backups(dispatcher, *replica, operators(),
+                {.phase = static_cast<std::uint32_t>(program.phase),
+                 .cluster = flags.cluster,
+                 .node = flags.server.node.value});
+  serve_server_methods(dispatcher, [this] { return healthy(); });
+  serve_status(dispatcher, operators(),
+               {.phase = program.phase,
+                .flags = flags,
+                .replica = *replica,
+                .metrics = [this] { return door->metrics(); },
+                .why_unhealthy = [this] { return door->why_unhealthy(); }});
+  access->attach(dispatcher);
+  auto opened = sockets::FrontDoor::open(*replica, *log, door_options());
+  if (!opened) {
+    return opened.error();
+  }
+  door = std::move(*opened);
+  const std::size_t to_come = descriptors_for_files + descriptors_per_peer * peers_now().size();
+  if (Result<> descriptors = host::ensure_descriptors(to_come); !descriptors) {
+    return descriptors;
+  }
+  if (std::string why = flags.server.rpc.off ? "" : rpc->start(); !why.empty()) {
+    return Error{std::move(why)};
+  }
+  return {};
+}
+
+// --- the server ----------------------------------------------------------------------------------
+
+Result<std::unique_ptr<ReplicaServer>> ReplicaServer::start(const ReplicaProgram& program,
+                                                            const ReplicaFlags& flags) {
+  std::unique_ptr<Parts> parts;
+  const Result<> has_log = host::try_start([&] {
+    parts = std::make_unique<Parts>(program, flags);
+    return parts->open_log();
+  });
+  if (!has_log) {
+    return has_log.error();
+  }
+  const Result<> serves = host::try_start([&] { return parts->open_rest(); });
+  if (!serves) {
+    parts->access->write(
+        Level::error,
+        LogFields{}.add("event", "not_started").add("why", serves.error().message).text());
+    return serves.error();
+  }
+  return parts;
+}
+
+}  // namespace kv::rpc

@@ -1,0 +1,125 @@
+// The implementation of ReplicaServer. Only files in this folder may include this header.
+#pragma once
+
+#include <atomic>
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "common/core/random.h"
+#include "common/os/disk/disk.h"
+#include "common/os/log.h"
+#include "common/os/process/limits/memory_guard.h"
+#include "common/replica/threads/shared_capped_disk.h"
+#include "common/wire/logfmt.h"
+#include "phase2_rpc/server/access_log.h"
+#include "phase2_rpc/server/open_watches.h"
+#include "phase2_rpc/server/rpc_server.h"
+#include "server/front_door.h"
+#include "server/replica/clock_watch.h"
+#include "server/replica/health/disk_usage.h"
+#include "server/replica/health/health_watch.h"
+#include "server/replica/operator/founding.h"
+#include "server/replica/peers/peer_transport.h"
+#include "server/replica/peers/peer_watch.h"
+#include "server/replica/replica_server.h"
+#include "server/replica/second_cluster.h"
+
+namespace kv::rpc {
+
+/// The founders of the cluster (its first members), as the flags name them.
+std::vector<NodeId> founders_of(const host::ServerFlags& server);
+
+/// The fields are created in the order of their declaration, and destroyed in reverse.
+struct ReplicaServer::Parts final : ReplicaServer {
+  Parts(const ReplicaProgram& its_program, const ReplicaFlags& its_flags);
+  ~Parts() override { stop(); }
+
+  void stop() override;
+  void reopen_log() override { log->reopen(); }
+  Result<> reload() override { return door->reload(); }
+  std::string ready_line() const override {
+    return door->ready_line() + " rpc=" + host::to_text(listens());
+  }
+  host::SocketAddress tcp() const override { return door->tcp(); }
+  host::SocketAddress http() const override { return door->http(); }
+  host::ReplicaHost& host() override { return *replica; }
+  Service& values() override { return *replica; }
+  void await_changes(const WatchRequest& request, OpenWatches::Done done) override {
+    open_watches->start(request, std::move(done));
+  }
+  bool connected(NodeId peer) const override { return transport->connected(peer); }
+  bool healthy() const override { return door->healthy(); }
+
+  Result<> open_log();
+  Result<> open_rest();
+  Result<> find_founders();
+  Result<> read_restore();
+  void on_members(const MemberList& members);
+  std::vector<host::ReplicaGauge> guarded_gauges();
+  Result<> accept_peers();
+  std::string owner() const {
+    return owner_line(static_cast<std::uint32_t>(program.phase), flags.server.node, flags.cluster);
+  }
+  bool joins() const {
+    return other_first_start ? other_first_start->founders.empty()
+                             : flags.server.joins && !founded_by_step;
+  }
+  RpcPeerTransport::Options transport_options(std::uint64_t seed);
+  void on_listed(const Introduction& own, const DisksOfCluster& list);
+  Result<> open_replica();
+  Result<> open_doors();
+  void make_watch();
+  void start_watch();
+  void make_health_watch();
+  host::Endpoint listens() const {
+    return flags.server.rpc.off ? host::endpoint_off : rpc->address();
+  }
+  host::ReplicaHost::Options host_options(Random& chance);
+  sockets::FrontDoorOptions door_options();
+  std::vector<NodeId> peers_now() const;
+  RpcServer::Options rpc_options() const;
+  /// Returns which callers may change members, kill roles and take backups.
+  Callers operators() const { return flags.secret_file.empty() ? Callers::all : Callers::trusted; }
+  PeerNotice notice() {
+    return [this](Level level, std::string_view fields) { access->write(level, fields); };
+  }
+  void note(const wire::LogFields& fields) { access->write(Level::info, fields.text()); }
+
+  const ReplicaProgram program;
+  const ReplicaFlags flags;
+  std::shared_ptr<host::Credentials> credentials;
+  std::unique_ptr<host::Log> log;
+  std::unique_ptr<AccessLog> access;
+  host::SystemDisk disk;
+  host::SharedCappedDisk capped_disk{disk, flags.server.data, flags.disk_max.value};
+  std::vector<NodeId> founders;  // for a replica that joins: the nodes to contact
+  bool founded_by_step = false;
+  bool founded_by_flags = false;
+  /// Describes the first start on this directory, if its --peers or --join differed from the
+  /// current flags.
+  std::optional<FirstStart> other_first_start;
+  std::string doubt_about_peers;
+  bool may_lead = false;  // the server has started, and its protocol has a leader
+  std::string backup;     // the backup that the data directory was restored from; empty: none
+  std::atomic<bool> is_restored_alone{false};
+  SecondClusterGuard guard;
+  ClockWatch clock;
+  std::optional<host::MemoryGuard> memory_guard;  // only for the default of --memory-max
+  std::atomic<bool> default_limit_binds{false};
+  /// The problem that keeps this replica from writing, which its polls report to the peers.
+  std::atomic<PeerTrouble> trouble{PeerTrouble::other};
+  DiskUsage disk_usage;
+  Dispatcher dispatcher;
+  std::unique_ptr<RpcPeerTransport> transport;
+  std::unique_ptr<PeerWatch> watch;
+  std::unique_ptr<host::ReplicaHost> replica;
+  std::unique_ptr<OpenWatches> open_watches;
+  std::unique_ptr<HealthWatch> health;
+  std::unique_ptr<RpcServer> rpc;
+  std::unique_ptr<sockets::FrontDoor> door;
+};
+
+}  // namespace kv::rpc

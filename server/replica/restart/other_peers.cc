@@ -1,0 +1,70 @@
+#include "server/replica/restart/other_peers.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <vector>
+
+#include "server/replica/replica_server_parts.h"
+
+namespace kv::rpc {
+namespace {
+
+std::vector<NodeId> strangers_in(const host::ServerFlags& flags,
+                                 const std::vector<NodeId>& founders, const MemberList& members) {
+  std::vector<NodeId> strangers = founders_of(flags);
+  std::erase_if(strangers, [&](NodeId node) {
+    return node == flags.node || std::ranges::find(founders, node) != founders.end() ||
+           std::ranges::find(members.members, node, &Member::node) != members.members.end();
+  });
+  return strangers;
+}
+
+}  // namespace
+
+Result<std::string> judge_other_peers(const host::ServerFlags& flags, const FirstStart& first,
+                                      const MemberList& members) {
+  const std::vector<NodeId> named = founders_of(flags);
+  const Introduction& own = members.introduction;
+  if (own.standing != DiskStanding::member && own.list.cluster == 0) {
+    return Error{
+        fmt::format("{} was first started with --peers of {}, but --peers now has {}: start it "
+                    "with the same nodes in --peers as the first time, until this replica is a "
+                    "member. Also give --join if the first start had --join. If the first start "
+                    "was a mistake, delete the directory with all its data",
+                    flags.data, first.line, founders_line(named))};
+  }
+  const bool is_alone = std::ranges::all_of(
+      members.members, [&flags](const Member& member) { return member.node == flags.node; });
+  if (flags.rpc.off && !is_alone) {
+    return Error{flags.data +
+                 " belongs to a cluster with other members: give this replica an address, with "
+                 "--peers and --rpc"};
+  }
+  const std::vector<NodeId> strangers = strangers_in(flags, first.founders, members);
+  // A replica that is the only member can't have missed an `add` while it was down.
+  if (is_alone && !strangers.empty()) {
+    return Error{
+        fmt::format("{} is a cluster of its own with no other members, but --peers also names {}. "
+                    "To add these nodes to that cluster, start this replica with --join, and use "
+                    "`quintet ctl add`. If this replica should belong to their cluster instead, "
+                    "its first start was a mistake: delete the directory with all its data",
+                    flags.data, founders_line(strangers))};
+  }
+  return doubt_about_strangers(flags, first.founders, members);
+}
+
+std::string doubt_about_strangers(const host::ServerFlags& flags,
+                                  const std::vector<NodeId>& founders, const MemberList& members) {
+  const std::vector<NodeId> strangers = strangers_in(flags, founders, members);
+  if (strangers.empty()) {
+    return {};
+  }
+  return fmt::format(
+      "--peers has {}, which the member list in {} lacks. That is expected if the members changed "
+      "while this replica was down. Otherwise use `quintet ctl add`, because --peers adds no "
+      "member. If these nodes are running, they may belong to another cluster with other data",
+      founders_line(strangers), flags.data);
+}
+
+}  // namespace kv::rpc
