@@ -10,6 +10,7 @@
 
 #include "common/kv/failure_reason.h"
 #include "common/kv/feature_level.h"
+#include "common/kv/verbs.h"
 
 namespace kv {
 
@@ -53,26 +54,6 @@ constexpr bool ends_here(Self&, bool rest_is_unused) {
   return std::is_const_v<Self> && rest_is_unused;
 }
 
-enum class Verb : std::uint8_t {
-  get,
-  put,
-  erase,
-  compare_and_set,
-  batch,
-  ping,
-  scan,
-  expire,  // erases those keys of `writes` that have expired; then it is a get of `key`, if any
-  view,    // `value` is a program that only reads: see program.h
-  update,  // any program
-  backup,  // a read that no client's dialect has: see backup/backup_source.h
-  // `value` has several commands. Only a replica's host makes them: see kv/command_group.h
-  read_group,
-  write_group,
-};
-constexpr Verb last_of(Verb) {
-  return Verb::write_group;
-}
-
 /// How an operation ended. The first three tell what the store found. After the others the store is
 /// unchanged, except after `unknown`.
 enum class Status : std::uint8_t {
@@ -86,38 +67,6 @@ enum class Status : std::uint8_t {
 };
 constexpr Status last_of(Status) {
   return Status::unknown;
-}
-
-constexpr std::string_view name_of(Verb verb) {
-  switch (verb) {
-    case Verb::get:
-      return "get";
-    case Verb::put:
-      return "put";
-    case Verb::erase:
-      return "delete";
-    case Verb::compare_and_set:
-      return "cas";
-    case Verb::batch:
-      return "batch";
-    case Verb::ping:
-      return "ping";
-    case Verb::scan:
-      return "scan";
-    case Verb::expire:
-      return "expire";
-    case Verb::view:
-      return "view";
-    case Verb::update:
-      return "update";
-    case Verb::backup:
-      return "backup";
-    case Verb::read_group:
-      return "read_group";
-    case Verb::write_group:
-      return "write_group";
-  }
-  return "?";
 }
 
 constexpr std::string_view name_of(Status status) {
@@ -257,11 +206,6 @@ inline void reset(Command& command) {
   command.lives_ms = 0;
   command.wants_revision = false;
   command.stamp = {};
-}
-
-constexpr bool changes_something(Verb verb) {
-  return verb != Verb::get && verb != Verb::ping && verb != Verb::scan && verb != Verb::view &&
-         verb != Verb::backup && verb != Verb::read_group;
 }
 
 /// A Reply whose strings belong to someone else. Use it at once; copy what you keep.
