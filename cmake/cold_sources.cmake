@@ -4,8 +4,9 @@
 set(cold_options -Og -g0 -DXXH_NO_INLINE_HINTS=1 $<$<CXX_COMPILER_ID:GNU>:-Wno-maybe-uninitialized>)
 
 # Beginnings of paths.
-set(cold_paths common/client/ phase1_sockets/client/ server/admin/ phase2_rpc/console/rpc_client_main
+set(cold_paths common/client/ phase1_sockets/client/ phase2_rpc/console/rpc_client_main
   phase1_sockets/tcp_client phase1_sockets/udp_client
+  server/access/ server/http/ server/dialects/redis_info server/server server/time_watch
   common/os/flags common/os/process/ common/os/request_display
   common/os/sockets/announced_address common/os/sockets/certificate_
   common/os/sockets/credentials common/os/sockets/tls.cc

@@ -35,7 +35,7 @@ quintet_program(phase1_server phase1_sockets/server_main.cc USES front_door)
 quintet_library(rpc HAS phase2_rpc/ USES os changes)
 quintet_library(rpc_console HAS phase2_rpc/console/ USES rpc console)
 quintet_library(rpc_server HAS phase2_rpc/server/ USES rpc net)
-quintet_library(service_program HAS server/program/ USES rpc_server front_door)
+quintet_library(service_program HAS phase2_rpc/server/program/ USES rpc_server front_door)
 quintet_program(rpc_client phase2_rpc/console/rpc_client_main.cc USES rpc_console)
 quintet_program(phase2_server phase2_rpc/server_main.cc USES service_program)
 

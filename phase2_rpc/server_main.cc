@@ -8,8 +8,8 @@
 #include "common/os/process/server_process.h"
 #include "common/store/service/backend.h"
 #include "common/wire/hop_fields.h"
-#include "server/program/lock_log.h"
-#include "server/program/service_program.h"
+#include "phase2_rpc/server/program/lock_log.h"
+#include "phase2_rpc/server/program/service_program.h"
 
 int main(int argc, char** argv) {
   using namespace kv;

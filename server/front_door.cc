@@ -10,12 +10,12 @@
 #include "common/os/process/thread_name.h"
 #include "common/os/process/version.h"
 #include "common/wire/logfmt.h"
-#include "server/admin/common_metrics.h"
-#include "server/admin/http_server.h"
-#include "server/admin/redis_info.h"
-#include "server/admin/status_pages.h"
-#include "server/admin/time_watch.h"
 #include "server/dialects/memcache_udp.h"
+#include "server/dialects/redis_info.h"
+#include "server/http/common_metrics.h"
+#include "server/http/http_server.h"
+#include "server/http/status_pages.h"
+#include "server/time_watch.h"
 
 namespace kv::sockets {
 namespace {

@@ -31,7 +31,7 @@
 #include "common/store/service/expiry_sweeper.h"
 #include "phase1_sockets/tcp_server.h"
 #include "phase1_sockets/udp_server.h"
-#include "server/admin/access_policy.h"
+#include "server/access/access_policy.h"
 
 namespace kv::sockets {
 

@@ -7,7 +7,7 @@
 
 #include "common/kv/failure_reason.h"
 #include "common/os/net/listen.h"
-#include "server/admin/access_policy.h"
+#include "server/access/access_policy.h"
 #include "server/replica/flag_mistakes.h"
 
 namespace kv::rpc {

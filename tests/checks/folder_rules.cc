@@ -35,7 +35,8 @@ constexpr FolderRule folder_rules[] = {
     {"common/sim/program", "os sim sim/dialects"},
     {"phase1_sockets", "core kv wire client client/program store store/service dialects os"},
     {"phase2_rpc", "core kv wire client store os", "client/program store/service"},
-    {"server", "core kv wire store store/service dialects os phase1_sockets phase2_rpc"},
+    {"phase2_rpc/server/program", "core kv wire store os phase2_rpc server"},
+    {"server", "core kv wire store store/service dialects os phase1_sockets"},
     {"server/replica", "core kv wire store os replica replica/threads phase2_rpc server"},
     {"phase3_2pc", "core kv wire store replica", "os sim sim/program", true},
     {"phase4_paxos", "core kv wire store replica", "os replica/threads sim sim/program", true},
@@ -54,9 +55,9 @@ constexpr FolderRule folder_rules[] = {
      "tools/logs tools/judge"},
     {"tools/lessons",
      "core wire client store/service os checker sim phase1_sockets phase2_rpc server "
-     "client/program tools/playground tools/logs",
+     "phase2_rpc/server/program client/program tools/playground tools/logs",
      "tools"},
-    {"tools/gateway", "core kv wire store os phase2_rpc server"},
+    {"tools/gateway", "core kv wire store os phase2_rpc/server/program"},
     {"tools/remote", "core kv wire os replica phase2_rpc server/replica"},
     {"tools/backup",
      "core kv wire store storage os replica replica/loop phase2_rpc server/replica phase3_2pc "
@@ -136,7 +137,7 @@ bool may_include(std::string_view path, std::string_view target) {
   if (path.ends_with("/server_main.cc") && to != nullptr && to->folder == "server") {
     return true;
   }
-  if (path.ends_with("/server_main.cc") && to != nullptr && to->folder.ends_with("/server")) {
+  if (path.ends_with("/server_main.cc") && to != nullptr && to->folder.contains("/server")) {
     return is_in(target, path.substr(0, path.find('/')));  // only the phase's own program
   }
   if (path.ends_with("/server_main.cc") && target == "server/replica/replica_server.h") {

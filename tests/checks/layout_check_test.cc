@@ -101,6 +101,8 @@ BOOST_AUTO_TEST_CASE(each_arrow_that_is_not_drawn_is_found) {
       {"phase1_sockets/a.cc", "server/front_door.h"},
       {"phase2_rpc/a.cc", "phase1_sockets/tcp_server.h"},
       {"phase2_rpc/a.cc", "server/front_door.h"},
+      {"phase2_rpc/server/program/a.cc", "phase1_sockets/tcp_server.h"},
+      {"server/a.cc", "phase2_rpc/server/rpc_server.h"},
       {"phase2_rpc/console/a_main.cc", "phase1_sockets/client/tcp_transport.h"},
       {"phase5_raft/a.cc", "server/front_door.h"},
       {"common/client/program/a.cc", "phase1_sockets/client/tcp_transport.h"},

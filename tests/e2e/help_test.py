@@ -21,7 +21,6 @@ DECLARED_FOR = {
     "common/sim": ["phase5_sim"],
     "phase1_sockets/server_main.cc": ["phase1_server"],
     "common/client/program": ["tcp_client"],
-    "server/program": ["phase2_server"],
     "phase2_rpc": ["phase2_server", "rpc_client"],
     "server/replica": ["phase5_server"],
     "phase3_2pc": ["phase3_server", "phase3_sim"],

@@ -19,8 +19,8 @@
 
 #include "common/store/service/deduplicator.h"
 #include "common/store/service/store_service.h"
-#include "server/admin/status_pages.h"
 #include "server/front_door.h"
+#include "server/http/status_pages.h"
 #include "tests/must.h"
 
 namespace kv::sockets {

@@ -13,7 +13,7 @@
 #include <boost/test/unit_test.hpp>
 
 #include "common/os/net/listen.h"
-#include "server/admin/http_server.h"
+#include "server/http/http_server.h"
 #include "tests/must.h"
 #include "tests/phase1_sockets/socket_client.h"
 #include "tests/server/door_world.h"

@@ -1,4 +1,4 @@
-#include "server/admin/http_server.h"
+#include "server/http/http_server.h"
 
 #include <event2/event.h>
 #include <fcntl.h>

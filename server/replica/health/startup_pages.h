@@ -8,7 +8,7 @@
 #include "common/os/net/event_loop.h"
 #include "common/os/process/server_flags.h"
 #include "common/os/sockets/credentials.h"
-#include "server/admin/http_server.h"
+#include "server/http/http_server.h"
 
 namespace kv::rpc {
 

@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "server/program/service_program.h"
+#include "phase2_rpc/server/program/service_program.h"
 
 namespace kv::etcd {
 

@@ -17,9 +17,9 @@
 #include "phase2_rpc/rpc_frame.h"
 #include "phase2_rpc/server/access_log.h"
 #include "phase2_rpc/server/kv_skeleton.h"
+#include "phase2_rpc/server/program/lock_log.h"
 #include "phase2_rpc/server/rpc_server.h"
 #include "phase2_rpc/server/work_pool.h"
-#include "server/program/lock_log.h"
 #include "tools/lessons/sockets/socket_stage.h"
 
 namespace kv::lessons {

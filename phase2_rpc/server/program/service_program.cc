@@ -1,4 +1,4 @@
-#include "server/program/service_program.h"
+#include "phase2_rpc/server/program/service_program.h"
 
 #include <memory>
 #include <string>

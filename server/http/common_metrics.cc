@@ -1,4 +1,4 @@
-#include "server/admin/common_metrics.h"
+#include "server/http/common_metrics.h"
 
 #include <algorithm>
 #include <string_view>

@@ -1,4 +1,4 @@
-#include "server/admin/http_answer.h"
+#include "server/http/http_answer.h"
 
 #include <event2/http.h>
 #include <event2/util.h>

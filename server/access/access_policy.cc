@@ -1,4 +1,4 @@
-#include "server/admin/access_policy.h"
+#include "server/access/access_policy.h"
 
 #include <utility>
 

@@ -1,4 +1,4 @@
-#include "server/admin/status_pages.h"
+#include "server/http/status_pages.h"
 
 #include <fmt/format.h>
 

@@ -1,4 +1,4 @@
-#include "server/admin/redis_info.h"
+#include "server/dialects/redis_info.h"
 
 #include <sys/resource.h>
 #include <sys/utsname.h>

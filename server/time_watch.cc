@@ -1,4 +1,4 @@
-#include "server/admin/time_watch.h"
+#include "server/time_watch.h"
 
 #include <utility>
 

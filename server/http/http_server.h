@@ -18,7 +18,7 @@
 #include "common/core/time.h"
 #include "common/os/sockets/address.h"
 #include "common/os/sockets/tls.h"
-#include "server/admin/http_answer.h"
+#include "server/http/http_answer.h"
 
 struct event_base;
 
