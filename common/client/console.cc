@@ -182,11 +182,11 @@ Result<wire::LineRequest> request_in(std::string_view line) {
   }
   if (is_malformed(request)) {
     // The server's own text names MULTI too, which is not possible here.
-    const bool is_unknown = reason_in(request.why) == FailureReason::unknown_verb;
+    const bool is_unknown = request.reason == FailureReason::unknown_verb;
     if (is_unknown && line.find('\0') != line.npos) {
       return Error{"the line has zero bytes, as in UTF-16: save the file as UTF-8"};
     }
-    return Error{std::string{is_unknown ? unknown_verb : request.why}};
+    return Error{std::string{is_unknown ? unknown_verb : request.why}, request.reason};
   }
   return request;
 }

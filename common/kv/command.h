@@ -16,16 +16,6 @@ namespace kv {
 
 class StoreView;
 
-/// A server refuses a write with this reason when its store has reached its memory limit.
-inline constexpr const char* why_store_is_full = wording_of<FailureReason::store_is_full>;
-
-/// A replica aborts a command with this reason if its stamp lacks the time, or if it is a read and
-/// has met an expired item. The host then repeats it, so no client sees this (host_core.h).
-inline constexpr const char* why_time_is_needed = wording_of<FailureReason::time_is_needed>;
-
-/// The reason for a read that is dropped, because its deadline passed while it waited for its turn.
-inline constexpr const char* why_reads_are_late = wording_of<FailureReason::reads_are_late>;
-
 /// A key may hold any bytes. The line protocol has a lower limit: wire::line_key_bytes_max.
 inline constexpr std::size_t key_bytes_max = 4096;
 inline constexpr std::size_t value_bytes_max = 1024 * 1024;
@@ -211,10 +201,14 @@ inline void reset(Command& command) {
 /// A Reply whose strings belong to someone else. Use it at once; copy what you keep.
 struct ReplyView {
   Status status = Status::ok;
+  FailureReason reason = FailureReason::other;  // here it takes no space
   std::string_view value;
   std::string_view why;
   Revision revision = 0;
 
+  static constexpr ReplyView failure(Status status, FailureReason reason) {
+    return {.status = status, .reason = reason, .value = {}, .why = words_of(reason)};
+  }
   static void fields(auto& self, auto& visit) {  // the same fields as Reply
     visit("status", self.status);
     visit("value", self.value);
@@ -229,18 +223,28 @@ struct Reply {
   Status status = Status::ok;
   std::string value;  // the value that an ok get found; the page of a scan; a program's answer
   std::string why;    // for bad_request and worse: the reason, in one line
+  /// The code of `why`. Set or copy the two together. It is not encoded: a reader finds it again.
+  FailureReason reason = FailureReason::other;
   /// If the command wants it, this is the revision of its key afterwards, or of all that a batch
   /// wrote.
   Revision revision = 0;
   /// The view, if the program asks for one (program.h). It stays in this process.
   std::shared_ptr<StoreView> view{};
 
-  operator ReplyView() const { return {status, value, why, revision}; }
+  static Reply copy_of(const ReplyView& from) {
+    return {from.status, std::string{from.value}, std::string{from.why}, from.reason,
+            from.revision};
+  }
+  static Reply failure(Status status, FailureReason reason) {
+    return copy_of(ReplyView::failure(status, reason));
+  }
+  operator ReplyView() const { return {status, reason, value, why, revision}; }
   bool operator==(const Reply&) const = default;
   static void fields(auto& self, auto& visit) {
     visit("status", self.status);
     visit("value", self.value);
     visit("why", self.why);
+    decode_reason(self);
     if (!ends_here(self, self.revision == 0)) {
       visit("revision", self.revision);
     }

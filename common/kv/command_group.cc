@@ -181,10 +181,12 @@ bool take_reply(ByteView& replies, Reply& reply) {
   }
   reply.why.clear();
   reply.revision = 0;
-  return reply.status <= last_of(Status{}) &&
-         ((head & group_has_value) == 0 || take_grouped(replies, reply.value)) &&
-         ((head & group_has_why) == 0 || take_grouped(replies, reply.why)) &&
-         ((head & group_has_revision) == 0 || take_grouped(replies, reply.revision));
+  const bool is_whole = reply.status <= last_of(Status{}) &&
+                        ((head & group_has_value) == 0 || take_grouped(replies, reply.value)) &&
+                        ((head & group_has_why) == 0 || take_grouped(replies, reply.why)) &&
+                        ((head & group_has_revision) == 0 || take_grouped(replies, reply.revision));
+  decode_reason(reply);
+  return is_whole;
 }
 
 }  // namespace kv

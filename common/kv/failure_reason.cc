@@ -2,7 +2,10 @@
 
 #include <cerrno>
 #include <cstring>
+#include <string>
 #include <utility>
+
+#include "common/core/lasting.h"
 
 namespace kv {
 namespace {
@@ -27,7 +30,19 @@ bool has_wording(std::string_view sentence, const FailureWording& wording) {
   return false;
 }
 
+struct FailureCategory final : std::error_category {
+  const char* name() const noexcept override { return "quintet"; }
+  std::string message(int reason) const override {
+    return words_of(static_cast<FailureReason>(reason));
+  }
+};
+
 }  // namespace
+
+std::error_code make_error_code(FailureReason reason) {
+  static const Lasting<FailureCategory> category;
+  return {static_cast<int>(reason), *category};
+}
 
 FailureReason reason_in(std::string_view sentence) {
   if (sentence.empty()) {

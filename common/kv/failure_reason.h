@@ -6,6 +6,8 @@
 #include <algorithm>
 #include <cstdint>
 #include <string_view>
+#include <system_error>
+#include <type_traits>
 
 namespace kv {
 
@@ -92,6 +94,33 @@ template <FailureReason reason>
 inline constexpr const char* wording_of =
     std::ranges::find(failure_wordings, reason, &FailureWording::reason)->words;
 
+/// A server refuses a write with this reason when its store has reached its memory limit.
+inline constexpr const char* why_store_is_full = wording_of<FailureReason::store_is_full>;
+
+/// A replica aborts a command with this reason if its stamp lacks the time, or if it is a read and
+/// has met an expired item. The host then repeats it, so no client sees this (host_core.h).
+inline constexpr const char* why_time_is_needed = wording_of<FailureReason::time_is_needed>;
+
+/// The reason for a read that is dropped, because its deadline passed while it waited for its turn.
+inline constexpr const char* why_reads_are_late = wording_of<FailureReason::reads_are_late>;
+
+constexpr const char* words_of(FailureReason reason) {
+  return std::ranges::find(failure_wordings, reason, &FailureWording::reason)->words;
+}
+
+std::error_code make_error_code(FailureReason reason);
+
 FailureReason reason_in(std::string_view sentence);
 
+/// A decoder calls this after it has read `self.why`. For the writers of fields() it does nothing.
+template <typename Self>
+void decode_reason(Self& self) {
+  if constexpr (!std::is_const_v<Self>) {
+    self.reason = self.why.empty() ? FailureReason::other : reason_in(self.why);
+  }
+}
+
 }  // namespace kv
+
+template <>
+struct std::is_error_code_enum<kv::FailureReason> : std::true_type {};

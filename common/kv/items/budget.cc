@@ -69,4 +69,9 @@ bool Budget::refuse(const char* why) {
   return false;
 }
 
+bool Budget::refuse(FailureReason reason) {
+  reason_ = is_refused() ? reason_ : reason;
+  return refuse(words_of(reason));
+}
+
 }  // namespace kv::commands

@@ -14,6 +14,7 @@
 #include <cstddef>
 #include <cstdint>
 
+#include "common/kv/failure_reason.h"
 #include "common/kv/feature_level.h"
 
 namespace kv::commands {
@@ -77,9 +78,11 @@ class Budget {
   bool answer(std::size_t bytes);
   /// The first reason stays. `why` is a literal.
   bool refuse(const char* why);
+  bool refuse(FailureReason reason);
 
   bool is_refused() const { return refusal_ != nullptr; }
   const char* refusal() const { return refusal_; }
+  FailureReason reason() const { return reason_; }
   /// The units spent so far.
   std::uint64_t work() const { return work_; }
   /// The units that parts of the request have spent from budgets of their own.
@@ -97,6 +100,7 @@ class Budget {
   bool refuse_pattern();
 
   FeatureLevel level_ = first_feature_level;
+  FailureReason reason_ = FailureReason::other;  // the code of `refusal_`
   std::uint64_t work_max_ = work_max;
   std::uint64_t work_ = 0;
   std::uint64_t nested_work_ = 0;

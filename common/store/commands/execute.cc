@@ -4,7 +4,6 @@
 #include <numeric>
 
 #include "common/core/varint.h"
-#include "common/kv/failure_reason.h"
 #include "common/kv/program.h"
 #include "common/store/commands/replay.h"
 #include "common/store/commands/request.h"
@@ -52,10 +51,10 @@ bool may_ignore_memory_max(const Basis& basis) {
          basis.feature_level >= fifth_feature_level;
 }
 
-Reply refusal_for(std::string_view why) {
-  return {.status = reason_in(why) == FailureReason::store_is_full ? Status::unavailable
-                                                                   : Status::bad_request,
-          .why = std::string{why}};
+Reply refusal_for(const Budget& budget) {
+  const bool is_full = budget.reason() == FailureReason::store_is_full;
+  return {
+      is_full ? Status::unavailable : Status::bad_request, {}, budget.refusal(), budget.reason()};
 }
 
 // --- get, put, erase, compare_and_set, batch, expire ---------------------------------------------
@@ -75,7 +74,7 @@ bool holds_value(const Workspace& items, const std::optional<Item>& item, ByteVi
 Reply read_value(Workspace& items, ByteView key) {
   const std::optional<Item> item = items.get(key);
   if (item && item->kind != ItemKind::string) {
-    return refusal_for(why_other_kind);
+    return Reply::failure(Status::bad_request, FailureReason::other_kind);
   }
   return item ? Reply{.value = std::string{item->value}} : Reply{.status = Status::not_found};
 }
@@ -163,7 +162,7 @@ Reply run_plain(Workspace& items, const Command& command, const Executor::Shortc
     reply.revision = items.revision();
   }
   if (!items.end()) {
-    return refusal_for(budget.refusal());
+    return refusal_for(budget);
   }
   if (shortcuts != nullptr) {
     items.hand_over(shortcuts->commit);
@@ -350,8 +349,8 @@ std::uint64_t Executor::run_requests(const Program& program, Verb verb,
       }
       continue;
     }
-    commands::append_failure(request_, refusal_for(budget.refusal()), answers_);
-    if (reason_in(budget.refusal()) != FailureReason::store_is_full) {
+    commands::append_failure(request_, refusal_for(budget), answers_);
+    if (budget.reason() != FailureReason::store_is_full) {
       return done + 1;  // how much it has touched can differ between replicas
     }
   }
@@ -362,7 +361,7 @@ Reply Executor::run_program(const Command& command, const Shortcuts* shortcuts) 
   Workspace& items = workspace_;
   std::optional<Program> program = program_in(command);
   if (!program) {
-    return refusal_for("a malformed program");
+    return {.status = Status::bad_request, .why = "a malformed program"};
   }
   Budget budget{items.basis().feature_level};
   answers_.clear();
@@ -381,7 +380,7 @@ Reply Executor::run_program(const Command& command, const Shortcuts* shortcuts) 
     write_string(answers_, "had its turn");
   }
   if (budget.is_refused()) {
-    return refusal_for(budget.refusal());
+    return refusal_for(budget);
   }
   Reply reply;
   append_reply(
@@ -408,7 +407,7 @@ Plan Executor::execute(const Command& command, const Basis& basis, const Shortcu
                                 : run_plain(workspace_, command, shortcuts),
             .changes = workspace_.take_changes()};
   if (workspace_.misses()) {
-    plan = {.reply = {.status = Status::aborted, .why = why_time_is_needed}, .changes = {}};
+    plan = {.reply = Reply::failure(Status::aborted, FailureReason::time_is_needed), .changes = {}};
   }
   drop_absent_pages(plan.changes);
   trim();
@@ -428,7 +427,7 @@ Changes Executor::execute_request(const Request& request, const Basis& basis,
       workspace_.hand_over(commit);
     }
   } else {
-    commands::append_failure(request, refusal_for(budget.refusal()), answers);
+    commands::append_failure(request, refusal_for(budget), answers);
   }
   Changes rest = workspace_.take_changes();
   if (!rest.writes.empty()) {

@@ -100,7 +100,7 @@ bool Workspace::end() {
   if (basis_.memory_max != 0 && !has_failed()) {
     const std::int64_t more = growth();
     if (more > 0 && is_full()) {
-      budget_->refuse(why_store_is_full);
+      budget_->refuse(FailureReason::store_is_full);
     } else {
       grown_bytes_ += more;
     }

@@ -62,7 +62,7 @@ void Deduplicator::submit(const Command& command, Done done) {
   }
   ReplyView reply;
   write_once(command, reply);
-  done({reply.status, Bytes{reply.value}, Bytes{reply.why}, reply.revision});
+  done(Reply::copy_of(reply));
 }
 
 /// Always returns true, as try_now() does.
@@ -87,10 +87,12 @@ bool Deduplicator::admit(Shard& shard, IdHash id, const Command& command, ReplyV
   }
   if (WriteResult first; shard.table.find(id, first)) {
     if (first.request != request) {
-      reply = {Status::bad_request, {}, "this ID was used for another request"};
+      reply = {.status = Status::bad_request, .why = "this ID was used for another request"};
       return false;
     }
-    reply = {first.status, {}, shard.reasons[first.reason], first.revision};
+    reply = {.status = first.status, .revision = first.revision};
+    reply.why = shard.reasons[first.reason];
+    decode_reason(reply);  // the table stores only the sentence
     return true;
   }
   {

@@ -92,7 +92,7 @@ std::vector<ByteView> oldest_keys(ByteView sample, const KeyAges& ages, std::siz
 void Evictor::submit(const Command& command, Done done) {
   ReplyView reply;
   try_now(command, reply);
-  done({reply.status, Bytes{reply.value}, Bytes{reply.why}, reply.revision});
+  done(Reply::copy_of(reply));
 }
 
 bool Evictor::try_now(const Command& command, ReplyView& reply) {
@@ -101,7 +101,7 @@ bool Evictor::try_now(const Command& command, ReplyView& reply) {
                         command.verb != Verb::expire;
   const std::uint64_t bytes = may_grow ? bytes_of(command) : 0;
   if (bytes > bytes_max_ / 2) {  // one item would empty the cache
-    reply = {.status = Status::unavailable, .value = {}, .why = why_store_is_full};
+    reply = ReplyView::failure(Status::unavailable, FailureReason::store_is_full);
     return true;
   }
   if (may_grow) {

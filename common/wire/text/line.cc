@@ -328,7 +328,8 @@ void read_verb(ByteView line, LineRequest& request) {
     case fold("exit").letters:
       return read_alone(alone, LineRequest::Kind::exit, "EXIT takes nothing: EXIT", request);
     default:
-      return refuse(request, unknown_verb_why);
+      request.reason = FailureReason::unknown_verb;
+      return refuse(request, words_of(request.reason));
   }
 }
 
@@ -388,6 +389,7 @@ bool read_reasoned_answer(ByteView line, Reply& reply) {
   }
   reply.status = found->status;
   reply.why.assign(line);
+  decode_reason(reply);
   return true;
 }
 
@@ -414,6 +416,7 @@ std::size_t compare_and_set_bytes(const Command& command) {
 
 void clear(LineRequest& request) {
   request.kind = LineRequest::Kind::malformed;
+  request.reason = FailureReason::other;
   request.why = {};
   request.revision = 0;
   reset(request.command);
@@ -535,6 +538,7 @@ bool parse_line_answer(ByteView line, LineAnswer& answer) {
   answer.reply.status = Status::ok;
   answer.reply.value.clear();
   answer.reply.why.clear();
+  answer.reply.reason = FailureReason::other;
   answer.reply.revision = 0;
   answer.has_value = false;
   if (!take_origin(line, answer.origin)) {

@@ -42,6 +42,7 @@ struct LineRequest {
   };
 
   Kind kind = Kind::malformed;
+  FailureReason reason = FailureReason::other;  // the code of `why`
   Command command;        // empty unless kind is command; its origin is set if it could be parsed
   std::string_view why;   // malformed: what is wrong and what would be right; a literal
   Revision revision = 0;  // of a guard: see Guard
@@ -90,9 +91,6 @@ struct LineAnswer {
 
   bool operator==(const LineAnswer&) const = default;
 };
-
-/// The reason for an unknown first word. It lists the valid ones.
-inline constexpr std::string_view unknown_verb_why = wording_of<FailureReason::unknown_verb>;
 
 /// The reasons of a port with a password. Clients may rely on these two texts.
 inline constexpr std::string_view password_needed_why = "a password is needed: AUTH password";

@@ -78,7 +78,7 @@ Result<> ScriptReader::add(std::size_t number, const std::string& read) {
       return add_directive(number, words);
     }
     const std::string& why = request.error().message;
-    return Error{why == client::unknown_verb
+    return Error{request.error().code == FailureReason::unknown_verb
                      ? fmt::format("{}. A script may also have {}", why, list_of_directives)
                      : why};
   }
