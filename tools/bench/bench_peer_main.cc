@@ -225,8 +225,8 @@ int main(int argc, char** argv) {
   const Outcome outcome = plan.dialect == "etcd"   ? play<EtcdCalls>(plan)
                           : plan.dialect == "resp" ? play<RespCalls>(plan)
                                                    : play<ZookeeperCalls>(plan);
-  if (!outcome.first_error.empty()) {
-    std::fprintf(stderr, "bench_peer: first error: %s\n", outcome.first_error.c_str());
+  if (outcome.first_error) {
+    std::fprintf(stderr, "bench_peer: first error: %s\n", outcome.first_error->c_str());
   }
   print(plan, outcome);
   return EXIT_SUCCESS;

@@ -35,7 +35,7 @@ struct KeyState {
   Bytes value;
   Fields fields;                           // sorted
   std::optional<std::int64_t> expires_ms;  // by its side's clock
-  std::string obstacle;                    // why it can't be carried; empty: it can
+  std::optional<std::string> obstacle;     // why it can't be carried
 
   bool is_absent() const { return type == "none"; }
   bool has_fields() const { return collection_named(type) != nullptr; }

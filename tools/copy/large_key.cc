@@ -81,8 +81,8 @@ Step scan_fields(Side& side, const KeyState& key, const PartVisitor& visit) {
     if (const auto found = find_field_expiry(side, std::array{&page}); !found) {
       return found.error();
     }
-    if (!page.obstacle.empty()) {
-      return Outcome{Outcome::Kind::left, page.obstacle};
+    if (page.obstacle) {
+      return Outcome{Outcome::Kind::left, *page.obstacle};
     }
     if (page.content == KeyState::Content::changed) {
       return Outcome{};

@@ -89,8 +89,8 @@ Result<std::vector<Bytes>> PageAttempt::run(std::vector<Bytes> names) {
 bool PageAttempt::is_small(const KeyState& key) {
   if (key.is_absent()) {
     end(key.name, {Outcome::Kind::gone});
-  } else if (!key.obstacle.empty()) {
-    end(key.name, {Outcome::Kind::left, key.obstacle});
+  } else if (key.obstacle) {
+    end(key.name, {Outcome::Kind::left, *key.obstacle});
   } else if (key.content == KeyState::Content::changed) {
     end(key.name, {Outcome::Kind::again});
   } else if (key.has_fields() &&
@@ -154,7 +154,7 @@ bool PageAttempt::needs_write(const KeyState& key, const KeyState& at_target) {
     end(key.name, {Outcome::Kind::again});
   } else if (at_target.content == KeyState::Content::too_large) {
     large_.push_back({.name = key.name, .type = key.type});
-  } else if (at_target.content == KeyState::Content::read && at_target.obstacle.empty() &&
+  } else if (at_target.content == KeyState::Content::read && !at_target.obstacle &&
              at_target.value == key.value && at_target.fields == key.fields &&
              route_.has_same_expiry(key, at_target)) {
     end(key.name, {Outcome::Kind::equal});

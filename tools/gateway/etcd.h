@@ -5,6 +5,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -91,7 +92,7 @@ struct Response {
 };
 
 struct Health {
-  std::string why_out{};  // empty: a member has a leader
+  std::optional<std::string> why_out{};  // nothing while a member has a leader
   Instant out_since{};
   bool is_full = false;     // it has raised the alarm NOSPACE
   bool is_corrupt = false;  // it has raised the alarm CORRUPT

@@ -304,7 +304,7 @@ void Gateway::retry(Place job, const Response& failed) {
   const bool is_refused = failed.status == Status::bad_request;
   job->failure = {.status = is_refused ? Status::bad_request : Status::unavailable,
                   .why = failed.why};
-  if (is_refused || (!health.why_out.empty() && etcd_.now() - health.out_since > timeout_)) {
+  if (is_refused || (health.why_out && etcd_.now() - health.out_since > timeout_)) {
     return fail(job, job->failure);
   }
   etcd_.after(retry_pause, [this, job] { attempt_again(job); });

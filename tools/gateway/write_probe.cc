@@ -24,7 +24,7 @@ WriteProbe::WriteProbe(Etcd& etcd, const std::string& prefix, Duration timeout)
 
 void WriteProbe::tick() {
   const Instant now = etcd_.now();
-  if (!etcd_.health().why_out.empty()) {
+  if (etcd_.health().why_out) {
     next_probe_ = now;
     if (has_lasting_outage()) {
       failing_since_.reset();
@@ -42,15 +42,15 @@ void WriteProbe::on_answer(Instant sent, const Response& response) {
   }
   last_answered_ = sent;
   has_succeeded_ = has_succeeded_ || response.status == Status::ok;
-  why_refused_ = response.status == Status::bad_request ? response.why : "";
-  if (!why_refused_.empty()) {
+  why_refused_ =
+      response.status == Status::bad_request ? std::optional{response.why} : std::nullopt;
+  if (why_refused_) {
     probe_reads();
   }
-  const bool is_explained =
-      !why_refused_.empty() || etcd_.health().has_alarm() || has_lasting_outage();
+  const bool is_explained = why_refused_ || etcd_.health().has_alarm() || has_lasting_outage();
   if (response.status == Status::ok || is_explained) {
     failing_since_.reset();
-    why_failing_.clear();
+    why_failing_.reset();
     return;
   }
   failing_since_ = failing_since_.value_or(sent);
@@ -71,32 +71,30 @@ void WriteProbe::probe_reads() {
 /// A short one explains nothing: a failed call itself takes its member out until the next status.
 bool WriteProbe::has_lasting_outage() const {
   const Health& status = etcd_.health();
-  return !status.why_out.empty() && etcd_.now() - status.out_since > lasting_outage;
+  return status.why_out && etcd_.now() - status.out_since > lasting_outage;
 }
 
 ServerHealth WriteProbe::health() const {
   using enum ServerHealth::Offer;
   const Health& status = etcd_.health();
-  if (!status.why_out.empty()) {
-    return {.why = status.why_out, .offer = nothing};
+  if (status.why_out) {
+    return {.why = *status.why_out, .offer = nothing};
   }
-  if (!why_refused_.empty()) {
-    return {.why = why_refused_, .offer = may_read_ ? reads : nothing};
+  if (why_refused_) {
+    return {.why = *why_refused_, .offer = may_read_ ? reads : nothing};
   }
   if (status.has_alarm()) {
     return {.why = status.is_corrupt ? why_etcd_is_corrupt : why_etcd_is_full, .offer = reads};
   }
-  if (!why_failing_.empty()) {
-    return {.why = why_failing_, .offer = nothing};
+  if (why_failing_) {
+    return {.why = *why_failing_, .offer = nothing};
   }
   return {.why = has_succeeded_ ? "" : "etcd has not accepted a write yet", .offer = writes};
 }
 
 bool WriteProbe::is_lasting() const {
   const Health& status = etcd_.health();
-  return status.why_out.empty()
-             ? status.has_alarm() || !why_refused_.empty() || !why_failing_.empty()
-             : has_lasting_outage();
+  return status.why_out ? has_lasting_outage() : status.has_alarm() || why_refused_ || why_failing_;
 }
 
 }  // namespace kv::etcd

@@ -40,8 +40,8 @@ class WriteProbe {
   Instant next_probe_{};
   Instant last_answered_{};  // when the newest probe with an answer was sent
   std::optional<Instant> failing_since_;
-  std::string why_refused_;
-  std::string why_failing_;
+  std::optional<std::string> why_refused_;
+  std::optional<std::string> why_failing_;
   bool has_succeeded_ = false;
   bool may_read_ = false;  // while writes are refused
 };

@@ -255,8 +255,8 @@ std::vector<std::string> damage_in(const LessonRun& run, std::uint32_t phase) {
   std::vector<std::string> found{two_final_entries(run, phase), two_stores(run),
                                  impossible_answers(run), endless_election(run)};
   std::erase(found, "");
-  if (!run.broken_invariant.empty()) {
-    found.push_back("The simulator's check `" + run.broken_invariant + "` has failed.");
+  if (run.broken_invariant) {
+    found.push_back("The simulator's check `" + *run.broken_invariant + "` has failed.");
   }
   return found;
 }

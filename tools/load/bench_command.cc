@@ -265,7 +265,7 @@ int play(Settings& settings) {
     outcome = load.fill();
     if (outcome.ops < settings.plan.mix.keys) {
       return fail(fmt::format("put only {} of {} keys: {}", outcome.ops, settings.plan.mix.keys,
-                              outcome.errors > 0 ? outcome.first_error : "interrupted"));
+                              outcome.first_error.value_or("interrupted")));
     }
   }
   const auto used_before = load::processor_time(settings.watched_pid);
@@ -276,8 +276,8 @@ int play(Settings& settings) {
     std::fprintf(stderr, "\r%100s\r", "");
   }
   const auto used_after = load::processor_time(settings.watched_pid);
-  if (!outcome.first_error.empty()) {
-    std::fprintf(stderr, "quintet bench: first error: %s\n", outcome.first_error.c_str());
+  if (outcome.first_error) {
+    std::fprintf(stderr, "quintet bench: first error: %s\n", outcome.first_error->c_str());
   }
   JsonObject json = report(settings.plan, outcome);
   add_memory(json, settings, before);
@@ -312,8 +312,8 @@ int play_connections(const Settings& settings) {
   }
   json.add("served", outcome->served).add("errors", outcome->errors).add("lost", outcome->lost);
   json.add("seconds", outcome->seconds);
-  if (!outcome->first_error.empty()) {
-    std::fprintf(stderr, "quintet bench: first error: %s\n", outcome->first_error.c_str());
+  if (outcome->first_error) {
+    std::fprintf(stderr, "quintet bench: first error: %s\n", outcome->first_error->c_str());
   }
   std::printf("%s\n", json.text().c_str());
   return outcome->served > 0 ? 0 : fail("no connection was served");

@@ -18,7 +18,7 @@ std::string shown(ByteView bytes) {
 
 void Outcome::count_error(std::uint64_t times, std::string why) {
   errors += times;
-  if (first_error.empty() && times > 0) {
+  if (!first_error && times > 0) {
     first_error = std::move(why);
   }
 }
@@ -31,7 +31,7 @@ void Outcome::count_status(Status status) {
 
 void Outcome::count_wrong_answer(ByteView got, ByteView wanted) {
   ++errors;
-  if (first_error.empty()) {
+  if (!first_error) {
     first_error = "got " + shown(got) + " where " + shown(wanted) + " is right";
   }
 }

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 
 #include "common/core/bytes.h"
@@ -32,8 +33,8 @@ struct Outcome {
   double seconds = 0;  // from the first request to the last answer
   double busy = 0;     // how much of one core the generator used: near 1, it is the bottleneck
   Histogram latency;
-  std::string first_error;    // for people
-  bool history_lost = false;  // some of it could not be written
+  std::optional<std::string> first_error;  // for people
+  bool history_lost = false;               // some of it could not be written
 
   void count_error(std::uint64_t times, std::string why);
   void count_wrong_answer(ByteView got, ByteView wanted);

@@ -347,7 +347,7 @@ void RecordLoad::take_call(Client& client) {
 }
 
 void RecordLoad::take_answer(Client& client, const wire::LineAnswer& answer, Moment now) {
-  if (!was_executed(answer.reply.status) && outcome_.first_error.empty()) {
+  if (!was_executed(answer.reply.status) && !outcome_.first_error) {
     outcome_.first_error = std::string{name_of(answer.reply.status)} + " " + answer.reply.why;
   }
   if (client.trial.answered(answer) == Trial::Next::over) {
@@ -369,7 +369,7 @@ bool RecordLoad::hang_up(Client& client) {
 }
 
 void RecordLoad::fail_attempt(Client& client, const std::string& why, Moment now) {
-  if (outcome_.first_error.empty()) {
+  if (!outcome_.first_error) {
     outcome_.first_error = why;
   }
   if (client.trial.attempt_failed(hang_up(client)) == Trial::Next::over) {

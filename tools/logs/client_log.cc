@@ -145,16 +145,16 @@ ClientLog::Heard ClientLog::end(Micros at, std::uint64_t line, std::string_view 
   return Heard::an_end;
 }
 
-std::string ClientLog::finish(
+std::optional<std::string> ClientLog::finish(
     const std::function<void(const std::string& op, ClientOperation& open)>& take) {
   for (auto& [op, open] : open_) {
     take(op, open);
   }
   open_.clear();
-  return lone_ends_.empty() ? std::string{} : "op=" + lone_ends_.begin()->first;
+  return lone_ends_.empty() ? std::nullopt : std::optional{"op=" + lone_ends_.begin()->first};
 }
 
-std::string ClientLog::run_with_gap() const {
+std::optional<std::string> ClientLog::run_with_gap() const {
   for (const auto& [name, client] : clients_) {
     for (const auto& [run, numbers] : client.runs) {
       if (numbers.last > numbers.count + numbers.passed_over) {
@@ -162,7 +162,7 @@ std::string ClientLog::run_with_gap() const {
       }
     }
   }
-  return {};
+  return std::nullopt;
 }
 
 ClientLog::Client& ClientLog::client_of(std::string_view name) {

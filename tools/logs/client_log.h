@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <unordered_map>
@@ -66,13 +67,14 @@ class ClientLog {
 
   /// Detects missing log lines. Each client process numbers its operations consecutively, so a
   /// missing number means that an operation is in none of the logs. Returns the prefix that the
-  /// operation IDs of that process share, or an empty string if no number is missing.
-  std::string run_with_gap() const;
+  /// operation IDs of that process share, or nothing if no number is missing.
+  std::optional<std::string> run_with_gap() const;
 
   /// Call this after the last file. Passes each request that has no result line to `take`; the
   /// outcome of such an operation is unknown. If some result has no request line, returns "op=ID"
-  /// for one such result, and otherwise an empty string.
-  std::string finish(const std::function<void(const std::string& op, ClientOperation& open)>& take);
+  /// for one such result.
+  std::optional<std::string> finish(
+      const std::function<void(const std::string& op, ClientOperation& open)>& take);
 
  private:
   /// A result line whose request line has not come yet.

@@ -52,7 +52,7 @@ json::value in_one_form(const json::value& value) {
   return number ? json::value(*number) : value;
 }
 
-std::string odd_field_in(const json::object& message) {
+std::optional<std::string> odd_field_in(const json::object& message) {
   for (const auto& field : message) {
     const std::string_view name{field.key()};
     const bool is_id = name == "id" && (field.value().is_int64() || field.value().is_uint64());
@@ -60,7 +60,7 @@ std::string odd_field_in(const json::object& message) {
       return json::serialize(field.key()) + ":" + json::serialize(field.value());
     }
   }
-  return {};
+  return std::nullopt;
 }
 
 Code code_of(Status status) {

@@ -26,7 +26,7 @@ struct Message {
   bool has_id = false;  // beside `body`
   /// The first field beside `body` that Maelstrom's schema refuses, as JSON. Empty if there is
   /// none.
-  std::string odd_field{};
+  std::optional<std::string> odd_field{};
 
   /// Empty if the body has none.
   std::string_view type() const;

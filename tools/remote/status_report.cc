@@ -35,14 +35,17 @@ const std::string& shown_address(const MemberView& member) {
   return member.address.empty() ? member.probe.address : member.address;
 }
 
-/// Returns the member's problem, or an empty string if the member is healthy.
-std::string problem_of(const MemberView& member) {
+/// Returns the member's problem, or nothing if the member is healthy.
+std::optional<std::string> problem_of(const MemberView& member) {
   if (!member.probe.status) {
     return member.probe.why_silent;
   }
-  return member.is_refused() ? "its disk is not in the member list, so the cluster refuses this "
-                               "replica until it is added"
-                             : member.probe.status->why_unhealthy;
+  if (member.is_refused()) {
+    return "its disk is not in the member list, so the cluster refuses this replica until it is "
+           "added";
+  }
+  const std::string& why = member.probe.status->why_unhealthy;
+  return why.empty() ? std::nullopt : std::optional{why};
 }
 
 /// Returns how many entries the member is behind. A replica that is cut off does not know that, so
@@ -52,7 +55,7 @@ std::string problem_of(const MemberView& member) {
 std::optional<std::int64_t> lag_of(const MemberView& member, const ClusterView& view) {
   std::optional<std::int64_t> lag = count_at(member, "lag_entries");
   const auto applied = count_at(member, "applied_entries");
-  if (!applied || (member.votes() && problem_of(member).empty())) {
+  if (!applied || (member.votes() && !problem_of(member))) {
     return lag;
   }
   for (const MemberView& other : view.members) {
@@ -72,7 +75,7 @@ TableRow cells_of(const MemberView& member, const ClusterView& view) {
     return value ? size_text(static_cast<double>(*value)) : "";
   };
   const ServerStatus* const status = member.probe.status.get();
-  const char* const health = problem_of(member).empty() ? "healthy" : "unhealthy";
+  const char* const health = problem_of(member) ? "unhealthy" : "healthy";
   return {std::to_string(member.node.value),
           shown_address(member),
           std::string{view.role_of(member)},
@@ -133,8 +136,8 @@ std::string remarks_on(const MemberView& member, const ClusterView& view) {
   } else if (!member.is_member) {
     text =
         node + (member.standing == MemberStanding::joining ? " is being added\n" : " has left\n");
-  } else if (const std::string problem = problem_of(member); !problem.empty()) {
-    text = fmt::format("{} is unhealthy: {}\n", node, problem);
+  } else if (const auto problem = problem_of(member)) {
+    text = fmt::format("{} is unhealthy: {}\n", node, *problem);
   }
   text += remark_on_disk(member, view);
   if (const std::string volume = remark_on_volume(member); !volume.empty()) {
@@ -192,15 +195,15 @@ std::optional<std::int64_t> unless_zero(std::uint32_t number) {
 
 wire::JsonObject json_of(const MemberView& member, const ClusterView& view) {
   const ServerStatus* const status = member.probe.status.get();
-  const std::string problem = problem_of(member);
+  const auto problem = problem_of(member);
   wire::JsonObject json;
   json.add("node", member.node.value);
   add_text_or_null(json, "address", shown_address(member));
   json.add("role", view.role_of(member))
       .add("standing", name_of(member.standing))
       .add("answers", status != nullptr)
-      .add("healthy", status != nullptr && problem.empty());
-  add_text_or_null(json, "why", problem);
+      .add("healthy", !problem);
+  add_text_or_null(json, "why", problem.value_or(""));
   add_text_or_null(json, "version", status != nullptr ? status->version : "");
   add_text_or_null(json, "disk", id_text(status != nullptr ? status->disk : member.listed_disk));
   json.add("disk_refused", member.is_refused());

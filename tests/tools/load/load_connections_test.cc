@@ -28,7 +28,7 @@ BOOST_AUTO_TEST_CASE(every_connection_that_is_churned_was_served_once) {
     const auto outcome = churn_connections(plan_for(server, 100));
     BOOST_TEST_REQUIRE(outcome.has_value(), why_failed(outcome));
     BOOST_TEST(outcome->served == 100U);
-    BOOST_TEST(outcome->errors == 0U, outcome->first_error);
+    BOOST_TEST(outcome->errors == 0U, outcome->first_error.value_or(""));
     BOOST_TEST(server.served() == 100U);
     BOOST_TEST(server.connections() == 100U);
   }
@@ -41,7 +41,7 @@ BOOST_AUTO_TEST_CASE(connections_that_are_not_served_are_counted) {
   BOOST_TEST(outcome->served == server.served());
   BOOST_TEST(outcome->errors == server.refused() + server.cut_off());
   BOOST_TEST(outcome->served + outcome->errors == 100U);
-  BOOST_TEST(!outcome->first_error.empty());
+  BOOST_TEST(outcome->first_error.has_value());
 }
 
 BOOST_AUTO_TEST_CASE(held_connections_are_all_open_when_they_are_looked_at) {

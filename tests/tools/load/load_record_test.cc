@@ -64,7 +64,7 @@ BOOST_AUTO_TEST_CASE(every_operation_of_a_good_server_is_in_the_history_and_expl
     World world;
     world.plan.target = server.target();
     const Outcome outcome = world.run();
-    BOOST_TEST(outcome.ops == ops, outcome.first_error);
+    BOOST_TEST(outcome.ops == ops, outcome.first_error.value_or(""));
     BOOST_TEST(outcome.errors == 0U);
     BOOST_TEST(outcome.latency.count() == ops);
     BOOST_TEST(world.history.size() == ops);
@@ -78,7 +78,7 @@ BOOST_AUTO_TEST_CASE(connections_that_break_are_made_again_and_ids_settle_what_w
   World world;
   world.plan.target = server.target();
   const Outcome outcome = world.run();
-  BOOST_TEST(outcome.ops == ops, outcome.first_error);
+  BOOST_TEST(outcome.ops == ops, outcome.first_error.value_or(""));
   BOOST_TEST(outcome.retransmissions == server.cut_off());
   BOOST_TEST(world.is_linearizable());
 }
@@ -104,7 +104,7 @@ BOOST_AUTO_TEST_CASE(an_unanswered_operation_is_asked_again_in_time) {
     world.plan.target = server.target();
     world.plan.attempt_patience = std::chrono::milliseconds{20};
     const Outcome outcome = world.run();
-    BOOST_TEST(outcome.ops == ops, outcome.first_error);
+    BOOST_TEST(outcome.ops == ops, outcome.first_error.value_or(""));
     BOOST_TEST(server.ignored() > 0U);
     BOOST_TEST(outcome.retransmissions >= server.ignored());
   }
@@ -121,7 +121,7 @@ BOOST_AUTO_TEST_CASE(when_one_target_is_gone_its_clients_go_to_the_next) {
   world.plan.target = target;
   world.plan.target.endpoints.push_back(server.target().endpoints.front());
   const Outcome outcome = world.run();
-  BOOST_TEST(outcome.ops == ops, outcome.first_error);
+  BOOST_TEST(outcome.ops == ops, outcome.first_error.value_or(""));
   BOOST_TEST(server.served() == ops);
 }
 

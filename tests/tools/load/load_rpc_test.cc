@@ -137,7 +137,7 @@ BOOST_AUTO_TEST_CASE(a_wrong_answer_is_an_error) {
   world.service.lies = true;
   const Outcome outcome = world.play();
   BOOST_TEST(outcome.errors > 0U);
-  BOOST_TEST(outcome.first_error.contains("a lie"));
+  BOOST_TEST(outcome.first_error.value().contains("a lie"));
 }
 
 BOOST_AUTO_TEST_CASE(a_refusal_is_counted_as_what_it_says) {

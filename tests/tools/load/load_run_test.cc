@@ -60,7 +60,7 @@ BOOST_AUTO_TEST_CASE(ops_reported_are_ops_served_in_every_dialect) {
       BOOST_TEST(server.puts() == keys);
       const Outcome outcome = load->run();
       BOOST_TEST_CONTEXT(to_text(server.target())
-                         << " depth " << depth << ": " << outcome.first_error) {
+                         << " depth " << depth << ": " << outcome.first_error.value_or("")) {
         BOOST_TEST(outcome.ops == ops);
         BOOST_TEST(outcome.errors == 0U);
         BOOST_TEST(outcome.unsolicited == 0U);
@@ -131,7 +131,7 @@ BOOST_AUTO_TEST_CASE(every_error_answer_is_counted_and_the_rest_are_not) {
         BOOST_TEST(filled.errors == keys / 11);
         BOOST_TEST(outcome.unanswered == 0U);
         BOOST_TEST(outcome.reconnects == 0U);
-        BOOST_TEST(!outcome.first_error.empty());
+        BOOST_TEST(outcome.first_error.has_value());
       }
     }
   }
@@ -333,7 +333,7 @@ BOOST_AUTO_TEST_CASE(in_the_open_loop_nothing_is_sent_into_connections_that_were
   const Outcome outcome = load->run();
   // Each request was answered, or was unfinished when the server closed its connection.
   BOOST_TEST(outcome.ops + outcome.errors == 60U);
-  BOOST_TEST(!outcome.first_error.contains("no answer came"));
+  BOOST_TEST(!outcome.first_error.value_or("").contains("no answer came"));
 }
 
 BOOST_AUTO_TEST_CASE(of_several_addresses_the_one_with_a_server_is_taken) {

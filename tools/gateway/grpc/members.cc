@@ -100,7 +100,7 @@ void Members::ask_status(Member& member) {
          !status.ok()       ? words_of(status)
          : said.leader == 0 ? "it has no leader"
          : said.is_learner  ? "it is a learner"
-                            : "");
+                            : std::optional<std::string>{});
   };
   queue_.call(*member.stub, "/etcdserverpb.Maintenance/Status", {}, status_timeout,
               /*needs_leader=*/false, on_reply);
@@ -114,13 +114,13 @@ void Members::ask_header(Member& member) {
         (status.ok() ? decode_header(reply) : std::nullopt).value_or(MemberStatus{});
     said.is_full = member.status.is_full;
     said.is_corrupt = member.status.is_corrupt;
-    hear(member, said, status.ok() ? "" : words_of(status));
+    hear(member, said, status.ok() ? std::nullopt : std::optional{words_of(status)});
   };
   queue_.call(*member.stub, txn_method, {}, status_timeout, /*needs_leader=*/true, on_reply);
 }
 
-void Members::hear(Member& member, const MemberStatus& status, std::string trouble) {
-  if (status.cluster != 0 && (trouble.empty() || status.cluster != member.cluster)) {
+void Members::hear(Member& member, const MemberStatus& status, std::optional<std::string> trouble) {
+  if (status.cluster != 0 && (!trouble || status.cluster != member.cluster)) {
     member.cluster = status.cluster;
     member.counts_until = now() + cluster_memory;
   }
@@ -135,13 +135,13 @@ void Members::hear(Member& member, const MemberStatus& status, std::string troub
 }
 
 /// With members of two clusters, each answer would be a guess.
-std::string Members::why_out() const {
+std::optional<std::string> Members::why_out() const {
   const Member* known = nullptr;
   for (const Member& member : members_) {
     if (!member.was_asked) {
       return member.address + " has not answered yet";
     }
-    if (!member.trouble.empty() && now() >= member.counts_until) {
+    if (member.trouble && now() >= member.counts_until) {
       continue;
     }
     if (known != nullptr && known->cluster != member.cluster) {
@@ -149,22 +149,22 @@ std::string Members::why_out() const {
     }
     known = &member;
   }
-  if (std::ranges::any_of(members_, &std::string::empty, &Member::trouble)) {
-    return {};
+  if (std::ranges::contains(members_, std::optional<std::string>{}, &Member::trouble)) {
+    return std::nullopt;
   }
   // One that answers tells more than one that is down.
   const Member& shown = *std::ranges::max_element(
       members_, {}, [](const Member& member) { return member.status.member != 0; });
-  return "no member of etcd can serve; " + shown.address + ": " + shown.trouble;
+  return "no member of etcd can serve; " + shown.address + ": " + *shown.trouble;
 }
 
 void Members::judge_health() {
-  health_.out_since = health_.why_out.empty() ? now() : health_.out_since;
+  health_.out_since = health_.why_out ? health_.out_since : now();
   health_.why_out = why_out();
   health_.is_full = false;
   health_.is_corrupt = false;
   for (const Member& member : members_) {
-    if (member.trouble.empty() && health_.why_out.empty()) {
+    if (!member.trouble && !health_.why_out) {
       health_.is_full = health_.is_full || member.status.is_full;
       health_.is_corrupt = health_.is_corrupt || member.status.is_corrupt;
       if (cluster_ != 0 && cluster_ != member.cluster) {
@@ -186,10 +186,10 @@ void Members::forget_alarms() {
 /// A call on a connection that is not ready could not be told from one that was sent.
 Members::Member* Members::best_member() {
   const auto rank = [](const Member& member) {
-    return std::tuple{member.trouble.empty(), member.status.term,
+    return std::tuple{!member.trouble, member.status.term,
                       member.status.member == member.status.leader};
   };
-  while (health_.why_out.empty()) {
+  while (!health_.why_out) {
     Member& best = *std::ranges::max_element(members_, {}, rank);
     if (best.channel->GetState(/*try_to_connect=*/false) == GRPC_CHANNEL_READY) {
       return &best;
@@ -241,7 +241,7 @@ void Members::call(const std::string& method, const Bytes& request, Duration tim
   Member* const member = is_stopped_ ? nullptr : best_member();
   if (member == nullptr) {
     return after(
-        {}, [done = std::move(done), why = is_stopped_ ? "the gateway stops" : health_.why_out] {
+        {}, [done = std::move(done), why = is_stopped_ ? "the gateway stops" : *health_.why_out] {
           done({.status = Status::unavailable, .why = why});
         });
   }

@@ -59,17 +59,17 @@ class Members final : public Etcd {
     std::shared_ptr<grpc::Channel> channel;
     std::unique_ptr<grpc::GenericStub> stub;
     MemberStatus status{};
-    std::uint64_t cluster = 0;                        // by its last answer
-    std::string trouble = "it has not answered yet";  // empty: it can serve
-    Instant counts_until{};                           // for its cluster
-    bool was_asked = false;                           // and has answered, or failed to
+    std::uint64_t cluster = 0;                                       // by its last answer
+    std::optional<std::string> trouble = "it has not answered yet";  // nothing if it can serve
+    Instant counts_until{};                                          // for its cluster
+    bool was_asked = false;  // and has answered, or failed to
   };
   using Decode = std::optional<Response> (*)(ByteView);
 
   void ask_status(Member& member);
   void ask_header(Member& member);
-  void hear(Member& member, const MemberStatus& status, std::string trouble);
-  std::string why_out() const;
+  void hear(Member& member, const MemberStatus& status, std::optional<std::string> trouble);
+  std::optional<std::string> why_out() const;
   void judge_health();
   void forget_alarms();
   void follow_revision(Revision revision, Revision least);

@@ -35,8 +35,8 @@ void MaelstromRules::check_line(const Line& line, const maelstrom::Message* mess
   if (line.text.starts_with(maelstrom::byte_order_mark)) {
     count(line, {Rule::byte_order_mark, "it begins with a byte order mark"});
   }
-  if (!message->odd_field.empty()) {
-    count(line, {Rule::envelope, "it has " + excerpt_of(message->odd_field, 60) +
+  if (message->odd_field) {
+    count(line, {Rule::envelope, "it has " + excerpt_of(*message->odd_field, 60) +
                                      R"( beside "body", where only "src", "dest" and an integer )"
                                      R"("id" are allowed)"});
   }

@@ -78,7 +78,7 @@ class Recorder final : public sim::Protocol, public sim::NoteSink {
   std::optional<sim::Violation> check(std::span<const Replica* const> replicas,
                                       NodeId stepped) override {
     look_at(stepped.value, replicas[stepped.value - 1]);
-    if (run_.broken_invariant.empty()) {
+    if (!run_.broken_invariant) {
       remember(shown_.protocol->check(replicas, stepped));
     }
     return std::nullopt;
@@ -108,7 +108,7 @@ class Recorder final : public sim::Protocol, public sim::NoteSink {
   }
 
   void remember(const std::optional<sim::Violation>& violation) {
-    if (violation && run_.broken_invariant.empty()) {
+    if (violation && !run_.broken_invariant) {
       run_.broken_invariant = violation->invariant;
     }
   }

@@ -155,7 +155,7 @@ class Opener {
 
   void count_error(const std::string& why) {
     ++outcome_.errors;
-    if (outcome_.first_error.empty()) {
+    if (!outcome_.first_error) {
       outcome_.first_error = why;
     }
   }

@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <optional>
 #include <string>
 
 #include "common/core/result.h"
@@ -25,7 +26,7 @@ struct ConnectionOutcome {
   std::uint64_t errors = 0;  // did not
   std::uint64_t lost = 0;    // idle: had been served, but the server closed it before the end
   double seconds = 0;
-  std::string first_error;
+  std::optional<std::string> first_error;
 };
 
 /// Opens the connections, sends one request on each, then keeps them idle. Calls `held` when all

@@ -30,8 +30,8 @@ Result<> read_one(const std::string& path, logs::Group& group) {
   if (Result<> read = group.read(path); !read) {
     return read;
   }
-  if (std::string odd = group.odd_line(); !odd.empty()) {
-    return Error{std::move(odd)};
+  if (const auto odd = group.odd_line()) {
+    return Error{*odd};
   }
   if (group.from_logs() > 0 && group.from_histories() > 0) {
     return Error{path +

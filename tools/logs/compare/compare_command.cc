@@ -35,8 +35,8 @@ void read_one(logs::Group& run) {
   for (const std::string& file : run.files().readable) {
     if (const Result<> read = run.read(file); !read) {
       run.miss({file, read.error().message});
-    } else if (!run.odd_line().empty() && logs::has_history_name(file)) {
-      run.miss({file, run.odd_line()});
+    } else if (run.odd_line() && logs::has_history_name(file)) {
+      run.miss({file, *run.odd_line()});
     }
   }
   for (const logs::MissedFile& file : run.files().missed) {

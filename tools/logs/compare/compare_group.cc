@@ -159,23 +159,22 @@ void Group::end_reading() {
   log_.finish();
   end_doubts();
   // Add the requests that have no answer in any file, as operations with an unknown outcome.
-  const std::string lone_end =
-      client_log_.finish([&](const std::string& op, ClientOperation& open) {
-        const sim::Operation& operation = open.operation;
-        const Micros call = micros_of(operation.call);
-        add_clients({.verb = operation.verb, .call = call, .end = std::nullopt}, open.source,
-                    operation, op, open.known);
-        hold_logged(open, op);
-      });
-  if (!lone_end.empty()) {
+  const auto lone_end = client_log_.finish([&](const std::string& op, ClientOperation& open) {
+    const sim::Operation& operation = open.operation;
+    const Micros call = micros_of(operation.call);
+    add_clients({.verb = operation.verb, .call = call, .end = std::nullopt}, open.source, operation,
+                op, open.known);
+    hold_logged(open, op);
+  });
+  if (lone_end) {
     logged_.doubt(
-        {.why = "a client logged an answer with " + lone_end +
+        {.why = "a client logged an answer with " + *lone_end +
                 ", but no file has its request. If the log was rotated, add its older files",
          .hides = true});
   }
-  if (const std::string run = client_log_.run_with_gap(); !run.empty()) {
+  if (const auto run = client_log_.run_with_gap()) {
     logged_.doubt(
-        {.why = "some operations of " + run +
+        {.why = "some operations of " + *run +
                 " are in no file. Add that client's other log files, such as rotated ones",
          .hides = true});
   }
@@ -215,8 +214,7 @@ void Group::line(std::string_view text) {
   file_.has_event = false;
   if (const std::size_t zeros = text.find('\0'); zeros != text.npos) {
     // A power cut leaves blocks of zeros. A single one is half a character of UTF-16.
-    if (!file_.is_history && file_.first_odd.empty() &&
-        std::ranges::count(text.substr(0, 2), '\0') == 1) {
+    if (!file_.is_history && !file_.first_odd && std::ranges::count(text.substr(0, 2), '\0') == 1) {
       file_.first_odd = file_and_line() + ": is not UTF-8: save the file as UTF-8";
     }
     const std::string why = file_and_line() +
@@ -274,7 +272,7 @@ void Group::odd_line(std::string_view text) {
                                             "time such as 2026-11-20T12:00:00.123456Z",
                    .hides = true});
     file_.is_log = true;
-  } else if (!file_.is_log && file_.first_odd.empty()) {
+  } else if (!file_.is_log && !file_.first_odd) {
     sim::Operation none;
     const Result<> read = sim::read_operation(text, none);
     file_.first_odd = file_and_line() + ": " + (read ? "" : read.error().message);

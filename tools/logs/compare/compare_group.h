@@ -55,8 +55,10 @@ class Group {
   /// Reads a log or a history. Fails if the file can't be read.
   Result<> read(const std::string& path);
   /// If the file read last has a line in an unknown format, returns an error message about the
-  /// first such line. Returns an empty string otherwise, and always for a log.
-  std::string odd_line() const { return file_.is_log ? std::string{} : file_.first_odd; }
+  /// first such line. Returns nothing otherwise, and always for a log.
+  std::optional<std::string> odd_line() const {
+    return file_.is_log ? std::nullopt : file_.first_odd;
+  }
   /// Records that a file of this run can't be read.
   void miss(const MissedFile& file) { missed_.emplace_back(file.why, has_history_name(file.path)); }
 
@@ -119,7 +121,7 @@ class Group {
     bool is_borrowed = false;
     bool is_default_log = false;  // the file has a name that clients log to by default
     bool has_event = false;       // the last line was a client's, with fields after its event
-    std::string first_odd;        // the error message about the first line in an unknown format
+    std::optional<std::string> first_odd;  // the error about the first line in an unknown format
     /// Set once the file turns out to be in a Jepsen format. The reader then gets all further
     /// lines.
     std::optional<sim::JepsenReader> jepsen;

@@ -246,8 +246,8 @@ bool faults_outweigh(const Group& group, double writes) {
          !group.log().timeline().troubles(group.load_span()).empty();
 }
 
-/// Sets the average costs of a write. Returns why they are unknown, or an empty string.
-std::string_view count_costs(const Group& group, Row& row) {
+/// Sets the average costs of a write. The Error says why they are unknown.
+Result<> count_costs(const Group& group, Row& row) {
   const ServerTotals& counts = group.server_totals();
   const Totals totals = counts.sum();
   if (const Micros counted = counts.counted_time(); !group.is_foreign() && counted > 0) {
@@ -260,8 +260,9 @@ std::string_view count_costs(const Group& group, Row& row) {
   }
   const std::optional<double> writes = writes_behind_totals(group);
   if (!writes || row.is_sample) {
-    return "the servers counted writes that no log shows, as happens with Redis clients or sampled "
-           "logs";
+    return Error{
+        "the servers counted writes that no log shows, as happens with Redis clients or "
+        "sampled logs"};
   }
   if (group.is_foreign()) {
     row.costs_are_bounds = true;
@@ -270,11 +271,12 @@ std::string_view count_costs(const Group& group, Row& row) {
     return {};
   }
   if (faults_outweigh(group, *writes)) {
-    return "there were too few writes to separate their cost from the cost of faults";
+    return Error{"there were too few writes to separate their cost from the cost of faults"};
   }
   const auto costs = counts.write_costs(group.operations(), group.log().timeline().faults());
   if (!costs) {
-    return "a killed or running replica has not logged its last counts of messages and syncs";
+    return Error{
+        "a killed or running replica has not logged its last counts of messages and syncs"};
   }
   row.messages_per_write = costs->messages / *writes;
   row.bytes_per_write = costs->bytes / *writes;
@@ -346,8 +348,8 @@ Row row_of(const Group& group) {
   row.experiment = row.is_by_hand ? experiment_in(group) : Experiment{};
   row.experiment.is_script = is_script;
   const bool has_costs = !row.is_by_hand && group.server_totals().any();
-  if (const std::string_view why = has_costs ? count_costs(group, row) : ""; !why.empty()) {
-    row.notes.push_back("no average cost of a write: " + std::string{why});
+  if (const Result<> counted = has_costs ? count_costs(group, row) : Result<>{}; !counted) {
+    row.notes.push_back("no average cost of a write: " + counted.error().message);
   }
   add_notes_on_missing_lines(group, row);
   if (group.has_replicas() && !group.is_foreign()) {

@@ -184,10 +184,10 @@ void JudgedHistory::end_at(sim::HistoryTime end) {
 }
 
 /// A missing or unreadable line can make a right answer look wrong. So this function drops the keys
-/// and answers that such lines may affect. Returns one of the reasons for dropping, or an empty
-/// string if there is none.
-std::string JudgedHistory::leave_out_doubtful() {
-  std::string why = doubts_.empty() ? why_doubtful_from_ : doubts_.front();
+/// and answers that such lines may affect. Returns one of the reasons for dropping, if there is
+/// one.
+std::optional<std::string> JudgedHistory::leave_out_doubtful() {
+  std::optional<std::string> why = doubts_.empty() ? why_doubtful_from_ : doubts_.front();
   if (doubtful_from_ != sim::never_returned) {
     end_at(doubtful_from_);
   }
@@ -195,7 +195,7 @@ std::string JudgedHistory::leave_out_doubtful() {
     return doubts_all_ || doubtful_keys_.contains(operation.key);
   });
   const auto older = before_ == Before::unknown ? assume_values_from_before() : std::nullopt;
-  if (older && why.empty()) {
+  if (older && !why) {
     why = "\"" + *older + "\" had a value before the first operation in these files: " +
           "add the older log files, and the logs of all other clients";
   }
@@ -204,9 +204,10 @@ std::string JudgedHistory::leave_out_doubtful() {
 
 /// Discards the answers that a write of another client, or an expiry, can explain. Returns the
 /// explanation of one such answer, preferably an answer in `piece` (the operations that failed the
-/// check). Returns an empty string if no answer was discarded.
-std::string JudgedHistory::leave_out_explained(const std::vector<sim::Operation>& piece) {
-  std::string why;
+/// check). Returns nothing if no answer was discarded.
+std::optional<std::string> JudgedHistory::leave_out_explained(
+    const std::vector<sim::Operation>& piece) {
+  std::optional<std::string> why;
   if (foreign_writes_.empty()) {
     return why;
   }
@@ -216,9 +217,8 @@ std::string JudgedHistory::leave_out_explained(const std::vector<sim::Operation>
     if (explanations[i] == nullptr) {
       continue;
     }
-    if (why.empty() ||
-        (operation.key == piece.front().key &&
-         std::ranges::binary_search(piece, operation.call, {}, &sim::Operation::call))) {
+    if (!why || (operation.key == piece.front().key &&
+                 std::ranges::binary_search(piece, operation.call, {}, &sim::Operation::call))) {
       why = excuse_text(*explanations[i], operation.key);
     }
     const bool has_written = operation.verb != Verb::get && operation.result == Status::ok;
@@ -233,12 +233,12 @@ Judgement JudgedHistory::judge(const sim::CheckLimits& limits) {
                       .one_key_in = one_key_in_,
                       .result = sim::check_history(held_, limits)};
   const bool answered = !std::ranges::all_of(held_, sim::is_unknown);
-  std::string excuse;
+  std::optional<std::string> excuse;
   if (judgement.result.verdict == sim::Verdict::not_linearizable) {
-    const std::string foreign = leave_out_explained(judgement.result.piece);
-    const std::string doubtful = leave_out_doubtful();
-    excuse = foreign.empty() ? doubtful : foreign;
-    judgement.result = excuse.empty() ? judgement.result : sim::check_history(held_, limits);
+    const auto foreign = leave_out_explained(judgement.result.piece);
+    const auto doubtful = leave_out_doubtful();
+    excuse = foreign ? foreign : doubtful;
+    judgement.result = excuse ? sim::check_history(held_, limits) : judgement.result;
   }
   const sim::CheckResult& result = judgement.result;
   if (result.verdict == sim::Verdict::not_linearizable) {
@@ -253,10 +253,10 @@ Judgement JudgedHistory::judge(const sim::CheckLimits& limits) {
     judgement.result.piece = std::move(proof.operations);
   } else if (result.verdict == sim::Verdict::cannot_tell) {
     judgement.why = result.why;
-  } else if (!excuse.empty() || !hidden_.empty()) {
-    judgement.why = excuse.empty() ? hidden_ : excuse;
-    if (!excuse.empty() && doubtful_from_ != sim::never_returned) {
-      doubt({.why = why_doubtful_from_});
+  } else if (excuse || !hidden_.empty()) {
+    judgement.why = excuse.value_or(hidden_);
+    if (excuse && doubtful_from_ != sim::never_returned) {
+      doubt({.why = *why_doubtful_from_});
     }
   } else if (held_.empty() && one_key_in_ > 1) {
     judgement.why = "a single key has more than " + std::to_string(held_max_) +

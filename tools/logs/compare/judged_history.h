@@ -97,8 +97,8 @@ class JudgedHistory {
   void check_cuts();
   std::optional<std::string> assume_values_from_before();
   void end_at(sim::HistoryTime end);
-  std::string leave_out_doubtful();
-  std::string leave_out_explained(const std::vector<sim::Operation>& piece);
+  std::optional<std::string> leave_out_doubtful();
+  std::optional<std::string> leave_out_explained(const std::vector<sim::Operation>& piece);
 
   Before before_;
   std::size_t held_max_;
@@ -119,7 +119,7 @@ class JudgedHistory {
   // Answers from this time on can't be judged, because an operation such as a batch may have
   // changed any key (see pass_over()). The string holds that reason, worded for the user.
   sim::HistoryTime doubtful_from_ = sim::never_returned;
-  std::string why_doubtful_from_;
+  std::optional<std::string> why_doubtful_from_;
 };
 
 }  // namespace kv::logs
