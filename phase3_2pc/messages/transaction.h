@@ -130,7 +130,9 @@ struct Transaction {
   /// A short Prepare leaves its encoded fields here for the record. Otherwise this is empty.
   Bytes encoded{};
 
-  Reply reply() const { return {outcome, stamped.reply_value, {}, stamped.reply_revision}; }
+  Reply reply() const {
+    return {.status = outcome, .value = stamped.reply_value, .revision = stamped.reply_revision};
+  }
   bool operator==(const Transaction&) const = default;
   static void fields(auto& self, auto& visit) {
     visit("id", self.id);
