@@ -26,7 +26,8 @@ quintet_library(sim HAS common/sim/ USES main_loop os scenario checker)
 # --- phases 1 and 2 ------------------------------------------------------------------------------
 quintet_library(console HAS common/client/ phase1_sockets/client/ phase1_sockets/tcp_client.cc phase1_sockets/udp_client.cc
   USES os)
-quintet_library(front_door HAS server/ phase1_sockets/ common/store/service/ USES net dialects members FAST)
+quintet_library(sockets HAS phase1_sockets/ USES net store FAST)
+quintet_library(front_door HAS server/ common/store/service/ USES sockets dialects members FAST)
 quintet_library(dialects_sim HAS common/sim/dialects/ common/sim/program/ USES sim front_door)
 quintet_program(tcp_client phase1_sockets/client/tcp_client_main.cc USES console)
 quintet_program(udp_client phase1_sockets/client/udp_client_main.cc USES console)

@@ -4,7 +4,9 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <memory>
 #include <string_view>
+#include <utility>
 
 #include "phase1_sockets/connection.h"
 
@@ -13,6 +15,9 @@ namespace kv::sockets {
 class LineConnection final : public Connection, private LineOwner {
  public:
   LineConnection(ConnectionHome& home, ClientSocket client);
+  static std::unique_ptr<Connection> make(ConnectionHome& home, ClientSocket client) {
+    return std::make_unique<LineConnection>(home, std::move(client));
+  }
 
   void deliver(std::uint64_t number, const Reply& reply, ReplySpace space) override;
   std::size_t unanswered() const override { return conversation_.queue().unanswered(); }

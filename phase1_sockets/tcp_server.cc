@@ -7,13 +7,14 @@
 
 namespace kv::sockets {
 
-TcpServer::TcpServer(LoopContext& context, Descriptor listening, std::vector<TcpShare*> shares,
-                     Occupancy& occupancy, Protocol protocol, boost::asio::ssl::context* tls)
+TcpServer::TcpServer(LoopContext& context, Descriptor listening,
+                     std::vector<Destination> destinations, Occupancy& occupancy,
+                     std::string_view refusal, boost::asio::ssl::context* tls)
     : listening_(std::move(listening)),
-      shares_(std::move(shares)),
-      protocol_(protocol),
+      destinations_(std::move(destinations)),
+      refusal_(refusal),
       tls_(tls),
-      admission_(context, occupancy, tls == nullptr ? refusal_in(protocol) : std::string_view{}),
+      admission_(context, occupancy, tls == nullptr ? refusal : std::string_view{}),
       retry_(*context.loop, [this] { event_add(event_.get(), nullptr); }) {
   // A listening socket is readable while a client waits to be accepted.
   event_ = context.loop->watch<&TcpServer::accept_some>(listening_, *this);
@@ -43,13 +44,14 @@ bool TcpServer::accept_one() {
   }
 
   // The loops take the new sockets in turn. A connection stays with its loop.
-  TcpShare& share = *shares_[next_share_];
-  next_share_ = (next_share_ + 1) % shares_.size();
-  share.adopt({.socket = std::move(socket),
-               .peer = peer,
-               .protocol = protocol_,
-               .tls = tls_,
-               .refused = verdict == Admission::Verdict::refuse});
+  const Destination& to = destinations_[next_destination_];
+  next_destination_ = (next_destination_ + 1) % destinations_.size();
+  const bool is_refused = verdict == Admission::Verdict::refuse;
+  to.share->adopt({.socket = std::move(socket),
+                   .peer = peer,
+                   .make_connection = to.make_connection,
+                   .tls = tls_,
+                   .refusal = is_refused ? std::optional{refusal_} : std::nullopt});
   return true;
 }
 

@@ -2,8 +2,10 @@
 // turn. Each loop's TcpShare then creates a Connection for the socket.
 #pragma once
 
+#include <string_view>
 #include <vector>
 
+#include "phase1_sockets/line_connection.h"
 #include "phase1_sockets/tcp/admission.h"
 #include "phase1_sockets/tcp/tcp_share.h"
 
@@ -12,9 +14,16 @@ namespace kv::sockets {
 /// Use it from the first loop's thread.
 class TcpServer {
  public:
-  /// `listening` is a socket from listen_tcp_all(). `shares` has one entry for each loop.
-  TcpServer(LoopContext& context, Descriptor listening, std::vector<TcpShare*> shares,
-            Occupancy& occupancy, Protocol protocol = Protocol::line,
+  /// A loop that serves this port's clients.
+  struct Destination {
+    TcpShare* share;
+    MakeConnection make_connection = LineConnection::make;
+  };
+
+  /// `listening` is a socket from listen_tcp_all(). A client beyond the limit of connections gets
+  /// the text `refusal`, which must outlive the loops.
+  TcpServer(LoopContext& context, Descriptor listening, std::vector<Destination> destinations,
+            Occupancy& occupancy, std::string_view refusal = too_many_connections,
             boost::asio::ssl::context* tls = nullptr);
   TcpServer(const TcpServer&) = delete;
   TcpServer& operator=(const TcpServer&) = delete;
@@ -30,9 +39,9 @@ class TcpServer {
 
   Descriptor listening_;
   EventPointer event_;
-  std::vector<TcpShare*> shares_;
-  std::size_t next_share_ = 0;
-  const Protocol protocol_;
+  const std::vector<Destination> destinations_;
+  std::size_t next_destination_ = 0;
+  const std::string_view refusal_;
   boost::asio::ssl::context* const tls_;
   Admission admission_;
   Alarm retry_;

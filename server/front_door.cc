@@ -10,6 +10,7 @@
 #include "common/os/process/thread_name.h"
 #include "common/os/process/version.h"
 #include "common/wire/logfmt.h"
+#include "server/dialects/command_connection.h"
 #include "server/dialects/memcache_udp.h"
 #include "server/dialects/redis_info.h"
 #include "server/http/common_metrics.h"
@@ -55,7 +56,8 @@ void FrontDoorOptions::take(const host::ServerFlags& flags) {
 struct FrontDoor::Worker {
   Worker(std::unique_ptr<EventLoop> loop, FrontDoor& door)
       : context(std::move(loop), door.service_, door.log_, timeouts_of(door.options_)),
-        connections(context, door.options_.tcp_limits, door.occupancy_, door.server_,
+        dialects(context, door.server_),
+        connections(context, door.options_.tcp_limits, door.occupancy_,
                     door.access_.line_password()),
         certificate_check(*context.loop, [this, &door] { watch_certificate(door.access_); }),
         time_watch(*context.loop, door.log_, door.service_, door.options_.time_ahead_ms),
@@ -68,7 +70,7 @@ struct FrontDoor::Worker {
   Worker(const Worker&) = delete;
   Worker& operator=(const Worker&) = delete;
   /// The jobs must end before the connections, which wait for them.
-  ~Worker() { context.runner.abandon(); }
+  ~Worker() { dialects.runner.abandon(); }
 
   /// Stops the loop when all clients have their answers, or at the deadline.
   void drain(Duration timeout) {
@@ -101,6 +103,7 @@ struct FrontDoor::Worker {
   }
 
   LoopContext context;
+  DialectContext dialects;
   TcpShare connections;
   std::vector<std::unique_ptr<UdpServer>> udp;             // one for each address
   std::vector<std::unique_ptr<MemcacheUdp>> memcache_udp;  // only on the first loop
@@ -196,15 +199,18 @@ Result<> FrontDoor::listen(const host::Endpoint& where, Protocol protocol,
   }
   address = host::address_of(sockets->front().number());
   boost::asio::ssl::context* const tls = access_.tls_for(protocol);
-  const std::vector<TcpShare*> shares =
-      transformed(workers_, [](const auto& worker) { return &worker->connections; });
+  const auto destinations = transformed(workers_, [protocol](const auto& worker) {
+    return TcpServer::Destination{&worker->connections,
+                                  connection_maker(protocol, worker->dialects)};
+  });
   for (Descriptor& socket : *sockets) {
     if (Result<> may = access_.may_listen(protocol, host::address_of(socket.number())); !may) {
       return may;
     }
     host::close_on_fork(socket.number());
     listeners_.push_back(std::make_unique<TcpServer>(workers_.front()->context, std::move(socket),
-                                                     shares, occupancy_, protocol, tls));
+                                                     destinations, occupancy_, refusal_in(protocol),
+                                                     tls));
   }
   return {};
 }
@@ -240,7 +246,7 @@ Result<> FrontDoor::open_memcache_udp() {
   for (Descriptor& socket : *sockets) {
     host::close_on_fork(socket.number());
     first.memcache_udp.push_back(
-        std::make_unique<MemcacheUdp>(first.context, std::move(socket), server_));
+        std::make_unique<MemcacheUdp>(first.context, std::move(socket), first.dialects));
   }
   return {};
 }
@@ -373,13 +379,15 @@ void FrontDoor::dismiss_earlier_clients() {
 void FrontDoor::cut_off_clients() {
   const std::uint64_t last_id = occupancy_.last_id;
   for (const auto& worker : workers_) {
-    worker->context.loop->post([&worker, last_id] { worker->connections.cut_off(last_id); });
+    worker->context.loop->post(
+        [&worker, last_id] { cut_off_command_connections(worker->connections, last_id); });
   }
 }
 
 void FrontDoor::dismiss_up_to(std::uint64_t connection) {
   for (const auto& worker : workers_) {
-    worker->context.loop->post([&worker, connection] { worker->connections.dismiss(connection); });
+    worker->context.loop->post(
+        [&worker, connection] { dismiss_command_connections(worker->connections, connection); });
   }
 }
 

@@ -12,16 +12,13 @@
 #include <utility>
 
 #include "common/core/bytes.h"
-#include "common/dialects/runner.h"
 #include "common/kv/service.h"
 #include "common/os/clock.h"
 #include "common/os/net/deadlines.h"
 #include "common/os/net/event_loop.h"
-#include "common/os/process/server_process.h"
 #include "phase1_sockets/line_conversation.h"
 #include "phase1_sockets/loop/counters.h"
 #include "phase1_sockets/loop/request_log.h"
-#include "server/dialects/dialect_log.h"
 
 namespace kv::sockets {
 
@@ -37,11 +34,6 @@ struct LoopContext {
       : loop(std::move(event_loop)),
         service(its_service),
         near_store(its_service.near_store()),
-        runner(its_service,
-               {.post = [this](std::function<void()> task) { loop->post(std::move(task)); },
-                .now = host::run_now,
-                .seed = host::seed_or_drawn({}),
-                .utc = []() -> Duration { return host::wall_now().time_since_epoch(); }}),
         log(*loop, to),
         logs_requests(log.wants_requests()),
         deadlines(*loop, timeouts) {
@@ -76,9 +68,7 @@ struct LoopContext {
   const std::unique_ptr<EventLoop> loop;
   Service& service;         // use gather(): the loop calls begin() at the end of its turn
   Store* const near_store;  // the service's store if only this thread uses it, or null
-  commands::Runner runner;  // for Redis's and memcached's clients
   RequestLog log;
-  DialectLog dialect_log{*loop, log};
   const bool logs_requests;  // whether the log has every request
   Deadlines deadlines;
   LoopCounters counters;

@@ -25,25 +25,8 @@ struct Occupancy {
   ReadAheadBudget read_ahead_budget;
 };
 
-/// The protocol of a listener's connections.
-enum class Protocol : std::uint8_t { line, resp, memcache };
-
-/// Returns the flag of the protocol's port, without the hyphens.
-constexpr std::string_view flag_of(Protocol protocol) {
-  return protocol == Protocol::line ? "tcp" : protocol == Protocol::resp ? "resp" : "memcache";
-}
-
+/// The line protocol's text for a refused client.
 inline constexpr std::string_view too_many_connections = "ERROR too many connections\n";
-inline constexpr std::string_view too_many_resp_connections =
-    "-ERR max number of clients reached\r\n";
-inline constexpr std::string_view too_many_memcache_connections =
-    "ERROR Too many open connections\r\n";
-
-constexpr std::string_view refusal_in(Protocol protocol) {
-  return protocol == Protocol::line   ? too_many_connections
-         : protocol == Protocol::resp ? too_many_resp_connections
-                                      : too_many_memcache_connections;
-}
 
 /// Each listener has one. Use it from the listener's thread.
 class Admission {

@@ -3,18 +3,13 @@
 #include <utility>
 
 #include "common/core/check.h"
-#include "common/dialects/memcache_conversation.h"
-#include "common/dialects/resp_conversation.h"
-#include "phase1_sockets/line_connection.h"
-#include "server/dialects/command_connection.h"
 
 namespace kv::sockets {
 
 TcpShare::TcpShare(LoopContext& context, const TcpLimits& limits, Occupancy& occupancy,
-                   const commands::Server& server, PasswordCheck line_password)
+                   PasswordCheck line_password)
     : context_(context),
       occupancy_(occupancy),
-      server_(server),
       home_{.context = context,
             .limits = limits,
             .late = {*context.loop,
@@ -49,41 +44,22 @@ void TcpShare::adopt(Accepted accepted) {
 
 void TcpShare::start_serving(Accepted& accepted) {
   if (draining_) {
-    --(accepted.refused ? occupancy_.refused : occupancy_.connections);
+    --(accepted.refusal ? occupancy_.refused : occupancy_.connections);
     return;
   }
-  Connection* const connection = make_connection(accepted).release();
-  connections_.push_back(*connection);
-  check_.arm(home_.limits.check_interval);
-  if (accepted.refused) {
-    return connection->closer().refuse(refusal_in(accepted.protocol));
-  }
-  context_.counters.connections.add();
-  context_.counters.connections_total.add();
-  connection->open();
-}
-
-std::unique_ptr<Connection> TcpShare::make_connection(Accepted& accepted) {
   ClientSocket client{.socket = std::move(accepted.socket),
                       .peer = host::to_text(accepted.peer),
                       .id = occupancy_.last_id.fetch_add(1, std::memory_order_relaxed) + 1,
                       .tls = accepted.tls};
-  if (accepted.protocol == Protocol::line) {
-    return std::make_unique<LineConnection>(home_, std::move(client));
+  Connection* const connection = accepted.make_connection(home_, std::move(client)).release();
+  connections_.push_back(*connection);
+  check_.arm(home_.limits.check_interval);
+  if (accepted.refusal) {
+    return connection->closer().refuse(*accepted.refusal);
   }
-  if (accepted.protocol == Protocol::memcache) {
-    return std::make_unique<CommandConnection>(
-        home_, std::move(client), std::make_unique<commands::MemcacheConversation>(server_));
-  }
-  auto activity = std::make_shared<commands::ClientActivity>(host::run_now());
-  auto conversation = std::make_unique<commands::RespConversation>(
-      server_, commands::Client{.id = client.id,
-                                .address = client.peer,
-                                .reached = host::to_text(host::address_of(client.socket.number())),
-                                .descriptor = client.socket.number(),
-                                .activity = activity});
-  return std::make_unique<CommandConnection>(home_, std::move(client), std::move(conversation),
-                                             std::move(activity));
+  context_.counters.connections.add();
+  context_.counters.connections_total.add();
+  connection->open();
 }
 
 void TcpShare::remove(Connection& connection) {
@@ -101,15 +77,14 @@ void TcpShare::remove(Connection& connection) {
   }
 }
 
-/// The step may remove its connection.
-void TcpShare::for_each(void (GracefulClose::*step)()) {
+void TcpShare::for_each(const std::function<void(Connection&)>& step) {
   for (auto next = connections_.begin(); next != connections_.end();) {
-    std::invoke(step, next++->closer());
+    step(*next++);
   }
 }
 
 void TcpShare::check_clients() {
-  for_each(&GracefulClose::check_client);
+  for_each([](Connection& connection) { connection.closer().check_client(); });
   if (!connections_.empty()) {
     check_.arm(draining_ ? Duration{stop_check_interval} : home_.limits.check_interval);
   }
@@ -117,7 +92,7 @@ void TcpShare::check_clients() {
 
 void TcpShare::drain(std::function<void()> done) {
   draining_ = true;
-  for_each(&GracefulClose::drain);
+  for_each([](Connection& connection) { connection.closer().drain(); });
   if (connections_.empty()) {
     return done();
   }
@@ -127,33 +102,11 @@ void TcpShare::drain(std::function<void()> done) {
 }
 
 void TcpShare::stop_executing() {
-  for_each(&GracefulClose::stop_executing);
-}
-
-/// Clients of the line protocol stay, because UNAVAILABLE already sends them to another server. A
-/// close could only make the outcome of their next write unknown.
-void TcpShare::dismiss(std::uint64_t last_id) {
-  for (auto next = connections_.begin(); next != connections_.end();) {
-    Connection& connection = *next++;
-    const auto* const client = dynamic_cast<CommandConnection*>(&connection);
-    if (connection.id() <= last_id && client != nullptr && !client->follows_sentinel()) {
-      connection.closer().drain();
-    }
-  }
-}
-
-void TcpShare::cut_off(std::uint64_t last_id) {
-  for (auto next = connections_.begin(); next != connections_.end();) {
-    Connection& connection = *next++;
-    if (connection.id() <= last_id && dynamic_cast<CommandConnection*>(&connection) != nullptr) {
-      connection.closer().stop_executing();
-    }
-  }
-  dismiss(last_id);
+  for_each([](Connection& connection) { connection.closer().stop_executing(); });
 }
 
 void TcpShare::end_all() {
-  for_each(&GracefulClose::close_now);
+  for_each([](Connection& connection) { connection.closer().close_now(); });
 }
 
 }  // namespace kv::sockets

@@ -4,19 +4,22 @@
 
 #include <functional>
 #include <memory>
+#include <optional>
+#include <string_view>
 
-#include "common/dialects/command_table.h"
 #include "phase1_sockets/connection.h"
 #include "phase1_sockets/tcp/admission.h"
 
 namespace kv::sockets {
 
+/// Creates the connection for an accepted client, and so chooses its protocol.
+using MakeConnection = std::function<std::unique_ptr<Connection>(ConnectionHome&, ClientSocket)>;
+
 /// Use it from the loop's thread. Only adopt() allows any thread.
 class TcpShare {
  public:
-  /// `server` is for Redis's and memcached's clients. It must outlive this object.
   TcpShare(LoopContext& context, const TcpLimits& limits, Occupancy& occupancy,
-           const commands::Server& server, PasswordCheck line_password = {});
+           PasswordCheck line_password = {});
   TcpShare(const TcpShare&) = delete;
   TcpShare& operator=(const TcpShare&) = delete;
   /// The service must have answered every submitted request.
@@ -25,9 +28,9 @@ class TcpShare {
   struct Accepted {
     Descriptor socket;
     host::SocketAddress peer;
-    Protocol protocol = Protocol::line;
+    MakeConnection make_connection;
     boost::asio::ssl::context* tls = nullptr;
-    bool refused = false;
+    std::optional<std::string_view> refusal;  // the client only gets this text
   };
   /// Makes the loop serve this socket. Any thread may call it.
   void adopt(Accepted accepted);
@@ -36,13 +39,10 @@ class TcpShare {
   void drain(std::function<void()> done);
   /// Drops the requests that have not begun, to leave time for the answers. Call it after drain().
   void stop_executing();
-  /// Drains the connections of Redis's and memcached's clients that have an ID up to `last_id`.
-  /// The loop still serves new clients.
-  void dismiss(std::uint64_t last_id);
-  /// Drops the requests of those clients that have not begun, and closes even a subscriber.
-  void cut_off(std::uint64_t last_id);
   /// Closes all connections now, even with open requests.
   void end_all();
+  /// Calls `step` for each connection. The step may close that connection.
+  void for_each(const std::function<void(Connection&)>& step);
 
  private:
   using Connections = boost::intrusive::list<
@@ -50,14 +50,11 @@ class TcpShare {
                       boost::intrusive::list_base_hook<boost::intrusive::tag<TcpShare>>>>;
 
   void start_serving(Accepted& accepted);
-  std::unique_ptr<Connection> make_connection(Accepted& accepted);
   void remove(Connection& connection);
-  void for_each(void (GracefulClose::*step)());
   void check_clients();
 
   LoopContext& context_;
   Occupancy& occupancy_;
-  const commands::Server& server_;
   ConnectionHome home_;
   Connections connections_;
   Inbox<Accepted> arrivals_;

@@ -16,7 +16,8 @@
 #include "common/os/log.h"
 #include "common/os/metric.h"
 #include "common/os/sockets/credentials.h"
-#include "phase1_sockets/tcp_server.h"
+#include "phase1_sockets/line_conversation.h"
+#include "server/protocol.h"
 
 namespace kv::sockets {
 

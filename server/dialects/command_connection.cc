@@ -2,14 +2,21 @@
 
 #include <utility>
 
+#include "common/dialects/memcache_conversation.h"
+#include "common/dialects/resp_conversation.h"
+#include "phase1_sockets/line_connection.h"
+
 namespace kv::sockets {
 
 CommandConnection::CommandConnection(ConnectionHome& home, ClientSocket client,
+                                     DialectContext& dialects,
                                      std::unique_ptr<commands::Conversation> conversation,
                                      std::shared_ptr<commands::ClientActivity> activity)
     : Connection(home, std::move(client)),
+      runner_(dialects.runner),
       conversation_(std::move(conversation)),
-      activity_(std::move(activity)) {
+      activity_(std::move(activity)),
+      writes_(dialects.log) {
   needs_auth_ = conversation_->is_stranger();
 }
 
@@ -105,6 +112,53 @@ void CommandConnection::wake_at(Instant at) {
 void CommandConnection::malformed(std::size_t bytes) {
   context_.counters.malformed.add();
   context_.log.malformed(logged_client(), bytes);
+}
+
+// --- the beginning and the end -------------------------------------------------------------------
+
+MakeConnection connection_maker(Protocol protocol, DialectContext& dialects) {
+  if (protocol == Protocol::line) {
+    return LineConnection::make;
+  }
+  if (protocol == Protocol::memcache) {
+    return [&dialects](ConnectionHome& home, ClientSocket client) {
+      auto conversation = std::make_unique<commands::MemcacheConversation>(dialects.server);
+      return std::make_unique<CommandConnection>(home, std::move(client), dialects,
+                                                 std::move(conversation));
+    };
+  }
+  return [&dialects](ConnectionHome& home, ClientSocket client) {
+    auto activity = std::make_shared<commands::ClientActivity>(host::run_now());
+    auto conversation = std::make_unique<commands::RespConversation>(
+        dialects.server,
+        commands::Client{.id = client.id,
+                         .address = client.peer,
+                         .reached = host::to_text(host::address_of(client.socket.number())),
+                         .descriptor = client.socket.number(),
+                         .activity = activity});
+    return std::make_unique<CommandConnection>(home, std::move(client), dialects,
+                                               std::move(conversation), std::move(activity));
+  };
+}
+
+/// Clients of the line protocol stay, because UNAVAILABLE already sends them to another server. A
+/// close could only make the outcome of their next write unknown.
+void dismiss_command_connections(TcpShare& share, std::uint64_t last_id) {
+  share.for_each([last_id](Connection& connection) {
+    const auto* const client = dynamic_cast<CommandConnection*>(&connection);
+    if (connection.id() <= last_id && client != nullptr && !client->follows_sentinel()) {
+      connection.closer().drain();
+    }
+  });
+}
+
+void cut_off_command_connections(TcpShare& share, std::uint64_t last_id) {
+  share.for_each([last_id](Connection& connection) {
+    if (connection.id() <= last_id && dynamic_cast<CommandConnection*>(&connection) != nullptr) {
+      connection.closer().stop_executing();
+    }
+  });
+  dismiss_command_connections(share, last_id);
 }
 
 }  // namespace kv::sockets

@@ -6,14 +6,16 @@
 
 #include "common/dialects/client_list.h"
 #include "common/dialects/conversation.h"
-#include "phase1_sockets/connection.h"
+#include "phase1_sockets/tcp/tcp_share.h"
+#include "server/dialects/dialect_context.h"
+#include "server/protocol.h"
 
 namespace kv::sockets {
 
 class CommandConnection final : public Connection, private commands::Owner {
  public:
   /// It keeps the times and the sizes of buffers in `activity` current, unless that is null.
-  CommandConnection(ConnectionHome& home, ClientSocket client,
+  CommandConnection(ConnectionHome& home, ClientSocket client, DialectContext& dialects,
                     std::unique_ptr<commands::Conversation> conversation,
                     std::shared_ptr<commands::ClientActivity> activity = nullptr);
 
@@ -35,7 +37,7 @@ class CommandConnection final : public Connection, private commands::Owner {
   void on_output_size(std::size_t bytes) override;
   std::string_view close_reason() const override { return conversation_->ending(); }
 
-  commands::Runner& runner() override { return context_.runner; }
+  commands::Runner& runner() override { return runner_; }
   Service::Done later() override;
   bool may_go_on() override;
   bool has_room() override { return output_->size() < output_bytes_max(); }
@@ -45,12 +47,20 @@ class CommandConnection final : public Connection, private commands::Owner {
   void write_begins(Verb verb, ByteView key) override { writes_.write_begins(verb, key); }
   void outcome_is_unknown() override { writes_.write_is_unknown(); }
 
+  commands::Runner& runner_;
   const std::unique_ptr<commands::Conversation> conversation_;
   const std::shared_ptr<commands::ClientActivity> activity_;
   std::shared_ptr<Alarm> alarm_;  // waker() creates it; wakers hold weak pointers to it
   Instant alarm_at_ = never;
-  DialectLog::Client writes_{context_.dialect_log};
+  DialectLog::Client writes_;
   const Bytes* output_ = nullptr;  // set while feed() runs
 };
+
+/// Returns what creates the connections of `protocol` on the loop of `dialects`.
+MakeConnection connection_maker(Protocol protocol, DialectContext& dialects);
+/// Drains the connections of Redis's and memcached's clients that have an ID up to `last_id`.
+void dismiss_command_connections(TcpShare& share, std::uint64_t last_id);
+/// Also drops their requests that have not begun, and closes even a subscriber.
+void cut_off_command_connections(TcpShare& share, std::uint64_t last_id);
 
 }  // namespace kv::sockets

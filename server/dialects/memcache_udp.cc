@@ -27,7 +27,7 @@ void append_two_bytes(Bytes& out, std::size_t number) {
 class MemcacheUdp::Exchange final : public commands::Owner {
  public:
   Exchange(MemcacheUdp& its_owner, std::uint16_t its_number)
-      : owner(its_owner), number(its_number), conversation(its_owner.server_) {}
+      : owner(its_owner), number(its_number), conversation(its_owner.dialects_.server) {}
 
   /// Executes requests until one must wait. After its answer, call it again without a text.
   void feed(ByteView text) {
@@ -42,7 +42,7 @@ class MemcacheUdp::Exchange final : public commands::Owner {
   }
   bool done() const { return conversation.quiet(); }
 
-  commands::Runner& runner() override { return owner.context_.runner; }
+  commands::Runner& runner() override { return owner.dialects_.runner; }
   Service::Done later() override {
     return [this](const Reply& reply) { owner.late_.put({.exchange = this, .reply = reply}); };
   }
@@ -58,17 +58,17 @@ class MemcacheUdp::Exchange final : public commands::Owner {
   MemcacheUdp& owner;
   const std::uint16_t number;
   commands::MemcacheConversation conversation;
-  DialectLog::Client writes{owner.context_.dialect_log};
+  DialectLog::Client writes{owner.dialects_.log};
   Bytes answer;
   sockaddr_in6 from{};  // or a sockaddr_in, which is shorter
   socklen_t from_bytes = 0;
   DatagramSource local;
 };
 
-MemcacheUdp::MemcacheUdp(LoopContext& context, Descriptor socket, const commands::Server& server)
+MemcacheUdp::MemcacheUdp(LoopContext& context, Descriptor socket, DialectContext& dialects)
     : context_(context),
       socket_(std::move(socket)),
-      server_(server),
+      dialects_(dialects),
       input_(std::make_unique_for_overwrite<char[]>(input_bytes_max)),
       late_(*context.loop, [this](Late& late) {
         late.exchange->conversation.answer(late.reply, late.exchange->answer, *late.exchange);

@@ -16,7 +16,7 @@
 
 #include "common/dialects/memcache_conversation.h"
 #include "common/os/net/datagram_source.h"
-#include "phase1_sockets/loop/loop_context.h"
+#include "server/dialects/dialect_context.h"
 
 namespace kv::sockets {
 
@@ -31,7 +31,7 @@ class MemcacheUdp final : private Again {
   /// After drain() it reads until the socket is empty, but for no more turns than this.
   static constexpr int last_turns_max = 256;
 
-  MemcacheUdp(LoopContext& context, Descriptor socket, const commands::Server& server);
+  MemcacheUdp(LoopContext& context, Descriptor socket, DialectContext& dialects);
   MemcacheUdp(const MemcacheUdp&) = delete;
   MemcacheUdp& operator=(const MemcacheUdp&) = delete;
   /// The service must have answered every submitted request.
@@ -55,7 +55,7 @@ class MemcacheUdp final : private Again {
   LoopContext& context_;
   Descriptor socket_;
   EventPointer event_;  // null after the server has stopped reading
-  const commands::Server& server_;
+  DialectContext& dialects_;
   std::unique_ptr<char[]> input_;
   std::list<Exchange> exchanges_;
   Inbox<Late> late_;

@@ -33,7 +33,7 @@ constexpr FolderRule folder_rules[] = {
     {"common/sim", "core kv wire store storage replica replica/loop checker", "os", true},
     {"common/sim/dialects", "core kv wire store dialects replica replica/loop sim", "", true},
     {"common/sim/program", "os sim sim/dialects"},
-    {"phase1_sockets", "core kv wire client client/program store store/service dialects os"},
+    {"phase1_sockets", "core kv wire client client/program store store/service os"},
     {"phase2_rpc", "core kv wire client store os", "client/program store/service"},
     {"phase2_rpc/server/program", "core kv wire store os phase2_rpc server"},
     {"server", "core kv wire store store/service dialects os phase1_sockets"},

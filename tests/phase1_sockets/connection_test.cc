@@ -168,11 +168,10 @@ BOOST_AUTO_TEST_CASE(late_in_a_stop_only_the_requests_that_have_begun_are_answer
   LogFile file{Level::info};
   LoopContext context{must(EventLoop::open()), service, file.log(), {}};
   Occupancy occupancy{1};
-  const commands::Server server;
-  TcpShare share{context, {}, occupancy, server};
+  TcpShare share{context, {}, occupancy};
   Descriptor listening = must(listen_tcp({}));
   TcpTalk client{host::address_of(listening.number())};
-  const TcpServer listener{context, std::move(listening), {&share}, occupancy};
+  const TcpServer listener{context, std::move(listening), {{&share}}, occupancy};
   const std::jthread thread{[&context] { context.loop->run(); }};
   client.send("GET a\nPUT b 1\n");  // the write waits for the read
   service.wait_for(1);
