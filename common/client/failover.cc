@@ -6,7 +6,6 @@
 
 #include "common/client/wording.h"
 #include "common/core/check.h"
-#include "common/kv/failure_reason.h"
 #include "common/kv/session_expiry.h"
 #include "common/wire/logfmt.h"
 
@@ -26,7 +25,7 @@ bool is_settled(const CallResult& result) {
   }
   // A full store still has the client's keys, and serves reads and deletes.
   return result.reply.status == Status::unavailable
-             ? reason_in(result.reply.why) == FailureReason::store_is_full
+             ? result.reply.reason == FailureReason::store_is_full
              : result.reply.status != Status::unknown;
 }
 

@@ -13,7 +13,6 @@
 
 #include "common/core/time.h"
 #include "common/core/varint.h"
-#include "common/kv/failure_reason.h"
 #include "common/kv/program.h"
 
 namespace kv::commands {
@@ -36,7 +35,7 @@ class Attempts {
   // These return whether to try again.
 
   bool after_abort(const ReplyView& reply, Instant now) {
-    next_.stays = next_.stays || reason_in(reply.why) == FailureReason::answer_is_long;
+    next_.stays = next_.stays || reply.reason == FailureReason::answer_is_long;
     return age(now) < time_max;
   }
 

@@ -6,7 +6,6 @@
 #include "common/core/turn_budget.h"
 #include "common/dialects/fetched_items.h"
 #include "common/dialects/items/viewed_items.h"
-#include "common/kv/failure_reason.h"
 #include "common/store/commands/commit_size.h"
 #include "common/store/commands/replay.h"
 #include "common/store/store.h"
@@ -23,8 +22,7 @@ constexpr ReplyView too_much_viewed{
     .why = "one request touches at most 256 MiB of values and pages: do less at once"};
 constexpr ReplyView too_much_written{
     .status = Status::bad_request, .value = {}, .why = why_too_much_is_written};
-constexpr ReplyView too_late{
-    .status = Status::conflict, .value = {}, .why = wording_of<FailureReason::waited_too_long>};
+constexpr ReplyView too_late = ReplyView::failure(Status::conflict, FailureReason::waited_too_long);
 static_assert(Runner::job_time_max == std::chrono::seconds{10});
 
 struct RunCost {
@@ -41,7 +39,8 @@ RunCost run_once(Job& job, Workspace& items, Duration utc) {
   job.run(items, job.answer);
   const bool has_written = items.has_events();
   if (!items.end()) {
-    job.failure = {.status = Status::bad_request, .why = budget.refusal()};
+    job.failure = {
+        .status = Status::bad_request, .why = budget.refusal(), .reason = budget.reason()};
   }
   return {.work = budget.work(), .has_written = has_written};
 }
@@ -162,7 +161,7 @@ Service::Work Runner::work_of(Job& job) {
     Workspace items{store, basis, Workspace::Place::door};
     run_once(job, items, clock_.reserve(1, loop_.utc(), basis.time().utc_ms(), {}));
     changes = items.take_changes();
-    if (job.failure && reason_in(job.failure->why) == FailureReason::store_is_full) {
+    if (job.failure && job.failure->reason == FailureReason::store_is_full) {
       job.failure->status = Status::unavailable;
     }
   };
@@ -172,7 +171,7 @@ Service::Work Runner::work_of(Job& job) {
 bool Runner::run_alone(Job& job) {
   const Service::Alone result = service_.run_alone(work_of(job));
   if (result == Service::Alone::store_is_full) {
-    job.failure = {.status = Status::unavailable, .why = why_store_is_full};
+    job.failure = Reply::failure(Status::unavailable, FailureReason::store_is_full);
   }
   return result != Service::Alone::not_offered;
 }
@@ -299,7 +298,7 @@ void Runner::resume_queued() {
   for (work_ = 0; !queued_.empty() && work_ < turn_work_default; queued_.pop_front()) {
     auto& [group, reply] = queued_.front();
     if (loop_.now() - group->jobs.front()->began > job_time_max) {
-      reply = {.status = too_late.status, .why = std::string{too_late.why}};
+      reply = Reply::copy_of(too_late);
     }
     resume(group, reply);
   }
@@ -506,8 +505,8 @@ bool Runner::hear_refusal(Group& group, const ReplyView& reply) {
     return false;
   }
   const bool may_be_of_one = reply.status == Status::bad_request ||
-                             reason_in(reply.why) == FailureReason::store_is_full ||
-                             reason_in(reply.why) == FailureReason::waited_too_long;
+                             reply.reason == FailureReason::store_is_full ||
+                             reply.reason == FailureReason::waited_too_long;
   if (may_be_of_one && group.jobs.size() > 1) {
     postpone(group, 1);
     start_anew(group);
@@ -515,7 +514,7 @@ bool Runner::hear_refusal(Group& group, const ReplyView& reply) {
   }
   for (Job* job : with_followers(group.jobs)) {
     if (!job->failure || !group.commits) {
-      job->failure = {.status = reply.status, .why = Bytes{reply.why}};
+      job->failure = {.status = reply.status, .why = Bytes{reply.why}, .reason = reply.reason};
     }
   }
   return true;

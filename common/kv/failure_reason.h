@@ -94,16 +94,6 @@ template <FailureReason reason>
 inline constexpr const char* wording_of =
     std::ranges::find(failure_wordings, reason, &FailureWording::reason)->words;
 
-/// A server refuses a write with this reason when its store has reached its memory limit.
-inline constexpr const char* why_store_is_full = wording_of<FailureReason::store_is_full>;
-
-/// A replica aborts a command with this reason if its stamp lacks the time, or if it is a read and
-/// has met an expired item. The host then repeats it, so no client sees this (host_core.h).
-inline constexpr const char* why_time_is_needed = wording_of<FailureReason::time_is_needed>;
-
-/// The reason for a read that is dropped, because its deadline passed while it waited for its turn.
-inline constexpr const char* why_reads_are_late = wording_of<FailureReason::reads_are_late>;
-
 constexpr const char* words_of(FailureReason reason) {
   return std::ranges::find(failure_wordings, reason, &FailureWording::reason)->words;
 }

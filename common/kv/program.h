@@ -21,7 +21,6 @@
 
 #include "common/core/bytes.h"
 #include "common/kv/command.h"
-#include "common/kv/failure_reason.h"
 #include "common/kv/items/items.h"
 
 namespace kv {
@@ -34,9 +33,6 @@ inline constexpr std::uint64_t long_turn_ms = 2000;
 inline constexpr std::size_t turn_keys_max = 32;
 /// How many requests of a front door can share one guarded program.
 inline constexpr std::size_t program_steps_max = 64;
-
-/// Why a replica of phase 3 aborts a forwarded program. Send it again with Attempt::stays.
-inline constexpr const char* why_answer_is_long = wording_of<FailureReason::answer_is_long>;
 
 /// What the front door knows about earlier attempts of a program.
 struct Attempt {

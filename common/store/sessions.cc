@@ -8,7 +8,6 @@
 #include "common/core/digest.h"
 #include "common/core/hash.h"
 #include "common/core/varint.h"
-#include "common/kv/failure_reason.h"
 #include "common/kv/items/item.h"
 
 namespace kv {
@@ -32,6 +31,11 @@ bool refuse(Reply& reply, Status status, const char* why) {
   reply.status = status;
   reply.why = why;
   return true;
+}
+
+bool refuse(Reply& reply, Status status, FailureReason reason) {
+  reply.reason = reason;
+  return refuse(reply, status, words_of(reason));
 }
 
 /// A snapshot stores both in one number: outcome + revision * outcomes.
@@ -107,6 +111,7 @@ bool Sessions::refuses(const Command& command, LogTime now, Reply& reply) {
   const Origin& origin = command.origin;
   reply.value.clear();
   reply.why.clear();
+  reply.reason = FailureReason::other;
   reply.revision = 0;
   check(!origin.client.empty() && changes_something(command.verb));
   if (origin.client.size() > client_bytes_max) {
@@ -117,11 +122,11 @@ bool Sessions::refuses(const Command& command, LogTime now, Reply& reply) {
   const auto found = table.by_name.find(origin.client);
   if (found == table.by_name.end()) {
     return table.forgotten.get(key_of(fingerprint_of(origin.client))).has_value() &&
-           refuse(reply, Status::unknown, wording_of<FailureReason::session_expired>);
+           refuse(reply, Status::unknown, FailureReason::session_expired);
   }
   const Session& session = *found->second;
   if (now - session.last_used > bounds_.idle_max) {
-    return refuse(reply, Status::unknown, wording_of<FailureReason::session_expired>);
+    return refuse(reply, Status::unknown, FailureReason::session_expired);
   }
   if (origin.sequence < session.floor) {
     return refuse(reply, Status::unknown, "its outcome is no longer kept");
@@ -134,8 +139,11 @@ bool Sessions::refuses(const Command& command, LogTime now, Reply& reply) {
   if (saved->fingerprint != fingerprint_of(command)) {
     return refuse(reply, Status::bad_request, "the ID was another operation's before");
   }
-  const char* why = saved->outcome == Status::unavailable ? why_store_is_full : refusal_of(command);
   reply.revision = saved->revision;
+  if (saved->outcome == Status::unavailable) {
+    return refuse(reply, saved->outcome, FailureReason::store_is_full);
+  }
+  const char* why = refusal_of(command);
   return refuse(reply, saved->outcome, why == nullptr ? "" : why);
 }
 

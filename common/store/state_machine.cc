@@ -25,6 +25,7 @@ void begin_replies(Reply& reply) {
   reply.status = Status::ok;
   reply.value.clear();
   reply.why.clear();
+  reply.reason = FailureReason::other;
   reply.revision = 0;
 }
 
@@ -118,7 +119,8 @@ void StateMachine::apply(const Entry& entry, Reply& reply, std::size_t reply_byt
       append_reply(reply.value, grouped_reply_);
     }
     if (is_session_expired(grouped_reply_)) {
-      reply.why = why_session_expired;  // for reply_after()
+      reply.reason = FailureReason::session_expired;  // for reply_after()
+      reply.why = words_of(reply.reason);
     }
   }
   free_if_long(grouped_reply_);

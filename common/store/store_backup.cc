@@ -36,7 +36,7 @@ Reply BackupSource::serve(Store& store, const Command& command) {
   check(step.id != 0);
   const std::uint64_t now_ms = command.stamp.now_ms;
   if (now_ms <= Stamp::time_unknown || store.basis(command.stamp).now_ms == Stamp::time_unknown) {
-    return {.status = Status::unavailable, .why = why_time_is_needed};
+    return Reply::failure(Status::unavailable, FailureReason::time_is_needed);
   }
   if (step.number == 0) {
     return begin(store, step.id, {now_ms, command.stamp.ahead_ms});

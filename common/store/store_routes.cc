@@ -32,6 +32,7 @@ namespace kv {
 void Store::apply(const Command& command, Reply& reply) {
   const ReplyView view = apply(command);
   reply.status = view.status;
+  reply.reason = view.reason;
   reply.revision = view.revision;
   const auto copy = [](std::string& to, std::string_view from) {
     if (!from.empty() || !to.empty()) {  // most strings are empty, and stay so
@@ -86,7 +87,7 @@ ReplyView Store::apply(const Command& command) {
   }
   if (lacks_epoch(command.stamp) && changes_something(command.verb) && !enter_epoch(command.stamp))
       [[unlikely]] {
-    return {.status = Status::aborted, .value = {}, .why = why_time_is_needed};
+    return ReplyView::failure(Status::aborted, FailureReason::time_is_needed);
   }
   if (ReplyView reply; apply_plain(command, reply)) [[likely]] {
     return reply;
@@ -143,7 +144,7 @@ ReplyView Store::apply_planned(const Command& command) {
   work_ += writes ? work_of_a_write + executor_->work() : 0;
   read_work_ += writes ? 0 : executor_->work();
   if (!plan.changes.empty() && !writes && !clock_) {
-    return {.status = Status::aborted, .value = {}, .why = why_time_is_needed};
+    return ReplyView::failure(Status::aborted, FailureReason::time_is_needed);
   }
   if (!plan.changes.empty()) {
     carry_out(plan.changes);

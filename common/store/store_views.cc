@@ -16,7 +16,7 @@ void Store::read(const Command& command, Reply& reply) {
   }
   const Basis now = basis(command.stamp);
   if (now.now_ms == Stamp::time_unknown) {
-    reply = {.status = Status::aborted, .why = why_time_is_needed};
+    reply = Reply::failure(Status::aborted, FailureReason::time_is_needed);
     return;
   }
   if (!undo_log_) {

@@ -89,7 +89,7 @@ CommittedState::Plan CommittedState::plan(const Command& command) {
     return plan;
   }
   if (!store_.enter_epoch(command.stamp)) {
-    plan.reply = {.status = Status::aborted, .value = {}, .why = why_time_is_needed};
+    plan.reply = Reply::failure(Status::aborted, FailureReason::time_is_needed);
     return plan;
   }
   Executor executor{store_};

@@ -76,7 +76,8 @@ void TwoPhaseReplica::resume_queued_reads(Instant now, Effects& out) {
   for (; !queued_reads_.empty() && read_budget_.has_left(); queued_reads_.pop_front()) {
     const Early& read = queued_reads_.front();
     if (now >= read.deadline) {
-      out.answers.push_back({read.id, {Status::unavailable, {}, why_reads_are_late}});
+      out.answers.push_back(
+          {read.id, Reply::failure(Status::unavailable, FailureReason::reads_are_late)});
     } else {
       execute(now, read.id, read.command, out);
     }

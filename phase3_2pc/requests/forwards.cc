@@ -92,7 +92,7 @@ void Forwards::on_reply(Instant now, NodeId from, const ForwardReply& reply, Eff
   }
   if (reply.taken) {
     const Status status = waiting.home_restarted ? Status::unknown : reply.reply.status;
-    return end(waiting.id, {status, {}, reply.reply.why}, out);
+    return end(waiting.id, {status, {}, reply.reply.why, reply.reply.reason}, out);
   }
   send_copy(now, waiting);  // by now the receiver's boot is known
 }

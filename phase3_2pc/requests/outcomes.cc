@@ -4,7 +4,6 @@
 
 #include "common/core/check.h"
 #include "common/core/hash.h"
-#include "common/kv/failure_reason.h"
 #include "common/store/sessions.h"
 #include "common/store/store.h"
 #include "common/wire/fields.h"
@@ -39,8 +38,11 @@ bool Outcomes::refuses(const Command& command, Reply& reply) const {
   const Table& table = table_of(origin);
   const auto found = table.clients.find(origin.client);
   if (found == table.clients.end()) {
-    return !table.forgotten.empty() && table.forgotten.contains(name_hash(origin.client)) &&
-           refuse(reply, Status::unknown, wording_of<FailureReason::session_expired>);
+    if (table.forgotten.empty() || !table.forgotten.contains(name_hash(origin.client))) {
+      return false;
+    }
+    reply = Reply::failure(Status::unknown, FailureReason::session_expired);
+    return true;
   }
   const Client& client = found->second;
   if (origin.sequence < client.floor) {

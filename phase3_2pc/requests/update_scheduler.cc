@@ -153,7 +153,7 @@ std::optional<Reply> UpdateScheduler::reply_without_transaction(Instant now,
                                                                 const PendingUpdate& update,
                                                                 CommittedState::Plan& plan) const {
   if (update.request.asker.node != self_ && plan.reply.value.size() > forwarded_value_bytes_max) {
-    return Reply{Status::aborted, {}, why_answer_is_long};
+    return Reply::failure(Status::aborted, FailureReason::answer_is_long);
   }
   if (!plan.needs_transaction) {
     return std::move(plan.reply);

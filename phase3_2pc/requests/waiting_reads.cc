@@ -80,7 +80,8 @@ void WaitingReads::resume(Instant now, CommittedState& state, Effects& out) {
   for (; !released_.empty() && budget_.has_left(); released_.pop_front()) {
     const Read& read = released_.front();
     if (now >= read.since + options_.queued_read_timeout) {
-      out.answers.push_back({read.id, {Status::unavailable, {}, why_reads_are_late}});
+      out.answers.push_back(
+          {read.id, Reply::failure(Status::unavailable, FailureReason::reads_are_late)});
       continue;
     }
     const std::uint64_t work_before = state.command_work();

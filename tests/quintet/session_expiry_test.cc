@@ -22,7 +22,7 @@ Command write_with_id() {
 }
 
 Reply expired_reply() {
-  return {.status = Status::unknown, .why = "session expired"};
+  return Reply::failure(Status::unknown, FailureReason::session_expired);
 }
 
 void check_expiry(const Effects& out, bool repeated) {

@@ -16,7 +16,6 @@
 
 #include "common/core/bytes.h"
 #include "common/kv/command.h"
-#include "common/kv/failure_reason.h"
 
 namespace kv {
 
@@ -38,8 +37,6 @@ inline constexpr std::array<std::string_view, 4> item_kind_names{"string", "hash
 constexpr std::string_view name_of(ItemKind kind) {
   return item_kind_names[static_cast<std::size_t>(kind)];
 }
-/// The refusal for protocols that only know strings.
-inline constexpr const char* why_other_kind = wording_of<FailureReason::other_kind>;
 
 struct Item {
   ByteView value;             // the bytes of another object

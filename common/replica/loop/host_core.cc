@@ -279,7 +279,8 @@ void HostCore::refuse_request(const WaitingRequest& request, Admission::Reason r
     case Admission::Reason::disk_is_full:
       return refuse(disk_.why_no_space(volume_need()));
     case Admission::Reason::time_is_unknown:
-      return refuse(why_time_is_needed);
+      return open_.answer(request.id,
+                          Reply::failure(Status::unavailable, FailureReason::time_is_needed));
     case Admission::Reason::founders_have_not_agreed:
       return refuse(
           "the founders have not agreed yet on the new cluster's member list: start all replicas "

@@ -72,7 +72,7 @@ class OpenRequests {
   void refuse_for_overload(const WaitingRequest& write);
   /// Call it after the Replica has received the request. It stores the command for a second
   /// attempt, in case the Replica rejects it for lack of the cluster's time: see
-  /// why_time_is_needed.
+  /// FailureReason::time_is_needed.
   void keep_for_resubmission(RequestId id, Command&& command);
   /// Answers a request. Later answers to the same request are ignored.
   void answer(RequestId id, const Reply& reply);

@@ -3,8 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "common/kv/failure_reason.h"
-
 namespace kv {
 namespace {
 
@@ -94,7 +92,7 @@ WatchReply ResumingWatch::read_keys() {
     std::size_t longest = 1;
     for (; done < keys.size(); ++done) {
       Reply& found = replies.at(done);
-      if (found.status > Status::not_found && reason_in(found.why) != FailureReason::other_kind) {
+      if (found.status > Status::not_found && found.reason != FailureReason::other_kind) {
         break;
       }
       read_.emplace(keys[done], found.revision);

@@ -316,7 +316,7 @@ void call_memcache(MemcacheCall& call) {
   if (call.found_others) {
     call.items.take_back();
     call.out.clear();
-    call.line(std::string{"CLIENT_ERROR "}.append(why_other_kind));
+    call.line(std::string{"CLIENT_ERROR "}.append(words_of(FailureReason::other_kind)));
   }
 }
 

@@ -33,7 +33,7 @@ void erase_if_silent(const Request& request, Workspace& items, std::vector<ByteV
       items.erase(*key);
     }
     answer.clear();
-    append_failure(request, {.status = Status::unavailable, .value = {}, .why = why_store_is_full},
+    append_failure(request, ReplyView::failure(Status::unavailable, FailureReason::store_is_full),
                    answer);
   }
 }
@@ -193,8 +193,7 @@ void append_resp_error(const ReplyView& reply, Bytes& out) {
   switch (reply.status) {
     case Status::unavailable:
       return writer.error(
-          (reason_in(why) == FailureReason::store_is_full ? "OOM " : "CLUSTERDOWN not done: ") +
-          why);
+          (reply.reason == FailureReason::store_is_full ? "OOM " : "CLUSTERDOWN not done: ") + why);
     case Status::aborted:
     case Status::conflict:
       return writer.error("TRYAGAIN not done: " + why);
@@ -210,7 +209,7 @@ void append_memcache_error(const ReplyView& reply, Bytes& out) {
     out += "CLIENT_ERROR ";
   } else if (reply.status == Status::unknown) {
     out += "SERVER_ERROR it may have been done or not: ";
-  } else if (reason_in(reply.why) == FailureReason::store_is_full) {
+  } else if (reply.reason == FailureReason::store_is_full) {
     out += "SERVER_ERROR out of memory storing object: ";
   } else {
     out += "SERVER_ERROR not done: ";

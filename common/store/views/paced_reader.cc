@@ -31,7 +31,7 @@ bool PacedReader::read(Instant now, Instant deadline, StateMachine& machine, con
 bool PacedReader::read_one(Instant now, Instant deadline, StateMachine& machine,
                            const Command& command, Reply& reply) {
   if (now >= deadline) {
-    reply = {.status = Status::unavailable, .why = why_reads_are_late};
+    reply = Reply::failure(Status::unavailable, FailureReason::reads_are_late);
     return true;
   }
   if (!budget_.has_left()) {

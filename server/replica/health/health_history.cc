@@ -22,7 +22,7 @@ void HealthHistory::look(Instant now, const Counts& counts) {
 }
 
 bool HealthHistory::begin_probe(Instant now) {
-  const bool succeed = good_probe_at_ && probe_failure_.empty();
+  const bool succeed = good_probe_at_ && !probe_failure_;
   if (probes_open_ >= probes_open_max || (succeed && now - probe_sent_at_ < probe_interval)) {
     return false;
   }
@@ -39,10 +39,11 @@ void HealthHistory::on_probe(Instant now, Instant sent, const Reply& reply) {
     return;
   }
   if (reply.status >= Status::aborted) {
-    probe_failure_ = reply.why.empty() ? std::string{name_of(reply.status)} : reply.why;
+    probe_failure_ = {reply.why.empty() ? std::string{name_of(reply.status)} : reply.why,
+                      reply.reason};
     return;
   }
-  probe_failure_.clear();
+  probe_failure_.reset();
   good_probe_at_ = round_trip_at_ = now;
 }
 

@@ -11,6 +11,7 @@
 #include <optional>
 #include <string>
 
+#include "common/core/result.h"
 #include "common/core/time.h"
 #include "common/kv/command.h"
 
@@ -42,8 +43,8 @@ class HealthHistory {
     /// When a probe, or a client's request (see answers_count_for), last made a round trip from
     /// this replica to a majority and back. Empty if none has done so since `awake_since`.
     std::optional<Instant> round_trip_at{};
-    Duration disk_stall{};        // how long records have waited without progress
-    std::string probe_failure{};  // why the last probe failed; empty if it succeeded
+    Duration disk_stall{};                 // how long records have waited without progress
+    std::optional<Error> probe_failure{};  // of the last probe
   };
 
   /// Records the host's counters. Call it several times within pause_least.
@@ -63,7 +64,7 @@ class HealthHistory {
   std::optional<Instant> round_trip_at_;
   Instant probe_sent_at_{};
   std::size_t probes_open_ = 0;
-  std::string probe_failure_;
+  std::optional<Error> probe_failure_;
   Counts counts_;
   Instant disk_progress_at_{};
 };

@@ -90,10 +90,9 @@ class HealthJudge {
   /// the probe may only be waiting behind costly reads, because that is no reason to send clients
   /// away.
   bool is_long_silent() const {
-    const std::string& failure = signs_.history.probe_failure;
-    const bool may_be_swamped =
-        signs_.serving && signs_.outage.why.empty() &&
-        (failure.empty() || reason_in(failure) == FailureReason::reads_are_late);
+    const std::optional<Error>& failure = signs_.history.probe_failure;
+    const bool may_be_swamped = signs_.serving && signs_.outage.why.empty() &&
+                                (!failure || failure->code == FailureReason::reads_are_late);
     return silence() >=
            std::max(2 * recent_max(setup_), may_be_swamped ? busy_silence_max : Duration{});
   }
@@ -166,8 +165,8 @@ class HealthJudge {
           "no round trip to a majority of the replicas has succeeded since this process started or "
           "resumed";
     }
-    const std::string& failure = signs_.history.probe_failure;
-    return failure.empty() ? why : why + "; a read failed: " + failure;
+    const std::optional<Error>& failure = signs_.history.probe_failure;
+    return failure ? why + "; a read failed: " + failure->message : why;
   }
 
   /// Returns why requests fail although the replica is connected. The replica keeps its clients in

@@ -20,7 +20,7 @@ BOOST_AUTO_TEST_CASE(only_an_answer_from_the_store_ends_a_doubt) {
 }
 
 BOOST_AUTO_TEST_CASE(a_new_session_gets_a_write_only_if_no_copy_can_have_been_executed) {
-  const Reply expired{.status = Status::unknown, .why = std::string{why_session_expired}};
+  const Reply expired = Reply::failure(Status::unknown, FailureReason::session_expired);
   BOOST_TEST(may_repeat_in_new_session(expired, /*in_doubt=*/false));
   BOOST_TEST(!may_repeat_in_new_session(expired, /*in_doubt=*/true));
   const Reply passed_on = reply_after(/*repeated=*/true, expired);

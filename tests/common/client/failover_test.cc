@@ -164,8 +164,9 @@ BOOST_FIXTURE_TEST_CASE(a_slow_refusal_is_not_traded_for_a_timeout, ServerList) 
 }
 
 BOOST_AUTO_TEST_CASE(a_full_store_an_abort_or_a_bad_request_is_no_reason_to_move) {
-  for (const CallResult& result : {says(Status::unavailable, why_store_is_full),
-                                   says(Status::aborted), not_sent("too long")}) {
+  const CallResult full{.outcome = Outcome::answered,
+                        .reply = Reply::failure(Status::unavailable, FailureReason::store_is_full)};
+  for (const CallResult& result : {full, says(Status::aborted), not_sent("too long")}) {
     ServerList list;
     list.servers[0].to_others = result;
     BOOST_TEST((list.call(Verb::put) == result));

@@ -134,7 +134,7 @@ BOOST_AUTO_TEST_CASE(a_repeated_group_does_not_hide_that_a_session_may_have_exec
   BOOST_TEST(reply_after(/*repeated=*/true, reply).why.empty());
   machine.apply(entry, reply);
   BOOST_TEST(is_session_expired(replies_of_group(reply).at(0)));
-  BOOST_TEST(reply_after(/*repeated=*/true, reply).why == why_expired_at_repeat);
+  BOOST_TEST((reply_after(/*repeated=*/true, reply).reason == FailureReason::expired_at_repeat));
 }
 
 BOOST_AUTO_TEST_CASE(damaged_groups_execute_alike_and_a_group_of_reads_changes_nothing) {

@@ -114,7 +114,7 @@ BOOST_AUTO_TEST_CASE(a_read_does_not_say_that_an_item_is_gone_before_it_is_erase
   world.put(5);
   BOOST_TEST(world.get().value == "v");
   world.stamp.now_ms += 5;
-  BOOST_TEST(world.get().why == why_time_is_needed);
+  BOOST_TEST((world.get().reason == FailureReason::time_is_needed));
   BOOST_TEST(world.machine.size() == 1U);
 }
 
@@ -122,7 +122,7 @@ BOOST_AUTO_TEST_CASE(only_commands_about_expiry_need_the_time) {
   World world;
   world.stamp.now_ms = Stamp::time_unknown;
   BOOST_TEST((world.put().status == Status::ok));
-  BOOST_TEST(world.put(5).why == why_time_is_needed);
+  BOOST_TEST((world.put(5).reason == FailureReason::time_is_needed));
   BOOST_TEST(world.get().value == "v");
 }
 
@@ -148,9 +148,9 @@ BOOST_AUTO_TEST_CASE(a_write_that_found_the_store_full_is_not_executed_by_a_late
   world.put();
   world.stamp.memory_max = 1;
   const Command put{.verb = Verb::put, .origin = {"c", 1}, .key = "new"};
-  BOOST_TEST(world.run(put).why == why_store_is_full);
+  BOOST_TEST((world.run(put).reason == FailureReason::store_is_full));
   BOOST_TEST((world.run({.verb = Verb::erase, .key = "k"}).status == Status::ok));
-  BOOST_TEST(world.run(put).why == why_store_is_full);
+  BOOST_TEST((world.run(put).reason == FailureReason::store_is_full));
   BOOST_TEST((world.put().status == Status::ok));
 }
 
@@ -166,7 +166,8 @@ BOOST_AUTO_TEST_CASE(a_value_or_key_that_begins_like_a_head_is_a_value_or_key) {
 BOOST_AUTO_TEST_CASE(a_get_of_a_hash_is_a_bad_request) {
   Store store;
   store.put("k", stored({.value = "", .kind = ItemKind::hash}));
-  BOOST_TEST(store.apply({.verb = Verb::get, .key = "k", .stamp = {1'000}}).why == why_other_kind);
+  BOOST_TEST((store.apply({.verb = Verb::get, .key = "k", .stamp = {1'000}}).reason ==
+              FailureReason::other_kind));
 }
 
 BOOST_AUTO_TEST_CASE(shards_share_one_memory_limit) {

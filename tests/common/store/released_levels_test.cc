@@ -33,7 +33,7 @@ class Agreement {
     add(store_.apply_with_digest(command, reply));
     add(store_.used_bytes());
     hash_ = hash_of(reply.value + reply.why, hash_);
-    was_full_ = was_full_ || reply.why == why_store_is_full;
+    was_full_ = was_full_ || reply.reason == FailureReason::store_is_full;
   }
 
   bool was_full() const { return was_full_; }

@@ -89,7 +89,7 @@ BOOST_FIXTURE_TEST_CASE(
 // after 4 and after 8 seconds.
 BOOST_FIXTURE_TEST_CASE(a_replica_that_is_overloaded_with_reads_stays_in_service_for_five_seconds,
                         WatchedNode) {
-  probe_reply = {.status = Status::unavailable, .why = why_reads_are_late};
+  probe_reply = Reply::failure(Status::unavailable, FailureReason::reads_are_late);
   for (const bool lasts : {false, true}) {
     run(4s);
     report(2, PeerTrouble::none);

@@ -153,7 +153,7 @@ BOOST_AUTO_TEST_CASE(the_mix_is_as_asked_for) {
 
 BOOST_AUTO_TEST_CASE(after_session_expired_a_write_is_repeated_only_if_no_attempt_is_open) {
   wire::LineAnswer expired = answer(Status::unknown);
-  expired.reply.why = "session expired";
+  expired.reply = Reply::failure(Status::unknown, FailureReason::session_expired);
   Trial trial = begun(puts());
   BOOST_TEST((trial.answered(expired) == Trial::Next::again));
   BOOST_TEST(line_of(trial).starts_with("@r-7-2.1 PUT "));

@@ -44,7 +44,7 @@ BOOST_AUTO_TEST_CASE(a_full_store_takes_deletes_and_reads_alone) {
   BOOST_TEST(!world.room.healthy());
   ReplyView reply;
   BOOST_TEST(world.room.try_now({.verb = Verb::put, .key = "new"}, reply));
-  BOOST_TEST(reply.why == why_store_is_full);
+  BOOST_TEST((reply.reason == FailureReason::store_is_full));
   BOOST_TEST(world.room.try_now({.verb = Verb::get, .key = "k0"}, reply));
   BOOST_TEST((reply.status == Status::ok));
   for (int i = 0; i < count; ++i) {
