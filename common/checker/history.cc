@@ -36,11 +36,11 @@ class Fields {
  public:
   explicit Fields(const json::object& object) : object_(object) {}
 
-  bool good() const { return why_.empty(); }
-  const std::string& why() const { return why_; }
+  /// Has the first mistake.
+  const Result<>& result() const { return result_; }
   void wrong(std::string_view name, std::string_view what) {
-    if (why_.empty()) {
-      why_.append(1, '"').append(name).append("\" ").append(what);
+    if (result_) {
+      result_ = Error{std::string{'"'}.append(name).append("\" ").append(what)};
     }
   }
 
@@ -118,7 +118,7 @@ class Fields {
   }
 
   const json::object& object_;
-  std::string why_;
+  Result<> result_;
 };
 
 /// It should be one of `names`, in any case, with or without blanks around it.
@@ -246,7 +246,7 @@ Result<> read_operation(ByteView line, Operation& operation) {
   operation = Operation{};
   Fields fields{read.get_object()};
   read_fields(fields, operation);
-  return fields.good() ? Result<>{} : Error{fields.why()};
+  return fields.result();
 }
 
 Result<> read_history(ByteView text, std::vector<Operation>& history) {

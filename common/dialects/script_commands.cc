@@ -1,5 +1,6 @@
 #include <algorithm>
 
+#include "common/core/result.h"
 #include "common/dialects/command_table.h"
 #include "common/dialects/lua/lua_machine.h"
 #include "common/dialects/script.h"
@@ -21,52 +22,51 @@ ByteView take_until(ByteView& text, char end) {
   return word;
 }
 
-/// Returns the error; empty if there is none. The flags besides no-writes are about Redis's kind of
-/// cluster and its stale replicas, which don't exist here.
-std::string read_script_flags(ByteView flags, Script& script) {
+/// The flags besides no-writes are about Redis's kind of cluster and its stale replicas, which
+/// don't exist here.
+Result<> read_script_flags(ByteView flags, Script& script) {
   constexpr std::array<ByteView, 4> known{"no-writes", "allow-stale", "no-cluster",
                                           "allow-cross-slot-keys"};
   while (!flags.empty()) {
     const ByteView flag = take_until(flags, ',');
     if (std::ranges::find(known, flag) == known.end()) {
-      return "ERR Unexpected flag in script shebang: " + std::string{flag};
+      return Error{"ERR Unexpected flag in script shebang: " + std::string{flag}};
     }
     script.may_write = script.may_write && flag != "no-writes";
   }
   return {};
 }
 
-/// Reads a first line such as `#!lua flags=no-writes`. Returns the error; empty if there is none.
-std::string read_shebang(Script& script) {
+/// Reads a first line such as `#!lua flags=no-writes`.
+Result<> read_shebang(Script& script) {
   const std::size_t end = script.body.find('\n');
   if (end == ByteView::npos) {
-    return "ERR Invalid script shebang";
+    return Error{"ERR Invalid script shebang"};
   }
   ByteView line = script.body.substr(0, end);
   line.remove_suffix(line.ends_with('\r') ? 1 : 0);
   script.body.remove_prefix(end);  // the lines keep their numbers
   if (const ByteView engine = take_until(line, ' '); engine != "#!lua") {
-    return "ERR Unexpected engine in script shebang: " + std::string{engine};
+    return Error{"ERR Unexpected engine in script shebang: " + std::string{engine}};
   }
-  std::string error;
-  while (!line.empty() && error.empty()) {
+  Result<> read;
+  while (!line.empty() && read) {
     constexpr ByteView flags = "flags=";
     const ByteView option = take_until(line, ' ');
     if (option.starts_with(flags)) {
-      error = read_script_flags(option.substr(flags.size()), script);
+      read = read_script_flags(option.substr(flags.size()), script);
     } else if (!option.empty()) {
-      error = "ERR Unknown lua shebang option: " + std::string{option};
+      read = Error{"ERR Unknown lua shebang option: " + std::string{option}};
     }
   }
-  return error;
+  return read;
 }
 
 /// Nothing: it has answered with an error.
 std::optional<Script> script_of(DoorCall& call, ByteView name, ByteView text) {
   Script script{.name = name, .body = text, .may_write = true};
-  if (const std::string error = text.starts_with("#!") ? read_shebang(script) : "";
-      !error.empty()) {
-    call.out.error(error);
+  if (const Result<> read = text.starts_with("#!") ? read_shebang(script) : Result<>{}; !read) {
+    call.out.error(read.error().message);
     return std::nullopt;
   }
   return script;

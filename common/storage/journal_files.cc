@@ -203,7 +203,7 @@ Result<JournalFiles::Recovery> JournalFiles::recover(std::uint64_t from,
                     directory_.path(), end, from)};
   }
   recovery.torn_bytes = open_ends->back().end.torn_bytes;
-  recovery.damage = damage_ ? without_advice(*damage_) : "";
+  recovery.damage = damage_ ? std::optional{without_advice(*damage_)} : std::nullopt;
   Result<> done = remove_leftovers();  // first, because the repairs may need their space
   done = done ? repair(*open_ends) : done;
   return done ? Result<Recovery>{recovery} : done.error();

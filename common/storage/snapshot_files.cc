@@ -43,20 +43,18 @@ Bytes encode_chunk_head(std::uint32_t length, std::uint32_t number, ByteView bod
   return head;
 }
 
-/// Reads one file step by step. A step returns false after an error, which `why` explains.
+/// Reads one file step by step. A step returns false after an error, which flaw() explains.
 class Walk {
-  using Verdict = SnapshotFiles::Verdict;
-
  public:
-  Walk(File& file, std::string path, Verdict after_read_error, std::string& why)
-      : file_(file), path_(std::move(path)), after_read_error_(after_read_error), why_(why) {}
+  Walk(File& file, std::string path, bool read_error_is_damage)
+      : file_(file), path_(std::move(path)), read_error_is_damage_(read_error_is_damage) {}
 
   std::uint64_t at() const { return offset_; }
 
   bool take(std::size_t count, Bytes& out) {
     if (const auto error = file_.read_at(offset_, count, out)) {
-      why_ = "snapshot: cannot read " + path_ + ": " + error.message();
-      verdict_ = may_pass(error) ? Verdict::not_read : after_read_error_;
+      flaw_ = {.error = {"snapshot: cannot read " + path_ + ": " + error.message(), error},
+               .is_damage = read_error_is_damage_ && !may_pass(error)};
       return false;
     }
     if (out.size() < count) {
@@ -67,20 +65,19 @@ class Walk {
   }
 
   bool damaged(const std::string& what) {
-    why_ = "snapshot: " + path_ + " at offset " + std::to_string(offset_) + " " + what;
-    verdict_ = Verdict::damaged;
+    flaw_ = {.error = {fmt::format("snapshot: {} at offset {} {}", path_, offset_, what)},
+             .is_damage = true};
     return false;
   }
 
-  Verdict verdict() const { return verdict_; }
+  const std::optional<SnapshotFiles::Flaw>& flaw() const { return flaw_; }
 
  private:
   File& file_;
   std::string path_;
-  Verdict after_read_error_;
-  std::string& why_;
+  bool read_error_is_damage_;
   std::uint64_t offset_ = 0;
-  Verdict verdict_ = Verdict::whole;
+  std::optional<SnapshotFiles::Flaw> flaw_;
 };
 
 bool read_chunks(Walk& walk, const Bytes& wanted_head,
@@ -175,15 +172,15 @@ Result<std::uint64_t> SnapshotFiles::restore(
   const auto only_check = [](ByteView) {};
   while (!kept_.empty()) {
     const Kept newest = kept_.front();
-    std::string why;
-    const Verdict verdict = read(newest, only_check, why);
-    if (verdict == Verdict::whole && read(newest, on_chunk, why) == Verdict::whole) {
-      return newest.record;
+    const std::optional<Flaw> flaw = read(newest, only_check);
+    if (!flaw) {
+      const std::optional<Flaw> later = read(newest, on_chunk);
+      return later ? later->error : Result<std::uint64_t>{newest.record};
     }
-    if (verdict != Verdict::damaged) {
-      return Error{why};
+    if (!flaw->is_damage) {
+      return flaw->error;
     }
-    on_damage(why);
+    on_damage(flaw->error.message);
     is_in_doubt_ = true;
     forget(newest);
   }
@@ -194,23 +191,20 @@ std::uint64_t SnapshotFiles::needed_from() const {
   return kept_.size() < kept_max ? 0 : kept_[kept_max - 1].record;
 }
 
-SnapshotFiles::Verdict SnapshotFiles::read(const Kept& snapshot,
-                                           const std::function<void(ByteView)>& on_chunk,
-                                           std::string& why) const {
-  return read(snapshot, Source::cache, on_chunk, why);
+std::optional<SnapshotFiles::Flaw> SnapshotFiles::read(
+    const Kept& snapshot, const std::function<void(ByteView)>& on_chunk) const {
+  return read(snapshot, Source::cache, on_chunk);
 }
 
-SnapshotFiles::Verdict SnapshotFiles::read_back(const Kept& snapshot,
-                                                const std::function<void(ByteView)>& on_chunk,
-                                                std::string& why) {
-  const Verdict verdict = read(snapshot, Source::disk, on_chunk, why);
-  is_in_doubt_ = is_in_doubt_ || verdict != Verdict::whole;
-  return verdict;
+std::optional<SnapshotFiles::Flaw> SnapshotFiles::read_back(
+    const Kept& snapshot, const std::function<void(ByteView)>& on_chunk) {
+  std::optional<Flaw> flaw = read(snapshot, Source::disk, on_chunk);
+  is_in_doubt_ = is_in_doubt_ || flaw;
+  return flaw;
 }
 
-SnapshotFiles::Verdict SnapshotFiles::read(const Kept& snapshot, Source source,
-                                           const std::function<void(ByteView)>& on_chunk,
-                                           std::string& why) const {
+std::optional<SnapshotFiles::Flaw> SnapshotFiles::read(
+    const Kept& snapshot, Source source, const std::function<void(ByteView)>& on_chunk) const {
   std::unique_ptr<File> file;
   std::uint64_t bytes = 0;
   auto error = disk_.open(snapshot.path, Disk::Open::read, file);
@@ -221,15 +215,13 @@ SnapshotFiles::Verdict SnapshotFiles::read(const Kept& snapshot, Source source,
     error = file->read_synced(0, 0, nothing);
   }
   if (error) {
-    why = "snapshot: cannot open " + snapshot.path + ": " + error.message();
-    return Verdict::not_read;
+    return Flaw{{"snapshot: cannot open " + snapshot.path + ": " + error.message(), error}};
   }
-  Walk walk{*file, snapshot.path, source == Source::disk ? Verdict::not_read : Verdict::damaged,
-            why};
+  Walk walk{*file, snapshot.path, /*read_error_is_damage=*/source == Source::cache};
   if (read_chunks(walk, encode_head(journal_, snapshot.record), on_chunk) && walk.at() != bytes) {
     walk.damaged("has data after its end");
   }
-  return walk.verdict();
+  return walk.flaw();
 }
 
 void SnapshotFiles::forget(const Kept& snapshot) {
@@ -286,10 +278,8 @@ std::error_code SnapshotFiles::finish() {
     error = file_->sync();
   }
   const std::string path = path_of(record_);
-  if (std::string why; !error && is_in_doubt_) {
-    const Verdict verdict = read_back(
-        {record_, unfinished_path()}, [](ByteView) {}, why);
-    error = verdict == Verdict::whole ? error : std::make_error_code(unverified);
+  if (!error && is_in_doubt_ && read_back({record_, unfinished_path()}, [](ByteView) {})) {
+    error = std::make_error_code(unverified);
   }
   if (!error) {
     error = disk_.rename(unfinished_path(), path);

@@ -16,6 +16,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -69,21 +70,20 @@ class SnapshotFiles {
   /// The journal is needed from this record on; 0 if there are fewer than kept_max snapshots.
   std::uint64_t needed_from() const;
 
-  enum class Verdict : std::uint8_t {
-    whole,
-    damaged,
-    not_read,  // it may be good: the system could not read it
+  /// Why a snapshot is not known to be whole.
+  struct Flaw {
+    Error error;
+    bool is_damage = false;  // otherwise the file may be good: the system could not read it
   };
-  /// Reads a snapshot and passes the chunks on in order. Unless it is whole, `why` has the reason,
-  /// and some chunks may have been passed on. To check it first, call this with a function that
-  /// does nothing.
-  Verdict read(const Kept& snapshot, const std::function<void(ByteView)>& on_chunk,
-               std::string& why) const;
+  /// Reads a snapshot and passes the chunks on in order. If it returns a flaw, some chunks may have
+  /// been passed on. To check the snapshot first, call this with a function that does nothing.
+  std::optional<Flaw> read(const Kept& snapshot,
+                           const std::function<void(ByteView)>& on_chunk) const;
 
-  /// Like read(), but from the disk itself, past the page cache. Any read error gives `not_read`.
+  /// Like read(), but from the disk itself, past the page cache. No read error counts as damage.
   /// Unless the snapshot is whole, the next finish() reads its file back before anything goes.
-  Verdict read_back(const Kept& snapshot, const std::function<void(ByteView)>& on_chunk,
-                    std::string& why);
+  std::optional<Flaw> read_back(const Kept& snapshot,
+                                const std::function<void(ByteView)>& on_chunk);
 
   /// Ignores a damaged or redundant snapshot from now on. The next finish() removes it.
   void forget(const Kept& snapshot);
@@ -111,8 +111,8 @@ class SnapshotFiles {
  private:
   enum class Source : bool { cache, disk };
 
-  Verdict read(const Kept& snapshot, Source source, const std::function<void(ByteView)>& on_chunk,
-               std::string& why) const;
+  std::optional<Flaw> read(const Kept& snapshot, Source source,
+                           const std::function<void(ByteView)>& on_chunk) const;
   std::string unfinished_path() const { return directory_ + "/" + std::string{unfinished_name}; }
   std::string path_of(std::uint64_t record) const;
   std::error_code end_unless_good(std::error_code error);

@@ -168,21 +168,19 @@ Result<> SnapshotWriter::drop_spare_copy() {
 
 /// Returns the record of the newest whole snapshot, or 0 if a start must replay the whole journal.
 Result<std::uint64_t> SnapshotWriter::verify_needed_files() {
-  using Verdict = SnapshotFiles::Verdict;
   const auto count = [this](ByteView chunk) {
     count_done(chunk);
     driver_.tell_progress(false);
   };
   std::uint64_t from = 0;
   for (const SnapshotFiles::Kept& snapshot : std::vector{files_.kept()}) {
-    std::string why;
-    const Verdict verdict = files_.read_back(snapshot, count, why);
-    if (verdict == Verdict::not_read) {
-      return Error{why};
-    }
-    if (verdict == Verdict::whole) {
+    const auto flaw = files_.read_back(snapshot, count);
+    if (!flaw) {
       from = snapshot.record;
       break;
+    }
+    if (!flaw->is_damage) {
+      return flaw->error;
     }
     files_.forget(snapshot);
   }

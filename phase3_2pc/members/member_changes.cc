@@ -118,16 +118,19 @@ std::string MemberChanges::propose(Instant now, Effects& out) {
   DisksOfCluster& next = ruling.next;
   if (const auto status = ruling.status()) {
     end(*status, ruling.why, out);
-  } else if (ruling.step == ChangeStep::remove) {
-    ruling.why = plan_remove(now, next, out);
   }
-  if (!request_ || !ruling.why.empty()) {
+  if (!request_ || ruling.step == ChangeStep::wait) {
     return ruling.why;
   }
+  if (ruling.step == ChangeStep::remove) {
+    if (const auto waits_for = plan_remove(now, next, out); waits_for || !request_) {
+      return waits_for.value_or("");
+    }
+  }
   const auto newcomer = ruling.admits() ? std::optional{request_.what().node} : std::nullopt;
-  if (const std::string refusal = refusal_to_force(now, next); !refusal.empty()) {
+  if (const auto refusal = refusal_to_force(now, next)) {
     dead_.erase(request_.what().node);
-    end(Status::bad_request, refusal, out);
+    end(Status::bad_request, *refusal, out);
     return {};
   }
   for (const DiskOfMember& member : next.members) {
@@ -155,8 +158,9 @@ std::string MemberChanges::propose(Instant now, Effects& out) {
 }
 
 /// Also removes other dead members whose removal was requested, because a list needs all its
-/// members.
-std::string MemberChanges::plan_remove(Instant now, DisksOfCluster& next, Effects& out) {
+/// members. Returns what the removal waits for.
+std::optional<std::string> MemberChanges::plan_remove(Instant now, DisksOfCluster& next,
+                                                      Effects& out) {
   const NodeId node = request_.what().node;
   if (node == self_) {
     end(Status::unavailable, "ask another replica to remove this one", out);
@@ -182,7 +186,8 @@ std::string MemberChanges::plan_remove(Instant now, DisksOfCluster& next, Effect
 
 /// Without a majority, a silent member may hold a lease that no member here knows of. A promised
 /// list counts too, because it may be valid at the silent member.
-std::string MemberChanges::refusal_to_force(Instant now, const DisksOfCluster& next) const {
+std::optional<std::string> MemberChanges::refusal_to_force(Instant now,
+                                                           const DisksOfCluster& next) const {
   const MemberChange& what = request_.what();
   const auto lacks_majority = [this](const DisksOfCluster& list) {
     const auto answering = std::ranges::count_if(list.members, [this](const DiskOfMember& member) {
@@ -358,12 +363,12 @@ std::vector<NodeId> MemberChanges::voters() const {
 }
 
 void MemberChanges::advance_proposal(Instant now, bool roles_live, Effects& out) {
-  if (const std::string why = why_impossible(now); !why.empty()) {
+  if (const auto why = why_impossible(now)) {
     const Proposal& proposal = proposal_->proposal;
     proposal_->needs_operator |= std::ranges::any_of(proposal.next.left, [&](NodeId node) {
       return is_silent(node) && !proposal.is_dead(node);
     });
-    return give_up(now, why, out);
+    return give_up(now, *why, out);
   }
   const auto mine = roles_live ? state_hash(now, proposal_->proposal.dead) : std::nullopt;
   if (mine && have_all_promised(*mine) && (!proposal_->newcomer || proposal_->has_snapshot)) {
@@ -380,9 +385,9 @@ void MemberChanges::advance_proposal(Instant now, bool roles_live, Effects& out)
   }
 }
 
-/// Returns why the change is not possible now, or an empty string if it is possible.
-std::string MemberChanges::why_impossible(Instant now) const {
-  if (!proposal_->refused.empty()) {
+/// Returns why the change is not possible now, or nothing if it is possible.
+std::optional<std::string> MemberChanges::why_impossible(Instant now) const {
+  if (proposal_->refused) {
     return proposal_->refused;
   }
   for (const NodeId voter : voters()) {
@@ -391,7 +396,7 @@ std::string MemberChanges::why_impossible(Instant now) const {
     }
   }
   return now - proposal_->progress >= options_.change_stall ? "not all members have promised it"
-                                                            : "";
+                                                            : std::optional<std::string>{};
 }
 
 bool MemberChanges::have_all_promised(std::uint64_t holds) const {

@@ -139,7 +139,7 @@ class MemberChanges {
     Instant progress{};  // when something last happened
     Instant send_at{};
     std::map<NodeId, std::uint64_t> holds;  // who promised, and the hash of its state
-    std::string refused;
+    std::optional<std::string> refused;
     bool needs_operator = false;
   };
 
@@ -157,14 +157,14 @@ class MemberChanges {
   bool has_latest_list() const;
   ChangeFacts facts(Instant now) const;
   std::uint64_t disk_of(const DiskOfMember& member) const;
-  std::string plan_remove(Instant now, DisksOfCluster& next, Effects& out);
+  std::optional<std::string> plan_remove(Instant now, DisksOfCluster& next, Effects& out);
   FeatureLevel level_to_keep() const;
-  std::string refusal_to_force(Instant now, const DisksOfCluster& next) const;
+  std::optional<std::string> refusal_to_force(Instant now, const DisksOfCluster& next) const;
   std::uint64_t disk_of_applicant(Instant now, NodeId node) const;
   bool has_lost_disk(Instant now, NodeId node) const;
   void begin(Instant now, DisksOfCluster next, std::optional<NodeId> newcomer);
   void advance_proposal(Instant now, bool roles_live, Effects& out);
-  std::string why_impossible(Instant now) const;
+  std::optional<std::string> why_impossible(Instant now) const;
   std::vector<NodeId> voters() const;
   bool have_all_promised(std::uint64_t holds) const;
   void commit(Instant now, Effects& out);
@@ -177,7 +177,8 @@ class MemberChanges {
                            const std::function<bool(NodeId)>& is_there) const;
   bool has_lost_all_disks(Instant now, const Promised& promised) const;
   bool has_promised(const DisksOfCluster& list) const;
-  std::string refusal_of(Instant now, const Proposal& proposal, DeadMember& lived) const;
+  std::optional<std::string> refusal_of(Instant now, const Proposal& proposal,
+                                        DeadMember& lived) const;
   bool is_silent(NodeId node) const { return peer_health_.silent().contains(node); }
   std::optional<std::uint64_t> state_hash(Instant now, const std::vector<DeadMember>& dead) const;
   void end(Status status, const std::string& why, Effects& out);

@@ -44,8 +44,8 @@ void MemberChanges::on_proposal(Instant now, NodeId from, const Proposal& propos
   }
   if (promises_.empty() || promises_.back().to.id != proposal.id) {
     Promise no{.id = proposal.id};
-    no.refusal = refusal_of(now, proposal, no.lived);
-    if (!no.refusal.empty()) {
+    if (auto refusal = refusal_of(now, proposal, no.lived)) {
+      no.refusal = std::move(*refusal);
       return outbox_.tell(from, MessageKind::promise, no);
     }
     promises_.push_back({.to = proposal, .given = false});
@@ -54,9 +54,9 @@ void MemberChanges::on_proposal(Instant now, NodeId from, const Proposal& propos
   promise_at_ = now;
 }
 
-/// Returns why this replica refuses the proposal, or an empty string if it agrees.
-std::string MemberChanges::refusal_of(Instant now, const Proposal& proposal,
-                                      DeadMember& lived) const {
+/// Returns why this replica refuses the proposal, or nothing if it agrees.
+std::optional<std::string> MemberChanges::refusal_of(Instant now, const Proposal& proposal,
+                                                     DeadMember& lived) const {
   if (const FeatureLevel level = proposal.next.now.feature_level; !identity_.supports(level)) {
     return why_unsupported(self_, options_.feature_level_max, level);
   }
@@ -65,7 +65,8 @@ std::string MemberChanges::refusal_of(Instant now, const Proposal& proposal,
     if (member == nullptr || member->disk != identity_.disk()) {
       return another_disk;
     }
-    return snapshot_for_ == proposal.id ? "" : "it has no copy of the others' data";
+    return snapshot_for_ == proposal.id ? std::optional<std::string>{}
+                                        : "it has no copy of the others' data";
   }
   if (proposal.base != this->now().version) {
     return "the list of members has changed";

@@ -131,19 +131,19 @@ SearchResult Search::run() {
     proposer.on_booted(1);
   }
   visit(std::move(first));
-  while (!open_.empty() && result_.broken.empty() && seen_.size() < bounds_.states_max) {
+  while (!open_.empty() && !result_.broken && seen_.size() < bounds_.states_max) {
     const Cluster next = std::move(open_.front());
     open_.pop_front();
     expand(next);
   }
-  result_.complete = open_.empty() && result_.broken.empty();
+  result_.complete = open_.empty() && !result_.broken;
   result_.states = seen_.size();
   return std::move(result_);
 }
 
 void Search::visit(Cluster&& cluster) {
   ++result_.steps;
-  if (!seen_.insert(digest(cluster)).second || !result_.broken.empty()) {
+  if (!seen_.insert(digest(cluster)).second || result_.broken) {
     return;
   }
   ways_.push_back({cluster.parent, cluster.step});
@@ -318,7 +318,7 @@ void Search::check_chosen(const Cluster& cluster) {
         continue;
       }
       const std::uint64_t value = proposed(cluster, sayings_[i].ballot);
-      if (chosen && *chosen != value && result_.broken.empty()) {
+      if (chosen && *chosen != value && !result_.broken) {
         result_.broken = "at_most_one_value_is_chosen";
         tell_run(cluster.place);
       }

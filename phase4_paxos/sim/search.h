@@ -7,6 +7,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -24,11 +25,11 @@ struct SearchBounds {
 };
 
 struct SearchResult {
-  std::uint64_t states = 0;      // different ones
-  std::uint64_t steps = 0;       // tried from all states
-  bool complete = false;         // every state was visited
-  std::string broken;            // the broken invariant; empty: none
-  std::vector<std::string> run;  // the shortest run that breaks it, one line for each step
+  std::uint64_t states = 0;           // different ones
+  std::uint64_t steps = 0;            // tried from all states
+  bool complete = false;              // every state was visited
+  std::optional<std::string> broken;  // the broken invariant
+  std::vector<std::string> run;       // the shortest run that breaks it, one line for each step
 };
 
 /// Breadth first, from the initial state.

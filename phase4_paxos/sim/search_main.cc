@@ -39,10 +39,10 @@ int main(int argc, char** argv) {
   std::string text = fmt::format(
       "acceptor={} states={} steps={} complete={} states_per_s={:.0f} {}\n", memory, result.states,
       result.steps, result.complete ? "yes" : "no", static_cast<double>(result.states) / seconds,
-      result.broken.empty() ? "holds" : "broken=" + result.broken);
+      result.broken ? "broken=" + *result.broken : "holds");
   for (std::size_t i = 0; i < result.run.size(); ++i) {
     text += fmt::format("  {:2} {}\n", i + 1, result.run[i]);
   }
   std::fputs(host::fitted_for(STDOUT_FILENO, text).c_str(), stdout);
-  return result.broken.empty() ? 0 : 1;
+  return result.broken ? 1 : 0;
 }

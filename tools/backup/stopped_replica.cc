@@ -123,8 +123,8 @@ Result<> recover_from(host::Disk& disk, const std::string& directory, Replica& r
   }
   const auto read =
       journal->recover(*from, [&replica](ByteView record) { replica.recover(record); });
-  if (read && !read->damage.empty()) {
-    remarks.push_back(read->damage + ". The backup does not need that file");
+  if (read && read->damage) {
+    remarks.push_back(*read->damage + ". The backup does not need that file");
   }
   return read ? Result<>{} : read.error();
 }

@@ -40,8 +40,8 @@ Result<HostCore::Recovery> HostCore::recover() {
   if (!read || !removed) {
     return read ? removed.error() : read.error();
   }
-  if (!read->damage.empty()) {
-    forget_spare_copy(read->damage);
+  if (read->damage) {
+    forget_spare_copy(*read->damage);
   }
   if (keeper_ && !auditor_.distrusts_data()) {  // a crash may have left old segments behind
     journal_.truncate_before(snapshot_files().needed_from());

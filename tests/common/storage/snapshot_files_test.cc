@@ -23,9 +23,9 @@ void take(SnapshotFiles& files, std::uint64_t record, const Pieces& pieces) {
 bool reads(const SnapshotFiles& files, const SnapshotFiles::Kept& kept, Pieces& pieces,
            std::string& why) {
   pieces.clear();
-  const auto verdict = files.read(
-      kept, [&](ByteView piece) { pieces.emplace_back(piece); }, why);
-  return verdict == SnapshotFiles::Verdict::whole;
+  const auto flaw = files.read(kept, [&](ByteView piece) { pieces.emplace_back(piece); });
+  why = flaw ? flaw->error.message : why;
+  return !flaw;
 }
 
 /// As a restarted process finds them.
@@ -156,11 +156,10 @@ BOOST_AUTO_TEST_CASE(one_that_cannot_be_opened_now_is_not_called_damaged) {
   SnapshotFiles files{disk, "d", 9};
   take(files, 100, two);
   disk.set_descriptors(false);
-  std::string why;
-  const auto verdict = files.read(
-      files.kept()[0], [](ByteView) {}, why);
-  BOOST_TEST((verdict == SnapshotFiles::Verdict::not_read));
-  BOOST_TEST(why.contains("cannot open d/snapshot-"));
+  const auto flaw = files.read(files.kept()[0], [](ByteView) {}).value();
+  BOOST_TEST(!flaw.is_damage);
+  BOOST_TEST(storage::may_pass(flaw.error.code));
+  BOOST_TEST(flaw.error.message.contains("cannot open d/snapshot-"));
 }
 
 BOOST_AUTO_TEST_CASE(one_that_finds_no_descriptor_at_its_end_counts_for_nothing_and_goes_later) {
