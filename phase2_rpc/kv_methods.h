@@ -2,6 +2,7 @@
 // found. The call's Code only tells about the call.
 #pragma once
 
+#include <algorithm>
 #include <string>
 #include <vector>
 
@@ -96,18 +97,31 @@ struct ScanRequest {
   }
 };
 
-inline constexpr Method<Get, Reply> kv_get{
-    .id = 16, .name = "kv.get", .safety = Safety::idempotent};
-inline constexpr Method<Put, Reply> kv_put{.id = 17, .name = "kv.put", .safety = Safety::once};
-inline constexpr Method<Erase, Reply> kv_delete{
-    .id = 18, .name = "kv.delete", .safety = Safety::once};
-inline constexpr Method<CompareAndSet, Reply> kv_cas{
-    .id = 19, .name = "kv.cas", .safety = Safety::once};
-inline constexpr Method<Batch, Reply> kv_batch{
-    .id = 20, .name = "kv.batch", .safety = Safety::once};
-inline constexpr Method<ScanRequest, KeyPage> kv_scan{
-    .id = 21, .name = "kv.scan", .safety = Safety::idempotent};
+/// The method that verb_table declares for `verb`. `Ask` must fit the verb's arguments.
+template <typename Ask, typename Answer = Reply>
+constexpr Method<Ask, Answer> method_of(Verb verb) {
+  return {.id = spec_of(verb).method.id,
+          .name = spec_of(verb).method.name,
+          .safety = changes_something(verb) ? Safety::once : Safety::idempotent};
+}
+
+inline constexpr auto kv_get = method_of<Get>(Verb::get);
+inline constexpr auto kv_put = method_of<Put>(Verb::put);
+inline constexpr auto kv_delete = method_of<Erase>(Verb::erase);
+inline constexpr auto kv_cas = method_of<CompareAndSet>(Verb::compare_and_set);
+inline constexpr auto kv_batch = method_of<Batch>(Verb::batch);
+inline constexpr auto kv_scan = method_of<ScanRequest, KeyPage>(Verb::scan);
 inline constexpr Method<WatchRequest, WatchReply> kv_watch{
     .id = 22, .name = "kv.watch", .safety = Safety::idempotent};
+
+// The access log takes the verb from the method's name.
+static_assert(std::ranges::all_of(verb_table,
+                                  [](const VerbSpec& spec) {
+                                    const auto [id, name] = spec.method;
+                                    return !has_one_key(spec.verb) ||
+                                           (id >= kv_get.id && id != kv_watch.id &&
+                                            name.starts_with("kv.") && name.substr(3) == spec.name);
+                                  }),
+              "a verb's method needs a free ID from 16 on, and the name kv.NAME");
 
 }  // namespace kv::rpc

@@ -17,8 +17,9 @@
 namespace kv::client {
 namespace {
 
-/// Of longer values, the log has only the length.
+/// Of longer values, the log has only the length. A key is always shorter.
 constexpr std::size_t logged_value_bytes_max = 256;
+static_assert(wire::line_key_bytes_max <= logged_value_bytes_max);
 
 struct DemoStep {
   std::string_view group;
@@ -123,7 +124,7 @@ Result<> parse(std::string_view line, wire::LineRequest& request) {
     if (const auto translated = translate_script_line(line)) {
       return *translated ? parse_words(**translated, request) : translated->error();
     }
-    if (!begins_with_word(line, "put") && !begins_with_word(line, "putfor")) {  // no value is cut
+    if (!ends_with_value(line) && !begins_with_word(line, "putfor")) {  // no value is cut
       parsed = parse_words(before_comment(line), request);
     }
   }
@@ -186,7 +187,7 @@ Result<wire::LineRequest> request_in(std::string_view line) {
     if (is_unknown && line.find('\0') != line.npos) {
       return Error{"the line has zero bytes, as in UTF-16: save the file as UTF-8"};
     }
-    return Error{std::string{is_unknown ? unknown_verb : request.why}, request.reason};
+    return Error{is_unknown ? unknown_verb_text() : std::string{request.why}, request.reason};
   }
   return request;
 }
@@ -284,7 +285,7 @@ bool Console::run_line(std::string_view read) {
     return true;
   }
   if (asks_for_help(line)) {
-    print(help_text);
+    print(help_text());
     return true;
   }
   Result<wire::LineRequest> request = request_in(line);
@@ -410,17 +411,9 @@ void Console::log_stop(std::string_view reason) {
 void Console::log_request(const Command& command) {
   wire::LogFields fields;
   fields.add("event", "request").add("op", id_of(command)).add("verb", name_of(command.verb));
-  if (command.verb != Verb::ping) {
-    fields.add("key", command.key);
-  }
-  if (command.verb == Verb::compare_and_set) {
-    add_value(fields, "old", command.expected);
-  }
-  if (command.verb == Verb::put || command.verb == Verb::compare_and_set) {
-    add_value(fields, "value", command.value);
-  }
-  if (options_.method_of != nullptr) {
-    fields.add("method", options_.method_of(command.verb));
+  for_each_argument(command, std::bind_front(add_value, std::ref(fields)));
+  if (options_.logs_method) {
+    fields.add("method", spec_of(command.verb).method.name);
   }
   events_.event(Level::info, fields.text());
 }
@@ -432,7 +425,7 @@ void Console::log_result(const Command& command, const CallResult& result, Durat
       .add("op", id_of(command))
       .add("result", name_of(status_of(result)))
       .add("us", took.count());
-  if (answered && command.verb == Verb::get && result.reply.status == Status::ok) {
+  if (answered && answers_with_value(command.verb) && result.reply.status == Status::ok) {
     add_value(fields, "value", result.reply.value);
   }
   const std::string& why = answered ? result.reply.why : result.why;

@@ -48,9 +48,6 @@ bool asks_for_help(std::string_view line);
 /// verb. An Error says why a client refuses the line.
 Result<wire::LineRequest> request_in(std::string_view line);
 
-inline constexpr std::string_view unknown_verb =
-    "an unknown verb: PUT, GET, DELETE, CAS, PING or EXIT";
-
 class Console {
  public:
   struct Options {
@@ -58,8 +55,7 @@ class Console {
     std::string run;                             // the same characters, 1 to run_bytes_max
     Duration timeout = std::chrono::seconds{2};  // for each operation
     bool demo = true;                            // whether run() begins with the demo operations
-    /// RPC: the method that the stub calls for a verb. The log's request lines name it.
-    std::string_view (*method_of)(Verb) = nullptr;
+    bool logs_method = false;  // whether the log's request lines name the verb's RPC method
     /// The width to which the output is wrapped now; 0: it is not wrapped.
     std::size_t (*window_columns)() = [] { return std::size_t{0}; };
   };

@@ -14,7 +14,6 @@ namespace kv::client {
 namespace {
 
 constexpr std::string_view padding = " \t";
-constexpr std::array script_verbs{"put", "get", "delete", "del"};
 
 struct QuotePair {
   std::string_view opening;
@@ -177,19 +176,15 @@ Result<std::string> last_argument(std::string_view text, bool is_call) {
 }
 
 std::string word_for(Verb verb) {
-  return verb == Verb::put ? "PUT" : verb == Verb::get ? "GET" : "DELETE";
+  return std::string{spec_of(verb).line.word};
 }
 
-/// "PUT(key, value)" for a call, or else "PUT,key,value". `verb` is put, get or erase.
+/// "PUT(key, value)" for a call, or else "PUT,key,value". The verb must have a script's form.
 std::string script_example(Verb verb, bool is_call) {
-  if (verb == Verb::put) {
-    return is_call ? "PUT(key, value)" : "PUT,key,value";
+  if (takes_value(verb)) {
+    return word_for(verb) + (is_call ? "(key, value)" : ",key,value");
   }
   return word_for(verb) + (is_call ? "(key)" : ",key");
-}
-
-std::string plain_example(Verb verb) {
-  return word_for(verb) + (verb == Verb::put ? " key value" : " key");
 }
 
 Result<std::string> protocol_line(Verb verb, const std::string& key) {
@@ -202,12 +197,13 @@ Result<std::string> protocol_line(Verb verb, const std::string& key) {
   return word_for(verb) + " " + key;
 }
 
-Result<std::string> translate_put(std::string_view arguments, bool is_call) {
+Result<std::string> translate_key_and_value(Verb verb, std::string_view arguments, bool is_call) {
   const Field key = field_until(arguments, ",");
   if (!key.rest.starts_with(',')) {
-    return Error{"PUT takes a key, a comma and a value: " + script_example(Verb::put, is_call)};
+    return Error{word_for(verb) +
+                 " takes a key, a comma and a value: " + script_example(verb, is_call)};
   }
-  const Result<std::string> head = protocol_line(Verb::put, key.text);
+  const Result<std::string> head = protocol_line(verb, key.text);
   const Result<std::string> value = last_argument(skip_padding(key.rest.substr(1)), is_call);
   if (!head || !value) {
     return head ? value.error() : head.error();
@@ -215,7 +211,6 @@ Result<std::string> translate_put(std::string_view arguments, bool is_call) {
   return *head + " " + *value;
 }
 
-/// GET or DELETE.
 Result<std::string> translate_key_alone(Verb verb, std::string_view arguments, bool is_call) {
   const Field first = field_until(before_comment(arguments), ",");
   if (!is_line_end(first.rest) && (!is_call || first.rest.starts_with(','))) {
@@ -260,10 +255,10 @@ std::string mistake_in(std::string_view line, const Command& command, bool has_q
   if (has_quoted_key_with_blank(line)) {
     return std::string{blank_in_quoted_key};
   }
-  if (command.verb != Verb::put && command.verb != Verb::get && command.verb != Verb::erase) {
+  if (!has_script_form(command.verb)) {
     return {};
   }
-  const std::string example = ", as in " + plain_example(command.verb);
+  const std::string example = fmt::format(", as in {}", spec_of(command.verb).line.form());
   if (has_quoted_form ? key.find(',') != key.npos : key.size() > 1 && key.ends_with(',')) {
     return would_be("key", key, "drop the comma" + example);
   }
@@ -280,7 +275,7 @@ std::string quoted_form_advice(const Command& command) {
   for (const char byte : escaped(command.key)) {
     key += byte == '"' ? "\\\"" : std::string{byte};
   }
-  const std::string_view value = command.verb != Verb::put          ? ""
+  const std::string_view value = !takes_value(command.verb)         ? ""
                                  : begins_with_comma(command.value) ? R"(, ", value")"
                                                                     : ", value";
   return fmt::format(R"x(If you mean it, write {}("{}"{}))x", word_for(command.verb), key, value);
@@ -297,27 +292,29 @@ std::optional<Result<std::string>> translate_script_line(std::string_view line) 
   const auto is = [&verb](std::string_view word) {
     return verb.text.size() == word.size() && begins_with_word(verb.text, word);
   };
-  if (std::ranges::any_of(std::array{"cas", "putfor", "ping", "exit", "quit"}, is) &&
-      field_until(line, padding).text != verb.text) {
-    return Error{"only PUT, GET and DELETE take commas or parentheses: see HELP"};
-  }
-  if (std::ranges::none_of(script_verbs, is)) {
+  const std::optional<Verb> known =
+      verb.text.find_first_of(padding) == verb.text.npos ? verb_in(verb.text) : std::nullopt;
+  if (!known || !has_script_form(*known)) {
+    if ((known || std::ranges::any_of(std::array{"putfor", "exit", "quit"}, is)) &&
+        field_until(line, padding).text != verb.text) {
+      return Error{"only PUT, " + other_script_verbs() + " take commas or parentheses: see HELP"};
+    }
     return std::nullopt;
   }
   const std::string_view arguments = skip_padding(verb.rest.substr(1));
   if (has_open_quote(arguments)) {
     return Error{"the key's closing quote is missing"};
   }
-  return is("put") ? translate_put(arguments, is_call)
-                   : translate_key_alone(is("get") ? Verb::get : Verb::erase, arguments, is_call);
+  return takes_value(*known) ? translate_key_and_value(*known, arguments, is_call)
+                             : translate_key_alone(*known, arguments, is_call);
 }
 
 std::string without_row_syntax(std::string_view read) {
   const std::string row = with_commas_between_quoted_cells(read);
   const std::string_view line = row;
-  constexpr std::size_t key_begin = std::string_view{"PUT\t"}.size();
-  if (const std::size_t key_end = line.find('\t', key_begin);
-      begins_with_word(line, "put") && line.find('\t') == key_begin - 1 && key_end != line.npos) {
+  const std::size_t verb_end = line.find_first_of(padding);
+  if (const std::size_t key_end = line.find('\t', verb_end + 1);
+      ends_with_value(line) && key_end != line.npos && line.find('\t') == verb_end) {
     return std::string{line.substr(0, std::max(key_end, line.find_last_not_of('\t')) + 1)};
   }
   const std::optional<Field> quoted = quoted_field(line);
@@ -332,8 +329,7 @@ std::string without_row_syntax(std::string_view read) {
 }
 
 Result<> check_plain_line(std::string_view line, const Command& command) {
-  const auto begins_line = [line](std::string_view word) { return begins_with_word(line, word); };
-  const bool has_quoted_form = std::ranges::any_of(script_verbs, begins_line);
+  const bool has_quoted_form = has_script_form(verb_in(line).value_or(Verb::ping));
   const std::string mistake = mistake_in(line, command, has_quoted_form);
   if (mistake.empty()) {
     return {};

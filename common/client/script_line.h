@@ -1,6 +1,6 @@
 // The forms in which the course's scripts write an operation: `PUT,key,value` and
-// `PUT(key, value)`, the same for GET and DELETE, and `# comments`. Only the clients know them.
-// docs/operations/clients.md has the rules.
+// `PUT(key, value)`, the same for each verb with a key and at most one value, and `# comments`.
+// Only the clients know them. docs/operations/clients.md has the rules.
 #pragma once
 
 #include <optional>
@@ -23,8 +23,8 @@ std::optional<Result<std::string>> translate_script_line(std::string_view line);
 std::string without_row_syntax(std::string_view read);
 
 /// Refuses a valid line of the protocol whose quotes, commas or parentheses were probably meant as
-/// syntax, as in `PUT "k" v`, `PUT k, v` and `PUT (k, v)`. `command` is the parsed line. For PUT,
-/// GET and DELETE, the Error shows the quoted form of the same command.
+/// syntax, as in `PUT "k" v`, `PUT k, v` and `PUT (k, v)`. `command` is the parsed line. If its
+/// verb has a script's form, the Error shows the quoted form of the same command.
 Result<> check_plain_line(std::string_view line, const Command& command);
 
 inline constexpr std::string_view blank_in_quoted_key =

@@ -4,7 +4,9 @@
 
 #include <algorithm>
 #include <utility>
+#include <vector>
 
+#include "common/core/joined.h"
 #include "common/core/utf8.h"
 
 namespace kv::client {
@@ -38,51 +40,28 @@ std::size_t end_before_key(std::string_view line) {
   return begins_with_word(line, "putfor") ? word_end(line, word_end(line) + 1) : word_end(line);
 }
 
+/// The verbs that have a line. PUT comes first, because a new user needs it first.
+std::vector<VerbSpec> typed_verbs() {
+  std::vector<VerbSpec> specs{verb_table.begin(), verb_table.end()};
+  std::erase_if(specs, [](const VerbSpec& spec) { return spec.line.word.empty(); });
+  std::ranges::stable_partition(specs, [](const VerbSpec& spec) { return spec.verb == Verb::put; });
+  return specs;
+}
+
 }  // namespace
 
 std::string request_text(const Command& command) {
-  std::string text;
-  switch (command.verb) {
-    case Verb::get:
-      append_word(text = "GET", command.key);
-      break;
-    case Verb::put:
-      append_word(text = "PUT", command.key);
-      append_word(text, command.value);
-      break;
-    case Verb::erase:
-      append_word(text = "DELETE", command.key);
-      break;
-    case Verb::compare_and_set:
-      append_word(text = "CAS", command.key);
-      append_word(text, command.expected);
-      append_word(text, command.value);
-      break;
-    case Verb::ping:
-      text = "PING";
-      break;
-    case Verb::scan:
-    case Verb::expire:
-    case Verb::view:
-    case Verb::update:
-    case Verb::backup:
-    case Verb::read_group:
-    case Verb::write_group:
-    case Verb::batch:
-      text = "BATCH of " + std::to_string(command.writes.size());
-      break;
-  }
-  return text;
+  std::string text{spec_of(command.verb).line.word};
+  for_each_argument(
+      command, [&text](std::string_view, std::string_view bytes) { append_word(text, bytes); });
+  return text.empty() ? "BATCH of " + std::to_string(command.writes.size()) : text;
 }
 
 std::string answer_text(Verb verb, const Reply& reply) {
   std::string text;
   switch (reply.status) {
     case Status::ok:
-      if (verb != Verb::get) {
-        return "OK";
-      }
-      return "VALUE " + escaped(reply.value);
+      return answers_with_value(verb) ? "VALUE " + escaped(reply.value) : "OK";
     case Status::not_found:
       return "NOT_FOUND";
     case Status::conflict:
@@ -116,7 +95,7 @@ std::string_view without_stray_blanks(std::string_view line) {
   }
   const std::size_t begin = std::min(line.find_first_not_of(blanks), line.size());
   line.remove_prefix(begin);
-  if (begins_with_word(line, "put")) {
+  if (ends_with_value(line)) {
     return line;
   }
   return line.substr(0, line.find_last_not_of(blanks) + 1);  // npos + 1 is 0: only blanks
@@ -144,7 +123,7 @@ std::optional<std::string> with_blanks_for_tabs(std::string_view line) {
   if (rest.starts_with(' ') && line[before_key] == '\t' && rest.contains('\t')) {
     return std::nullopt;
   }
-  if (begins_with_word(line, "put") || begins_with_word(line, "putfor")) {
+  if (ends_with_value(line) || begins_with_word(line, "putfor")) {
     words = line.substr(0, key_end + 1);
   }
   std::ranges::replace(words, '\t', ' ');
@@ -161,6 +140,48 @@ bool has_quoted_key_with_blank(std::string_view line) {
     }
   }
   return false;
+}
+
+std::optional<Verb> verb_in(std::string_view line) {
+  for (const VerbSpec& spec : verb_table) {
+    if (!spec.line.word.empty() && begins_with_word(line, spec.name)) {
+      return spec.verb;
+    }
+  }
+  return begins_with_word(line, "del") ? std::optional{Verb::erase} : std::nullopt;
+}
+
+bool ends_with_value(std::string_view line) {
+  return spec_of(verb_in(line).value_or(Verb::ping)).arguments == VerbSpec::Arguments::key_value;
+}
+
+std::string other_script_verbs() {
+  std::vector<std::string_view> words;
+  for (const VerbSpec& spec : verb_table) {
+    if (has_script_form(spec.verb) && spec.verb != Verb::put) {
+      words.push_back(spec.line.word);
+    }
+  }
+  std::string text = joined(words, ", ");
+  return text.replace(text.rfind(','), 1, " and");
+}
+
+std::string unknown_verb_text() {
+  const auto word_of = [](const VerbSpec& spec) { return spec.line.word; };
+  return "an unknown verb: " + joined(transformed(typed_verbs(), word_of), ", ") + " or EXIT";
+}
+
+std::string help_text() {
+  std::string text;
+  for (const VerbSpec& spec : typed_verbs()) {
+    text += fmt::format("  {:<18} {}\n", spec.line.form(), spec.line.help);
+  }
+  return text +
+         "  HELP               shows this list\n"
+         "  EXIT               ends the client; also QUIT or Ctrl-D\n"
+         "  Commands may be in any letter case. A line that begins with # is a comment.\n"
+         "  PUT,key,value and PUT(key, value) work too, also for " +
+         other_script_verbs() + ".\n";
 }
 
 }  // namespace kv::client

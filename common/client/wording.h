@@ -43,16 +43,24 @@ std::optional<std::string> with_blanks_for_tabs(std::string_view line);
 /// Whether the line's key is in quotes and has a blank, as in `PUT "my key" v`.
 bool has_quoted_key_with_blank(std::string_view line);
 
+/// The verb that the line begins with, in any letter case. DEL is Verb::erase.
+std::optional<Verb> verb_in(std::string_view line);
+
+/// Whether the line's verb takes the rest of the line as its value, as PUT does.
+bool ends_with_value(std::string_view line);
+
+/// Whether the verb can also be written with commas or parentheses: see script_line.h.
+constexpr bool has_script_form(Verb verb) {
+  return spec_of(verb).arguments <= VerbSpec::Arguments::key_value;
+}
+
+/// "GET and DELETE": the verbs that have such a form, apart from PUT.
+std::string other_script_verbs();
+
+/// The error for an unknown first word. It lists the valid ones.
+std::string unknown_verb_text();
+
 /// What HELP prints.
-inline constexpr std::string_view help_text =
-    "  PUT key value      stores the value; it may have blanks\n"
-    "  GET key            shows the value\n"
-    "  DELETE key         removes the key; also DEL\n"
-    "  CAS key old new    stores new if the key holds old\n"
-    "  PING               asks whether the server answers\n"
-    "  HELP               shows this list\n"
-    "  EXIT               ends the client; also QUIT or Ctrl-D\n"
-    "  Commands may be in any letter case. A line that begins with # is a comment.\n"
-    "  PUT,key,value and PUT(key, value) work too, also for GET and DELETE.\n";
+std::string help_text();
 
 }  // namespace kv::client

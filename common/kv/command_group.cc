@@ -1,5 +1,6 @@
 #include "common/kv/command_group.h"
 
+#include <algorithm>
 #include <cstring>
 
 #include "common/core/varint.h"
@@ -19,8 +20,10 @@ constexpr unsigned group_has_revision = 0x40;
 /// This is enough for most groups, and small enough for the allocator's cache.
 constexpr std::size_t group_bytes_reserved = 1000;
 
+/// A verb whose number is too large for the first byte travels alone. `verb` may be any number.
 constexpr bool is_grouped_verb(Verb verb) {
-  return verb <= Verb::compare_and_set || verb == Verb::view || verb == Verb::update;
+  return verb <= std::min(last_of(verb), Verb{group_kind_bits}) &&
+         (has_one_key(verb) || verb == Verb::view || verb == Verb::update);
 }
 
 // These leave `to` unchanged if the field is invalid.
@@ -65,7 +68,7 @@ bool may_be_grouped(const Command& command) {
     return false;
   }
   // A reply can't carry a view of the store, and a session does not keep a program's answer.
-  if (command.verb >= Verb::view && (asks_for_view(command) || !command.origin.client.empty())) {
+  if (!has_one_key(command.verb) && (asks_for_view(command) || !command.origin.client.empty())) {
     return false;
   }
   return command.key.size() + command.value.size() + command.expected.size() <=

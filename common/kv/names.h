@@ -18,4 +18,9 @@ std::optional<Enum> named(std::string_view name) {
   return std::nullopt;
 }
 
+/// Whether a log's `verb` names a read of one key, such as get.
+inline bool names_read_of_key(std::string_view verb) {
+  return reads_one_key(named<Verb>(verb).value_or(Verb::ping));
+}
+
 }  // namespace kv

@@ -12,6 +12,7 @@
 
 #include "common/core/text/capitals.h"
 #include "common/core/utf8.h"
+#include "common/kv/names.h"
 #include "common/os/clock.h"
 #include "common/os/process/standard_output.h"
 
@@ -52,7 +53,7 @@ std::string request_words(std::string_view line) {
   }
   if (event == "event=answer") {
     FieldsByName fields = fields_by_name(line);
-    const bool has_value = fields["verb"] == "get" && fields["result"] == "ok";
+    const bool has_value = names_read_of_key(fields["verb"]) && fields["result"] == "ok";
     return fmt::format("answer    to {} over {}: {}", fields["to"],
                        in_capitals(fields["transport"]),
                        has_value ? fmt::format("VALUE, {} bytes", fields["bytes"])

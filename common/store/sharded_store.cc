@@ -446,7 +446,7 @@ void ShardedStore::apply_in(std::size_t number, const Work& work, bool may_write
 void ShardedStore::apply(const Command& command, Reply& reply) {
   follow_demand();
   const auto work = [&](Store& store) { store.apply(command, reply); };
-  if ((command.verb < Verb::batch || command.verb == Verb::ping) && !is_marked(command.key))
+  if ((has_one_key(command.verb) || command.verb == Verb::ping) && !is_marked(command.key))
       [[likely]] {
     return apply_in(number_of(command.key), work);
   }

@@ -61,6 +61,11 @@ const char* refusal_of_batch(const Command& command) {
 }  // namespace
 
 const char* refusal_of(const Command& command) {
+  if (has_one_key(command.verb)) [[likely]] {
+    const bool is_good =
+        fits(command.key, {}) && (fits(command.value) || !takes_value(command.verb));
+    return is_good ? nullptr : why_refused;
+  }
   switch (command.verb) {
     case Verb::ping:
       return nullptr;
@@ -73,21 +78,11 @@ const char* refusal_of(const Command& command) {
     case Verb::read_group:
     case Verb::write_group:
       return "only a replica's host groups commands";
-    case Verb::expire:
-    case Verb::view:
-    case Verb::update:
+    default:
       return bytes_of(command) <= command_bytes_max
                  ? nullptr
                  : "the command is too long: it may have at most 5 MiB";
-    case Verb::get:
-    case Verb::erase:
-      return fits(command.key, {}) ? nullptr : why_refused;
-    case Verb::put:
-    case Verb::compare_and_set:
-      return fits(command.key, command.value) ? nullptr : why_refused;
   }
-  check(false);
-  return nullptr;
 }
 
 Store::Store(std::uint64_t hash_seed) : table_{hash_seed} {}

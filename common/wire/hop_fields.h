@@ -16,7 +16,7 @@ namespace kv::wire {
 /// False for the reads that a replica makes itself, to check its health and to find expired keys.
 inline bool is_clients_read(const Command& command) {
   return !command.origin.client.empty() ||
-         (command.verb == Verb::get && command.key != health_probe_key);
+         (reads_one_key(command.verb) && command.key != health_probe_key);
 }
 
 /// Names a command by its ID as `op`. A command without an ID has only its `key`.

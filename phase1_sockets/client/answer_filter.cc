@@ -12,12 +12,12 @@ constexpr std::size_t server_error_bytes_max = 200;
 /// Returns true if a server can give this answer to `verb`.
 bool answers(Verb verb, const wire::LineAnswer& answer) {
   const Status status = answer.reply.status;
-  if (answer.has_value != (verb == Verb::get && status == Status::ok)) {
+  if (answer.has_value != (answers_with_value(verb) && status == Status::ok)) {
     return false;
   }
-  const bool compares = verb == Verb::compare_and_set;
-  return (status != Status::conflict || compares) &&
-         (status != Status::not_found || compares || verb == Verb::get || verb == Verb::erase);
+  const VerbSpec::Answer form = spec_of(verb).answer;
+  return (status != Status::conflict || form == VerbSpec::Answer::ok_if_equal) &&
+         (status != Status::not_found || form != VerbSpec::Answer::ok);
 }
 
 }  // namespace

@@ -13,13 +13,10 @@ namespace kv::sockets {
 using host::Counter;
 
 struct alignas(64) LoopCounters {  // no two loops share a cache line
-  /// Clients can't request the verbs after scan.
-  static constexpr std::size_t verb_count = static_cast<std::size_t>(Verb::scan) + 1;
-
-  Counter connections;  // at present
+  Counter connections;             // at present
   Counter connections_total;
   Counter connections_refused;
-  std::array<Counter, verb_count> requests;
+  std::array<Counter, verb_table.size()> requests;
   Counter commands;  // of Redis's clients
   Counter malformed;
   Counter bytes_in;

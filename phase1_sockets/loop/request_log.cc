@@ -106,7 +106,7 @@ Instant RequestLog::read_clock() {
   if (command.verb != Verb::ping) {
     line.text(" key=").value(command.key);
   }
-  if (changes_something(command.verb) && command.verb != Verb::erase) {
+  if (takes_value(command.verb) || command.verb == Verb::batch) {
     line.text(" bytes=").number(command.value.size());
   }
   if (command.lives_ms != 0) [[unlikely]] {
@@ -128,7 +128,7 @@ Instant RequestLog::read_clock() {
   line.text(" transport=").text(client.transport);
   line.text(" verb=").text(name_of(command.verb));
   line.text(" result=").text(name_of(reply.status));
-  if (command.verb == Verb::get && reply.status == Status::ok) {
+  if (answers_with_value(command.verb) && reply.status == Status::ok) {
     line.text(" bytes=").number(reply.value.size());
   }
   line.text(" us=").number(static_cast<std::uint64_t>(took.count()));

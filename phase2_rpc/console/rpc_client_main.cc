@@ -10,7 +10,6 @@
 #include "common/client/program/client_access.h"
 #include "common/client/program/client_arguments.h"
 #include "common/client/program/client_program.h"
-#include "common/core/check.h"
 #include "common/os/disk/secret_file.h"
 #include "common/os/process/server_process.h"
 #include "common/os/process/standard_output.h"
@@ -19,7 +18,6 @@
 #include "common/os/sockets/tls.h"
 #include "phase2_rpc/client/rpc_client.h"
 #include "phase2_rpc/console/rpc_transport.h"
-#include "phase2_rpc/kv_methods.h"
 #include "phase2_rpc/standard_methods.h"
 
 namespace kv::rpc {
@@ -196,23 +194,6 @@ sockets::TransportResult connect(const Settings& settings, client::EventSink& ev
                                    /*waits_for_start=*/true, events, limit.stop);
 }
 
-/// For the verbs of the prompt.
-std::string_view method_of(Verb verb) {
-  switch (verb) {
-    case Verb::get:
-      return kv_get.name;
-    case Verb::put:
-      return kv_put.name;
-    case Verb::erase:
-      return kv_delete.name;
-    case Verb::compare_and_set:
-      return kv_cas.name;
-    default:
-      check(verb == Verb::ping);
-      return server_health.name;
-  }
-}
-
 int run(int argc, char** argv) {
   Settings settings;
   const bool list = std::any_of(argv, argv + argc,
@@ -235,7 +216,7 @@ int run(int argc, char** argv) {
            [&](client::EventSink& events, const sockets::SetupLimit& limit) {
              return connect(settings, events, limit);
            },
-       .method_of = method_of},
+       .logs_method = true},
       argc, argv);
 }
 

@@ -54,33 +54,23 @@ Request request_of(const Command& command) {
   Metadata metadata;
   metadata.origin = command.origin;
   wire::append_origin(metadata.op, command.origin);
-  switch (command.verb) {
-    case Verb::get:
-      return RpcClient::request_of(kv_get, Get{command.key, command.wants_revision}, metadata);
-    case Verb::put:
-      return RpcClient::request_of(
-          kv_put, Put{command.key, command.value, command.lives_ms, command.wants_revision},
-          metadata);
-    case Verb::erase:
-      return RpcClient::request_of(kv_delete, Erase{command.key, command.wants_revision}, metadata);
-    case Verb::compare_and_set:
-      return RpcClient::request_of(
-          kv_cas,
-          CompareAndSet{command.key, command.expected, command.value, command.wants_revision},
-          metadata);
-    case Verb::batch:
-      return RpcClient::request_of(
-          kv_batch, Batch{command.guards, command.writes, command.wants_revision}, metadata);
-    case Verb::ping:
-      return RpcClient::request_of(server_health, Nothing{}, metadata);
-    case Verb::scan:
-    case Verb::expire:
-    case Verb::view:
-    case Verb::update:
-    case Verb::backup:
-    case Verb::read_group:
-    case Verb::write_group:
-      break;  // nothing that a client asks for
+  const auto call = [&]<typename Ask>(const Ask& ask) {
+    return RpcClient::request_of(method_of<Ask>(command.verb), ask, metadata);
+  };
+  switch (spec_of(command.verb).arguments) {
+    case VerbSpec::Arguments::key:
+      return call(Get{command.key, command.wants_revision});
+    case VerbSpec::Arguments::key_value:
+      return call(Put{command.key, command.value, command.lives_ms, command.wants_revision});
+    case VerbSpec::Arguments::key_old_new:
+      return call(
+          CompareAndSet{command.key, command.expected, command.value, command.wants_revision});
+    case VerbSpec::Arguments::guards_and_writes:
+      return call(Batch{command.guards, command.writes, command.wants_revision});
+    case VerbSpec::Arguments::none:
+      return call(Nothing{});
+    case VerbSpec::Arguments::encoded:
+      break;  // nothing that a console asks for
   }
   check(false);
   return {};

@@ -106,8 +106,7 @@ bool keys_are_valid(const Command& command) {
 }
 
 template <typename Ask>
-void serve_one(Dispatcher& dispatcher, const Method<Ask, Reply>& method, Verb verb,
-               Service& service, Where where, AccessLog* steps) {
+void serve_one(Dispatcher& dispatcher, Verb verb, Service& service, Where where, AccessLog* steps) {
   const auto handler = [&service, verb, where, steps](const CallContext& context, ByteView bytes,
                                                       Dispatcher::Asked& asked) {
     const host::OperationScope scope;
@@ -127,8 +126,7 @@ void serve_one(Dispatcher& dispatcher, const Method<Ask, Reply>& method, Verb ve
       return;
     }
     command.verb = verb;
-    command.lives_ms =
-        verb == Verb::put || verb == Verb::batch ? std::min(command.lives_ms, lives_ms_max) : 0;
+    command.lives_ms = std::min(command.lives_ms, lives_ms_max);  // 0 unless `Ask` has the field
     if (!keys_are_valid(command)) {
       answer(at_once, {.status = Status::bad_request, .value = {}, .why = key_rule});
       return;
@@ -144,14 +142,15 @@ void serve_one(Dispatcher& dispatcher, const Method<Ask, Reply>& method, Verb ve
       return;
     }
     // The callback holds a single pointer, because a std::function would allocate for a Respond.
-    void* const call = (verb == Verb::get ? asked.later_or_again() : asked.later()).release();
+    void* const call = (reads_one_key(verb) ? asked.later_or_again() : asked.later()).release();
     service.submit(command, [call, verb](const Reply& reply) {
       const Dispatcher::Respond respond = Dispatcher::Respond::adopt(call);
-      if (verb != Verb::get || !respond.defer_if_full(reply.value.size())) {
+      if (!reads_one_key(verb) || !respond.defer_if_full(reply.value.size())) {
         answer(respond, reply);
       }
     });
   };
+  const auto method = method_of<Ask>(verb);
   dispatcher.add(method.id, method.name, method.safety,
                  {.where = where, .once_by = OnceBy::handler}, Dispatcher::DirectHandler{handler});
 }
@@ -181,11 +180,16 @@ void serve_scan(Dispatcher& dispatcher, Service& service, Where where, AccessLog
 }  // namespace
 
 void serve_service(Dispatcher& dispatcher, Service& service, Where where, AccessLog* steps) {
-  serve_one(dispatcher, kv_get, Verb::get, service, where, steps);
-  serve_one(dispatcher, kv_put, Verb::put, service, where, steps);
-  serve_one(dispatcher, kv_delete, Verb::erase, service, where, steps);
-  serve_one(dispatcher, kv_cas, Verb::compare_and_set, service, where, steps);
-  serve_one(dispatcher, kv_batch, Verb::batch, service, where, steps);
+  for (const VerbSpec& spec : verb_table) {
+    if (spec.arguments == VerbSpec::Arguments::key) {
+      serve_one<Get>(dispatcher, spec.verb, service, where, steps);
+    } else if (spec.arguments == VerbSpec::Arguments::key_value) {
+      serve_one<Put>(dispatcher, spec.verb, service, where, steps);
+    } else if (spec.arguments == VerbSpec::Arguments::key_old_new) {
+      serve_one<CompareAndSet>(dispatcher, spec.verb, service, where, steps);
+    }
+  }
+  serve_one<Batch>(dispatcher, Verb::batch, service, where, steps);
   serve_scan(dispatcher, service, where, steps);
 }
 

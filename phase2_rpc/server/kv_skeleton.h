@@ -9,7 +9,7 @@ namespace kv::rpc {
 
 class AccessLog;
 
-/// Adds kv.get, kv.put, kv.delete, kv.cas, kv.batch and kv.scan. The service gets each call's
+/// Adds the kv.* methods of verb_table, such as kv.get and kv.put. The service gets each call's
 /// origin, and makes sure that the call is executed once. A key has 1 to key_bytes_max bytes.
 /// `where` is the thread for submit(); the service answers on any thread. The service must outlive
 /// the dispatcher, and answer every command before the dispatcher ends. `steps` is null, or a log

@@ -41,7 +41,7 @@ void Participant::read(Instant now, RequestId id, const Command& command, Effect
       awaits_message = awaits_message || is_promised;
     }
   }
-  if (!awaits_message && command.verb == Verb::get &&
+  if (!awaits_message && reads_one_key(command.verb) &&
       locks_.prepared(item_key(0, command.key, key_buffer_))) {
     is_accepted = reads_.add_get(now, id, command);
   } else if (awaits_message || (command.verb == Verb::scan && prepared_ > 0)) {

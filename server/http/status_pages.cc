@@ -68,11 +68,13 @@ std::vector<Metric> sum_up(const std::vector<const LoopCounters*>& contexts) {
       &LoopCounters::connections_total);
   add(Metric::Kind::counter, "connections_refused_total",
       "TCP connections refused: the limit, or no descriptor", &LoopCounters::connections_refused);
-  for (std::size_t i = 0; i < LoopCounters::verb_count; ++i) {
-    add(
-        Metric::Kind::counter, "requests_total", "Requests submitted",
-        [i](const LoopCounters& of) -> const Counter& { return of.requests[i]; },
-        fmt::format("verb=\"{}\"", name_of(static_cast<Verb>(i))));
+  for (std::size_t i = 0; i < verb_table.size(); ++i) {
+    if (verb_table[i].method.id != 0) {  // clients can ask for it
+      add(
+          Metric::Kind::counter, "requests_total", "Requests submitted",
+          [i](const LoopCounters& of) -> const Counter& { return of.requests[i]; },
+          fmt::format("verb=\"{}\"", verb_table[i].name));
+    }
   }
   add(Metric::Kind::counter, "commands_total", "Commands of Redis's and memcached's clients",
       &LoopCounters::commands);

@@ -168,6 +168,32 @@ BOOST_AUTO_TEST_CASE(malformed_bytes_never_reach_the_service) {
   BOOST_TEST(world.service.submitted.empty());
 }
 
+BOOST_AUTO_TEST_CASE(every_verb_of_one_key_reaches_the_service_by_the_method_of_its_row) {
+  for (const VerbSpec& spec : verb_table) {
+    if (!has_one_key(spec.verb)) {
+      continue;
+    }
+    BOOST_TEST_INFO_SCOPE(spec.name);
+    World world;
+    const bool compares = spec.arguments == VerbSpec::Arguments::key_old_new;
+    const Command command{.verb = spec.verb,
+                          .key = "k",
+                          .value = takes_value(spec.verb) ? "new" : "",
+                          .expected = compares ? "old" : "",
+                          .wants_revision = true};
+    const Request request = request_of(command);
+    BOOST_TEST(request.method == spec.method.id);
+    BOOST_TEST((request.safety == Safety::once) == changes_something(spec.verb));
+    BOOST_TEST((outcome_of(spec.verb, world.ask(request)).reply.status < Status::bad_request));
+    BOOST_TEST((world.service.submitted == std::vector{command}));
+  }
+}
+
+BOOST_AUTO_TEST_CASE(the_row_of_ping_names_the_method_for_health) {
+  BOOST_TEST(spec_of(Verb::ping).method.id == server_health.id);
+  BOOST_TEST(spec_of(Verb::ping).method.name == server_health.name);
+}
+
 BOOST_AUTO_TEST_CASE(health_is_what_the_service_says) {
   World world;
   const Request ping = request_of(Command{.verb = Verb::ping});

@@ -172,7 +172,7 @@ int run_client(const ClientProgram& program, int argc, char** argv) {
   flags.log = program.log;
   flags.console.name = program.name_prefix + "-" + std::to_string(getpid());
   flags.console.run = draw_run();
-  flags.console.method_of = program.method_of;
+  flags.console.logs_method = program.logs_method;
   flags.console.window_columns = [] { return host::window_columns(STDOUT_FILENO); };
   host::Flags parser{program.name, program.purpose};
   program.add_arguments(parser);

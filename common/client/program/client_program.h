@@ -41,7 +41,7 @@ struct ClientProgram {
   std::function<TransportResult(client::EventSink&, const SetupLimit&)> open_transport = {};
 
   /// See Console::Options.
-  std::string_view (*method_of)(Verb) = nullptr;
+  bool logs_method = false;
 };
 
 /// Runs the program and returns its exit status: 0 if Console::run() is true, 1 if it is false or

@@ -135,7 +135,7 @@ void OpenRequests::mark_delivered(const WaitingRequest& request, Instant now) {
 }
 
 void OpenRequests::keep_for_resubmission(RequestId id, Command&& command) {
-  const bool reads = command.verb == Verb::get || command.verb == Verb::view;
+  const bool reads = reads_one_key(command.verb) || command.verb == Verb::view;
   if (command.stamp.now_ms == Stamp::time_unknown || command.verb == Verb::read_group ||
       (reads && command.stamp.now_ms != 0)) {
     if (const auto found = open_.find(id); found != open_.end()) {

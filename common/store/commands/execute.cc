@@ -4,6 +4,7 @@
 #include <numeric>
 
 #include "common/core/varint.h"
+#include "common/kv/names.h"
 #include "common/kv/program.h"
 #include "common/store/commands/replay.h"
 #include "common/store/commands/request.h"
@@ -57,7 +58,7 @@ Reply refusal_for(const Budget& budget) {
       is_full ? Status::unavailable : Status::bad_request, {}, budget.refusal(), budget.reason()};
 }
 
-// --- get, put, erase, compare_and_set, batch, expire ---------------------------------------------
+// --- the effects of the verbs --------------------------------------------------------------------
 
 /// Without a stamp, values come in their stored form.
 Item item_for(const Workspace& items, ByteView value) {
@@ -132,8 +133,18 @@ Status run_batch(Workspace& items, const Command& batch) {
   return Status::ok;
 }
 
-Reply run_verb(Workspace& items, const Command& command) {
-  switch (command.verb) {
+/// The read that an expire with a key ends with.
+Verb read_after(const Command& expire) {
+  return names_read_of_key(expire.expected) ? *named<Verb>(expire.expected) : Verb::get;
+}
+
+// The switch has no default, so that a verb without an effect does not compile.
+#pragma GCC diagnostic push
+#pragma GCC diagnostic error "-Wswitch"
+Reply run_verb(Verb verb, Workspace& items, const Command& command) {
+  switch (verb) {
+    case Verb::get:
+      return read_value(items, command.key);
     case Verb::put:
     case Verb::compare_and_set:
       return {.status = put_value(items, command)};
@@ -141,21 +152,29 @@ Reply run_verb(Workspace& items, const Command& command) {
       return {.status = erase_value(items, command.key)};
     case Verb::batch:
       return {.status = run_batch(items, command)};
-    default:
+    case Verb::expire:
       for (const Write& write : command.writes) {
-        if (command.verb == Verb::expire) {
-          items.find(write.key);
-        }
+        items.find(write.key);
       }
-      return command.key.empty() ? Reply{} : read_value(items, command.key);
+      return command.key.empty() ? Reply{} : run_verb(read_after(command), items, command);
+    case Verb::ping:
+    case Verb::scan:
+    case Verb::view:
+    case Verb::update:
+    case Verb::backup:
+    case Verb::read_group:
+    case Verb::write_group:
+      break;  // Executor::execute(), the store or the state machine executes these
   }
+  return {};
 }
+#pragma GCC diagnostic pop
 
 Reply run_plain(Workspace& items, const Command& command, const Executor::Shortcuts* shortcuts) {
   Budget budget{items.basis().feature_level};
   items.begin(budget);
   items.notify_as(Notice::none);  // the writes tell enough
-  Reply reply = run_verb(items, command);
+  Reply reply = run_verb(command.verb, items, command);
   if (command.wants_revision && command.verb != Verb::batch && reply.status < Status::bad_request) {
     reply.revision = items.find(item_key(0, command.key)).revision;
   } else if (command.wants_revision && reply.status == Status::ok) {

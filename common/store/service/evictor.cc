@@ -165,7 +165,7 @@ void Evictor::evict_for(std::uint64_t bytes) {
 }
 
 void Evictor::touch(const Command& command) {
-  if (command.verb < Verb::batch) {
+  if (has_one_key(command.verb)) {
     return ages_.touch(command.key);
   }
   if (command.verb != Verb::expire) {

@@ -167,7 +167,7 @@ void refuse(LineRequest& request, std::string_view why) {
   request.command.value.clear();
 }
 
-/// GET or DELETE: `rest` is the key.
+/// `rest` is the key.
 void read_key_alone(ByteView rest, Verb verb, std::string_view usage, LineRequest& request) {
   const std::size_t length = key_length(rest);
   if (rest.empty() || (length != rest.size() && rest[length] == ' ')) {
@@ -180,10 +180,10 @@ void read_key_alone(ByteView rest, Verb verb, std::string_view usage, LineReques
   request.command.key.assign(rest);
 }
 
-void read_put(ByteView rest, LineRequest& request) {
+void read_key_and_value(ByteView rest, Verb verb, LineRequest& request) {
   const std::size_t length = key_length(rest);
   if (length == rest.size()) {
-    return refuse(request, "PUT takes a key and a value: PUT key value");
+    return refuse(request, spec_of(verb).line.usage);
   }
   if (rest[length] != ' ' || length == 0 || length > line_key_bytes_max) {
     return refuse(request, bad_key);
@@ -192,7 +192,7 @@ void read_put(ByteView rest, LineRequest& request) {
   if (!is_value(value)) {
     return refuse(request, bad_value);
   }
-  request.command.verb = Verb::put;
+  request.command.verb = verb;
   request.command.key.assign(rest.substr(0, length));
   request.command.value.assign(value);
 }
@@ -205,15 +205,15 @@ void read_put_for(ByteView rest, LineRequest& request) {
     return refuse(request, "PUTFOR takes milliseconds, a key and a value: PUTFOR 60000 key value");
   }
   request.command.lives_ms = *lives_ms;
-  read_put(rest, request);
+  read_key_and_value(rest, Verb::put, request);
 }
 
-void read_compare_and_set(ByteView rest, LineRequest& request) {
+void read_key_and_two_values(ByteView rest, Verb verb, LineRequest& request) {
   const ByteView key = take_word(rest);
   const ByteView old_value = take_word(rest);
   const ByteView new_value = rest;
   if (key.empty() || old_value.empty() || new_value.empty() || holds(new_value, ' ')) {
-    return refuse(request, "CAS takes exactly three words: CAS key old new");
+    return refuse(request, spec_of(verb).line.usage);
   }
   if (!is_key(key)) {
     return refuse(request, bad_key);
@@ -221,7 +221,7 @@ void read_compare_and_set(ByteView rest, LineRequest& request) {
   if (!is_value(old_value) || !is_value(new_value)) {
     return refuse(request, bad_value);
   }
-  request.command.verb = Verb::compare_and_set;
+  request.command.verb = verb;
   request.command.key.assign(key);
   request.command.expected.assign(old_value);
   request.command.value.assign(new_value);
@@ -244,7 +244,7 @@ void take_as(LineRequest::Kind kind, LineRequest& request) {
 
 /// IF: a key and its required value, in the form of PUT.
 void read_guard(ByteView rest, LineRequest& request) {
-  read_put(rest, request);
+  read_key_and_value(rest, Verb::put, request);
   if (request.kind == LineRequest::Kind::malformed && request.why != bad_key &&
       request.why != bad_value) {
     request.why = "IF takes a key and a value: IF key value";
@@ -271,7 +271,7 @@ void read_with_revision(ByteView rest, LineRequest& request) {
   using Kind = LineRequest::Kind;
   if (!std::exchange(request.command.wants_revision, true)) {
     read_verb(rest, request);
-    const bool has_key = request.kind == Kind::command && request.command.verb != Verb::ping;
+    const bool has_key = request.kind == Kind::command && has_one_key(request.command.verb);
     if (has_key || request.kind == Kind::exec ||
         (request.kind == Kind::malformed && !rest.empty())) {
       return;
@@ -280,33 +280,48 @@ void read_with_revision(ByteView rest, LineRequest& request) {
   refuse(request, "REV comes before GET, PUT, PUTFOR, DELETE, CAS or EXEC: REV GET key");
 }
 
-constexpr std::string_view usage_of_get = "GET takes a key and nothing else: GET key";
+/// The folded word of each row of verb_table, or 0.
+constexpr auto folded_verbs = [] {
+  std::array<std::uint64_t, verb_table.size()> words{};
+  std::ranges::transform(verb_table, words.begin(),
+                         [](const VerbSpec& spec) { return fold(spec.line.word).letters; });
+  return words;
+}();
+static_assert(std::ranges::max(folded_verbs) >> (8 * verb_bytes_max) == 0,
+              "a verb's word may have at most 7 letters");
+
+void read_arguments(const VerbSpec& spec, ByteView rest, bool alone, LineRequest& request) {
+  switch (spec.arguments) {
+    case VerbSpec::Arguments::key:
+      return read_key_alone(rest, spec.verb, spec.line.usage, request);
+    case VerbSpec::Arguments::key_value:
+      return read_key_and_value(rest, spec.verb, request);
+    case VerbSpec::Arguments::key_old_new:
+      return read_key_and_two_values(rest, spec.verb, request);
+    default:  // PING is the only other verb with a word
+      return read_alone(alone, LineRequest::Kind::command, spec.line.usage, request);
+  }
+}
 
 void read_verb(ByteView line, LineRequest& request) {
   // The two most common requests in their usual form.
   if (line.starts_with("GET ")) {
-    return read_key_alone(line.substr(4), Verb::get, usage_of_get, request);
+    return read_key_alone(line.substr(4), Verb::get, spec_of(Verb::get).line.usage, request);
   }
   if (line.starts_with("PUT ")) {
-    return read_put(line.substr(4), request);
+    return read_key_and_value(line.substr(4), Verb::put, request);
   }
   const FoldedWord verb = fold(line);
   const bool alone = verb.length == line.size();
   const ByteView rest = alone ? ByteView{} : line.substr(verb.length + 1);
-  switch (verb.letters) {
-    case fold("get").letters:
-      return read_key_alone(rest, Verb::get, usage_of_get, request);
-    case fold("put").letters:
-      return read_put(rest, request);
+  for (std::size_t row = 0; row < folded_verbs.size() && verb.length > 0; ++row) {
+    if (folded_verbs[row] == verb.letters) {
+      return read_arguments(verb_table[row], rest, alone, request);
+    }
+  }
+  switch (verb.letters) {  // the words that are no Verb
     case fold("putfor").letters:
       return read_put_for(rest, request);
-    case fold("delete").letters:
-      return read_key_alone(rest, Verb::erase, "DELETE takes a key and nothing else: DELETE key",
-                            request);
-    case fold("cas").letters:
-      return read_compare_and_set(rest, request);
-    case fold("ping").letters:
-      return read_alone(alone, LineRequest::Kind::command, "PING takes nothing: PING", request);
     case fold("multi").letters:
       return read_alone(alone, LineRequest::Kind::multi, "MULTI takes nothing: MULTI", request);
     case fold("if").letters:
@@ -405,10 +420,10 @@ bool origin_fits(const Origin& origin) {
 }
 
 /// Unlike one value, two values may be too long for a line.
-std::size_t compare_and_set_bytes(const Command& command) {
+std::size_t two_values_line_bytes(const Command& command) {
   Bytes id;
   append_id(id, command.origin);
-  return id.size() + std::string_view{"CAS "}.size() + command.key.size() + 1 +
+  return id.size() + spec_of(command.verb).line.word.size() + 1 + command.key.size() + 1 +
          command.expected.size() + 1 + command.value.size();
 }
 
@@ -442,7 +457,7 @@ void append_line_answer(Bytes& out, const Origin& origin, Verb verb, const Reply
   }
   switch (reply.status) {
     case Status::ok:
-      if (verb == Verb::get) {
+      if (answers_with_value(verb)) {
         append_value(out, reply.value);
       } else {
         out += "OK\n"sv;
@@ -471,66 +486,30 @@ bool fits_line(const Command& command) {
   if (!origin_fits(command.origin)) {
     return false;
   }
-  switch (command.verb) {
-    case Verb::get:
-    case Verb::erase:
+  switch (spec_of(command.verb).arguments) {
+    case VerbSpec::Arguments::key:
       return is_key(command.key);
-    case Verb::put:
+    case VerbSpec::Arguments::key_value:
       return is_key(command.key) && is_value(command.value);
-    case Verb::compare_and_set:
+    case VerbSpec::Arguments::key_old_new:
       return is_key(command.key) && is_word(command.expected) && is_word(command.value) &&
-             compare_and_set_bytes(command) <= line_bytes_max;
-    case Verb::ping:
-      return true;
-    case Verb::batch:
-    case Verb::scan:
-    case Verb::expire:
-    case Verb::view:
-    case Verb::update:
-    case Verb::backup:
-    case Verb::read_group:
-    case Verb::write_group:
-      return false;
+             two_values_line_bytes(command) <= line_bytes_max;
+    default:
+      return command.verb == Verb::ping;
   }
-  return false;
 }
 
 void append_line_request(Bytes& out, const Command& command) {
   check(fits_line(command));
   append_id(out, command.origin);
-  out += command.wants_revision && command.verb != Verb::ping ? "REV " : "";
-  switch (command.verb) {
-    case Verb::get:
-      out.append("GET ").append(command.key);
-      break;
-    case Verb::erase:
-      out.append("DELETE ").append(command.key);
-      break;
-    case Verb::put:
-      if (command.lives_ms != 0) {
-        out += "PUTFOR ";
-        append_integer(out, command.lives_ms);
-        out.append(1, ' ').append(command.key).append(1, ' ').append(command.value);
-        break;
-      }
-      out.append("PUT ").append(command.key).append(1, ' ').append(command.value);
-      break;
-    case Verb::compare_and_set:
-      out.append("CAS ").append(command.key).append(1, ' ').append(command.expected);
-      out.append(1, ' ').append(command.value);
-      break;
-    case Verb::ping:
-    case Verb::batch:
-    case Verb::scan:
-    case Verb::expire:
-    case Verb::view:
-    case Verb::update:
-    case Verb::backup:
-    case Verb::read_group:
-    case Verb::write_group:
-      out.append("PING");
-      break;
+  out += command.wants_revision && has_one_key(command.verb) ? "REV " : "";
+  if (command.verb == Verb::put && command.lives_ms != 0) {
+    out += "PUTFOR ";
+    append_integer(out, command.lives_ms);
+  } else {
+    out += spec_of(command.verb).line.word;
   }
+  for_each_argument(command, [&out](std::string_view, ByteView bytes) { (out += ' ') += bytes; });
   out += '\n';
 }
 

@@ -87,7 +87,7 @@ void append_line_queued(Bytes& out, const Origin& origin);
 struct LineAnswer {
   Origin origin;
   Reply reply;
-  bool has_value = false;  // VALUE instead of OK: only a get is answered so
+  bool has_value = false;  // VALUE instead of OK: see answers_with_value()
 
   bool operator==(const LineAnswer&) const = default;
 };

@@ -289,7 +289,7 @@ BOOST_AUTO_TEST_CASE(help_del_and_quit_are_understood_in_any_letter_case) {
   World world;
   world.terminal.lines = {"Help", "PUT del quit", "dEl del", "delta a", "qUIT", "GET never"};
   BOOST_TEST(!world.console().run());
-  BOOST_TEST(world.terminal.shows(help_text));
+  BOOST_TEST(world.terminal.shows(help_text()));
   BOOST_TEST(world.terminal.shows("PUT del quit -> OK"));
   BOOST_TEST(world.terminal.shows("DELETE del -> OK"));
   BOOST_TEST(world.terminal.shows("2 operations, 2 answered; lines refused: 1\n"));

@@ -6,6 +6,7 @@
 #include <boost/test/unit_test.hpp>
 
 #include "common/kv/command_group.h"
+#include "common/store/store.h"
 
 namespace kv::host {
 BOOST_AUTO_TEST_SUITE(host_request_queue)
@@ -302,6 +303,33 @@ BOOST_AUTO_TEST_CASE(writes_are_delivered_one_at_a_time_while_the_cluster_time_i
   BOOST_TEST(world.serve() == "a");
   world.open.answer(first, {});
   BOOST_TEST(world.serve() == "b");
+}
+
+BOOST_AUTO_TEST_CASE(a_read_that_met_an_expired_item_returns_as_a_write_with_the_same_answer) {
+  for (const VerbSpec& spec : verb_table) {
+    if (!reads_one_key(spec.verb)) {
+      continue;
+    }
+    BOOST_TEST_INFO_SCOPE(spec.name);
+    const Command read{.verb = spec.verb, .key = "k", .stamp = {.now_ms = 1'000}};
+    World world;
+    const RequestId id = world.add(read);
+    world.serve();
+    world.queue.resubmit(id, Command{read}, world.time);
+    Command again;
+    world.queue.serve(world.time, world.host,
+                      [&again](WaitingRequest& request, Admission) { again = request.command; });
+    BOOST_TEST((again.verb == Verb::expire));
+    BOOST_TEST(again.expected.empty() == (spec.verb == Verb::get));  // as earlier releases send it
+
+    Store store;  // another client has written the key meanwhile
+    store.apply({.verb = Verb::put, .key = "k", .value = "newer", .stamp = read.stamp});
+    Reply direct;
+    Reply repeated;
+    store.apply(read, direct);
+    store.apply(again, repeated);
+    BOOST_TEST((repeated == direct));
+  }
 }
 
 BOOST_AUTO_TEST_CASE(only_reads_and_script_commits_overtake_a_write_that_waits_for_a_reserved_key) {

@@ -60,8 +60,8 @@ void JudgedHistory::add(const sim::Operation& operation, std::uint64_t line,
 }
 
 void JudgedHistory::pass_over(const sim::Operation& operation, std::uint64_t line) {
-  const bool writes = operation.verb == Verb::batch || operation.verb == Verb::update;
-  if (!writes || (operation.result != Status::ok && operation.result != Status::unknown) ||
+  if (!changes_something(operation.verb) ||
+      (operation.result != Status::ok && operation.result != Status::unknown) ||
       operation.call >= doubtful_from_) {
     return;
   }

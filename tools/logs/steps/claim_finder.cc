@@ -4,6 +4,8 @@
 #include <map>
 #include <utility>
 
+#include "common/kv/names.h"
+
 namespace kv::logs {
 
 ClaimFinder::ClaimFinder(const OperationSteps& steps, Scene& scene)
@@ -304,7 +306,7 @@ void ClaimFinder::add_failures() {
 void ClaimFinder::add_claims() {
   if (scene_.writes) {
     add_write();
-  } else if (field_of(*steps_.requests.front(), "verb") == "get") {
+  } else if (names_read_of_key(field_of(*steps_.requests.front(), "verb"))) {
     add_read();
   }
   if (scene_.is_leaderless) {

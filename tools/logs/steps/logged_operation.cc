@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <set>
 
+#include "common/kv/names.h"
 #include "tools/logs/model/operation_finder.h"
 
 namespace kv::logs {
@@ -79,7 +80,8 @@ void find_steps_of_attempts(OperationSteps& steps) {
 }  // namespace
 
 bool is_write_verb(std::string_view verb) {
-  return verb == "put" || verb == "delete" || verb == "cas" || verb == "batch" || verb == "update";
+  const Verb known = named<Verb>(verb).value_or(Verb::ping);
+  return changes_something(known) && (spec_of(known).method.id != 0 || known == Verb::update);
 }
 
 bool is_stores_answer(const Step& answer) {

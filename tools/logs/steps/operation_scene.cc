@@ -6,6 +6,7 @@
 
 #include "common/core/text/capitals.h"
 #include "common/core/utf8.h"
+#include "common/kv/names.h"
 #include "tools/logs/files/log_lines.h"
 #include "tools/logs/steps/claim_finder.h"
 #include "tools/logs/steps/step_words.h"
@@ -140,7 +141,7 @@ bool OperationScene::is_overwritten(const Step& answer) const {
 /// answer with the result that the client logged. If several have that result, the logs don't say
 /// which of them the client got.
 void OperationScene::add_answer(const Step& answer) {
-  if (is_stores_answer(answer) && verb_ == "get") {
+  if (is_stores_answer(answer) && names_read_of_key(verb_)) {
     add(Fact::read, answer);
   } else if (is_stores_answer(answer) && scene_.writes && scene_.phase <= 2) {
     add_execution(answer);
@@ -151,7 +152,7 @@ void OperationScene::add_answer(const Step& answer) {
   };
   Claim& claim = add(Fact::answer, answer);
   claim.to = 0;
-  claim.name = verb_ == "get" && result == "ok" ? "VALUE" : in_capitals(escaped(result));
+  claim.name = names_read_of_key(verb_) && result == "ok" ? "VALUE" : in_capitals(escaped(result));
   // A client that has sent a write twice takes a refusal as UNKNOWN, and waits no longer.
   const bool is_overruled =
       steps_.end != nullptr && steps_.end->id == Event::answer && !has_result(steps_.end) &&
@@ -240,7 +241,7 @@ std::string title_of(const Step& request) {
     const auto field = find_field(request.rest, name);
     if (field && (name != "key" || *field != "\"\"")) {
       title += " " + as_typed(unquoted(*field));
-    } else if (name == "value" ? verb == "put" || verb == "cas"
+    } else if (name == "value" ? takes_value(named<Verb>(verb).value_or(Verb::ping))
                                : name == "old" && find_field(request.rest, "old_bytes")) {
       title += " …";
     }

@@ -12,6 +12,7 @@
 #include "common/core/joined.h"
 #include "common/core/text/capitals.h"
 #include "common/core/utf8.h"
+#include "common/kv/names.h"
 #include "tools/logs/model/operation_finder.h"
 #include "tools/logs/steps/link_words.h"
 #include "tools/logs/steps/step_words.h"
@@ -365,7 +366,7 @@ void ServerText::tell_answer(const Step& step) {
     const Micros at = call.locked_at > step.at - held_for ? call.locked_at : step.at;
     lines_.emplace(at, Line{step.node, "apply", title(step) + ", in memory"});
   }
-  const std::string result = is_ok && verb == "get"
+  const std::string result = is_ok && names_read_of_key(verb)
                                  ? "VALUE " + (call.results == 1 ? call.value.value_or("…") : "…")
                                  : in_capitals(escaped(field_of(step, "result")));
   const auto took = number_of(field_of(step, "us"));

@@ -10,6 +10,7 @@
 #include "common/core/joined.h"
 #include "common/core/text/wrapping.h"
 #include "common/core/transformed.h"
+#include "common/kv/names.h"
 #include "tools/logs/files/log_lines.h"
 #include "tools/logs/files/seen_lines.h"
 #include "tools/logs/model/intervals.h"
@@ -108,7 +109,8 @@ Result<> add_candidates(const std::string& file, const RunLog& run, std::vector<
     facts.see(head, head.rest);
     const std::string verb = head.id == Event::answer ? text_in(head.rest, "verb") : "";
     const bool writes = is_write_verb(verb);
-    if ((!writes && verb != "get") || counts[1][writes] >= UsualOperations::candidates_max) {
+    if ((!writes && !names_read_of_key(verb)) ||
+        counts[1][writes] >= UsualOperations::candidates_max) {
       return;
     }
     const std::string result = text_in(head.rest, "result");

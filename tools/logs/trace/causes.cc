@@ -10,6 +10,7 @@
 
 #include "common/core/joined.h"
 #include "common/core/utf8.h"
+#include "common/kv/names.h"
 #include "tools/logs/model/intervals.h"
 
 namespace kv::logs {
@@ -489,7 +490,7 @@ std::vector<Part> Causes::divide(const Notable& operation, const std::vector<Ste
     Moment moment{.meanwhile = meanwhile,
                   .at = stretch.when.begin,
                   .asked = run_.nodes == 1 ? 1 : stretch.asked,
-                  .writes = !operation.what.starts_with("get"),
+                  .writes = !names_read_of_key(operation.what.substr(0, operation.what.find(' '))),
                   .key = key_of(operation),
                   .op = operation.op};
     while (moment.at < stretch.when.end) {

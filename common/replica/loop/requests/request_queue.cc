@@ -44,7 +44,10 @@ void RequestQueue::add(WaitingRequest&& request) {
 /// before the client learns that the item is gone.
 void RequestQueue::resubmit(RequestId id, Command&& command, Instant now) {
   if (command.stamp.now_ms > Stamp::time_unknown) {
-    command.verb = command.verb == Verb::get ? Verb::expire : Verb::update;
+    if (reads_one_key(command.verb)) {
+      command.expected = command.verb == Verb::get ? "" : name_of(command.verb);
+    }
+    command.verb = reads_one_key(command.verb) ? Verb::expire : Verb::update;
     command.origin.client.clear();
   }
   ++commands_;
