@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "common/core/joined.h"
+#include "common/core/text/capitals.h"
 #include "common/core/utf8.h"
 
 namespace kv::client {
@@ -17,14 +18,6 @@ void append_word(std::string& text, std::string_view bytes) {
   text += escaped(cut_utf8(bytes, shown_request_bytes_max));
   if (bytes.size() > shown_request_bytes_max) {
     text += "... (" + std::to_string(bytes.size()) + " bytes)";
-  }
-}
-
-void append_reason(std::string& text, std::string_view word, std::string_view why) {
-  text += word;
-  if (!why.empty()) {
-    text += ' ';
-    text += escaped(why);
   }
 }
 
@@ -58,28 +51,12 @@ std::string request_text(const Command& command) {
 }
 
 std::string answer_text(Verb verb, const Reply& reply) {
-  std::string text;
-  switch (reply.status) {
-    case Status::ok:
-      return answers_with_value(verb) ? "VALUE " + escaped(reply.value) : "OK";
-    case Status::not_found:
-      return "NOT_FOUND";
-    case Status::conflict:
-      return "CONFLICT";
-    case Status::bad_request:
-      append_reason(text, "ERROR", reply.why);
-      return text;
-    case Status::aborted:
-      append_reason(text, "ABORTED", reply.why);
-      return text;
-    case Status::unavailable:
-      append_reason(text, "UNAVAILABLE", reply.why);
-      return text;
-    case Status::unknown:
-      append_reason(text, "UNKNOWN", reply.why);
-      return text;
+  if (reply.status == Status::ok && answers_with_value(verb)) {
+    return "VALUE " + escaped(reply.value);
   }
-  return "?";
+  const bool has_reason = reply.status >= Status::bad_request && !reply.why.empty();
+  return (reply.status == Status::bad_request ? "ERROR" : in_capitals(name_of(reply.status))) +
+         (has_reason ? " " + escaped(reply.why) : "");
 }
 
 std::string duration_text(Duration duration) {

@@ -172,37 +172,29 @@ void for_each_argument(const auto& command, auto visit) {
   }
 }
 
-// --- what each row must fulfil -------------------------------------------------------------------
-
 // clang-format off
-static_assert(
-    std::ranges::all_of(verb_table, [](const VerbSpec& spec) {
-      const VerbSpec::Line& line = spec.line;
-      const auto capital = [](char letter) { return letter - 'a' + 'A'; };
-      const bool has_line = std::ranges::equal(line.word, spec.name, {}, {}, capital) &&
-                            !line.help.empty() && line.usage.contains(": ") &&
-                            line.form().starts_with(line.word) && spec.method.id != 0;
-      return spec.answer != VerbSpec::Answer{} &&
-             (has_one_key(spec.verb) || spec.verb == Verb::ping ? has_line : line.word.empty());
-    }),
-    "a verb of one key needs an answer, a method, its name in capitals, a help text and a usage");
+static_assert(std::ranges::all_of(verb_table, [](const VerbSpec& spec) {
+  const VerbSpec::Line& line = spec.line;
+  const auto capital = [](char letter) { return letter - 'a' + 'A'; };
+  const bool has_line = std::ranges::equal(line.word, spec.name, {}, {}, capital) &&
+      !line.help.empty() && line.usage.contains(": ") && line.form().starts_with(line.word);
+  return has_one_key(spec.verb) || spec.verb == Verb::ping ? has_line : line.word.empty();
+}), "a verb of one key needs a line: its name in capitals, a help text and a usage");
 
-static_assert(
-    std::ranges::all_of(verb_table, [](const VerbSpec& spec) {
-      return 1 == std::ranges::count_if(verb_table, [&spec](const VerbSpec& other) {
-        return other.name == spec.name ||
-               (spec.method.id != 0 && other.method.id == spec.method.id);
-      });
-    }),
-    "two verbs share a name or a method's ID");
+// RPC's access log takes the verb from the method's name. The IDs below 16 are RPC's own.
+static_assert(std::ranges::all_of(verb_table, [](const VerbSpec& spec) {
+  const auto [id, name] = spec.method;
+  const auto has_id = [&spec](const VerbSpec& other) { return other.method.id == spec.method.id; };
+  return !has_one_key(spec.verb) || (name.starts_with("kv.") && name.substr(3) == spec.name &&
+                                     id >= 16 && std::ranges::count_if(verb_table, has_id) == 1);
+}), "a verb of one key needs a method: a free ID from 16 on, and the name kv.NAME");
 
 // A session keeps no value for the retry of a write, and Verb::expire uses a read's `expected`.
-static_assert(
-    std::ranges::none_of(verb_table, [](const VerbSpec& spec) {
-      return answers_with_value(spec.verb) != reads_one_key(spec.verb) ||
-             (reads_one_key(spec.verb) && spec.arguments == VerbSpec::Arguments::key_old_new);
-    }),
-    "a read of one key answers with a value, and no other verb does. It can't take two values");
+static_assert(std::ranges::all_of(verb_table, [](const VerbSpec& spec) {
+  return reads_one_key(spec.verb)
+      ? answers_with_value(spec.verb) && spec.arguments != VerbSpec::Arguments::key_old_new
+      : !answers_with_value(spec.verb) && spec.answer != VerbSpec::Answer{};
+}), "a read of one key takes at most one value and answers with one; others need another answer");
 // clang-format on
 
 }  // namespace kv
