@@ -1,4 +1,4 @@
-// phase2_server: one store behind RPC and behind the front door of phase 1.
+// phase2_server: one store behind RPC and behind the front door.
 #include <functional>
 #include <memory>
 #include <thread>

@@ -65,12 +65,12 @@ kv::Result<> EmbeddedServer::start_server() {
   }
   settings->flags.on_advice = std::bind_front(&EmbeddedServer::on_advice, this);
   settings->flags.on_disk_failure = std::bind_front(&EmbeddedServer::on_disk_failure, this);
-  auto server = kv::rpc::ReplicaServer::start(settings->program, settings->flags);
-  if (!server) {
-    return server.error();
+  auto server = std::make_unique<kv::rpc::ReplicaServer>(settings->program, settings->flags);
+  if (kv::Result<> started = server->start(); !started) {
+    return started;
   }
   const kv::MutexLock lock{server_mutex_};
-  server_ = std::move(*server);
+  server_ = std::move(server);
   has_started_ = true;
   return {};
 }
@@ -162,7 +162,7 @@ void EmbeddedServer::submit(const Request& request, Done done) {
   } else if (const auto* const change = std::get_if<kv::MemberChange>(&request)) {
     server_->host().change_members(*change, std::move(done));
   } else {
-    server_->values().submit(std::get<kv::Command>(request), std::move(done));
+    server_->host().submit(std::get<kv::Command>(request), std::move(done));
   }
 }
 
@@ -195,7 +195,6 @@ kv::Result<> EmbeddedServer::reload() {
   if (server == nullptr) {
     return kv::Error{is_closed_ ? "the node is closed" : "the node has stopped"};
   }
-  server->reopen_log();
   return server->reload();
 }
 
@@ -204,7 +203,7 @@ bool EmbeddedServer::healthy() const {
     return false;
   }
   const kv::MutexLock lock{server_mutex_};
-  return server_ && server_->healthy();
+  return server_ && server_->door().healthy();
 }
 
 kv::MemberList EmbeddedServer::members() const {

@@ -30,13 +30,14 @@ struct ReplicaFlags {
   /// Receives advice on what is wrong with the cluster and what to do. It is called on another
   /// thread, with one line at a time. The log has the same lines: `event=advice`, and the warnings
   /// about access.
-  std::function<void(const std::string& line)> on_advice;
+  std::function<void(const std::string& line)> on_advice = [](const std::string&) {};
   /// Called when the disk fails: see ReplicaHost::Options::fatal.
   std::function<void(const std::string& why)> on_disk_failure = host::die_of_disk;
   /// True for `--snapshot-every auto`, which declare() makes the default. The field is ignored if
   /// `snapshot_every` differs from its default.
   bool uses_snapshot_rule = false;
-  host::ByteCount disk_max{};  // the declared quota of the data directory; 0: none
+  bool notifies_systemd = false;  // of a start that has not failed, but still loads its data
+  host::ByteCount disk_max{};     // the declared quota of the data directory; 0: none
 };
 
 /// Returns nothing if the flags ask for a fixed interval.

@@ -24,7 +24,6 @@
 #include "phase2_rpc/server/rpc_metrics.h"
 #include "phase2_rpc/server/rpc_server.h"
 #include "phase2_rpc/server/server_methods.h"
-#include "server/front_door.h"
 #include "server/replica/admin/role_method.h"
 #include "server/replica/admin/server_status.h"
 #include "server/replica/backup/backup_method.h"
@@ -33,6 +32,7 @@
 #include "server/replica/diagnosis.h"
 #include "server/replica/flag_mistakes.h"
 #include "server/replica/health/startup_pages.h"
+#include "server/replica/health/ticker.h"
 #include "server/replica/member_methods.h"
 #include "server/replica/operator/founding.h"
 #include "server/replica/peers/peer_transport.h"
@@ -51,6 +51,11 @@ using wire::LogFields;
 
 constexpr std::size_t descriptors_for_files = 2;  // the next segment and a snapshot
 constexpr std::size_t descriptors_per_peer = 2;   // a connection in each direction
+
+/// `systemctl start` waits at most this long for a replica to load its data. A start whose flags
+/// don't fit the data nearly always fails within this time, so systemctl can still report the
+/// error.
+constexpr Duration load_wait_max = std::chrono::seconds{1};
 
 /// Returns the flags that must be the same at all replicas, which peers compare in their hellos.
 std::string flags_that_must_match(const ReplicaProgram& program) {
@@ -118,11 +123,6 @@ std::string address_of(const host::ServerFlags& server, const RpcServer& rpc) {
   return listens.host == "0.0.0.0" || listens.host == "::" ? "" : host::to_text(listens);
 }
 
-std::string log_context(const ReplicaProgram& program, const host::ServerFlags& server) {
-  return "phase=" + std::to_string(static_cast<int>(program.phase)) +
-         " node=" + std::to_string(server.node.value);
-}
-
 /// Adds the gauge `plays_leader`, from which `quintet ctl kill leader` finds the leader in /status.
 ReplicaProgram with_roles(ReplicaProgram program) {
   // The result of the dynamic_cast is cached: the host reads this gauge after each turn, and the
@@ -165,33 +165,35 @@ Result<> found_replica(host::ServerFlags server) {
 
 // --- the parts -----------------------------------------------------------------------------------
 
-ReplicaServer::Parts::Parts(const ReplicaProgram& its_program, const ReplicaFlags& its_flags)
-    : program(with_roles(its_program)),
+ReplicaParts::ReplicaParts(sockets::Server& server, const ReplicaProgram& its_program,
+                           const ReplicaFlags& its_flags)
+    : shared(server),
+      program(with_roles(its_program)),
       flags(its_flags),
       guard(flags.server.node, disk, flags.server.data),
       clock(flags.server.node,
             flags.server.resident_bytes_max == 0 ? flags.server.memory_max.value : 0, notice()),
       dispatcher([] { return host::run_now(); }, [](auto&&) { return false; }) {
-  if (const host::ServerFlags& server = flags.server; server.resident_bytes_max != 0) {
-    memory_guard.emplace(server.memory_max.value, server.resident_bytes_max, host::resident_bytes);
+  if (const std::uint64_t bytes_max = flags.server.resident_bytes_max; bytes_max != 0) {
+    memory_guard.emplace(flags.server.memory_max.value, bytes_max, host::resident_bytes);
   }
 }
 
 /// A leader first hands leadership to another voter. Then the server answers its last clients,
 /// while it is still connected to its peers.
-void ReplicaServer::Parts::stop() {
+void ReplicaParts::begin_stop() {
   if (health) {
     health->stop();
   }
   if (std::exchange(may_lead, false)) {
-    const Result<> handed =
-        hand_over(*replica, flags.server.node, std::bind_front(&Parts::connected, this),
-                  std::min(resign_timeout, flags.drain_patience));
+    const Result<> handed = hand_over(
+        *replica, flags.server.node, [this](NodeId peer) { return transport->connected(peer); },
+        std::min(resign_timeout, flags.drain_patience));
     if (!handed) {
       note(LogFields{}.add("event", "no_successor").add("why", handed.error().message));
     }
   }
-  const Instant deadline = host::run_now() + flags.drain_patience;
+  stop_deadline = host::run_now() + flags.drain_patience;
   if (open_watches) {
     open_watches->stop();
   }
@@ -201,29 +203,18 @@ void ReplicaServer::Parts::stop() {
   if (watch) {
     watch->stop();
   }
-  if (door) {
-    door->stop();
-  }
+}
+
+void ReplicaParts::finish_stop() {
   if (replica) {
     replica->stop();
   }
   if (rpc) {
-    rpc->stop(deadline - host::run_now());
+    rpc->stop(stop_deadline - host::run_now());
   }
 }
 
-Result<> ReplicaServer::Parts::open_log() {
-  auto opened = host::Log::open({.path = flags.server.log,
-                                 .context = log_context(program, flags.server),
-                                 .level = flags.server.log_level,
-                                 .steps = flags.server.log_steps,
-                                 .hidden_from_others = flags.server.guards_keys()});
-  if (!opened) {
-    return opened.error();
-  }
-  log = std::move(*opened);
-  access = std::make_unique<AccessLog>(*log);
-  host::CredentialFiles files = host::credential_files_of(flags.server);
+void ReplicaParts::add_credential_files(host::CredentialFiles& files) {
   files.secret = flags.secret_file;
   files.has_peers = true;
   files.has_other_members = [this] { return !peers_now().empty(); };
@@ -237,36 +228,30 @@ Result<> ReplicaServer::Parts::open_log() {
     }
     return peers;
   };
-  auto read = host::Credentials::read(std::move(files));
-  if (!read) {
-    return read.error();
-  }
-  credentials = std::move(*read);
-  return {};
 }
 
-/// Runs the steps of a start that follow open_log().
-Result<> ReplicaServer::Parts::open_rest() {
+Result<Service*> ReplicaParts::open_service() {
   rpc = std::make_unique<RpcServer>(rpc_options(), dispatcher, notice());
   if (Result<> ports = check_ports(flags.server, *rpc); !ports) {
-    return ports;
+    return ports.error();
   }
-  if (Result<> guarded = check_exposure(flags.server, credentials, *log); !guarded) {
-    return guarded;
+  if (Result<> guarded = check_exposure(flags.server, shared.credentials(), shared.log());
+      !guarded) {
+    return guarded.error();
   }
   // Check the free file descriptors early, so that a hopeless start fails before it touches the
-  // data directory. open_doors() checks again, when the number of peers is known.
+  // data directory. start() checks again, when the number of peers is known.
   if (Result<> descriptors = host::ensure_descriptors(descriptors_for_files); !descriptors) {
-    return descriptors;
+    return descriptors.error();
   }
   if (Result<> memory = host::ensure_memory(); !memory) {
-    return memory;
+    return memory.error();
   }
   if (Result<> known = find_founders(); !known) {
-    return known;
+    return known.error();
   }
   if (Result<> recovered = open_replica(); !recovered) {
-    return recovered;
+    return recovered.error();
   }
   // The recovered member list may have peers that the flags don't name, so check the flags again.
   if (std::string why = why_unsafe_with_peers(flags);
@@ -274,20 +259,44 @@ Result<> ReplicaServer::Parts::open_rest() {
     return Error{std::move(why)};
   }
   make_health_watch();
-  if (Result<> doors = open_doors(); !doors) {
-    return doors;
+  serve_methods();
+  return replica.get();
+}
+
+Result<> ReplicaParts::start() {
+  const std::size_t to_come = descriptors_for_files + descriptors_per_peer * peers_now().size();
+  if (Result<> descriptors = host::ensure_descriptors(to_come); !descriptors) {
+    return descriptors;
   }
-  start_watch();
-  door->start();
-  if (Result<> memory = host::ensure_memory(); !memory) {
-    return memory;
+  if (std::string why = flags.server.rpc.off ? "" : rpc->start(); !why.empty()) {
+    return Error{std::move(why)};
   }
-  may_lead = program.members_change && program.quorum == Quorum::majority;
-  note(LogFields{}.add("event", "ready").add("at", ready_line()));
+  std::vector<Advice> first;
+  host::ServerFlags server = flags.server;
+  // A directory that was used before founds no cluster now, so treat it like --join.
+  server.joins = server.joins || other_first_start;
+  if (std::string doubt = doubt_about(server, listens()); !doubt.empty()) {
+    first.push_back({"flags", "doubt", std::move(doubt)});
+  }
+  if (!doubt_about_peers.empty()) {
+    first.push_back({"peers", "doubt", doubt_about_peers});
+  }
+  watch->start(*replica, std::move(first));
+  health->start(shared.door());
   return {};
 }
 
-void ReplicaServer::Parts::make_watch() {
+void ReplicaParts::on_started() {
+  may_lead = program.members_change && program.quorum == Quorum::majority;
+  note(LogFields{}.add("event", "ready").add("at", shared.ready_line()));
+}
+
+void ReplicaParts::on_start_failed(const Error& error) {
+  access.write(Level::error,
+               LogFields{}.add("event", "not_started").add("why", error.message).text());
+}
+
+void ReplicaParts::make_watch() {
   const host::ServerFlags& server = flags.server;
   ReplicaSetup setup{.self = server.node,
                      .quorum = program.quorum,
@@ -300,29 +309,12 @@ void ReplicaServer::Parts::make_watch() {
   setup.probes = program.quorum != Quorum::none && !program.reads_are_recorded();
   watch = std::make_unique<PeerWatch>(
       std::move(setup), *transport, guard, [this](const Advice& advice) {
-        access->write(advice.kind.empty() ? Level::info : Level::warn, log_fields_of(advice));
-        if (flags.on_advice) {
-          flags.on_advice(advice.text);
-        }
+        access.write(advice.kind.empty() ? Level::info : Level::warn, log_fields_of(advice));
+        shared.warn(advice.text);
       });
 }
 
-void ReplicaServer::Parts::start_watch() {
-  std::vector<Advice> first;
-  host::ServerFlags server = flags.server;
-  // A directory that was used before founds no cluster now, so treat it like --join.
-  server.joins = server.joins || other_first_start;
-  if (std::string doubt = doubt_about(server, listens()); !doubt.empty()) {
-    first.push_back({"flags", "doubt", std::move(doubt)});
-  }
-  if (!doubt_about_peers.empty()) {
-    first.push_back({"peers", "doubt", doubt_about_peers});
-  }
-  watch->start(*replica, std::move(first));
-  health->start(*door);
-}
-
-void ReplicaServer::Parts::make_health_watch() {
+void ReplicaParts::make_health_watch() {
   health = std::make_unique<HealthWatch>(HealthWatch::Sources{
       .host = *replica,
       .transport = *transport,
@@ -334,7 +326,7 @@ void ReplicaServer::Parts::make_health_watch() {
   disk_usage.start(flags.server.data, flags.disk_max.value);
 }
 
-Result<> ReplicaServer::Parts::read_restore() {
+Result<> ReplicaParts::read_restore() {
   const Result<bool> is_alone = was_restored_alone(disk, flags.server.data);
   if (!is_alone) {
     return is_alone.error();
@@ -344,7 +336,7 @@ Result<> ReplicaServer::Parts::read_restore() {
 }
 
 /// The program's gauges. The one with the store's size also feeds the guard, after each turn.
-std::vector<host::ReplicaGauge> ReplicaServer::Parts::guarded_gauges() {
+std::vector<host::ReplicaGauge> ReplicaParts::guarded_gauges() {
   std::vector<host::ReplicaGauge> gauges = program.gauges;
   const auto size = std::ranges::find(gauges, "store_used_bytes", &host::ReplicaGauge::name);
   if (memory_guard && size != gauges.end()) {
@@ -360,7 +352,7 @@ std::vector<host::ReplicaGauge> ReplicaServer::Parts::guarded_gauges() {
   return gauges;
 }
 
-void ReplicaServer::Parts::on_members(const MemberList& members) {
+void ReplicaParts::on_members(const MemberList& members) {
   clock.set_members(members);
   // The lowest limit binds all members. So a default waits until an operator has raised the level,
   // and `ctl upgrade` has checked that the data fits.
@@ -372,12 +364,12 @@ void ReplicaServer::Parts::on_members(const MemberList& members) {
     const std::string path = flags.server.data + "/" + restored_alone_file;
     if (const std::error_code error = disk.remove(path)) {
       const std::string why = "cannot remove " + path + ": " + error.message();
-      access->write(Level::warn, LogFields{}.add("event", "advice").add("why", why).text());
+      access.write(Level::warn, LogFields{}.add("event", "advice").add("why", why).text());
     }
   }
 }
 
-Result<> ReplicaServer::Parts::find_founders() {
+Result<> ReplicaParts::find_founders() {
   const host::ServerFlags& server = flags.server;
   auto restored = restored_from(disk, server.data);
   if (!restored) {
@@ -416,7 +408,7 @@ Result<> ReplicaServer::Parts::find_founders() {
   return {};
 }
 
-RpcPeerTransport::Options ReplicaServer::Parts::transport_options(std::uint64_t seed) {
+RpcPeerTransport::Options ReplicaParts::transport_options(std::uint64_t seed) {
   const host::ServerFlags& server = flags.server;
   return {.self = server.node,
           .cluster = flags.cluster,
@@ -424,26 +416,26 @@ RpcPeerTransport::Options ReplicaServer::Parts::transport_options(std::uint64_t 
           .choices = flags_that_must_match(program),
           .routes = server.routes,
           .address = address_of(server, *rpc),
-          .secret = credentials->peer_secret(),
-          .tls = credentials->client_tls(),
+          .secret = shared.credentials()->peer_secret(),
+          .tls = shared.credentials()->client_tls(),
           .seed = seed,
           .advised = program.advised(),
           .phase = static_cast<std::uint32_t>(program.phase),
           .hooks = {.on_welcome = std::bind_front(&SecondClusterGuard::on_welcome, &guard),
                     .is_listed_at = std::bind_front(&SecondClusterGuard::is_listed_at, &guard),
-                    .on_listed = std::bind_front(&Parts::on_listed, this)},
+                    .on_listed = std::bind_front(&ReplicaParts::on_listed, this)},
           .own_clock = std::bind_front(&ClockWatch::report, &clock),
           .on_clock = std::bind_front(&ClockWatch::hear, &clock),
-          .reloaded_secret = std::bind_front(&host::Credentials::peer_secret, credentials),
+          .reloaded_secret = std::bind_front(&host::Credentials::peer_secret, shared.credentials()),
           .own_trouble = [this] { return trouble.load(); },
           .restored_from = backup,
           .on_clock_answer = std::bind_front(&ClockWatch::hear_answer, &clock)};
 }
 
-void ReplicaServer::Parts::on_listed(const Introduction& own, const DisksOfCluster& list) {
+void ReplicaParts::on_listed(const Introduction& own, const DisksOfCluster& list) {
   if (founded_by_flags && guard.on_listed(own, list)) {
-    access->write(Level::error,
-                  LogFields{}.add("event", "second_cluster").add("why", guard.why()).text());
+    access.write(Level::error,
+                 LogFields{}.add("event", "second_cluster").add("why", guard.why()).text());
     // The replica must now refuse clients. But the host updates `serving` only at the end of an
     // iteration of its loop. So submit a read, which makes the loop run once before the next
     // client's request.
@@ -451,7 +443,7 @@ void ReplicaServer::Parts::on_listed(const Introduction& own, const DisksOfClust
   }
 }
 
-Result<> ReplicaServer::Parts::open_replica() {
+Result<> ReplicaParts::open_replica() {
   const host::ServerFlags& server = flags.server;
   const std::uint64_t seed = host::seed_or_drawn(server.seed);
   Random chance{seed};
@@ -474,7 +466,15 @@ Result<> ReplicaServer::Parts::open_replica() {
   transport->know(server.peers);
   make_watch();
   clock.set_members(founders);
-  const StartupPages pages{server, *credentials};
+  const StartupPages pages{server, *shared.credentials()};
+  Ticker load_timer;
+  if (flags.notifies_systemd) {
+    load_timer.start("load timer", load_wait_max, [has_notified = false]() mutable {
+      if (!std::exchange(has_notified, true)) {
+        host::notify_systemd("loading its snapshot and journal");
+      }
+    });
+  }
   host::Disk& volume = flags.disk_max.value > 0 ? static_cast<host::Disk&>(capped_disk) : disk;
   auto started = host::ReplicaHost::start(
       program.make({.self = server.node,
@@ -484,7 +484,7 @@ Result<> ReplicaServer::Parts::open_replica() {
                     .syncs = server.sync != "never",
                     .address = address_of(server, *rpc),
                     .feature_level_max = static_cast<FeatureLevel>(flags.feature_level_max)}),
-      volume, *transport, *log, host_options(chance));
+      volume, *transport, shared.log(), host_options(chance));
   if (!started) {
     Error error = started.error();
     if (storage::is_full(error.code)) {
@@ -501,7 +501,7 @@ Result<> ReplicaServer::Parts::open_replica() {
   return accept_peers();
 }
 
-Result<> ReplicaServer::Parts::accept_peers() {
+Result<> ReplicaParts::accept_peers() {
   const host::ServerFlags& server = flags.server;
   const MemberList members = replica->members();
   if (std::string why = is_restored_alone ? refusal_of_lone_restore(server.node, server.data,
@@ -522,7 +522,7 @@ Result<> ReplicaServer::Parts::accept_peers() {
   return {};
 }
 
-host::ReplicaHost::Options ReplicaServer::Parts::host_options(Random& chance) {
+host::ReplicaHost::Options ReplicaParts::host_options(Random& chance) {
   const host::ServerFlags& server = flags.server;
   const bool has_begun =
       founded_by_step || host::has_owner(server.data) || began_as_founder(disk, server.data);
@@ -553,7 +553,7 @@ host::ReplicaHost::Options ReplicaServer::Parts::host_options(Random& chance) {
       .fatal = flags.on_disk_failure,
       .outage = [this](const MemberList& members) { return watch->outage(members); },
       .stamp = std::bind_front(&ClockWatch::stamp, &clock),
-      .on_members = std::bind_front(&Parts::on_members, this),
+      .on_members = std::bind_front(&ReplicaParts::on_members, this),
       .outage_known_after = watch->judges_after(),
       .history_bytes = server.history_max.value,
       .gives_views = true,
@@ -562,20 +562,20 @@ host::ReplicaHost::Options ReplicaServer::Parts::host_options(Random& chance) {
       .anchors_directory = false};
 }
 
-RpcServer::Options ReplicaServer::Parts::rpc_options() const {
+RpcServer::Options ReplicaParts::rpc_options() const {
   RpcServer::Options options;
   options.listen = flags.server.rpc;
   options.connections_max = flags.connections_max;
   options.peer_connections_max = 64;
   options.insecure = flags.server.security.insecure;
-  options.credentials = credentials;
+  options.credentials = shared.credentials();
   options.core.memory = flags.cluster;  // all replicas of a cluster remember the same operations
   return options;
 }
 
 /// Returns the nodes to connect to: the other members, or the other founders if the members never
 /// change.
-std::vector<NodeId> ReplicaServer::Parts::peers_now() const {
+std::vector<NodeId> ReplicaParts::peers_now() const {
   std::vector<NodeId> peers = transformed(replica->members().members, &Member::node);
   if (peers.empty()) {
     peers = founders;
@@ -584,11 +584,8 @@ std::vector<NodeId> ReplicaServer::Parts::peers_now() const {
   return peers;
 }
 
-sockets::FrontDoorOptions ReplicaServer::Parts::door_options() {
+sockets::FrontDoorOptions ReplicaParts::door_options() {
   sockets::FrontDoorOptions options;
-  options.take(flags.server);
-  options.credentials = credentials;
-  options.on_warning = flags.on_advice;
   options.connections_max = flags.connections_max;
   options.drain_patience = flags.drain_patience;
   options.sweeps.overdue_now = [this] {
@@ -611,7 +608,7 @@ sockets::FrontDoorOptions ReplicaServer::Parts::door_options() {
   options.more_figures = [this](std::vector<host::Metric>& metrics) {
     append_replica_metrics(*replica, program.gauges, *transport, peers_now(), metrics);
     append_metrics(dispatcher, *rpc, metrics);
-    append_store_metrics(door->is_store_full(), clock.skew(), metrics);
+    append_store_metrics(shared.door().is_store_full(), clock.skew(), metrics);
     metrics.push_back(
         {.kind = host::Metric::Kind::gauge,
          .name = "memory_max_default_bytes",
@@ -626,7 +623,7 @@ sockets::FrontDoorOptions ReplicaServer::Parts::door_options() {
   return options;
 }
 
-Result<> ReplicaServer::Parts::open_doors() {
+void ReplicaParts::serve_methods() {
   serve_service(dispatcher, *replica);
   open_watches = std::make_unique<OpenWatches>(*replica);
   serve_watches(dispatcher, *open_watches);
@@ -636,49 +633,43 @@ Result<> ReplicaServer::Parts::open_doors() {
                 {.phase = static_cast<std::uint32_t>(program.phase),
                  .cluster = flags.cluster,
                  .node = flags.server.node.value});
-  serve_server_methods(dispatcher, [this] { return healthy(); });
+  serve_server_methods(dispatcher, [this] { return shared.door().healthy(); });
   serve_status(dispatcher, operators(),
                {.phase = program.phase,
                 .flags = flags,
                 .replica = *replica,
-                .metrics = [this] { return door->metrics(); },
-                .why_unhealthy = [this] { return door->why_unhealthy(); }});
-  access->attach(dispatcher);
-  auto opened = sockets::FrontDoor::open(*replica, *log, door_options());
-  if (!opened) {
-    return opened.error();
-  }
-  door = std::move(*opened);
-  const std::size_t to_come = descriptors_for_files + descriptors_per_peer * peers_now().size();
-  if (Result<> descriptors = host::ensure_descriptors(to_come); !descriptors) {
-    return descriptors;
-  }
-  if (std::string why = flags.server.rpc.off ? "" : rpc->start(); !why.empty()) {
-    return Error{std::move(why)};
-  }
-  return {};
+                .metrics = [this] { return shared.door().metrics(); },
+                .why_unhealthy = [this] { return shared.door().why_unhealthy(); }});
+  access.attach(dispatcher);
 }
 
 // --- the server ----------------------------------------------------------------------------------
 
-Result<std::unique_ptr<ReplicaServer>> ReplicaServer::start(const ReplicaProgram& program,
-                                                            const ReplicaFlags& flags) {
-  std::unique_ptr<Parts> parts;
-  const Result<> has_log = host::try_start([&] {
-    parts = std::make_unique<Parts>(program, flags);
-    return parts->open_log();
-  });
-  if (!has_log) {
-    return has_log.error();
-  }
-  const Result<> serves = host::try_start([&] { return parts->open_rest(); });
-  if (!serves) {
-    parts->access->write(
-        Level::error,
-        LogFields{}.add("event", "not_started").add("why", serves.error().message).text());
-    return serves.error();
-  }
-  return parts;
+sockets::Server::Options server_options_of(const ReplicaProgram& program,
+                                           const ReplicaFlags& flags) {
+  return {.flags = flags.server,
+          .log_context = fmt::format("phase={} node={}", static_cast<int>(program.phase),
+                                     flags.server.node.value),
+          .make_parts =
+              [program, flags](sockets::Server& server) {
+                return std::make_unique<ReplicaParts>(server, program, flags);
+              },
+          .on_warning = flags.on_advice};
+}
+
+ReplicaServer::ReplicaServer(const ReplicaProgram& program, const ReplicaFlags& flags)
+    : Server(server_options_of(program, flags)) {}
+
+host::ReplicaHost& ReplicaServer::host() {
+  return *static_cast<ReplicaParts&>(parts()).replica;
+}
+
+void ReplicaServer::await_changes(const WatchRequest& request, OpenWatches::Done done) {
+  static_cast<ReplicaParts&>(parts()).open_watches->start(request, std::move(done));
+}
+
+bool ReplicaServer::connected(NodeId peer) const {
+  return static_cast<ReplicaParts&>(parts()).transport->connected(peer);
 }
 
 }  // namespace kv::rpc

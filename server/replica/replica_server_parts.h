@@ -1,4 +1,4 @@
-// The implementation of ReplicaServer. Only files in this folder may include this header.
+// What phases 3 to 5 add to a server. Only files in this folder may include this header.
 #pragma once
 
 #include <atomic>
@@ -17,7 +17,6 @@
 #include "phase2_rpc/server/access_log.h"
 #include "phase2_rpc/server/open_watches.h"
 #include "phase2_rpc/server/rpc_server.h"
-#include "server/front_door.h"
 #include "server/replica/clock_watch.h"
 #include "server/replica/health/disk_usage.h"
 #include "server/replica/health/health_watch.h"
@@ -32,29 +31,24 @@ namespace kv::rpc {
 /// The founders of the cluster (its first members), as the flags name them.
 std::vector<NodeId> founders_of(const host::ServerFlags& server);
 
+sockets::Server::Options server_options_of(const ReplicaProgram& program,
+                                           const ReplicaFlags& flags);
+
 /// The fields are created in the order of their declaration, and destroyed in reverse.
-struct ReplicaServer::Parts final : ReplicaServer {
-  Parts(const ReplicaProgram& its_program, const ReplicaFlags& its_flags);
-  ~Parts() override { stop(); }
+struct ReplicaParts final : sockets::Server::Parts {
+  ReplicaParts(sockets::Server& server, const ReplicaProgram& its_program,
+               const ReplicaFlags& its_flags);
 
-  void stop() override;
-  void reopen_log() override { log->reopen(); }
-  Result<> reload() override { return door->reload(); }
-  std::string ready_line() const override {
-    return door->ready_line() + " rpc=" + host::to_text(listens());
-  }
-  host::SocketAddress tcp() const override { return door->tcp(); }
-  host::SocketAddress http() const override { return door->http(); }
-  host::ReplicaHost& host() override { return *replica; }
-  Service& values() override { return *replica; }
-  void await_changes(const WatchRequest& request, OpenWatches::Done done) override {
-    open_watches->start(request, std::move(done));
-  }
-  bool connected(NodeId peer) const override { return transport->connected(peer); }
-  bool healthy() const override { return door->healthy(); }
+  void add_credential_files(host::CredentialFiles& files) override;
+  Result<Service*> open_service() override;
+  sockets::FrontDoorOptions door_options() override;
+  Result<> start() override;
+  void on_started() override;
+  void on_start_failed(const Error& error) override;
+  std::string ready_fields() const override { return " rpc=" + host::to_text(listens()); }
+  void begin_stop() override;
+  void finish_stop() override;
 
-  Result<> open_log();
-  Result<> open_rest();
   Result<> find_founders();
   Result<> read_restore();
   void on_members(const MemberList& members);
@@ -70,29 +64,26 @@ struct ReplicaServer::Parts final : ReplicaServer {
   RpcPeerTransport::Options transport_options(std::uint64_t seed);
   void on_listed(const Introduction& own, const DisksOfCluster& list);
   Result<> open_replica();
-  Result<> open_doors();
+  void serve_methods();
   void make_watch();
-  void start_watch();
   void make_health_watch();
   host::Endpoint listens() const {
     return flags.server.rpc.off ? host::endpoint_off : rpc->address();
   }
   host::ReplicaHost::Options host_options(Random& chance);
-  sockets::FrontDoorOptions door_options();
   std::vector<NodeId> peers_now() const;
   RpcServer::Options rpc_options() const;
   /// Returns which callers may change members, kill roles and take backups.
   Callers operators() const { return flags.secret_file.empty() ? Callers::all : Callers::trusted; }
   PeerNotice notice() {
-    return [this](Level level, std::string_view fields) { access->write(level, fields); };
+    return [this](Level level, std::string_view fields) { access.write(level, fields); };
   }
-  void note(const wire::LogFields& fields) { access->write(Level::info, fields.text()); }
+  void note(const wire::LogFields& fields) { access.write(Level::info, fields.text()); }
 
+  sockets::Server& shared;
   const ReplicaProgram program;
   const ReplicaFlags flags;
-  std::shared_ptr<host::Credentials> credentials;
-  std::unique_ptr<host::Log> log;
-  std::unique_ptr<AccessLog> access;
+  AccessLog access{shared.log()};
   host::SystemDisk disk;
   host::SharedCappedDisk capped_disk{disk, flags.server.data, flags.disk_max.value};
   std::vector<NodeId> founders;  // for a replica that joins: the nodes to contact
@@ -119,7 +110,7 @@ struct ReplicaServer::Parts final : ReplicaServer {
   std::unique_ptr<OpenWatches> open_watches;
   std::unique_ptr<HealthWatch> health;
   std::unique_ptr<RpcServer> rpc;
-  std::unique_ptr<sockets::FrontDoor> door;
+  Instant stop_deadline;  // for the door, the replica and the RPC port together
 };
 
 }  // namespace kv::rpc

@@ -1,5 +1,5 @@
-// The server program of phase 2, for any Service: RPC and the front door of phase 1, with their
-// flags, log and signals.
+// The server program of phase 2, for any Service: an RPC port and its flags, beside the front door
+// that all servers have (server/server.h).
 #pragma once
 
 #include <cstdint>

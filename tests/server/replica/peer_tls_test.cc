@@ -100,7 +100,7 @@ BOOST_AUTO_TEST_CASE(replicas_replicate_over_tls_and_serve_only_rpc_clients_that
     return with;
   };
   BOOST_REQUIRE_MESSAGE(world.start(1, flags(1)), world.why);
-  sockets::TcpTalk waits{world.at(1).tcp()};
+  sockets::TcpTalk waits{world.at(1).door().tcp()};
   waits.send("PUT k 1\n");
   BOOST_REQUIRE_MESSAGE(world.start(2, flags(2)), world.why);
   BOOST_TEST(waits.receive_line() == "OK\n");

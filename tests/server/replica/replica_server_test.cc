@@ -64,7 +64,7 @@ BOOST_AUTO_TEST_CASE(two_replicas_replicate_over_sockets_and_continue_after_eith
   BOOST_TEST(world.ask(1, "PUT k 1") == "OK");
   BOOST_TEST(world.ask(2, "PUT k 2") == "UNAVAILABLE ask the primary, node 1");
   world.servers[1].reset();
-  sockets::TcpTalk waits{world.at(1).tcp()};
+  sockets::TcpTalk waits{world.at(1).door().tcp()};
   waits.send("PUT k 3\n");
   world.start(2);
   BOOST_TEST(waits.receive_line() == "OK\n");
@@ -166,7 +166,7 @@ BOOST_AUTO_TEST_CASE(a_failed_start_gives_its_reason_in_one_line) {
   BOOST_TEST(!std::filesystem::exists(flags.server.data));
   flags = world.flags(2);
   flags.server.joins = true;
-  flags.server.tcp.port = world.at(1).tcp().port();
+  flags.server.tcp.port = world.at(1).door().tcp().port();
   BOOST_TEST(!world.start(2, flags));
   BOOST_TEST(world.why.contains("in use"), world.why);
   BOOST_TEST(!std::filesystem::exists(flags.server.data));

@@ -67,9 +67,10 @@ struct ReplicaWorld {
       const Result<> founded = found_replica(server);
       BOOST_REQUIRE_MESSAGE(founded, founded.error().message);
     }
-    auto started = ReplicaServer::start(program, with);
+    auto replica = std::make_unique<ReplicaServer>(program, with);
+    const Result<> started = replica->start();
     why = started ? "" : started.error().message;
-    servers[node - 1] = started ? std::move(*started) : nullptr;
+    servers[node - 1] = started ? std::move(replica) : nullptr;
     return servers[node - 1] != nullptr;
   }
   void start(std::uint32_t node) { BOOST_REQUIRE_MESSAGE(start(node, flags(node)), why); }
@@ -77,12 +78,12 @@ struct ReplicaWorld {
 
   /// Sends one request over the line protocol, and returns the answer without its newline.
   std::string ask(std::uint32_t node, const std::string& line) {
-    std::string answer = sockets::TcpTalk{at(node).tcp()}.ask(line + "\n");
+    std::string answer = sockets::TcpTalk{at(node).door().tcp()}.ask(line + "\n");
     answer.pop_back();
     return answer;
   }
   std::string get_page(std::uint32_t node, const std::string& path) {
-    sockets::TcpTalk talk{at(node).http()};
+    sockets::TcpTalk talk{at(node).door().http()};
     talk.send("GET " + path + " HTTP/1.1\r\nHost: x\r\n\r\n");
     return talk.receive_until_closed();
   }
