@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <map>
+#include <optional>
 #include <set>
 #include <string>
 #include <vector>
@@ -85,13 +86,13 @@ class PeerHealth {
     }
   }
 
-  /// Why an update that begins now would not get all promises. Empty if it would get them.
-  std::string why_blocked() const {
+  /// Why an update that begins now would not get all promises.
+  std::optional<std::string> why_blocked() const {
     if (!silent_.empty()) {
       return "replica " + std::to_string(silent_.begin()->value) +
              wording_of<FailureReason::node_is_silent>;
     }
-    return full_.empty() ? "" : full_disk_of(*full_.begin());
+    return full_.empty() ? std::nullopt : std::optional{full_disk_of(*full_.begin())};
   }
 
   const std::set<NodeId>& silent() const { return silent_; }

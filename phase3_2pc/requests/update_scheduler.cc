@@ -158,8 +158,8 @@ std::optional<Reply> UpdateScheduler::reply_without_transaction(Instant now,
   if (!plan.needs_transaction) {
     return std::move(plan.reply);
   }
-  if (std::string why = peer_health_.why_blocked(); !why.empty()) {
-    return Reply{Status::unavailable, {}, std::move(why)};
+  if (auto why = peer_health_.why_blocked()) {
+    return Reply{Status::unavailable, {}, std::move(*why)};
   }
   // An update that begins right before its deadline aborts if one message is lost, and so does the
   // next one, which waited as long. So only updates with enough time may begin.
