@@ -5,8 +5,11 @@
 #include <cstdint>
 #include <string>
 #include <string_view>
+#include <system_error>
 
 #include "common/core/bytes.h"
+#include "common/core/result.h"
+#include "common/kv/failure_reason.h"
 
 namespace kv::rpc {
 
@@ -69,12 +72,18 @@ struct CallResult {
   Executed executed = Executed::maybe;
   Bytes body;       // for code ok: the answer
   std::string why;  // otherwise: the reason, in one line
+  /// The code of `why`, if it has one: a FailureReason, or the error of the socket.
+  std::error_code reason{};
 
   bool operator==(const CallResult&) const = default;
 };
 
 inline CallResult failure(Code code, Executed executed, std::string_view why) {
   return {.code = code, .executed = executed, .body = {}, .why = std::string{why}};
+}
+
+inline CallResult failure(Code code, Executed executed, const Error& error) {
+  return {code, executed, {}, error.message, error.code};
 }
 
 }  // namespace kv::rpc

@@ -108,7 +108,7 @@ std::size_t FrameStream::whole_frame_bytes(ByteView bytes) {
   }
   const auto header = read_header(bytes.substr(0, header_bytes));
   if (!header) {
-    why_ = header.error().message;
+    error_ = header.error();
     return 0;
   }
   header_ = *header;
@@ -124,7 +124,7 @@ Frame FrameStream::split(ByteView whole) const {
 
 std::optional<Frame> FrameStream::incomplete() const {
   const std::size_t body_at = header_bytes + header_.metadata_bytes;
-  if (stopped_ || !why_.empty() || partial_.size() <= body_at) {
+  if (stopped_ || error_ || partial_.size() <= body_at) {
     return std::nullopt;
   }
   return Frame{.header = header_, .metadata = {}, .body = ByteView{partial_}.substr(body_at)};

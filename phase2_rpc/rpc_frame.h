@@ -77,7 +77,7 @@ struct Frame {
 class FrameStream {
  public:
   /// Calls on_frame(const Frame&) for each complete frame, in order. Its views are valid during the
-  /// call. Returns false, with the reason in why(), if the bytes are not frames. Don't use the
+  /// call. Returns false, with the reason in error(), if the bytes are not frames. Don't use the
   /// stream after that.
   template <typename OnFrame>
   bool feed(ByteView bytes, OnFrame&& on_frame) {
@@ -98,7 +98,7 @@ class FrameStream {
       const std::size_t needed = whole_frame_bytes(partial_);
       top_up(bytes, needed);
       if (needed == 0 || partial_.size() < needed) {
-        return why_.empty();
+        return !error_;
       }
       kept.swap(partial_);
       on_frame(split(kept));
@@ -116,12 +116,12 @@ class FrameStream {
       bytes.remove_prefix(needed);
     }
     partial_.assign(bytes);
-    return why_.empty();
+    return !error_;
   }
 
   /// Whether complete frames wait for the next feed(), which may have no new bytes.
   bool stopped() const { return stopped_; }
-  const std::string& why() const { return why_; }
+  const std::optional<Error>& error() const { return error_; }
   bool in_the_middle() const { return !partial_.empty(); }
   /// Returns the frame that is arriving, with as much of its body as has come, or nothing before
   /// the body begins. Its views are valid until the next feed().
@@ -133,14 +133,14 @@ class FrameStream {
   void make_room(std::size_t arrived, std::size_t frame_bytes);
 
   /// Returns the length of the frame at the front of `bytes`, or 0 if its header is incomplete or
-  /// invalid. An invalid header sets why_.
+  /// invalid. An invalid header sets error_.
   std::size_t whole_frame_bytes(ByteView bytes);
   Frame split(ByteView whole) const;
 
   Bytes partial_;
   FrameHeader header_;  // of the last measured frame
   bool stopped_ = false;
-  std::string why_;
+  std::optional<Error> error_;
 };
 
 /// A server's feature: the name of the memory in which it remembers operations with an origin.

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "common/core/lasting.h"
+#include "common/core/result.h"
 
 namespace kv {
 namespace {
@@ -41,7 +42,12 @@ struct FailureCategory final : std::error_category {
 
 std::error_code make_error_code(FailureReason reason) {
   static const Lasting<FailureCategory> category;
-  return {static_cast<int>(reason), *category};
+  return reason == FailureReason::other ? std::error_code{}
+                                        : std::error_code{static_cast<int>(reason), *category};
+}
+
+Error error_of(FailureReason reason, std::string_view subject) {
+  return {std::string{subject} + words_of(reason), reason};
 }
 
 FailureReason reason_in(std::string_view sentence) {

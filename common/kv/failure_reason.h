@@ -11,6 +11,8 @@
 
 namespace kv {
 
+struct Error;
+
 enum class FailureReason : std::uint8_t {
   other,  // the sentence is only for people, or empty
   // Replies of a store or a replica:
@@ -35,6 +37,7 @@ enum class FailureReason : std::uint8_t {
   no_hello,
   secret_is_needed,
   secret_is_unknown,
+  connection_closed,
   no_peer,
   // The system and its libraries word these:
   connection_refused,
@@ -86,6 +89,7 @@ inline constexpr FailureWording failure_wordings[] = {
      "this method needs the cluster's secret"},
     {FailureReason::secret_is_unknown, FailureWording::end,
      "the client does not know this cluster's secret"},
+    {FailureReason::connection_closed, FailureWording::end, "the server closed the connection"},
     {FailureReason::no_peer, FailureWording::anywhere, "it is not one of this replica's peers"},
 };
 
@@ -98,7 +102,10 @@ constexpr const char* words_of(FailureReason reason) {
   return std::ranges::find(failure_wordings, reason, &FailureWording::reason)->words;
 }
 
+/// `other` becomes the empty code.
 std::error_code make_error_code(FailureReason reason);
+/// The message is `subject`, such as a node's name, and then the words of `reason`.
+Error error_of(FailureReason reason, std::string_view subject = {});
 
 FailureReason reason_in(std::string_view sentence);
 

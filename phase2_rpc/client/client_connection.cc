@@ -76,16 +76,17 @@ void ClientConnection::on_read(error_code error, std::size_t count) {
   const ByteView bytes = stream_->decode({input_.data(), count});
   finish_handshake(State::awaiting_hello);
   stub_->inbox().suppress_wakeup();  // callbacks often start calls, and drain_inbox() follows
-  if (!stream_->tls_failure().empty() || stream_->input_ended()) {
+  if (stream_->tls_failure() || stream_->input_ended()) {
     output_ = Output::stopped;  // the callbacks must not send calls over a dying connection
   }
   if (is_open()) {
     feed_core(bytes);
   }
-  if (!stream_->tls_failure().empty()) {
-    close(stream_->tls_failure());
+  if (stream_->tls_failure()) {
+    close(*stream_->tls_failure());
   } else if (stream_->input_ended()) {
-    close(core_->server_is_leaving() ? "the server is going away" : describe(asio::error::eof));
+    close(core_->server_is_leaving() ? Error{"the server is going away"}
+                                     : describe(asio::error::eof));
   }
   stub_->drain_inbox();
   write();
@@ -104,15 +105,16 @@ void ClientConnection::feed_core(ByteView bytes) {
   const bool good = core_->feed(now, bytes);
   CallInbox::end_callbacks();
   if (!good) {
-    close(core_->why());
+    close(*core_->error());
   } else if (!was_ready && state_ == State::ready) {
     stub_->send_waiting(host::run_now());
   }
 }
 
-std::string ClientConnection::describe(error_code error) const {
-  return (stream_->established() ? "" : "TLS: ") +
-         (error == asio::error::eof ? "the server closed the connection" : error.message());
+Error ClientConnection::describe(error_code error) const {
+  const char* const layer = stream_->established() ? "" : "TLS: ";
+  return error == asio::error::eof ? error_of(FailureReason::connection_closed, layer)
+                                   : Error{layer + error.message(), error};
 }
 
 // --- writing -------------------------------------------------------------------------------------
@@ -174,7 +176,7 @@ void ClientConnection::tick(Instant now) {
     }
   }
   if (!core_->tick(now)) {
-    close(core_->why());
+    close(*core_->error());
   }
   write();
   drain_if_server_stops();
@@ -194,19 +196,19 @@ void ClientConnection::drain_if_server_stops() {
     return;
   }
   if (core_->calls_in_flight() == 0) {
-    close("the server is going away");
+    close(Error{"the server is going away"});
   } else {
     stub_->connector().on_server_stopping(*this);
   }
 }
 
-void ClientConnection::close(const std::string& why) {
+void ClientConnection::close(const Error& error) {
   const State was = std::exchange(state_, State::closed);
   if (was == State::closed) {
     return;
   }
   const auto self = shared_from_this();  // the connector may drop the last other reference
-  stub_->connector().on_close(*this, was == State::ready, why);
+  stub_->connector().on_close(*this, was == State::ready, error);
   if (was != State::dialing) {
     // TLS's close_notify or alert can only leave if no request is stuck before it.
     if (stream_->held_bytes() == 0) {
@@ -216,7 +218,7 @@ void ClientConnection::close(const std::string& why) {
     }
     error_code ignored;  // the socket is closed in any case
     socket_.close(ignored);
-    core_->lost(why);
+    core_->lost(error);
     check(core_->calls_in_flight() == 0);  // no call stays behind in a closed connection
   }
   stub_->arm_timer();

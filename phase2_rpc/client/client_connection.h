@@ -48,7 +48,7 @@ class ClientConnection : public std::enable_shared_from_this<ClientConnection> {
   void open(tcp::socket socket, asio::ssl::context* tls, std::string_view server_name,
             ClientCore::Options options, bool pipeline);
   /// Closes the socket, and ends the attempts in flight. Does nothing the second time.
-  void close(const std::string& why);
+  void close(const Error& error);
 
   /// Whether frames can flow.
   bool is_open() const { return state_ >= State::awaiting_hello && state_ != State::closed; }
@@ -93,7 +93,7 @@ class ClientConnection : public std::enable_shared_from_this<ClientConnection> {
   void read();
   void on_read(error_code error, std::size_t count);
   void feed_core(ByteView bytes);
-  std::string describe(error_code error) const;
+  Error describe(error_code error) const;
   void stop_output();
   void drain_if_server_stops();
 

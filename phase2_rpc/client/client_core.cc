@@ -135,9 +135,9 @@ void ClientCore::append_control(FrameType type, CallId id) {
 bool ClientCore::feed(Instant now, ByteView bytes) {
   keep_alive_.heard(now);
   if (!stream_.feed(bytes, [&](const Frame& frame) { on_frame(frame); })) {
-    why_ = stream_.why();
+    error_ = stream_.error();
   }
-  return why_.empty();
+  return !error_;
 }
 
 void ClientCore::on_frame(const Frame& frame) {
@@ -161,7 +161,7 @@ void ClientCore::on_frame(const Frame& frame) {
       return;
     case FrameType::request:
     case FrameType::cancel:
-      why_ = "the server sent what only a client sends";
+      error_ = Error{"the server sent what only a client sends"};
       return;
   }
 }
@@ -169,7 +169,7 @@ void ClientCore::on_frame(const Frame& frame) {
 void ClientCore::on_hello(const Frame& frame) {
   const auto hello = wire::decode<Hello>(frame.body);
   if (!hello || hello->calls_in_flight_max == 0) {
-    why_ = "the server's hello is malformed";
+    error_ = Error{"the server's hello is malformed"};
     return;
   }
   const bool first = !std::exchange(greeted_, true);
@@ -186,7 +186,7 @@ void ClientCore::on_hello(const Frame& frame) {
     try {
       append_proofs(hello->nonce);
     } catch (...) {
-      why_ = describe_exception("the proof of the secret or password");
+      error_ = Error{describe_exception("the proof of the secret or password")};
       return;
     }
   }
@@ -218,6 +218,9 @@ void ClientCore::on_answer(const Frame& frame) {
   answered_.executed = not_executed ? Executed::no : Executed::maybe;
   (ok ? answered_.body : answered_.why).assign(frame.body);
   (ok ? answered_.why : answered_.body).clear();
+  if (!ok || answered_.reason) {  // most answers have no reason, and follow one that had none
+    answered_.reason = reason_in(answered_.why);
+  }
   calls_.end(*slot, std::move(answered_));
 }
 
@@ -234,22 +237,22 @@ bool ClientCore::tick(Instant now) {
       append_control(FrameType::ping, 0);
       break;
     case KeepAlive::Verdict::dead:
-      why_ = "the server answers no ping";
+      error_ = Error{"the server answers no ping"};
       break;
   }
-  return why_.empty();
+  return !error_;
 }
 
 Instant ClientCore::wake_at() const {
   return std::min(calls_.next_deadline(), keep_alive_.wake_at());
 }
 
-void ClientCore::lost(std::string_view why) {
+void ClientCore::lost(const Error& error) {
   leaving_ = true;
   calls_.for_each([&](CallTable::Slot& slot) {
     // A server can't execute a request that it has not received whole.
     const Executed executed = slot.sent_at_byte <= taken_bytes_ ? Executed::maybe : Executed::no;
-    calls_.end(slot, failure(Code::unavailable, executed, why));
+    calls_.end(slot, failure(Code::unavailable, executed, error));
   });
   output_.clear();
 }

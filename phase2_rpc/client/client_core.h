@@ -71,12 +71,12 @@ class ClientCore {
   /// Searches all open calls for those whose `number` is in `numbers`, which must be sorted.
   std::vector<CallId> find(const std::vector<std::uint64_t>& numbers) const;
 
-  /// Processes bytes from the server. Returns false, with the reason in why(), if they are not this
-  /// protocol: close the connection and call lost().
+  /// Processes bytes from the server. Returns false, with the reason in error(), if they are not
+  /// this protocol: close the connection and call lost().
   bool feed(Instant now, ByteView bytes);
 
-  /// Ends overdue calls, and pings a silent server. Returns false, with the reason in why(), if the
-  /// server is dead.
+  /// Ends overdue calls, and pings a silent server. Returns false, with the reason in error(), if
+  /// the server is dead.
   bool tick(Instant now);
   /// The server is alive although it sends nothing: it still acknowledges our bytes.
   void alive(Instant now) { keep_alive_.heard(now); }
@@ -84,7 +84,7 @@ class ClientCore {
 
   /// The connection is lost. All open calls end as unavailable. Calls that were not sent whole are
   /// marked as not executed; for the others it is unknown.
-  void lost(std::string_view why);
+  void lost(const Error& error);
 
   /// The transport swaps the output for an empty buffer of its own. From then on
   /// these calls may have reached the server.
@@ -106,7 +106,7 @@ class ClientCore {
   /// The memory that the server's hello named (feature_memory). It is empty if none was named.
   const Bytes& server_memory() const { return server_memory_; }
   const ClientCounts& counts() const { return calls_.counts(); }
-  const std::string& why() const { return why_; }
+  const std::optional<Error>& error() const { return error_; }
 
  private:
   void on_frame(const Frame& frame);
@@ -130,7 +130,7 @@ class ClientCore {
   bool greeted_ = false;
   Bytes server_memory_;
   CallResult answered_;  // the last answer; its strings keep their capacity unless Done moved them
-  std::string why_;
+  std::optional<Error> error_;
 };
 
 }  // namespace kv::rpc

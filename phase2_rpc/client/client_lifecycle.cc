@@ -46,8 +46,8 @@ const Bytes& RpcClient::server_memory() const {
   return stub_->connector().status().server_memory;
 }
 
-const std::string& RpcClient::last_failure() const {
-  loop_->require_caller_drive("last_failure()");  // no other thread changes the string
+const std::optional<Error>& RpcClient::last_failure() const {
+  loop_->require_caller_drive("last_failure()");  // no other thread changes it
   return stub_->connector().status().last_failure;
 }
 

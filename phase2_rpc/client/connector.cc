@@ -63,7 +63,7 @@ void Connector::connect() {
   // The connection keeps the stub alive, and the stub owns this connector.
   const auto on_dialed = [this, connection = current_](Result<Dialer::Connected> dialed) {
     if (!dialed) {
-      connection->close(dialed.error().message);
+      connection->close(dialed.error());
       return;
     }
     connection->open(std::move(dialed->socket), tls_.get(), options_.servers[server_].host,
@@ -97,7 +97,7 @@ void Connector::on_hello(const ClientCore& core) {
   status_.server_memory = core.server_memory();
   status_.connected = true;
   ++status_.hellos;
-  status_.last_failure.clear();
+  status_.last_failure.reset();
   failed_dials_ = 0;
   back_off_.reset();
 }
@@ -109,10 +109,9 @@ void Connector::on_server_stopping(const ClientConnection& connection) {
   }
 }
 
-void Connector::on_close(const ClientConnection& connection, bool was_ready,
-                         const std::string& why) {
+void Connector::on_close(const ClientConnection& connection, bool was_ready, const Error& error) {
   const host::Endpoint& server = options_.servers[server_];
-  status_.last_failure = why;
+  status_.last_failure = error;
   status_.answers_unasked += connection.answers_unasked();
   if (&connection == current_.get()) {
     dialer_.cancel();
@@ -127,14 +126,14 @@ void Connector::on_close(const ClientConnection& connection, bool was_ready,
                 wire::LogFields{}
                     .add("event", "rpc_unreachable")
                     .add("server", host::to_text(server))
-                    .add("why", why)
+                    .add("why", error.message)
                     .text());
   }
 }
 
 std::string Connector::why_no_answer() const {
-  const std::string& last = status_.last_failure;
-  return "no server answered in time" + (last.empty() ? "" : ", last failure: " + last);
+  const std::optional<Error>& last = status_.last_failure;
+  return "no server answered in time" + (last ? ", last failure: " + last->message : "");
 }
 
 // --- work on the connections ---------------------------------------------------------------------
@@ -170,7 +169,8 @@ void Connector::tick(Instant now) {
     connection->tick(now);
   }
   if (current_ && current_->has_hello_deadline() && now >= hello_deadline_) {
-    current_->close(current_->is_open() ? why_no_hello : why_no_connection);
+    current_->close(current_->is_open() ? error_of(FailureReason::no_hello)
+                                        : Error{why_no_connection});
   }
 }
 
@@ -193,10 +193,10 @@ void Connector::cancel_calls(const std::vector<CallNumber>& numbers) const {
 void Connector::close() {
   closing_ = true;
   while (!draining_.empty()) {
-    draining_.back()->close(why_client_closes);
+    draining_.back()->close({why_client_closes});
   }
   if (current_) {
-    current_->close(why_client_closes);
+    current_->close({why_client_closes});
   }
 }
 

@@ -13,6 +13,7 @@
 #include <atomic>
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -27,9 +28,9 @@ class Connector {
  public:
   /// What RpcClient reports to its user. Any thread may read the atomics and why_unusable.
   struct Status {
-    std::string why_unusable;  // set by the constructor
-    std::string last_failure;  // of a connection, since the last hello
-    Bytes server_memory;       // from the last hello
+    std::string why_unusable;           // set by the constructor
+    std::optional<Error> last_failure;  // of a connection, since the last hello
+    Bytes server_memory;                // from the last hello
     std::atomic<bool> connected{false};
     std::atomic<std::uint64_t> hellos{0};
     std::atomic<std::uint64_t> answers_unasked{0};
@@ -74,7 +75,7 @@ class Connector {
   void on_input(Instant now) { last_input_at_ = now; }
   void on_hello(const ClientCore& core);
   void on_server_stopping(const ClientConnection& connection);
-  void on_close(const ClientConnection& connection, bool was_ready, const std::string& why);
+  void on_close(const ClientConnection& connection, bool was_ready, const Error& error);
 
  private:
   using Connections = std::vector<std::shared_ptr<ClientConnection>>;

@@ -26,7 +26,6 @@
 
 #include "common/core/level.h"
 #include "common/core/time.h"
-#include "common/kv/failure_reason.h"
 #include "common/os/sockets/address.h"
 #include "common/os/sockets/tls.h"
 #include "common/wire/fields.h"
@@ -38,9 +37,6 @@
 namespace kv::rpc {
 
 class ClientStub;
-
-/// The failure of a connection to a frozen server, or to a port of another protocol.
-inline constexpr const char* why_no_hello = wording_of<FailureReason::no_hello>;
 
 /// A call with its arguments marshalled into bytes.
 struct Request {
@@ -180,8 +176,7 @@ class RpcClient {
   template <typename Answer>
   static Answered<Answer> read(const CallResult& result) {
     Answered<Answer> answered{
-        .result = {.code = result.code, .executed = result.executed, .body = {}, .why = result.why},
-        .answer = {}};
+        .result = {result.code, result.executed, {}, result.why, result.reason}, .answer = {}};
     if (result.code == Code::ok) {
       wire::FieldReader reader{result.body};
       Answer::fields(answered.answer.emplace(), reader);
@@ -202,8 +197,8 @@ class RpcClient {
   ClientCountsAll counts() const;
   /// Drive::caller: the memory that the last hello named, see feature_memory; empty if none.
   const Bytes& server_memory() const;
-  /// Drive::caller: why the last connection failed; empty if a hello has come since.
-  const std::string& last_failure() const;
+  /// Drive::caller: why the last connection failed; nothing if a hello has come since.
+  const std::optional<Error>& last_failure() const;
 
  private:
   /// Encodes the arguments and the metadata into an empty request.

@@ -181,8 +181,8 @@ sockets::TransportResult connect(const Settings& settings, client::EventSink& ev
       options.back_off.longest = options.back_off.first;
     }
     auto transport = std::make_unique<RpcTransport>(options, to_text(server), events, limit.stop);
-    if (!transport->why_unusable().empty()) {
-      return Error{transport->why_unusable()};
+    if (const Result<> usable = transport->check_usable(); !usable) {
+      return usable.error();
     }
     transports.push_back(std::move(transport));
     if (!may_call(addresses, settings.security)) {

@@ -7,7 +7,6 @@
 #include "common/client/advice.h"
 #include "common/client/end_signal.h"
 #include "common/core/check.h"
-#include "common/kv/failure_reason.h"
 #include "common/os/clock.h"
 #include "common/wire/text/line.h"
 #include "phase2_rpc/kv_methods.h"
@@ -123,7 +122,8 @@ client::CallResult RpcTransport::perform(const Command& command, Duration timeou
     return result;
   }
   if (ended.code == Code::cancelled) {
-    result.why = "no connection to " + servers_ + ", last failure: " + client_.last_failure();
+    result.why = "no connection to " + servers_ +
+                 ", last failure: " + client_.last_failure().value_or(Error{}).message;
   }
   if (result.outcome == Outcome::not_sent && ended.code != Code::invalid_argument) {
     result.obstacle = is_refused() ? Obstacle::no_listener : Obstacle::server;
@@ -159,20 +159,21 @@ CallResult RpcTransport::await(Request request, Duration timeout, Duration start
 }
 
 bool RpcTransport::is_refused() const {
-  return reason_in(client_.last_failure()) == FailureReason::connection_refused;
+  const std::optional<Error>& failure = client_.last_failure();
+  return failure && failure->code == std::errc::connection_refused;
 }
 
 std::string RpcTransport::advice() const {
-  const std::string& failure = client_.last_failure();
+  const std::optional<Error>& failure = client_.last_failure();
   if (is_refused()) {
     return client::advice_no_listener(Protocol::rpc, servers_);
   }
   // A full server closes the connection, or sends the client away. Both look like other faults.
   constexpr const char* or_full = ". Or the server has too many connections (--connections-max)";
-  if (failure.empty() || reason_in(failure) == FailureReason::no_hello) {
+  if (!failure || failure->code == FailureReason::no_hello) {
     const auto advise =
         client_.counts().connected > 0 ? client::advice_silent : client::advice_no_greeting;
-    return advise(Protocol::rpc, servers_) + (failure.empty() ? or_full : "");
+    return advise(Protocol::rpc, servers_) + (failure ? "" : or_full);
   }
   if (client_.counts().connected > 0) {
     return "The server worked before: see its log";

@@ -18,7 +18,7 @@ client::CallResult outcome_of(Verb verb, const CallResult& result);
 
 class RpcTransport final : public client::Transport {
  public:
-  /// `servers` is the name for people. Check why_unusable() before use. The transport runs the
+  /// `servers` is the name for people. Call check_usable() before use. The transport runs the
   /// client's loop itself, whatever `options` say. `stop`: see end_signal.h.
   RpcTransport(const RpcClient::Options& options, std::string servers, client::EventSink& events,
                int stop = -1);
@@ -27,7 +27,9 @@ class RpcTransport final : public client::Transport {
   client::CallResult try_call(const Command& command, Duration timeout) override;
   std::string memory() const override { return client_.server_memory(); }
   std::string server() const override { return "rpc " + servers_; }
-  const std::string& why_unusable() const { return client_.why_unusable(); }
+  Result<> check_usable() const {
+    return client_.why_unusable().empty() ? Result<>{} : Error{client_.why_unusable()};
+  }
 
  private:
   client::CallResult perform(const Command& command, Duration timeout, Duration start_timeout);

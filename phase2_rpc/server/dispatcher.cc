@@ -5,7 +5,6 @@
 
 #include "common/core/hash.h"
 #include "common/core/lasting.h"
-#include "common/kv/failure_reason.h"
 #include "phase2_rpc/callbacks.h"
 #include "phase2_rpc/server/dispatcher_core.h"
 
@@ -199,8 +198,7 @@ std::uint64_t MethodCounts::calls() const {
 std::optional<CallResult> Dispatcher::Core::refusal_of(const Entry& entry,
                                                        const CallContext& context) const {
   if (entry.placement.callers == Callers::trusted && !context.trusted) {
-    return failure(Code::unauthenticated, Executed::no,
-                   wording_of<FailureReason::secret_is_needed>);
+    return failure(Code::unauthenticated, Executed::no, error_of(FailureReason::secret_is_needed));
   }
   try {
     for (const Interceptor* each = first_interceptor_; each != nullptr; each = each->next) {

@@ -16,9 +16,9 @@ constexpr const char* why_watches_stop = "the server stops";
 
 void OpenWatches::start(const WatchRequest& request, Done done, std::function<bool()> is_full) {
   MutexLock lock{mutex_};
-  if (const char* const why = admit()) {
+  if (const Result<> admitted = admit(); !admitted) {
     lock.unlock();
-    return done({.status = Status::unavailable, .why = why});
+    return done({.status = Status::unavailable, .why = admitted.error().message});
   }
   const Duration wait = std::chrono::milliseconds{std::min(request.wait_ms, wait_ms_max)};
   arrived_.emplace(++last_number_,
@@ -27,21 +27,21 @@ void OpenWatches::start(const WatchRequest& request, Done done, std::function<bo
   changed_.notify_one();
 }
 
-/// Counts a new watch and returns null, or returns why the watch is refused.
-const char* OpenWatches::admit() {
+/// Counts a new watch, unless it is refused.
+Result<> OpenWatches::admit() {
   if (is_stopped_ || count_ == watches_max) {
-    return is_stopped_ ? why_watches_stop : "too many watches are open";
+    return Error{is_stopped_ ? why_watches_stop : "too many watches are open"};
   }
   if (!thread_.joinable()) {
     try {
       const host::BlockedSignals blocked;
       thread_ = std::thread{[this] { run(); }};
     } catch (const std::system_error&) {
-      return "the system has no thread for watches";
+      return Error{"the system has no thread for watches"};
     }
   }
   ++count_;
-  return nullptr;
+  return {};
 }
 
 void OpenWatches::stop() {

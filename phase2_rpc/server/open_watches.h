@@ -16,6 +16,7 @@
 #include <vector>
 
 #include "common/core/mutex.h"
+#include "common/core/result.h"
 #include "common/core/time.h"
 #include "common/store/changes/watch.h"
 
@@ -51,7 +52,7 @@ class OpenWatches {
     std::unique_ptr<Watch> watch{};
   };
 
-  const char* admit() QUINTET_REQUIRES(mutex_);
+  Result<> admit() QUINTET_REQUIRES(mutex_);
   void run();
   bool take_work(std::vector<std::uint64_t>& due);
   void poll(std::uint64_t number);

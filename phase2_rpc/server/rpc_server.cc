@@ -17,7 +17,6 @@
 #include "common/core/mutex.h"
 #include "common/core/result.h"
 #include "common/core/secret_text.h"
-#include "common/kv/failure_reason.h"
 #include "common/os/guest/forks.h"
 #include "common/os/net/listen.h"
 #include "common/os/process/descriptor.h"
@@ -55,14 +54,13 @@ RpcServer::RpcServer(const Options& options, Dispatcher& dispatcher, Notice noti
 
 // --- starting ------------------------------------------------------------------------------------
 
-std::string RpcServer::bind() {
+Result<> RpcServer::bind() {
   Impl& impl = *impl_;
   if (impl.started) {  // before the lock: a stop may hold it while it waits for this thread
-    return why_started;
+    return Error{why_started};
   }
   const MutexLock lock{impl.mutex};
-  const Result<> bound = impl.bind();
-  return bound ? std::string{} : bound.error().message;
+  return impl.bind();
 }
 
 std::string RpcServer::start() {
@@ -315,7 +313,7 @@ void RpcServer::Impl::adopt(LoopContext& context, host::Descriptor descriptor, c
                 .connection = ++connections_ever};
   const auto connection = std::make_shared<ServerConnection>(
       std::move(socket), context.shared, core_options(), std::move(caller), for_peers,
-      [this, &context](ServerConnection& closed, const std::string& why) {
+      [this, &context](ServerConnection& closed, const std::optional<Error>& why) {
         forget(context, closed, why);
       });
   context.open.emplace(connection.get(), connection);
@@ -323,15 +321,17 @@ void RpcServer::Impl::adopt(LoopContext& context, host::Descriptor descriptor, c
 }
 
 void RpcServer::Impl::forget(LoopContext& context, ServerConnection& connection,
-                             const std::string& why) {
+                             const std::optional<Error>& error) {
   const auto found = context.open.find(&connection);
   check(found != context.open.end());
-  if (!why.empty()) {
+  if (error) {
     ++dropped;
-    const Level level =
-        reason_in(why) == FailureReason::secret_is_unknown ? Level::warn : Level::info;
+    // A client with another secret is mostly a replica. It stays outside until an operator acts.
+    const Level level = error->code == FailureReason::secret_is_unknown ? Level::warn : Level::info;
     wire::LogFields fields;
-    fields.add("event", "rpc_dropped").add("from", connection.caller().address).add("why", why);
+    fields.add("event", "rpc_dropped")
+        .add("from", connection.caller().address)
+        .add("why", error->message);
     notice(level,
            (connection.got_malformed_bytes() ? fields.add("malformed", "yes") : fields).text());
   }

@@ -13,6 +13,7 @@
 #include <string_view>
 
 #include "common/core/level.h"
+#include "common/core/result.h"
 #include "common/core/time.h"
 #include "common/os/sockets/address.h"
 #include "common/os/sockets/credentials.h"
@@ -70,12 +71,12 @@ class RpcServer {
   /// callback. In a forked child, it leaves the parent's running server alone.
   ~RpcServer();
 
-  /// Listens at every address of the name, but does not serve yet: new connections wait. Returns
-  /// the empty string, or the reason in one line, such as too few descriptors or an invalid option.
-  /// It fails if the server runs or has run. Otherwise a second call keeps the port.
-  std::string bind();
-  /// Binds the port if that is not done, and starts to serve. Returns what bind() does. If the
-  /// server could not start, no thread runs, the port is free, and start() may be called again.
+  /// Listens at every address of the name, but does not serve yet: new connections wait. It
+  /// fails for too few descriptors or an invalid option, and if the server runs or has run.
+  /// Otherwise a second call keeps the port.
+  Result<> bind();
+  /// Binds the port if that is not done, and starts to serve. Returns the empty string, or the
+  /// reason in one line. Then no thread runs, the port is free, and start() may be called again.
   std::string start();
   host::Endpoint address() const;  // the first one, with its real port; `off` before bind()
 

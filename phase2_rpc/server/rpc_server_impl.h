@@ -102,7 +102,8 @@ struct RpcServer::Impl : std::enable_shared_from_this<Impl> {
   void adopt(LoopContext& context, host::Descriptor descriptor, const tcp& protocol,
              bool for_peers);
   void count_closed();
-  void forget(LoopContext& context, ServerConnection& connection, const std::string& why);
+  void forget(LoopContext& context, ServerConnection& connection,
+              const std::optional<Error>& error);
   void tick(LoopContext& context);
   void stop_accepting();
   void close_at(std::chrono::steady_clock::time_point deadline);

@@ -9,7 +9,6 @@
 #include <boost/asio/buffer.hpp>
 #include <boost/asio/post.hpp>
 
-#include "common/kv/failure_reason.h"
 #include "common/os/clock.h"
 #include "common/os/net/tcp_peer.h"
 
@@ -74,7 +73,7 @@ void ServerConnection::on_call(const IncomingCall& call) {
       go_away();
       core_.answer(
           call.id, Code::unavailable, Executed::no,
-          replicas_only_ ? wording_of<FailureReason::server_is_full> : "the server is going away");
+          replicas_only_ ? words_of(FailureReason::server_is_full) : "the server is going away");
       return;
     }
   }
@@ -150,7 +149,7 @@ void ServerConnection::on_read(error_code error, std::size_t count) {
     return;
   }
   if (error) {
-    error == asio::error::eof ? on_input_end() : on_socket_error(error.message());
+    error == asio::error::eof ? on_input_end() : on_socket_error(error);
     return;
   }
   const Instant now = host::run_now();
@@ -174,14 +173,16 @@ void ServerConnection::on_input_end() {
   input_ended_ = true;
   if (stage_ == Stage::lingering) {
     release({});
+  } else if (stream_.established()) {
+    finish({});
   } else {
-    finish(stream_.established() ? "" : "TLS: the client left during the handshake");
+    finish(Error{"TLS: the client left during the handshake"});
   }
 }
 
 void ServerConnection::take_input(Instant now, ByteView arrived) {
   const ByteView bytes = stream_.decode(arrived);
-  if (stream_.tls_failure().empty()) {
+  if (!stream_.tls_failure()) {
     context_.bytes_in.fetch_add(bytes.size(), std::memory_order_relaxed);
     feed_core(now, bytes);
   } else {
@@ -200,7 +201,7 @@ void ServerConnection::feed_core(Instant now, ByteView bytes) {
     context_.calls_refused.fetch_add(refused, std::memory_order_relaxed);
   }
   if (!good || (stream_.input_ended() && !core_.holds_back())) {
-    finish(core_.why());
+    finish(core_.error());
   } else {
     write();
   }
@@ -282,7 +283,7 @@ void ServerConnection::on_sent(SocketStream::Sent sent) {
     socket_.async_wait(tcp::socket::wait_write,
                        [this, self = shared_from_this()](error_code error) {
                          write_blocked_ = false;
-                         error ? on_socket_error(error.message()) : write();
+                         error ? on_socket_error(error) : write();
                          resume_input();
                        });
   }
@@ -296,7 +297,7 @@ void ServerConnection::tick(Instant now) {
   }
   check_output(now);
   if (undelivered_ && now - progress_at_ >= context_.write_patience) {
-    close("the client does not read its answers");
+    close(Error{"the client does not read its answers"});
   } else if (stage_ == Stage::serving) {
     check_client(now);
   } else if (stage_ == Stage::finishing) {
@@ -326,10 +327,10 @@ void ServerConnection::check_client(Instant now) {
     core_.alive(now);  // a client that takes answers is alive; a ping would wait behind them
   }
   if (!core_.tick(now)) {
-    close(core_.why());
+    close(core_.error());
   } else if (!(replicas_only_ ? is_replica_ : core_.greeted()) &&
              now - opened_at_ >= context_.hello_patience) {
-    close("the client did not say hello in time");
+    close(Error{"the client did not say hello in time"});
   } else {
     shrink(now);
     write();
@@ -400,12 +401,12 @@ void ServerConnection::go_away() {
 }
 
 /// Takes no more calls, and ends when those that run are answered.
-void ServerConnection::finish(const std::string& why) {
+void ServerConnection::finish(const std::optional<Error>& error) {
   if (stage_ != Stage::serving) {
     return;
   }
   stage_ = Stage::finishing;
-  why_ = why;
+  error_ = error;
   probe_at_ = host::run_now() + probe_delay;
   write();
   read();
@@ -424,25 +425,25 @@ void ServerConnection::end_output() {
   }
 }
 
-void ServerConnection::close(const std::string& why) {
+void ServerConnection::close(const std::optional<Error>& error) {
   if (stage_ == Stage::closed) {
     return;
   }
   if (stream_.send(core_) == SocketStream::Sent::all) {
     std::ignore = stream_.end_output();
   }
-  if (why.empty()) {
+  if (!error) {
     sockets::discard_unread(socket_.native_handle());
   }
-  release(why);
+  release(error);
 }
 
 /// The socket has failed. That counts as an error only while the connection serves calls.
-void ServerConnection::on_socket_error(const std::string& error) {
-  release(stage_ == Stage::serving ? error : std::string{});
+void ServerConnection::on_socket_error(std::error_code error) {
+  release(stage_ == Stage::serving ? std::optional{Error{error.message(), error}} : std::nullopt);
 }
 
-void ServerConnection::release(const std::string& why) {
+void ServerConnection::release(const std::optional<Error>& error) {
   if (std::exchange(stage_, Stage::closed) == Stage::closed) {
     return;
   }
@@ -450,7 +451,7 @@ void ServerConnection::release(const std::string& why) {
   ::shutdown(socket_.native_handle(), SHUT_WR);  // so the client sees the end before any reset
   error_code ignored;                            // the socket is closed in any case
   socket_.close(ignored);
-  closed_(*this, why_.empty() ? why : why_);
+  closed_(*this, error_ ? error_ : error);
 }
 
 }  // namespace kv::rpc

@@ -13,6 +13,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -71,8 +72,8 @@ class ServerConnection final : public std::enable_shared_from_this<ServerConnect
                                private ServerCore::Calls,
                                private LateAnswers {
  public:
-  /// Called once, when the connection is closed. An empty reason means an orderly end.
-  using Closed = std::function<void(ServerConnection& self, const std::string& why)>;
+  /// Called once, when the connection is closed. Without an error, the end was orderly.
+  using Closed = std::function<void(ServerConnection& self, const std::optional<Error>& error)>;
 
   /// With `for_peers`, only replicas of the cluster may use this connection.
   ServerConnection(tcp::socket socket, const ConnectionContext& context,
@@ -90,7 +91,7 @@ class ServerConnection final : public std::enable_shared_from_this<ServerConnect
   /// Refuses new calls, and closes when the client has its answers.
   void go_away();
   /// Closes now, after sending what the socket accepts at once.
-  void close(const std::string& why);
+  void close(const std::optional<Error>& error);
 
  private:
   /// serving ─ finish() ─> finishing ─ end_output() ─> lingering. From each stage, release() leads
@@ -137,10 +138,10 @@ class ServerConnection final : public std::enable_shared_from_this<ServerConnect
   void linger(Instant now);
 
   // The end:
-  void finish(const std::string& why);
+  void finish(const std::optional<Error>& error);
   void end_output();
-  void on_socket_error(const std::string& error);
-  void release(const std::string& why);
+  void on_socket_error(std::error_code error);
+  void release(const std::optional<Error>& error);
 
   tcp::socket socket_;
   SocketStream stream_;
@@ -152,7 +153,7 @@ class ServerConnection final : public std::enable_shared_from_this<ServerConnect
   std::vector<char> input_ = std::vector<char>(input_bytes_least);
   host::SendProgress progress_;
   const Instant opened_at_;
-  std::string why_;                   // why it is finishing; empty for an orderly end
+  std::optional<Error> error_;        // why it is finishing; nothing for an orderly end
   Instant quiet_since_ = opened_at_;  // since when nothing has come from the client
   Instant progress_at_ = opened_at_;  // when output last made progress, or none waited
   Instant busy_at_ = opened_at_;      // while closing: when the client last waited for output

@@ -40,34 +40,34 @@ bool ServerCore::feed(Instant now, ByteView bytes) {
   }
   const bool framed = stream_.feed(
       bytes, [&](const Frame& frame) { on_frame(now, frame); },
-      [&] { return why_.empty() && calls_.may_go_on(); });
-  if (!framed && why_.empty()) {
-    why_ = stream_.why();
+      [&] { return !error_ && calls_.may_go_on(); });
+  if (!framed && !error_) {
+    error_ = stream_.error();
   }
   if (needs_auth()) {
     limit_unauthenticated();
   } else if (stream_.in_the_middle() && !bytes.empty() && now >= report_at_) {
     report_arriving(now);
   }
-  return why_.empty();
+  return !error_;
 }
 
 /// The call gets its answer, so that the caller knows that it was not executed.
 void ServerCore::limit_unauthenticated() {
   const std::optional<Frame> frame = stream_.incomplete();
-  if (!frame || !why_.empty() || frame->header.payload_bytes <= unauthenticated_payload_bytes_max) {
+  if (!frame || error_ || frame->header.payload_bytes <= unauthenticated_payload_bytes_max) {
     return;
   }
   if (frame->header.type == FrameType::request && (frame->header.flags & frame_one_way) == 0) {
     ++calls_refused_;
     append_answer(frame->header.id, Code::unauthenticated, Executed::no, auth_failure_);
   }
-  why_ = "the client sent a long frame without the password";
+  error_ = Error{"the client sent a long frame without the password"};
 }
 
 void ServerCore::report_arriving(Instant now) {
   const std::optional<Frame> frame = stream_.incomplete();
-  if (!frame || !greeted_ || !why_.empty() || frame->header.type != FrameType::request ||
+  if (!frame || !greeted_ || error_ || frame->header.type != FrameType::request ||
       (frame->header.flags & frame_one_way) == 0) {
     return;
   }
@@ -79,7 +79,7 @@ void ServerCore::report_arriving(Instant now) {
 
 void ServerCore::on_frame(Instant now, const Frame& frame) {
   if (!greeted_ && frame.header.type != FrameType::hello) {
-    why_ = "the client did not say hello";
+    error_ = Error{"the client did not say hello"};
     return;
   }
   switch (frame.header.type) {
@@ -101,19 +101,19 @@ void ServerCore::on_frame(Instant now, const Frame& frame) {
       return;  // its arrival is all that matters
     case FrameType::answer:
     case FrameType::go_away:
-      why_ = "the client sent what only a server sends";
+      error_ = Error{"the client sent what only a server sends"};
       return;
   }
 }
 
 void ServerCore::on_hello(const Frame& frame) {
   if (frame.header.payload_bytes > hello_bytes_max) {
-    why_ = "the client's hello is too long";
+    error_ = Error{"the client's hello is too long"};
     return;
   }
   const auto hello = wire::decode<Hello>(frame.body);
   if (!hello) {
-    why_ = "the client's hello is malformed";
+    error_ = Error{"the client's hello is malformed"};
     return;
   }
   greeted_ = true;
@@ -123,7 +123,7 @@ void ServerCore::on_hello(const Frame& frame) {
   }
   // A connection gets only one attempt, so that the secret can't be guessed.
   if (proof_seen_ || options_.nonce.empty() || !accepts_proof(options_.verify, hello->proof)) {
-    why_ = secret_unknown;
+    error_ = error_of(FailureReason::secret_is_unknown);
     return;
   }
   proof_seen_ = true;
@@ -135,7 +135,7 @@ void ServerCore::on_hello(const Frame& frame) {
 /// learn why they fail.
 void ServerCore::check_password(const Hello& hello) {
   const auto proof = std::ranges::find(hello.features, feature_password, &Hello::Feature::id);
-  if (proof != hello.features.end() && auth_failure_ == password_missing) {
+  if (proof != hello.features.end() && needs_auth() && !std::exchange(password_seen_, true)) {
     auth_failure_ = accepts_proof(options_.verify_password, proof->value) ? "" : password_is_wrong;
   }
 }
@@ -150,11 +150,11 @@ void ServerCore::on_request(Instant now, const Frame& frame) {
   const FrameHeader& header = frame.header;
   const bool one_way = (header.flags & frame_one_way) != 0;
   if (!one_way && (header.id == 0 || header.id >= one_way_id_least)) {
-    why_ = "the client used a call ID that is 0 or reserved for one-way calls";
+    error_ = Error{"the client used a call ID that is 0 or reserved for one-way calls"};
     return;
   }
   if (!one_way && waiting_.contains(header.id)) {
-    why_ = "the client used a call's id twice";
+    error_ = Error{"the client used a call's id twice"};
     return;
   }
   dispatching_ = one_way ? next_one_way_++ : header.id;
@@ -225,10 +225,10 @@ bool ServerCore::tick(Instant now) {
       ping();
       break;
     case KeepAlive::Verdict::dead:
-      why_ = "the client answers no ping";
+      error_ = Error{"the client answers no ping"};
       break;
   }
-  return why_.empty();
+  return !error_;
 }
 
 void ServerCore::ping() {

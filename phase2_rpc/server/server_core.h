@@ -6,6 +6,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -13,7 +14,6 @@
 
 #include "common/core/bytes.h"
 #include "common/core/time.h"
-#include "common/kv/failure_reason.h"
 #include "phase2_rpc/client/client_core.h"
 #include "phase2_rpc/code.h"
 #include "phase2_rpc/rpc_frame.h"
@@ -40,10 +40,6 @@ struct IncomingCall {
 inline constexpr std::string_view password_missing =
     "this server needs its password (--password-file), or its cluster's secret (--cluster-secret)";
 inline constexpr std::string_view password_is_wrong = "the password is wrong";
-
-/// The reason for closing a connection whose client has another secret. Mostly it is a replica with
-/// another file. It stays outside until an operator corrects it.
-inline constexpr std::string_view secret_unknown = wording_of<FailureReason::secret_is_unknown>;
 
 class ServerCore {
  public:
@@ -87,12 +83,12 @@ class ServerCore {
   ServerCore& operator=(const ServerCore&) = delete;
 
   /// Processes frames that were held back, then new bytes, if any. Returns false on an error,
-  /// with the reason in why(). Then feed no more, and close the connection when the open calls are
-  /// answered.
+  /// with the reason in error(). Then feed no more, and close the connection when the open calls
+  /// are answered.
   bool feed(Instant now, ByteView bytes);
   /// Whether frames wait for may_go_on(). Until then, nothing needs to be read from the client.
   bool holds_back() const { return stream_.stopped(); }
-  /// Pings a silent client. Returns false, with the reason in why(), if the client is dead.
+  /// Pings a silent client. Returns false, with the reason in error(), if the client is dead.
   bool tick(Instant now);
   /// The client is alive, although we don't read from it at present.
   void alive(Instant now) { keep_alive_.heard(now); }
@@ -124,8 +120,8 @@ class ServerCore {
   std::size_t bytes_in_flight() const { return bytes_in_flight_; }
   /// Calls that were refused here, without on_call().
   std::uint64_t calls_refused() const { return calls_refused_; }
-  const std::string& why() const { return why_; }
-  bool got_malformed_bytes() const { return !stream_.why().empty(); }
+  const std::optional<Error>& error() const { return error_; }
+  bool got_malformed_bytes() const { return stream_.error().has_value(); }
 
  private:
   /// Clients use lower IDs. From here on, the core numbers one-way calls.
@@ -155,10 +151,11 @@ class ServerCore {
   Instant report_at_{};  // the earliest next on_arriving()
   bool greeted_ = false;
   bool proof_seen_ = false;
+  bool password_seen_ = false;
   bool trusted_ = false;
   bool going_away_ = false;
   std::string_view auth_failure_ = options_.verify_password ? password_missing : "";
-  std::string why_;
+  std::optional<Error> error_;
 };
 
 }  // namespace kv::rpc

@@ -3,7 +3,6 @@
 #include <sys/socket.h>
 
 #include <cerrno>
-#include <system_error>
 #include <utility>
 
 #include "common/core/check.h"
@@ -28,7 +27,7 @@ SocketStream::SocketStream(int socket, boost::asio::ssl::context* tls, host::Tls
 ByteView SocketStream::decrypt(ByteView arrived) {
   decrypted_.clear();
   if (const Result<> decrypted = tls_->decrypt(arrived, decrypted_); !decrypted) {
-    tls_failure_ = decrypted.error().message;
+    tls_failure_ = decrypted.error();
   }
   return decrypted_;
 }
@@ -39,10 +38,6 @@ SocketStream::Sent SocketStream::end_output() {
     tls_->end_output();  // send_taken() takes it after what is still unsent
   }
   return send_taken();
-}
-
-std::string SocketStream::send_error() const {
-  return std::system_category().message(send_errno_);
 }
 
 std::size_t SocketStream::unsent_bytes() const {
@@ -83,7 +78,7 @@ SocketStream::Sent SocketStream::send_sealed() {
     const ByteView next =
         established() ? ByteView{taken_}.substr(taken_begin_, sealed_bytes_max_) : ByteView{};
     if (const Result<> encrypted = tls_->encrypt(next, sealed_); !encrypted) {
-      tls_failure_ = encrypted.error().message;
+      tls_failure_ = encrypted.error();
       send_errno_ = EPROTO;
       return Sent::failed;
     }

@@ -10,8 +10,10 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <system_error>
 
 #include "common/core/bytes.h"
+#include "common/core/result.h"
 #include "common/os/sockets/tls_pipe.h"
 
 namespace kv::rpc {
@@ -32,7 +34,7 @@ class SocketStream {
                std::size_t sealed_bytes_max = sealed_bytes_default, std::string_view dialed = {});
 
   /// Whether frames can be sent: the TLS handshake is done, and TLS has not failed since.
-  bool established() const { return !tls_ || (tls_failure_.empty() && tls_->established()); }
+  bool established() const { return !tls_ || (!tls_failure_ && tls_->established()); }
 
   /// Returns the plain bytes of what was read from the socket. They are valid until the next call.
   /// Call send() afterwards, because TLS may have to reply. Don't call it after TLS has ended or
@@ -40,8 +42,8 @@ class SocketStream {
   ByteView decode(ByteView arrived) { return tls_ ? decrypt(arrived) : arrived; }
   /// The other side has sent TLS's close_notify. Sending still works.
   bool input_ended() const { return tls_ && tls_->input_ended(); }
-  /// Returns why TLS has failed, or the empty string. After a failure, send() only sends the alert.
-  const std::string& tls_failure() const { return tls_failure_; }
+  /// Returns why TLS has failed, if it has. After a failure, send() only sends the alert.
+  const std::optional<Error>& tls_failure() const { return tls_failure_; }
 
   /// Sends the output of a ClientCore or a ServerCore, as far as the socket accepts it now.
   template <typename Core>
@@ -55,7 +57,7 @@ class SocketStream {
   }
   /// Takes no more output, and sends TLS's close_notify. held_bytes() must be 0.
   Sent end_output();
-  std::string send_error() const;
+  std::error_code send_error() const { return {send_errno_, std::system_category()}; }
 
   /// The size of the output that was last taken from the core, until all of it is sent …
   std::size_t held_bytes() const { return taken_.size(); }
@@ -83,7 +85,7 @@ class SocketStream {
   std::size_t sealed_begin_ = 0;        // bytes before it were sent
   std::size_t sealed_plain_bytes_ = 0;  // how much of taken_ is in sealed_
   std::uint64_t sent_bytes_ = 0;
-  std::string tls_failure_;
+  std::optional<Error> tls_failure_;
   int send_errno_ = 0;
   bool output_ended_ = false;
 };

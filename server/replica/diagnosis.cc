@@ -58,7 +58,7 @@ struct Absences {
 /// refusal by the peer, proves that the network works.
 bool may_be_cut_off(const PeerContact& link) {
   if (link.fault == LinkFault::unreachable) {
-    return !link.why.empty() && reason_in(link.why) != FailureReason::connection_refused;
+    return !link.why.empty() && link.reason != std::errc::connection_refused;
   }
   return link.fault != LinkFault::refused;
 }
@@ -148,10 +148,10 @@ std::string why_too_few(Quorum quorum, const Absences& absent, std::size_t neede
       absent.missing.size() == 1 ? "it" : fmt::format("{} of them", needed - present), remedy);
 }
 
-std::string explained(const std::string& refusal) {
-  return reason_in(refusal) != FailureReason::no_peer
-             ? refusal
-             : refusal +
+std::string explained(const Error& refusal) {
+  return refusal.code != FailureReason::no_peer
+             ? refusal.message
+             : refusal.message +
                    ". That is normal before `quintet ctl add` has added a node, and after `quintet "
                    "ctl remove` has removed it";
 }
@@ -182,7 +182,8 @@ Advice advice_for_missing(const PeerContact& link, const std::string& subject) {
     case LinkFault::refused:
       break;
   }
-  return {subject, link.why, fmt::format("{} refuses this one: {}", who, explained(link.why))};
+  return {subject, link.why,
+          fmt::format("{} refuses this one: {}", who, explained({link.why, link.reason}))};
 }
 
 /// Adds at most one line for each node. Two replicas usually refuse each other, and one line is
@@ -202,12 +203,11 @@ void advise_on_peers(const ReplicaSetup& setup, const PeerContacts& contacts, In
     const std::string subject = replicas_text({node});
     const auto link = std::ranges::find(contacts.links, node, &PeerContact::node);
     const bool mutual = link != contacts.links.end() && link->fault == LinkFault::refused;
-    if (!mutual && !call.refusal.empty() &&
-        call.at - call.refused_since >= refusal_reported_after &&
+    if (!mutual && call.refusal && call.at - call.refused_since >= refusal_reported_after &&
         now - call.at < setup.silence_max) {
       lines[node] = {
-          subject, call.refusal,
-          "this replica refuses a connection from " + subject + ": " + explained(call.refusal)};
+          subject, call.refusal->message,
+          "this replica refuses a connection from " + subject + ": " + explained(*call.refusal)};
     } else if (!call.difference.empty() && lines.contains(node) && lines[node].kind.empty()) {
       lines[node] = {subject, call.difference, call.difference};
     }

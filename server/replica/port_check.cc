@@ -5,7 +5,6 @@
 #include <utility>
 #include <vector>
 
-#include "common/kv/failure_reason.h"
 #include "common/os/net/listen.h"
 #include "server/access/access_policy.h"
 #include "server/replica/flag_mistakes.h"
@@ -19,17 +18,18 @@ Result<> check_ports(const host::ServerFlags& server, RpcServer& rpc) {
     if (!first) {
       first = error;
     }
-    if (reason_in(error.message) == FailureReason::address_is_taken) {
+    if (error.code == std::errc::address_in_use) {
       taken.push_back(flag);
     }
   };
-  if (std::string why = server.rpc.off ? "" : rpc.bind(); !why.empty()) {
-    if (reason_in(why) == FailureReason::address_is_foreign) {
-      why +=
+  if (const Result<> bound = server.rpc.off ? Result<>{} : rpc.bind(); !bound) {
+    Error error = bound.error();
+    if (error.code == std::errc::address_not_available) {
+      error.message +=
           ". --rpc must be an address of this machine: correct --rpc, or check that --node names "
           "the replica that runs here";
     }
-    note_failure("--rpc", Error{std::move(why)});
+    note_failure("--rpc", error);
   }
   std::vector<host::Descriptor> held;  // kept open, so that two flags with one port fail here
   for (const auto& [name, endpoint] : {std::pair{"tcp", server.tcp},

@@ -36,7 +36,7 @@ Read read(ByteView bytes, std::size_t piece) {
       break;
     }
   }
-  read.why = stream.why();
+  read.why = stream.error().value_or(Error{}).message;
   return read;
 }
 

@@ -51,7 +51,7 @@ void feed_client(ByteView bytes) {
                 refusal)
             .has_value());
   client.feed(now, bytes);
-  client.lost("the end");
+  client.lost({"the end"});
   check(ended == 1);
 }
 

@@ -62,7 +62,7 @@ BOOST_AUTO_TEST_CASE(a_lost_connection_ends_every_call_at_once) {
   pair.start("sent");
   BOOST_REQUIRE(pair.exchange());
   pair.start("never sent");
-  pair.client.lost("the server closed the connection");
+  pair.client.lost({"the server closed the connection"});
   BOOST_TEST((pair.results.at(1) ==
               failure(Code::unavailable, Executed::maybe, "the server closed the connection")));
   BOOST_TEST((pair.results.at(2).executed == Executed::no));
@@ -78,7 +78,7 @@ BOOST_AUTO_TEST_CASE(a_call_whose_write_took_nothing_is_not_executed) {
   Bytes output;
   pair.client.swap_output(output);
   pair.client.output_not_taken();
-  pair.client.lost("Broken pipe");
+  pair.client.lost({"Broken pipe"});
   BOOST_TEST((pair.results.at(1).executed == Executed::maybe));
   BOOST_TEST((pair.results.at(2).executed == Executed::no));
 }
@@ -176,7 +176,7 @@ BOOST_AUTO_TEST_CASE(a_silent_server_is_pinged_and_then_given_up) {
   BOOST_TEST(pair.client.tick(pair.now));
   pair.now += seconds{5};
   BOOST_TEST(!pair.client.tick(pair.now));
-  BOOST_TEST(pair.client.why() == "the server answers no ping");
+  BOOST_TEST(pair.client.error().value().message == "the server answers no ping");
 }
 
 BOOST_AUTO_TEST_CASE(a_server_that_goes_away_gets_no_new_calls_and_answers_the_old) {
@@ -222,7 +222,7 @@ BOOST_AUTO_TEST_CASE(a_call_may_be_started_from_a_done) {
   BOOST_REQUIRE(pair.exchange());
   BOOST_TEST(ended == 1);
   BOOST_TEST(pair.client.calls_in_flight() == 50U);
-  pair.client.lost("gone");
+  pair.client.lost({"gone"});
   BOOST_TEST(ended == 51);
 }
 

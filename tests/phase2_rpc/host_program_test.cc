@@ -353,16 +353,16 @@ BOOST_AUTO_TEST_CASE(a_server_runs_once) {
   RpcServer server{on_free_port(), service.dispatcher, {}};
   BOOST_TEST(server.address().off);
   server.stop(forever);
-  BOOST_TEST(server.bind() == "");
+  BOOST_TEST(server.bind().has_value());
   RpcClient client{{.servers = {server.address()}}, {}};
-  BOOST_TEST(server.bind() == "");
+  BOOST_TEST(server.bind().has_value());
   BOOST_TEST(server.start() == "");
   BOOST_TEST(server.start().ends_with("runs once"));
   BOOST_TEST(serves(client));
   server.stop(forever);
   server.stop(forever);
   BOOST_TEST(server.start().ends_with("runs once"));
-  BOOST_TEST(server.bind().ends_with("runs once"));
+  BOOST_TEST(server.bind().error().message.ends_with("runs once"));
 }
 
 BOOST_AUTO_TEST_CASE(a_start_that_failed_may_be_repeated) {

@@ -125,7 +125,7 @@ BOOST_AUTO_TEST_CASE(a_client_gets_to_every_address_of_a_name_whose_addresses_ro
     const HeldPort port;
     World world{{.listen = port.endpoint(serving)}};
     RpcServer frozen{{.listen = port.endpoint(silent)}, world.service.dispatcher, ignore};
-    BOOST_REQUIRE_EQUAL(frozen.bind(), "");
+    BOOST_REQUIRE(frozen.bind().has_value());
     for (int clients = 0; clients < 2; ++clients) {  // their first answers differ in order
       RpcClient client{
           {.servers = {port.endpoint(name_of_rotating_addresses)}, .connect_patience = 50ms},

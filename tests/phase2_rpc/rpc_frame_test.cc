@@ -82,7 +82,7 @@ BOOST_AUTO_TEST_CASE(a_frame_longer_than_the_limit_is_refused_before_its_body_co
   append_header(bytes, {.payload_bytes = payload_bytes_max + 1, .type = FrameType::request});
   FrameStream frames;
   BOOST_TEST(!frames.feed(bytes, [](const Frame&) {}));
-  BOOST_TEST(frames.why().contains("the limit is"));
+  BOOST_TEST(frames.error().value().message.contains("the limit is"));
 }
 
 BOOST_AUTO_TEST_CASE(an_unknown_version_type_or_code_is_refused) {
@@ -91,7 +91,7 @@ BOOST_AUTO_TEST_CASE(an_unknown_version_type_or_code_is_refused) {
     bytes[at] = '\x7f';
     FrameStream frames;
     BOOST_TEST(!frames.feed(bytes, [](const Frame&) {}));
-    BOOST_TEST(!frames.why().empty());
+    BOOST_TEST(frames.error().has_value());
   }
 }
 

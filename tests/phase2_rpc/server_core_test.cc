@@ -14,7 +14,7 @@ BOOST_AUTO_TEST_CASE(a_client_that_does_not_say_hello_first_is_dropped) {
   Bytes request;
   append_frame(request, {.type = FrameType::request, .method = 20, .id = 1}, {}, {});
   BOOST_TEST(!pair.server.feed(pair.now, request));
-  BOOST_TEST(pair.server.why() == "the client did not say hello");
+  BOOST_TEST(pair.server.error().value().message == "the client did not say hello");
   BOOST_TEST(pair.calls.calls.empty());
 }
 
@@ -160,7 +160,9 @@ BOOST_AUTO_TEST_CASE(who_guesses_the_secret_wrong_is_dropped) {
                    return proof == "n0nce!";
                  }}};
   BOOST_TEST(!pair.exchange());
-  BOOST_TEST(pair.server.why() == "the client does not know this cluster's secret");
+  BOOST_TEST(pair.server.error().value().message ==
+             "the client does not know this cluster's secret");
+  BOOST_TEST((pair.server.error().value().code == FailureReason::secret_is_unknown));
 }
 
 BOOST_AUTO_TEST_CASE(a_hello_with_features_nobody_knows_is_welcome) {
@@ -180,7 +182,7 @@ BOOST_AUTO_TEST_CASE(a_hello_of_very_many_features_ends_the_connection) {
   Bytes bytes;
   append_frame(bytes, {.type = FrameType::hello}, {}, wire::encode(hello));
   BOOST_TEST(!pair.server.feed(pair.now, bytes));
-  BOOST_TEST(pair.server.why() == "the client's hello is too long");
+  BOOST_TEST(pair.server.error().value().message == "the client's hello is too long");
 }
 
 BOOST_AUTO_TEST_SUITE_END()

@@ -74,9 +74,10 @@ class BackupCaller {
       default:
         break;
     }
-    if (const std::string why = client_.last_failure(); !why.empty()) {
+    if (const std::optional<Error> error = client_.last_failure()) {
       const bool was_greeted = client_.counts().connected > 0;
-      return fail(was_greeted || has_tls_ ? why : remote::with_hint_at_tls(why), true);
+      return fail(was_greeted || has_tls_ ? error->message : remote::with_hint_at_tls(*error),
+                  true);
     }
     // The last call gets little time. An earlier refusal says more than its timeout.
     const bool is_late = result.code == rpc::Code::deadline_exceeded;

@@ -40,8 +40,8 @@ struct SingleCall {
   /// Counts the first failed connection as the call's result. RpcClient alone would keep
   /// reconnecting until the deadline.
   bool has_ended() {
-    if (!result && !client->last_failure().empty()) {
-      result = rpc::failure(Code::unavailable, Executed::no, client->last_failure());
+    if (!result && client->last_failure()) {
+      result = rpc::failure(Code::unavailable, Executed::no, *client->last_failure());
     }
     return result.has_value();
   }
@@ -148,7 +148,7 @@ void RpcClusterClient::start_status(SingleCall& call) const {
 std::string RpcClusterClient::explain(const SingleCall& call, const CallResult& result) const {
   std::string why = printable(result.why);
   const bool was_greeted = call.client && call.client->counts().connected > 0;
-  const FailureReason reason = reason_in(why);
+  const std::error_code reason = result.reason;
   if (result.code == Code::unimplemented) {
     return "the server does not offer this call: ctl needs a replica of phases 3 to 5, in version "
            "0.7.0 or later";
@@ -160,10 +160,10 @@ std::string RpcClusterClient::explain(const SingleCall& call, const CallResult& 
   if (reason == FailureReason::no_hello) {
     return why + ": the server is frozen, or this is not its RPC port";
   }
-  if (reason == FailureReason::connection_ended && was_greeted && !rpc_options_.secret.empty()) {
+  if (is_hang_up(reason) && was_greeted && !rpc_options_.secret.empty()) {
     return why + ": the server may have another --cluster-secret";
   }
-  return was_greeted || rpc_options_.tls.wanted() ? why : with_hint_at_tls(why);
+  return was_greeted || rpc_options_.tls.wanted() ? why : with_hint_at_tls({why, reason});
 }
 
 Probe RpcClusterClient::probe_from(const SingleCall& call, const CallResult& result) const {
@@ -172,7 +172,7 @@ Probe RpcClusterClient::probe_from(const SingleCall& call, const CallResult& res
   if (!answered.answer) {
     probe.why_silent = explain(call, answered.result);
     probe.is_mute =
-        reason_in(result.why) == FailureReason::no_hello || result.code == Code::deadline_exceeded;
+        result.reason == FailureReason::no_hello || result.code == Code::deadline_exceeded;
     return probe;
   }
   ServerStatus& status = *answered.answer;
@@ -306,7 +306,7 @@ Reply RpcClusterClient::change_role(const std::string& address, const rpc::RoleC
 Reply RpcClusterClient::reply_from(const SingleCall& call, const CallResult& result) const {
   auto answered = RpcClient::read<Reply>(result);
   if (answered.answer) {
-    return {.status = answered.answer->status, .why = printable(answered.answer->why)};
+    return {answered.answer->status, {}, printable(answered.answer->why), answered.answer->reason};
   }
   const CallResult& failed = answered.result;
   const bool is_final = failed.code == Code::unauthenticated ||

@@ -72,12 +72,14 @@ Result<rpc::RpcClient::Options> client_options(const RemoteFlags& remote) {
   return options;
 }
 
-std::string with_hint_at_tls(const std::string& why) {
-  const bool was_closed = reason_in(why) == FailureReason::connection_ended;
-  return was_closed ? why +
-                          ": it may want TLS (--tls-ca, --tls-cert, --tls-key), or this is not its "
-                          "RPC port"
-                    : why;
+bool is_hang_up(std::error_code code) {
+  return code == FailureReason::connection_closed || code == std::errc::connection_reset;
+}
+
+std::string with_hint_at_tls(const Error& error) {
+  constexpr const char* hint =
+      ": it may want TLS (--tls-ca, --tls-cert, --tls-key), or this is not its RPC port";
+  return error.message + (is_hang_up(error.code) ? hint : "");
 }
 
 }  // namespace kv::remote

@@ -27,8 +27,10 @@ void add_remote_flags(host::Flags& flags, RemoteFlags& target);
 /// Fails if a server is on another machine, and there is neither TLS nor --insecure.
 Result<rpc::RpcClient::Options> client_options(const RemoteFlags& remote);
 
-/// Returns `why`, and appends the usual causes if the server has closed the connection. `why` is
-/// the error of a connection without TLS that failed before the server's hello.
-std::string with_hint_at_tls(const std::string& why);
+/// Whether the server has closed or reset the connection.
+bool is_hang_up(std::error_code code);
+/// Returns the message, and after a hang-up its usual causes too. `error` is that of a connection
+/// without TLS that failed before the server's hello.
+std::string with_hint_at_tls(const Error& error);
 
 }  // namespace kv::remote

@@ -64,8 +64,8 @@ class StoreCalls::Attempts {
   std::vector<Ended> run() {
     const Instant now = host::run_now();
     for (std::size_t turn = 0; turn < due_.size(); ++turn) {
-      const bool follows_failure = turn > 0 && turn == servers_asked_ &&
-                                   (has_failure_ || !client(turn - 1).last_failure().empty());
+      const bool follows_failure =
+          turn > 0 && turn == servers_asked_ && (has_failure_ || client(turn - 1).last_failure());
       if (now >= due_[turn] || follows_failure) {
         start(turn, now);
       }
@@ -196,13 +196,14 @@ Status StoreCalls::status_of(rpc::Code code) {
 }
 
 std::string StoreCalls::why_of(const rpc::CallResult& result) const {
-  const std::string& failure = clients_[preferred_]->last_failure();
-  if (failure.empty() || status_of(result.code) == Status::bad_request) {
+  const std::optional<Error>& failure = clients_[preferred_]->last_failure();
+  if (!failure || status_of(result.code) == Status::bad_request) {
     return result.why;
   }
   const std::string servers =
       joined(transformed(servers_, [](const auto& server) { return to_text(server); }), ",");
-  return "no answer from " + servers + ": " + failure + "; --servers takes the ports of --rpc";
+  return "no answer from " + servers + ": " + failure->message +
+         "; --servers takes the ports of --rpc";
 }
 
 }  // namespace kv::tools

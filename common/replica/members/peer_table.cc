@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "common/kv/failure_reason.h"
 #include "common/replica/members/descent.h"
 
 namespace kv {
@@ -13,7 +12,7 @@ constexpr const char* joins_another_cluster = "another cluster has begun to add 
 constexpr const char* of_another_founding = "they belong to different clusters";
 constexpr const char* of_another_restore =
     "the two replicas are of different restores: one founder was restored twice";
-constexpr const char* no_peer = wording_of<FailureReason::no_peer>;
+constexpr const char* no_peer = words_of(FailureReason::no_peer);
 constexpr const char* not_the_listed_disk = "the member list has a different disk ID for that node";
 constexpr const char* not_the_invited_disk =
     "that node is being added to the cluster at a different address";
@@ -183,13 +182,14 @@ PeerTable::Verdict PeerTable::verdict(const Process& process, const char* refusa
   if (refusal == nullptr) {
     return {};
   }
+  const FailureReason reason = refusal == no_peer ? FailureReason::no_peer : FailureReason::other;
   if (refusal == joins_another_cluster || refusal == of_another_restore ||
       invited_.contains(process.node)) {
-    return {.refusal = refusal, .introduces = false};
+    return {.refusal = refusal, .introduces = false, .reason = reason};
   }
   const DisksOfCluster& list = process.introduction.list;
   const bool is_newer = list.cluster != 0 && list.version > own_.list.version;
-  return {.refusal = refusal, .introduces = is_newer || refusal_of_cluster(process) != nullptr};
+  return {refusal, is_newer || refusal_of_cluster(process) != nullptr, reason};
 }
 
 // --- callers -------------------------------------------------------------------------------------

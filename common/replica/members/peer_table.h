@@ -33,6 +33,7 @@
 
 #include "common/core/ids.h"
 #include "common/core/time.h"
+#include "common/kv/failure_reason.h"
 #include "common/replica/members/disk_identity.h"
 #include "common/replica/members/members.h"
 
@@ -60,6 +61,7 @@ class PeerTable {
   struct Verdict {
     const char* refusal = nullptr;  // why the peer is refused; null if messages may pass
     bool introduces = true;         // whether the replica gets the introduction
+    FailureReason reason = FailureReason::other;  // the code of `refusal`
   };
 
   /// `routes` are the addresses from --routes, which take precedence over all other addresses.

@@ -70,8 +70,8 @@ class RpcParts final : public sockets::Server::Parts {
 
   Result<> start() override {
     const bool is_off = settings_.server.rpc.off;
-    if (std::string why = is_off ? "" : rpc_->bind(); !why.empty()) {
-      return Error{std::move(why)};
+    if (Result<> bound = is_off ? Result<>{} : rpc_->bind(); !bound) {
+      return bound;
     }
     if (Result<> descriptors = host::ensure_descriptors(0); !descriptors) {
       return descriptors;

@@ -194,7 +194,7 @@ void PeerIntake::add_to(PeerContacts& contacts) const {
     }
     contacts.any_stall_at = std::max(contacts.any_stall_at, caller.stall_at.load());
     link->polled = table_.polled_at(node);
-    if (caller.call.refusal.empty() && link->fault != LinkFault::refused) {
+    if (!caller.call.refusal && link->fault != LinkFault::refused) {
       link->heard = std::max(link->heard, caller.call.at);
     }
     if (link->connected_since != never) {
@@ -337,7 +337,7 @@ CallResult PeerIntake::on_hello(const CallContext& context, ByteView body) {
   PeerWelcome welcome{.node = options_.self, .versions = peer_versions};
   if (!matches) {
     welcome.refusal = who + matches.error().message;
-    record_hello(*hello, welcome.refusal);
+    record_hello(*hello, Error{welcome.refusal});
     log_refusal(welcome.refusal);
     return trusted ? CallResult{.body = wire::encode(welcome)}
                    : failure(Code::unauthenticated, Executed::no, welcome.refusal);
@@ -353,11 +353,13 @@ CallResult PeerIntake::on_hello(const CallContext& context, ByteView body) {
   if (verdict.introduces) {
     hear(hello->from, hello->introduction);
   }
+  std::optional<Error> refusal;
   if (verdict.refusal != nullptr) {
     welcome.refusal = with_remedy(verdict.refusal);
-    log_refusal(who + ": " + welcome.refusal);
+    refusal = {who + ": " + welcome.refusal, verdict.reason};
+    log_refusal(refusal->message);
   }
-  record_hello(*hello, welcome.refusal.empty() ? "" : who + ": " + welcome.refusal);
+  record_hello(*hello, refusal);
   welcome.introduction = own();
   if (!options_.secret.empty()) {
     welcome.proof = prove_secret(options_.current_secret(), hello->nonce, welcome_purpose);
@@ -416,7 +418,7 @@ std::string PeerIntake::difference_of(const std::string& theirs, const std::stri
                      theirs, options_.self.value, ours);
 }
 
-void PeerIntake::record_hello(const PeerHello& hello, const std::string& refusal) {
+void PeerIntake::record_hello(const PeerHello& hello, const std::optional<Error>& refusal) {
   const Instant now = host::run_now();
   const WriteLock lock{table_mutex_};
   if (calls_.size() >= PeerTable::callers_max) {
@@ -428,11 +430,11 @@ void PeerIntake::record_hello(const PeerHello& hello, const std::string& refusal
   call.at = now;
   call.has_empty_disk = hello.founders.empty() && is_of_an_empty_disk(hello.introduction);
   const DiskOfMember* const own = hello.introduction.list.find(options_.self);
-  call.awaits_restore_of =
-      refusal.empty() && own != nullptr && own->disk == 0 ? hello.restored_from : "";
-  if (std::exchange(call.refusal, refusal) != refusal) {
+  call.awaits_restore_of = !refusal && own != nullptr && own->disk == 0 ? hello.restored_from : "";
+  if (refusal && (!call.refusal || call.refusal->message != refusal->message)) {
     call.refused_since = now;
   }
+  call.refusal = refusal;
   const bool differs = !hello.advised.empty() && hello.advised != options_.advised;
   call.difference = differs ? "node " + std::to_string(hello.from.value) +
                                   difference_of(hello.advised, options_.advised)

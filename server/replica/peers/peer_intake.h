@@ -110,7 +110,7 @@ class PeerIntake {
   void after_change() QUINTET_REQUIRES(table_mutex_);
   CallResult refuse(Code code, const std::string& why);
   void log_refusal(const std::string& why);
-  void record_hello(const PeerHello& hello, const std::string& refusal);
+  void record_hello(const PeerHello& hello, const std::optional<Error>& refusal);
   Result<> check_hello(const PeerHello& hello) const;
   std::string difference_of(const std::string& theirs, const std::string& ours) const;
 

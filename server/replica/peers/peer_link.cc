@@ -36,12 +36,13 @@ constexpr std::size_t link_sealed_bytes_max = 256 * 1024;
 
 constexpr const char* why_peer_closed = "the peer closed the connection";
 
-/// Returns the message for a hello that the peer answered with an error.
-std::string refusal_in(const CallResult& result) {
+/// Returns the error for a call that the peer has refused.
+Error refusal_in(const CallResult& result) {
   return result.code != Code::unimplemented
-             ? result.why
-             : "the server at that address is not a replica of phases 3 to 5: start the same "
-               "program at every address in --peers";
+             ? Error{result.why, result.reason}
+             : Error{
+                   "the server at that address is not a replica of phases 3 to 5: start the same "
+                   "program at every address in --peers"};
 }
 
 }  // namespace
@@ -105,7 +106,7 @@ void PeerLink::on_dialed(Result<Dialer::Connected> dialed) {
     if (is_refused && attempts_ == attempts_when_up_) {
       intake_.hear_refusal(peer_.node, place());
     }
-    fail(dialed.error().message);
+    fail(dialed.error());
     return;
   }
   socket_ = std::move(dialed->socket);
@@ -131,13 +132,13 @@ void PeerLink::on_dialed(Result<Dialer::Connected> dialed) {
 }
 
 /// Closes the connection. After a pause, another attempt follows.
-void PeerLink::fail(const std::string& why) {
+void PeerLink::fail(const Error& error) {
   timer_.cancel();
   dialer_.cancel();
   error_code ignored;  // the socket is closed even after an error
   {
     const MutexLock lock{mutex_};
-    record_failure_locked(why);
+    record_failure_locked(error);
     ++generation_;
     ready_ = false;
     if (stream_ && !waits_until_writable_ && stream_->held_bytes() == 0) {
@@ -149,7 +150,7 @@ void PeerLink::fail(const std::string& why) {
     socket_.close(ignored);
     core_.reset();
     waits_until_writable_ = greeted_ = is_return_path_ = false;
-    failed_.clear();
+    failed_.reset();
   }
   intake_.on_link_lost(peer_.node);
   const bool was_up = std::exchange(state_, State::idle) == State::up;
@@ -161,7 +162,7 @@ void PeerLink::fail(const std::string& why) {
                              .add("event", was_up ? "peer_lost" : "peer_unreachable")
                              .add("peer", peer_.node.value)
                              .add("at", host::to_text(place()))
-                             .add("why", why)
+                             .add("why", error.message)
                              .text());
   }
   if (!was_up && ++attempts_ >= dialer_.address_count()) {
@@ -171,11 +172,12 @@ void PeerLink::fail(const std::string& why) {
   arm(host::run_now() + back_off_.next(random_));
 }
 
-void PeerLink::record_failure_locked(const std::string& why) {
+void PeerLink::record_failure_locked(const Error& error) {
   const Instant silent_since = state_ == State::up ? contact_.heard : greeting_since_;
   greeting_since_ = contact_.connected_since = never;
   contact_.address = host::to_text(place());
-  contact_.why = why;
+  contact_.why = error.message;
+  contact_.reason = error.code;
   if (std::exchange(refused_, false)) {
     contact_.fault = LinkFault::refused;
   } else if (silent_since <= host::run_now() - options_.hello_patience) {
@@ -185,6 +187,7 @@ void PeerLink::record_failure_locked(const std::string& why) {
   } else if (greeted_ && !options_.secret.empty()) {
     // A server closes the connection without an answer when the proof of the secret is wrong.
     contact_.fault = LinkFault::refused;
+    contact_.reason.clear();
     contact_.why =
         "the peer does not accept this replica's secret: give all replicas the same "
         "--cluster-secret. If the cluster runs without --cluster-secret, give all replicas the "
@@ -199,7 +202,7 @@ void PeerLink::record_failure_locked(const std::string& why) {
 
 void PeerLink::close() {
   closing_ = true;
-  fail("closing");
+  fail({"closing"});
 }
 
 /// Closes the connection if it has failed. `generation` identifies the connection (see
@@ -208,15 +211,15 @@ bool PeerLink::end_if_failed(std::uint64_t generation) {
   if (generation != generation_) {
     return false;
   }
-  std::string why;
+  std::optional<Error> error;
   {
     const MutexLock lock{mutex_};
-    why = failed_;
+    error = failed_;
   }
-  if (!why.empty()) {
-    fail(why);
+  if (error) {
+    fail(*error);
   }
-  return why.empty();
+  return !error;
 }
 
 void PeerLink::arm(Instant due) {
@@ -236,7 +239,7 @@ void PeerLink::on_timer() {
     case State::connecting:
       return;  // the dialer has the timeout
     case State::greeting:
-      fail("the peer accepts connections, but does not answer the hello in time");
+      fail({"the peer accepts connections, but does not answer the hello in time"});
       return;
     case State::up:
       check_live_connection(host::run_now());
@@ -250,7 +253,7 @@ void PeerLink::check_live_connection(Instant now) {
   progress_.look(socket_.native_handle(), now);
   const bool is_stalled = intake_.is_stalled(now, peer_.node);
   if (!is_stalled && progress_.unacknowledged() >= options_.unacknowledged_max) {
-    fail("the peer's machine has not acknowledged the sent data in time");
+    fail({"the peer's machine has not acknowledged the sent data in time"});
     return;
   }
   Instant next = never;
@@ -269,7 +272,7 @@ void PeerLink::check_live_connection(Instant now) {
       write_locked();
       // Once everything is sent, free the two large buffers that a catch-up leaves: the stream's
       // and the core's.
-      if (!waits_until_writable_ && failed_.empty() && !core_->has_output() &&
+      if (!waits_until_writable_ && !failed_ && !core_->has_output() &&
           stream_->send(*core_) == SocketStream::Sent::all) {
         stream_->release_buffers();
         Bytes released;
@@ -277,7 +280,7 @@ void PeerLink::check_live_connection(Instant now) {
       }
       next = std::min({core_->wake_at(), poll_at_, now + options_.unacknowledged_max / 4});
     } else {
-      failed_ = core_->why();
+      failed_ = core_->error();
     }
   }
   if (end_if_failed(generation_)) {
@@ -294,9 +297,9 @@ void PeerLink::read() {
                               return;
                             }
                             if (error == asio::error::eof) {
-                              fail(why_peer_closed);
+                              fail({why_peer_closed});
                             } else if (error) {
-                              fail(error.message());
+                              fail({error.message(), error});
                             } else {
                               on_input(count);
                             }
@@ -384,13 +387,13 @@ void PeerLink::hear_locked(ByteView arrived) {
   // Process the decrypted bytes before handling a TLS failure, because those bytes may say why the
   // peer ends the connection.
   if (!core_->feed(host::run_now(), plain)) {
-    failed_ = core_->why();
+    failed_ = core_->error();
   } else if (core_->server_is_leaving()) {
-    failed_ = "the peer is stopping";
-  } else if (!stream_->tls_failure().empty()) {
-    failed_ = failed_.empty() ? stream_->tls_failure() : failed_;
+    failed_ = Error{"the peer is stopping"};
+  } else if (stream_->tls_failure()) {
+    failed_ = failed_ ? failed_ : stream_->tls_failure();
   } else if (stream_->input_ended()) {
-    failed_ = failed_.empty() ? why_peer_closed : failed_;
+    failed_ = failed_.value_or(Error{why_peer_closed});
   } else if (core_->greeted() && !std::exchange(greeted_, true)) {
     say_hello_locked();
   }
@@ -427,7 +430,7 @@ void PeerLink::say_hello_locked() {
                      .deadline = never,  // the link's own timer limits the wait
                      .idempotent = true},
                     on_welcome, refusal)) {
-    failed_ = refusal.why;
+    failed_ = refusal_in(refusal);
   }
 }
 
@@ -440,20 +443,21 @@ void PeerLink::hear_welcome_locked(const CallResult& result) {
   }
   const auto welcome = wire::decode<PeerWelcome>(result.body);
   if (!welcome) {
-    failed_ =
+    failed_ = Error{
         "the peer's answer to this replica's first message (the hello) is malformed: check that "
-        "all replicas run compatible versions";
+        "all replicas run compatible versions"};
     return;
   }
+  const Error refusal{welcome->refusal, reason_in(welcome->refusal)};
   if (const std::string why = refusal_of_versions(welcome->versions); !why.empty()) {
-    failed_ = "it runs " + why;
+    failed_ = Error{"it runs " + why};
   } else if (!options_.secret.empty() && !secret_is_proved(options_.current_secret(), nonce_,
                                                            welcome->proof, welcome_purpose)) {
-    failed_ = welcome->refusal.empty() ? std::string{"it"} + lacks_secret : welcome->refusal;
+    failed_ = welcome->refusal.empty() ? Error{std::string{"it"} + lacks_secret} : refusal;
   } else if (!welcome->refusal.empty() && welcome->introduction.disk == 0) {
     // Don't report this welcome to the PeerTable. Otherwise this replica would also stop sending to
     // the node over the connection that the node opened.
-    failed_ = welcome->refusal;
+    failed_ = refusal;
   } else {
     const PeerTable::Verdict verdict =
         intake_.on_welcome(peer_.node, place(), welcome->introduction);
@@ -467,10 +471,15 @@ void PeerLink::hear_welcome_locked(const CallResult& result) {
     if (verdict.introduces) {
       peer_introduction_ = welcome->introduction;
     }
-    failed_ = welcome->refusal.empty() && verdict.refusal != nullptr ? with_remedy(verdict.refusal)
-                                                                     : welcome->refusal;
+    if (!welcome->refusal.empty()) {
+      failed_ = refusal;
+    } else {
+      failed_ = verdict.refusal != nullptr
+                    ? std::optional{Error{with_remedy(verdict.refusal), verdict.reason}}
+                    : std::nullopt;
+    }
   }
-  refused_ = !failed_.empty();
+  refused_ = failed_.has_value();
   if (!refused_) {
     ready_ = true;
     // Poll before any message is sent. A new node ignores this cluster's messages until a poll has
@@ -507,14 +516,14 @@ void PeerLink::poll_locked() {
 /// next hello gives both sides the detailed reason.
 void PeerLink::hear_poll_answer_locked(const CallResult& result, Instant asked_at) {
   if (result.code != Code::ok) {
-    failed_ = result.code == Code::failed_precondition ? result.why : failed_;
+    failed_ = result.code == Code::failed_precondition ? refusal_in(result) : failed_;
     return;
   }
   auto answer = wire::decode<PeerPollAnswer>(result.body);
   if (!answer) {
-    failed_ =
+    failed_ = Error{
         "the peer's answer to a request for waiting messages (a poll) is malformed: check that all "
-        "replicas run compatible versions";
+        "replicas run compatible versions"};
     return;
   }
   const char* const refusal =
@@ -529,7 +538,7 @@ void PeerLink::hear_poll_answer_locked(const CallResult& result, Instant asked_a
     intake_.on_resp(peer_.node, *answer->introduction, *answer->resp);
   }
   if (refusal != nullptr) {
-    failed_ = refusal;
+    failed_ = Error{refusal};
   } else if (is_return_path_) {
     returned_.push_back(std::move(answer->frames));
     poll_locked();
@@ -545,7 +554,7 @@ void PeerLink::await_writable(std::uint64_t generation) {
       return;
     }
     if (error) {
-      fail(error.message());
+      fail({error.message(), error});
       return;
     }
     const MutexLock lock{mutex_};

@@ -72,12 +72,12 @@ class PeerLink : public std::enable_shared_from_this<PeerLink> {
   void deliver_to_intake();
   const host::Endpoint& place() const { return peer_.at[place_ % peer_.at.size()]; }
   void check_live_connection(Instant now);
-  void fail(const std::string& why);
+  void fail(const Error& error);
   bool end_if_failed(std::uint64_t generation);
   void arm(Instant due);
   void await_writable(std::uint64_t generation);
 
-  void record_failure_locked(const std::string& why) QUINTET_REQUIRES(mutex_);
+  void record_failure_locked(const Error& error) QUINTET_REQUIRES(mutex_);
   void say_hello_locked() QUINTET_REQUIRES(mutex_);
   void hear_welcome_locked(const CallResult& result) QUINTET_REQUIRES(mutex_);
   void poll_locked() QUINTET_REQUIRES(mutex_);
@@ -121,9 +121,9 @@ class PeerLink : public std::enable_shared_from_this<PeerLink> {
   std::optional<SocketStream> stream_ QUINTET_GUARDED_BY(mutex_);  // connects core_ to socket_
   /// True while the socket is full. The loop continues to write when the socket is writable.
   bool waits_until_writable_ QUINTET_GUARDED_BY(mutex_) = false;
-  bool greeted_ QUINTET_GUARDED_BY(mutex_) = false;  // peer.hello was sent
-  Bytes nonce_ QUINTET_GUARDED_BY(mutex_);           // the nonce in that hello
-  std::string failed_ QUINTET_GUARDED_BY(mutex_);    // empty, or why the connection must close
+  bool greeted_ QUINTET_GUARDED_BY(mutex_) = false;         // peer.hello was sent
+  Bytes nonce_ QUINTET_GUARDED_BY(mutex_);                  // the nonce in that hello
+  std::optional<Error> failed_ QUINTET_GUARDED_BY(mutex_);  // why the connection must close
   /// The peer's introduction, kept until deliver_to_intake() delivers it.
   std::optional<Introduction> peer_introduction_ QUINTET_GUARDED_BY(mutex_);
   /// The frames from the answers to polls, kept until deliver_to_intake() delivers them.

@@ -69,14 +69,14 @@ bool PeerLink::send_frames(std::span<const wire::Frame> frames, std::size_t byte
 
 /// Writes as much as the socket accepts now. The loop writes the rest and handles errors.
 void PeerLink::write_locked() {
-  if (waits_until_writable_ || !failed_.empty()) {
+  if (waits_until_writable_ || failed_) {
     return;
   }
   const SocketStream::Sent sent = stream_->send(*core_);
   if (sent == SocketStream::Sent::would_block) {
     waits_until_writable_ = true;
     boost::asio::post(loop_, [this, generation = generation_] { await_writable(generation); });
-  } else if (sent == SocketStream::Sent::failed && !stream_->tls_failure().empty()) {
+  } else if (sent == SocketStream::Sent::failed && stream_->tls_failure()) {
     failed_ = stream_->tls_failure();
     boost::asio::post(loop_, [this, generation = generation_] { end_if_failed(generation); });
   }

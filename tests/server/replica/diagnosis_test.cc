@@ -62,6 +62,7 @@ BOOST_FIXTURE_TEST_CASE(the_advice_suspects_the_network_for_a_silent_peer_but_no
   silence({3, 4, 5}, setup.silence_max);
   for (PeerContact& link : contacts.links) {
     link.why = "Connection refused";
+    link.reason = std::make_error_code(std::errc::connection_refused);
   }
   BOOST_TEST(outage().why.ends_with("1 of them"));
   contacts.links.back().fault = LinkFault::silent;

@@ -55,7 +55,8 @@ std::optional<client::CallResult> RpcAttempts::take(std::uint32_t index) {
     if (!connection.is_unreachable) {
       return std::nullopt;
     }
-    return client::not_sent("cannot connect: " + connection.stub->last_failure());
+    return client::not_sent("cannot connect: " +
+                            connection.stub->last_failure().value_or(Error{}).message);
   }
   client::CallResult result = rpc::outcome_of(connection.verb, *ended);
   if (ended->code == rpc::Code::unavailable) {
