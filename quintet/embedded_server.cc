@@ -180,6 +180,7 @@ kv::Reply EmbeddedServer::refusal() const {
 kv::Reply EmbeddedServer::with_failure(kv::Reply reply) const {
   if (const auto why = reply.status >= kv::Status::aborted ? failure() : std::nullopt) {
     reply.why = "the node has stopped: " + *why;
+    reply.reason = kv::FailureReason::other;
   }
   return reply;
 }

@@ -11,13 +11,13 @@ constexpr bool is_expiry(FailureReason reason) {
 
 /// If so, no later write with the same client name will be executed. The client takes a new name.
 inline bool is_session_expired(const Reply& reply) {
-  return reply.status == Status::unknown && is_expiry(reason_in(reply.why));
+  return reply.status == Status::unknown && is_expiry(reply.reason);
 }
 
 /// If so, the expired session has not executed this request. A client that has sent the write only
 /// once may send it again under its new name. An earlier attempt may have been executed.
 inline bool expired_before_request(const Reply& reply) {
-  return reply.status == Status::unknown && reason_in(reply.why) == FailureReason::session_expired;
+  return reply.status == Status::unknown && reply.reason == FailureReason::session_expired;
 }
 
 /// The reply for the client, if this replica has `repeated` the write on its own. The first copy

@@ -26,7 +26,7 @@ void AnswerFilter::expect(const Command& command) {
   newest_ = command.origin;
   awaited_ = command.origin;
   verb_ = command.verb;
-  server_error_.clear();
+  server_error_.reset();
 }
 
 std::optional<Reply> AnswerFilter::take(ByteView line, std::string_view from) {
@@ -36,8 +36,9 @@ std::optional<Reply> AnswerFilter::take(ByteView line, std::string_view from) {
   }
   if (!awaited_ || !client::has_id_of(answer_, *awaited_)) {
     if (answer_.origin.client.empty()) {
-      server_error_ = cut_utf8(answer_.reply.why, server_error_bytes_max);
-      ignore("unsolicited", server_error_.empty() ? "it has no ID" : server_error_, line, from);
+      const std::string why{cut_utf8(answer_.reply.why, server_error_bytes_max)};
+      server_error_ = why.empty() ? std::nullopt : std::optional{Error{why, answer_.reply.reason}};
+      ignore("unsolicited", why.empty() ? "it has no ID" : why, line, from);
     } else {
       const bool ours = answer_.origin.client == newest_.client;
       ignore("unsolicited", ours ? "late or repeated" : "another client's ID", line, from);

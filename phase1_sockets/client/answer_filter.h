@@ -9,6 +9,7 @@
 
 #include "common/client/transport.h"
 #include "common/core/bytes.h"
+#include "common/core/result.h"
 #include "common/kv/command.h"
 #include "common/wire/text/line.h"
 
@@ -31,8 +32,8 @@ class AnswerFilter {
   void stop_waiting();
 
   /// Returns the server's last message that answers no request, such as "too many connections"
-  /// before it closes. It is empty if there was none since expect().
-  const std::string& server_error() const { return server_error_; }
+  /// before it closes. Returns nothing if there was none since expect().
+  const std::optional<Error>& server_error() const { return server_error_; }
 
   /// It logs this many lines for one operation, so a peer that sends garbage can't fill the disk.
   static constexpr std::uint64_t logged_max = 20;
@@ -45,7 +46,7 @@ class AnswerFilter {
   Verb verb_ = Verb::get;
   Origin newest_;  // the last awaited one
   wire::LineAnswer answer_;
-  std::string server_error_;
+  std::optional<Error> server_error_;
   std::uint64_t ignored_ = 0;
 };
 

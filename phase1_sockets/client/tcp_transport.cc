@@ -147,7 +147,8 @@ CallResult TcpTransport::sending_failed(const std::string& why) {
 CallResult TcpTransport::connection_lost(const std::string& why) {
   disconnect(why);
   const std::string text = with_server_error("the connection was lost, " + why);
-  if (reason_in(filter_.server_error()) == FailureReason::server_is_full) {  // it has read nothing
+  const std::optional<Error>& refusal = filter_.server_error();
+  if (refusal && refusal->code == FailureReason::server_is_full) {  // it has read nothing
     return not_sent(text, Obstacle::server, {});
   }
   const std::string advice = client::advice_wrong_port(client::Protocol::tcp) +
@@ -196,8 +197,8 @@ Result<bool> TcpTransport::receive() {
 }
 
 std::string TcpTransport::with_server_error(const std::string& why) const {
-  return filter_.server_error().empty() ? why
-                                        : why + "; its last message: " + filter_.server_error();
+  return filter_.server_error() ? why + "; its last message: " + filter_.server_error()->message
+                                : why;
 }
 
 }  // namespace kv::sockets

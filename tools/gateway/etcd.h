@@ -87,8 +87,13 @@ struct Response {
   /// ok, bad_request (it would be refused again), unavailable (not done), or unknown.
   Status status = Status::ok;
   std::string why{};
-  Revision revision = 0;  // of the store, after the call
+  FailureReason reason = FailureReason::other;  // the code of `why`
+  Revision revision = 0;                        // of the store, after the call
   OpResult result{};
+
+  static Response failure(Status status, FailureReason reason) {
+    return {status, words_of(reason), reason};
+  }
 };
 
 struct Health {

@@ -200,7 +200,7 @@ void Gateway::commit_despite_alarm(Place job) {
     return fail(job, {.status = Status::unavailable, .why = why_etcd_is_corrupt});
   }
   if (!exempt_deletion(job->step.txn, layout_)) {
-    return fail(job, {.status = Status::unavailable, .why = why_etcd_is_full});
+    return fail(job, Reply::failure(Status::unavailable, FailureReason::etcd_is_full));
   }
   if (!fails_now(job)) {
     etcd_.txn(count_of_erased(job->step.txn), time_for_call(*job, true),
@@ -230,7 +230,7 @@ void Gateway::on_commit(Place job, const Response& response) {
   if (response.status == Status::unknown && is_the_write && changes_something(job->command.verb)) {
     job->may_have_written = true;
     if (!job->outcome->is_kept()) {
-      return fail(job, {.why = response.why});
+      return fail(job, {.why = response.why, .reason = response.reason});
     }
   }
   if (response.status != Status::ok) {
@@ -303,7 +303,8 @@ void Gateway::retry(Place job, const Response& failed) {
   const Health& health = etcd_.health();
   const bool is_refused = failed.status == Status::bad_request;
   job->failure = {.status = is_refused ? Status::bad_request : Status::unavailable,
-                  .why = failed.why};
+                  .why = failed.why,
+                  .reason = failed.reason};
   if (is_refused || (health.why_out && etcd_.now() - health.out_since > timeout_)) {
     return fail(job, job->failure);
   }

@@ -17,7 +17,6 @@
 #include <string>
 #include <vector>
 
-#include "common/kv/failure_reason.h"
 #include "common/kv/service.h"
 #include "tools/gateway/leases.h"
 #include "tools/gateway/outcome.h"
@@ -26,7 +25,6 @@
 
 namespace kv::etcd {
 
-inline constexpr const char* why_etcd_is_full = wording_of<FailureReason::etcd_is_full>;
 inline constexpr const char* why_etcd_is_corrupt =
     "etcd has raised its alarm CORRUPT: replace the damaged member, then run `etcdctl alarm "
     "disarm`";

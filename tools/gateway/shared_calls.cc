@@ -163,7 +163,7 @@ void SharedCalls::hand_out(Queue& queue, std::vector<Part>& parts, Response resp
     if (response.status == Status::bad_request && parts.size() > 1) {
       send(queue, {std::move(part)});  // etcd's limits may be lower than usual
     } else if (response.status != Status::ok) {
-      part.done({.status = response.status, .why = response.why});
+      part.done({response.status, response.why, response.reason});
     } else if (rest.size() < count) {
       part.done({.status = Status::unknown, .why = "etcd's answer is damaged"});
     } else {

@@ -84,7 +84,8 @@ ServerHealth WriteProbe::health() const {
     return {.why = *why_refused_, .offer = may_read_ ? reads : nothing};
   }
   if (status.has_alarm()) {
-    return {.why = status.is_corrupt ? why_etcd_is_corrupt : why_etcd_is_full, .offer = reads};
+    return {.why = status.is_corrupt ? why_etcd_is_corrupt : words_of(FailureReason::etcd_is_full),
+            .offer = reads};
   }
   if (why_failing_) {
     return {.why = *why_failing_, .offer = nothing};

@@ -4,14 +4,13 @@
 
 #include "common/core/check.h"
 #include "common/kv/command_group.h"
-#include "common/kv/failure_reason.h"
 #include "common/kv/session_expiry.h"
 
 namespace kv::host {
 namespace {
 
 bool needs_time(const Reply& reply) {
-  return reply.status == Status::aborted && reason_in(reply.why) == FailureReason::time_is_needed;
+  return reply.status == Status::aborted && reply.reason == FailureReason::time_is_needed;
 }
 
 Command command_at(const Command& group, std::size_t index) {
@@ -205,8 +204,7 @@ void OpenRequests::finish_group(Open& group, const Reply& reply) {
       if (group.command) {
         open.command = command_at(*group.command, i);
       }
-      answer(requester.id,
-             reply_after(reason_in(reply.why) == FailureReason::expired_at_repeat, own));
+      answer(requester.id, reply_after(reply.reason == FailureReason::expired_at_repeat, own));
     }
   }
 }
@@ -248,8 +246,10 @@ std::optional<Reply> OpenRequests::with_outage_reason(const Open& request,
   // A client retries at once after `aborted`, which is useless during an outage. So answer
   // `unavailable` instead.
   const bool retry_is_useless = request.began_in_outage && reply.status == Status::aborted;
+  // A decoder knows a longer sentence only if it is about a session, so other codes end here.
   return Reply{.status = retry_is_useless ? Status::unavailable : reply.status,
-               .why = reply.why + "; " + outage.why};
+               .why = reply.why + "; " + outage.why,
+               .reason = is_expiry(reply.reason) ? reply.reason : FailureReason::other};
 }
 
 void OpenRequests::abandon_resignation() {

@@ -4,7 +4,6 @@
 #include <array>
 
 #include "common/core/varint.h"
-#include "common/kv/failure_reason.h"
 #include "common/store/commands/call.h"
 #include "common/store/commands/memcache_commands.h"
 
@@ -167,9 +166,9 @@ void append_failure(const Request& request, const ReplyView& reply, Bytes& out) 
 
 bool append_erasure_after(const Request& request, const ReplyView& reply, bool was_alone,
                           Bytes& requests) {
-  const FailureReason reason = reason_in(reply.why);
   std::vector<ByteView> words;
-  if ((reason != FailureReason::store_is_full && reason != FailureReason::etcd_is_full) ||
+  if ((reply.reason != FailureReason::store_is_full &&
+       reply.reason != FailureReason::etcd_is_full) ||
       request.dialect != Dialect::memcache || !read_memcache(request, words)) {
     return false;
   }

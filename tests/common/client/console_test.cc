@@ -357,7 +357,7 @@ BOOST_AUTO_TEST_CASE(after_session_expired_only_a_write_that_was_sent_once_is_re
         return world.transport.answer_as_a_store(command);
       }
       return CallResult{.outcome = Outcome::answered,
-                        .reply = {.status = Status::unknown, .why = "session expired"},
+                        .reply = Reply::failure(Status::unknown, FailureReason::session_expired),
                         .sent_twice = sent_twice};
     };
     BOOST_TEST(world.console().run() == !sent_twice);

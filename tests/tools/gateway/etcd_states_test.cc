@@ -48,7 +48,7 @@ BOOST_AUTO_TEST_CASE(no_write_passes_the_quota) {
     GatewayWorld world;
     world.ask({.verb = Verb::put, .origin = {"c", 1}, .key = "k", .value = "1"});
     world.etcd.quota_bytes = world.etcd.used_bytes;
-    BOOST_TEST(world.ask(write).why == why_etcd_is_full);
+    BOOST_TEST((world.ask(write).reason == FailureReason::etcd_is_full));
     BOOST_TEST(world.etcd.used_bytes == world.etcd.quota_bytes);
   }
 }
@@ -58,7 +58,9 @@ BOOST_AUTO_TEST_CASE(no_shared_call_passes_the_quota) {
   SharedCalls calls{etcd};
   for (const char* const key : {"first", "a", "b"}) {  // the last two share a call
     calls.txn({.ifs = {{.keys = {key}}}, .then = {put_op(key, "v")}}, timeout,
-              [](const Response& response) { BOOST_TEST(response.why == why_etcd_is_full); });
+              [](const Response& response) {
+                BOOST_TEST((response.reason == FailureReason::etcd_is_full));
+              });
   }
   etcd.run();
   BOOST_TEST((etcd.txns == 2 && etcd.used_bytes == 0));
@@ -73,14 +75,15 @@ BOOST_AUTO_TEST_CASE(a_full_etcd_takes_deletions_and_a_watch_notices_them) {
   BOOST_TEST((ask({.verb = Verb::erase, .key = "a"}).status == Status::ok));
   BOOST_TEST((ask({.verb = Verb::erase, .key = "a"}).status == Status::not_found));
   BOOST_TEST(say({"del", "b", "c"}) == ":2\r\n");
-  BOOST_TEST(say({"hdel", "hash", "f"}) == why_etcd_is_full);
-  BOOST_TEST(say({"rename", "d", "e"}) == why_etcd_is_full);
-  BOOST_TEST(ask({.verb = Verb::erase, .origin = {"c", 1}, .key = "d"}).why == why_etcd_is_full);
+  BOOST_TEST(say({"hdel", "hash", "f"}) == words_of(FailureReason::etcd_is_full));
+  BOOST_TEST(say({"rename", "d", "e"}) == words_of(FailureReason::etcd_is_full));
+  BOOST_TEST((ask({.verb = Verb::erase, .origin = {"c", 1}, .key = "d"}).reason ==
+              FailureReason::etcd_is_full));
   etcd.own_health.is_full = false;
   BOOST_TEST(answer_in(ask(exec)) == "*-1\r\n");
   etcd.own_health.is_full = true;
   etcd.is_new = true;
-  BOOST_TEST(say({"flushall"}) == why_etcd_is_full);
+  BOOST_TEST(say({"flushall"}) == words_of(FailureReason::etcd_is_full));
   etcd.is_new = false;
   BOOST_TEST(say({"flushall"}) == "+OK\r\n");
   BOOST_TEST(etcd.keys("/q/items/").empty());
@@ -104,7 +107,7 @@ BOOST_AUTO_TEST_CASE(health_follows_whatever_makes_writes_fail_and_the_probe_wri
   BOOST_TEST(!why_after(0).empty());
   BOOST_TEST(why_after(1).empty());
   etcd.quota_bytes = 0;
-  BOOST_TEST(why_after(9) == why_etcd_is_full);
+  BOOST_TEST(why_after(9) == words_of(FailureReason::etcd_is_full));
   etcd.quota_bytes = SIZE_MAX;
   etcd.own_health = {.is_corrupt = true};
   BOOST_TEST(why_after(9) == why_etcd_is_corrupt);

@@ -318,7 +318,7 @@ BOOST_AUTO_TEST_CASE(with_a_full_quota_writes_are_not_sent_and_reads_go_on) {
   etcd.pass(milliseconds{1001});
   etcd.own_health.is_full = true;
   BOOST_TEST(
-      (ask(put("k", "other")) == Reply{.status = Status::unavailable, .why = why_etcd_is_full}));
+      (ask(put("k", "other")) == Reply::failure(Status::unavailable, FailureReason::etcd_is_full)));
   BOOST_TEST(ask({.key = "k"}).value == "v");
   BOOST_TEST((ask({.key = "expired"}).status == Status::not_found));
 }

@@ -196,7 +196,7 @@ std::optional<Response> FakeEtcd::alarm_for(bool grows) {
   }
   if (grows && (own_health.is_full || used_bytes >= quota_bytes)) {
     own_health.is_full = true;
-    return Response{.status = Status::unknown, .why = why_etcd_is_full};
+    return Response::failure(Status::unknown, FailureReason::etcd_is_full);
   }
   return std::nullopt;
 }

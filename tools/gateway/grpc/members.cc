@@ -265,7 +265,7 @@ Response Members::response_of_error(Member& member, const grpc::Status& status) 
   }
   if (says("database space exceeded")) {  // the write that exceeds the quota may still be applied
     health_.is_full = member.status.is_full = true;
-    return {.status = Status::unknown, .why = why_etcd_is_full};
+    return Response::failure(Status::unknown, FailureReason::etcd_is_full);
   }
   if (says("corrupt cluster")) {
     health_.is_corrupt = member.status.is_corrupt = true;
