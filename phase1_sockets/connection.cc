@@ -1,222 +1,189 @@
-// Both ends of a request's way over TCP. The steps have these numbers in all files:
+// A request's way over TCP. The steps have these numbers in all files:
 //
 //   1 receive ─▶ 2 find a line ─▶ 3 parse ─▶ 4 execute ─▶ 5 answer ─▶ 6 send
-//   here         └─ line_conversation.cc, line_connection.cc ────┘    here
+//   tcp_stream.cc  └─ line_connection.cc, line_conversation.cc ──┘    tcp_stream.cc
 #include "phase1_sockets/connection.h"
 
-#include <sys/socket.h>
-
-#include <cerrno>
 #include <utility>
 
 #include "common/core/check.h"
-#include "phase1_sockets/tcp/connection_read_ahead.h"
 
 namespace kv::sockets {
+
+// --- a turn --------------------------------------------------------------------------------------
 
 /// The event loop calls this when the socket has become ready.
 void Connection::on_event(evutil_socket_t, short what, void* self) {
   EventLoop::begin_turn();
   auto* const connection = static_cast<Connection*>(self);
-  connection->readiness_.note_event(what);
+  connection->stream_.readiness().note_event(what);
   connection->serve();
 }
 
-/// Runs one turn: receives, executes the requests, and sends the answers.
 void Connection::serve() {
-  check(stage_ != Stage::closed);
   requests_left_ = home_.limits.requests_per_turn;
-  requests_done_ = 0;
-  has_progress_ = false;
-  if (stage_ == Stage::lingering) {
-    return closer_.linger();  // extension: the connection is closing
+  has_executed_ = false;
+  stream_.begin_turn(/*is_trusted=*/!needs_auth_);
+  if (!closer_.is_open() || is_output_full()) [[unlikely]] {
+    return serve_without_executing();  // extension: we close, or the client does not read
   }
+  Bytes& answers = stream_.output();
+  const ByteView requests = receive();  // step 1
+  state_ = feed(requests, answers);     // steps 2 to 5: parse, execute and answer
+  end_turn(answers);                    // step 6
+}
 
-  // New answers go behind the unsent output. If no output waits, we borrow the loop's buffer.
-  Bytes& out = tls_ || !unsent_.empty() ? late_output() : context_.output;
-  if (stage_ == Stage::flushing) {
-    receive();  // Discard input. A client that is blocked in send() would never read our answers.
-  } else if (!budget_.is_exceeded()) {  // back-pressure: a client that does not read is not served
-    const ByteView bytes = stage_ == Stage::reading ? next_input() : ByteView{};  // step 1
-    const State next = feed(bytes, out);  // steps 2 to 5: see LineConnection::feed()
-    if (stage_ < Stage::flushing) {       // feed() itself can begin the close
-      enter(static_cast<Stage>(next));
-    }
-  } else if (may_read_ahead()) {
-    read_ahead();  // extension: the client may want to send more before it reads
+/// Requests that are left over from the last turn come first, so it reads only if there are none.
+inline ByteView Connection::receive() {
+  if (state_ != State::need_input) {
+    return {};
   }
+  const ByteView bytes = stream_.receive();
+  if (stream_.readiness().has_received_fin()) {
+    end_input();
+  }
+  return bytes;
+}
 
-  if (failure_ != Failure::none || !send_answers(out)) {  // step 6
-    context_.output.clear();
-    return close(failure_ == Failure::tls ? "tls" : "reset");
+inline void Connection::end_turn(Bytes& out) {
+  if (state_ == State::finished) {
+    closer_.begin_flushing();
+  }
+  if (!stream_.send(out)) {
+    return close(stream_.failure() == TcpStream::Failure::tls ? "tls" : "reset");
   }
   plan_next_turn();
 }
 
-// --- step 1: receive -----------------------------------------------------------------------------
-
-ByteView Connection::next_input() {
-  return read_ahead_ ? take_read_ahead() : receive_plain();  // the first is an extension
-}
-
-/// Calls receive(), and tells the extensions: graceful closing, timeouts and TLS.
-ByteView Connection::receive_plain() {
-  const ByteView received = receive();
-  closer_.note_received(read_ahead_ ? 0 : received.size());
-  has_progress_ = !received.empty() && !needs_auth_;
-  return tls_ ? tls_->decrypt(received) : received;
-}
-
-/// Reads once. The bytes may be half a request, or many. They are valid until the turn ends.
-ByteView Connection::receive() {
-  if (!readiness_.may_read()) {
-    return {};
+/// A client that is blocked in send() never reads our answers. So this turn still receives.
+void Connection::serve_without_executing() {
+  check(!closer_.is_closed());
+  if (closer_.is_lingering()) {
+    return closer_.linger();
   }
-  char* const buffer = context_.input.get();
-  const bool tls_has_ended = tls_ && tls_->pipe.input_ended();
-  const ssize_t got = tls_has_ended ? 0 : ::recv(socket_.number(), buffer, read_bytes_max, 0);
-  if (got > 0) [[likely]] {
-    const auto bytes = static_cast<std::size_t>(got);
-    context_.counters.bytes_in.add(bytes);
-    readiness_.note_received(/*filled_buffer=*/bytes == read_bytes_max);
-    return {buffer, bytes};
+  if (closer_.is_flushing()) {
+    stream_.discard_input();
+  } else if (may_read_ahead()) {
+    stream_.receive_ahead(home_.read_ahead_budget, *this);
   }
-  if (got == 0 && !read_ahead_) {  // the client has sent its FIN, but it may still wait for answers
-    readiness_.note_fin_received();
-    end_input();
-  } else if (got == 0 || errno == EAGAIN) {  // nothing has arrived, or the FIN must wait its turn
-    readiness_.note_empty();
-  } else if (errno != EINTR) {
-    failure_ = Failure::reset;
-  }
-  return {};
-}
-
-// --- step 6: send --------------------------------------------------------------------------------
-
-bool Connection::send_answers(Bytes& out) {
-  return tls_ ? tls_->encrypt() && send_output(unsent_) : send_output(out);
-}
-
-/// Sends as much as the kernel takes, and keeps the rest. Returns false if the socket has failed.
-bool Connection::send_output(Bytes& out) {
-  std::size_t sent = 0;
-  if (!out.empty() && readiness_.may_write()) {
-    // Without MSG_NOSIGNAL, a client that has gone would end our process with SIGPIPE.
-    const ssize_t taken = ::send(socket_.number(), out.data(), out.size(), MSG_NOSIGNAL);
-    if (taken < 0 && errno != EAGAIN) {
-      return false;
-    }
-    sent = taken < 0 ? 0 : static_cast<std::size_t>(taken);
-    context_.counters.bytes_out.add(sent);
-    readiness_.note_sent(/*took_all=*/sent == out.size());
-    has_progress_ = has_progress_ || sent > 0;
-  }
-  keep_unsent(out, sent);
-  return true;
-}
-
-void Connection::keep_unsent(Bytes& out, std::size_t sent) {
-  if (&out != &unsent_) {  // the next connection needs the loop's buffer
-    if (sent < out.size()) [[unlikely]] {
-      unsent_.assign(out, sent);
-    }
-    out.clear();
-  } else if (sent < out.size()) {
-    out.erase(0, sent);
-  } else if (!out.empty()) {
-    free_bytes(out);  // an idle connection holds no buffer
-  }
+  end_turn(stream_.output());
 }
 
 // --- between turns -------------------------------------------------------------------------------
 
 /// Decides what follows this turn: the close, another turn, or a wait for the next event.
 void Connection::plan_next_turn() {
-  closer_.check_drain();
-  const bool owes_nothing = unsent_.empty() && quiet();
-  if (owes_nothing && stage_ == Stage::flushing) {
-    return closer_.begin_graceful_close();
+  if (closer_.is_draining() && is_reading()) [[unlikely]] {
+    closer_.check_drain();
   }
-  if (owes_nothing) {
+  if (!stream_.has_unsent() && quiet()) {  // we owe the client nothing
+    if (closer_.is_flushing()) {
+      publish_output_size();
+      return closer_.end_output();
+    }
     // A reset can arrive with the last input. With nothing to send, only a recv() can find it.
-    readiness_.probe_for_reset();
+    stream_.readiness().probe_for_reset();
   }
-  if (has_work() || (may_read_ahead() && (!read_ahead_ || read_ahead_->wants_turn()))) {
+  const ReadAhead* const ahead = stream_.read_ahead();
+  if (has_work() || (may_read_ahead() && (ahead == nullptr || ahead->wants_turn()))) {
     context_.loop->again(*this);  // the other connections get their turns first
   }
-  budget_.end_turn();
-  timeouts_.update();
+  if (const std::size_t limit = home_.limits.output_bytes_max; stream_.unsent_bytes() < limit) {
+    on_output_space(limit - stream_.unsent_bytes());
+  }
+  publish_output_size();
+  timeouts_.update(is_reading(), has_executed_);
 }
 
 /// The event loop calls this when the connection has asked for another turn.
 void Connection::again() {
-  if (stage_ == Stage::closed) {
+  if (closer_.is_closed()) {
     return home_.remove(*this);  // its last reply has come
   }
   serve();
 }
 
 /// Returns whether another turn can make progress without a new event.
-bool Connection::has_work() const {
-  switch (stage_) {
-    case Stage::reading:
-      return has_input() && !budget_.is_exceeded();
-    case Stage::paused:
-      return !budget_.is_exceeded();
-    case Stage::waiting:
-      return quiet() && !is_listening() && !budget_.is_exceeded();
-    default:
-      return readiness_.may_read();
+inline bool Connection::has_work() const {
+  if (!closer_.is_open()) {
+    return stream_.readiness().may_read();
+  }
+  if (state_ == State::need_input) {
+    return stream_.has_input() && !is_output_full();
+  }
+  return (state_ == State::paused || (quiet() && !is_listening())) && !is_output_full();
+}
+
+inline bool Connection::may_read_ahead() const {
+  return stream_.has_unsent() && stream_.readiness().may_read() && !needs_auth_ && is_output_full();
+}
+
+inline void Connection::publish_output_size() {
+  if (const std::size_t bytes = waiting_bytes(); budget_.publish(bytes, context_.counters)) {
+    on_output_size(bytes);
   }
 }
 
-// --- extension: clients that read late -----------------------------------------------------------
-
-bool Connection::may_read_ahead() const {
-  return !unsent_.empty() && readiness_.may_read() && !needs_auth_ &&
-         home_.read_ahead_budget != nullptr && budget_.is_exceeded();
-}
-
-void Connection::read_ahead() {
-  if (!read_ahead_) {
-    read_ahead_ = std::make_unique<ReadAhead>(*this);
+void Connection::on_timeout(Wait wait) {
+  if (wait != Wait::dialect) {
+    return closer_.time_out(wait);
   }
-  read_ahead_->read();
+  decide_dialect();
+  serve();
 }
 
-ByteView Connection::take_read_ahead() {
-  const ByteView bytes = read_ahead_->take();
-  closer_.note_received(bytes.size());
-  if (read_ahead_->bytes() == 0) {
-    end_read_ahead();
+// --- answers that come between turns -------------------------------------------------------------
+
+void Connection::schedule_send() {
+  if (closer_.is_closed()) {
+    late_output().clear();  // no client will read it
   }
-  return bytes;
+  publish_output_size();
+  // A closed connection needs one last turn, which destroys it.
+  if (!closer_.is_closed() || unanswered() == 0) {
+    context_.loop->again(*this);
+  }
 }
 
-void Connection::end_read_ahead() {
-  read_ahead_.reset();
-  readiness_.assume_readable();  // recv() reports a FIN again, but no event does
+void Connection::schedule_feed() {
+  if (state_ == State::full || (state_ == State::need_input && !stream_.has_input())) {
+    state_ = State::paused;  // this state takes turns without an event
+  }
+  if (!closer_.is_closed()) {
+    context_.loop->again(*this);
+  }
+}
+
+void Connection::send_without_turn() {
+  const SocketReadiness& readiness = stream_.readiness();
+  const bool is_closing =
+      !closer_.is_open() || closer_.is_draining() || readiness.has_received_fin();
+  if (is_closing || stream_.has_input() || !is_idle(state_)) {
+    return;
+  }
+  // Only the loop's thread may use libevent. So after a failure the turn remains, and closes.
+  if (stream_.send(late_output()) && !stream_.has_unsent() && !readiness.may_hide_reset()) {
+    state_ = State::need_input;
+    context_.loop->forget(*this);
+    publish_output_size();
+    timeouts_.update(/*is_reading=*/true, has_executed_);
+  }
 }
 
 // --- the beginning and the end -------------------------------------------------------------------
 
 Connection::Connection(ConnectionHome& home, ClientSocket client)
-    : home_(home),
-      context_(home.context),
-      socket_(std::move(client.socket)),
-      peer_(std::move(client.peer)),
-      id_(client.id),
-      tls_(client.tls == nullptr ? nullptr : std::make_unique<TlsLayer>(*this, *client.tls)) {
+    : home_(home), context_(home.context), stream_(home.context, std::move(client)) {
   // One event reports input, free space for output, and the client's FIN. It is edge-triggered
   // (EV_ET): it reports each change once, so we register it only once.
   constexpr short all = EV_READ | EV_WRITE | EV_CLOSED | EV_ET | EV_PERSIST;
-  check(event_assign(&event_, context_.loop->base(), socket_.number(), all, on_event, this) == 0);
+  event_base* const base = context_.loop->base();
+  check(event_assign(&event_, base, stream_.descriptor(), all, on_event, this) == 0);
 }
 
 Connection::~Connection() {
-  context_.counters.answer_bytes_held.subtract(budget_.published_bytes());
-  if (stage_ != Stage::closed) {
+  budget_.publish(0, context_.counters);
+  if (!closer_.is_closed()) {
     event_del(&event_);
   }
 }
@@ -226,31 +193,25 @@ void Connection::open() {
   if (event_add(&event_, nullptr) != 0) {
     return close("no_event");
   }
-  timeouts_.update();
+  timeouts_.update(/*is_reading=*/true, has_executed_);
 }
 
-void Connection::enter(Stage next) {
-  check(stage_ < Stage::flushing || next > stage_);  // once it closes, it only goes forwards
-  check(next != Stage::lingering || (stage_ == Stage::flushing && unsent_.empty()));
-  stage_ = next;
-  if (next >= Stage::flushing && read_ahead_) {
-    end_read_ahead();
+void Connection::refuse(std::string_view text) {
+  closer_.on_refused();
+  if (stream_.has_tls() || event_add(&event_, nullptr) != 0) {
+    return close(stream_.has_tls() ? "refused" : "no_event");
   }
+  late_output() = text;
+  serve();
 }
 
-/// Closes the socket now. Destroys the connection too, unless the service still owes it a reply.
 void Connection::close(std::string_view why) {
-  enter(Stage::closed);
+  closer_.on_closed();
   context_.log.closed(logged_client(), why);
   event_del(&event_);
-  if (!readiness_.has_received_fin()) {
-    discard_unread(socket_.number());  // with unread input, the kernel would send a reset
-  }
-  socket_.close();
+  stream_.close();
   timeouts_.stop();
   context_.loop->forget(*this);
-  free_bytes(unsent_);
-  tls_.reset();
   if (unanswered() == 0) {
     home_.remove(*this);
   }

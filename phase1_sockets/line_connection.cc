@@ -8,7 +8,6 @@ namespace kv::sockets {
 /// Connection::serve() passes the received bytes. The conversation calls submit() for each request.
 Connection::State LineConnection::feed(ByteView bytes, Bytes& out) {
   output_ = &out;
-  conversation_.queue().see_order(context_.service.order());  // extension
   const State state =
       conversation_.feed(bytes, context_.now_if_logged(), context_.lines, out, *this);
   output_ = nullptr;
@@ -19,7 +18,7 @@ Connection::State LineConnection::feed(ByteView bytes, Bytes& out) {
 // --- step 4: execute -----------------------------------------------------------------------------
 
 void LineConnection::submit(std::uint64_t number, Command& command) {
-  ++requests_done_;
+  has_executed_ = true;
   context_.name_for_log(command);
   context_.counters.count(command.verb);
   const host::OperationScope scope;
@@ -30,16 +29,7 @@ void LineConnection::submit(std::uint64_t number, Command& command) {
   if (ReplyView reply; context_.service.try_now(command, reply)) {
     return answer(number, reply, *output_);
   }
-  // Extension: a replica's reply comes later.
-  context_.service.gather(command, [this, number](const Reply& reply) { on_reply(number, reply); });
-}
-
-/// Runs on the thread on which the service answers.
-void LineConnection::on_reply(std::uint64_t number, const Reply& reply) {
-  if (context_.loop->is_here() && output_ != nullptr) {
-    return answer(number, reply, *output_);
-  }
-  on_late_reply(number, reply, budget_.space_for(reply));  // extension: replicas answer later
+  submit_and_wait(number, command);  // extension: a replica's reply comes later
 }
 
 void LineConnection::answer(std::uint64_t number, const ReplyView& reply, Bytes& out) {
@@ -52,7 +42,7 @@ void LineConnection::answer(std::uint64_t number, const ReplyView& reply, Bytes&
 
 /// Logs `event=malformed`, with the length and the sender.
 void LineConnection::malformed(std::size_t bytes) {
-  ++requests_done_;
+  has_executed_ = true;
   context_.counters.malformed.add();
   context_.log.malformed(logged_client(), bytes);
 }
@@ -69,7 +59,9 @@ bool LineConnection::may_go_on() {
   return true;
 }
 
-/// Extension: the shortcut writes no log lines, so it is closed if the log wants each request.
+// --- the look-ahead's shortcut -------------------------------------------------------------------
+
+/// The shortcut writes no log lines, so it is closed if the log wants each request.
 LookAhead::Shortcut LineConnection::shortcut() {
   return {.open = !context_.logs_requests,
           .requests_more = requests_left_,
@@ -78,7 +70,7 @@ LookAhead::Shortcut LineConnection::shortcut() {
 
 void LineConnection::served(const LookAhead::Served& served) {
   requests_left_ -= served.gets + served.puts - 1;
-  requests_done_ += served.gets + served.puts;
+  has_executed_ = true;
   context_.counters.count(Verb::get, served.gets);
   context_.counters.count(Verb::put, served.puts);
 }

@@ -44,11 +44,11 @@ class LineConnection final : public Connection, private LineOwner {
   void on_output_space(std::size_t bytes) override;
   std::string_view close_reason() const override;
 
-  // A reply takes this way back.
-  void on_reply(std::uint64_t number, const Reply& reply);
   void answer(std::uint64_t number, const ReplyView& reply, Bytes& out);
 
-  // replicated/line_replies.cc
+  // late_replies/line_replies.cc
+  void submit_and_wait(std::uint64_t number, const Command& command);
+  void on_reply(std::uint64_t number, const Reply& reply);
   void on_late_reply(std::uint64_t number, const Reply& reply, ReplySpace space);
   /// Takes a reply that did not come during submit(). If it does not fit, it is empty.
   void answer_late(std::uint64_t number, const Reply& reply, ReplySpace space);

@@ -129,7 +129,7 @@ void UdpServer::execute(Command& command, Request& request) {
   if (ReplyView reply; context_.service.try_now(command, reply)) {
     return answer(command, reply, request);
   }
-  submit(command, request);  // extension: a replica's reply comes later (replicated/udp_replies.cc)
+  submit(command, request);  // extension: a replica's reply comes later
 }
 
 // --- step 5: answer ------------------------------------------------------------------------------

@@ -104,7 +104,7 @@ class UdpServer final : private Again {
   void report_unsendable(const Outgoing& datagram);
   LoggedClient logged_client(const Address& address);
 
-  // replicated/udp_replies.cc keeps the requests that a service answers later.
+  // late_replies/udp_replies.cc keeps the requests that a service answers later.
   void submit(const Command& command, const Request& request);
   std::uint32_t take_ticket();
   void on_reply(std::uint32_t ticket, const Reply& reply);

@@ -12,11 +12,11 @@
 #include <utility>
 
 #include "common/core/bytes.h"
+#include "common/dialects/line/line_conversation.h"
 #include "common/kv/service.h"
 #include "common/os/clock.h"
 #include "common/os/net/deadlines.h"
 #include "common/os/net/event_loop.h"
-#include "phase1_sockets/line_conversation.h"
 #include "phase1_sockets/loop/counters.h"
 #include "phase1_sockets/loop/request_log.h"
 

@@ -1,15 +1,14 @@
-// The two sides of a Connection: what it gets from its server, and what it asks of its protocol.
+// The sides of a Connection: what it gets from its server, what it asks of its protocol, and what
+// it offers to its parts.
 #pragma once
 
-#include <atomic>
 #include <cstddef>
 #include <cstdint>
 #include <functional>
-#include <string>
 #include <string_view>
 
 #include "common/os/net/tcp_peer.h"
-#include "common/os/sockets/tls.h"
+#include "phase1_sockets/late_replies/late_replies.h"
 #include "phase1_sockets/loop/loop_context.h"
 
 namespace kv::sockets {
@@ -40,54 +39,33 @@ struct TcpLimits {
   static constexpr int draining_queue_bytes = 128 * 1024;
 };
 
-class Connection;
 class ReadAheadBudget;
-
-/// Whether the output budget has space for a late reply. A `reserved` reply was counted before.
-enum class ReplySpace : std::uint8_t { none, some, reserved };
-
-/// A reply from another thread, on its way to the connection's loop.
-struct LateReply {
-  Connection* connection;  // it lives until all its requests are answered
-  std::uint64_t number;
-  Reply reply;
-  ReplySpace room;
-};
 
 /// The connections of one loop share this.
 struct ConnectionHome {
   LoopContext& context;
   const TcpLimits limits;
-  Inbox<LateReply> late;
+  /// The memory of each ReadAhead, in all loops of the server.
+  ReadAheadBudget& read_ahead_budget;
   /// Destroys the connection.
   std::function<void(Connection&)> remove;
   /// Checks the password of the line and legacy protocols. If it is empty, they ask for none.
-  PasswordCheck line_password = {};
-  /// The memory of each ReadAhead, in all loops of the server. Without it, none reads ahead.
-  ReadAheadBudget* read_ahead_budget = nullptr;
-};
-
-/// An accepted client.
-struct ClientSocket {
-  Descriptor socket;
-  std::string peer;
-  std::uint64_t id = 0;
-  boost::asio::ssl::context* tls = nullptr;  // null without TLS
+  PasswordCheck line_password;
+  LateReplies late_replies{*context.loop};
 };
 
 /// A class that derives from Connection implements this. It turns bytes into requests, and replies
 /// into answers.
 class ConnectionProtocol {
  public:
+  using State = LineConversation::State;
+
   virtual ~ConnectionProtocol() = default;
 
   /// Takes a reply that came from another thread, or outside of a turn.
   virtual void deliver(std::uint64_t number, const Reply& reply, ReplySpace space) = 0;
   /// Counts the submitted requests without a reply. The connection lives until there are none.
   virtual std::size_t unanswered() const = 0;
-
- protected:
-  using State = LineConversation::State;
 
   /// Parses more input, submits its requests, and appends their answers to `out`.
   virtual State feed(ByteView bytes, Bytes& out) = 0;
@@ -119,6 +97,17 @@ class ConnectionProtocol {
   virtual void on_output_space(std::size_t /*bytes*/) {}
   /// The size of the waiting output has changed to `bytes`.
   virtual void on_output_size(std::size_t /*bytes*/) {}
+};
+
+/// What GracefulClose and ConnectionTimeouts may ask of their Connection. Each of these three calls
+/// may destroy it.
+class ConnectionControl : public ConnectionProtocol, public Again {
+ public:
+  /// Runs one turn: receives, executes the requests, and sends the answers.
+  virtual void serve() = 0;
+  virtual void on_timeout(Wait wait) = 0;
+  /// Closes the socket now. Destroys the connection too, unless the service still owes it a reply.
+  virtual void close(std::string_view why) = 0;
 };
 
 }  // namespace kv::sockets

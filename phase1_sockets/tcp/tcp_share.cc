@@ -12,13 +12,9 @@ TcpShare::TcpShare(LoopContext& context, const TcpLimits& limits, Occupancy& occ
       occupancy_(occupancy),
       home_{.context = context,
             .limits = limits,
-            .late = {*context.loop,
-                     [](LateReply& late) {
-                       late.connection->deliver(late.number, late.reply, late.room);
-                     }},
+            .read_ahead_budget = occupancy.read_ahead_budget,
             .remove = [this](Connection& connection) { remove(connection); },
-            .line_password = std::move(line_password),
-            .read_ahead_budget = &occupancy.read_ahead_budget},
+            .line_password = std::move(line_password)},
       arrivals_(*context.loop, [this](Accepted& accepted) { start_serving(accepted); }),
       check_(*context.loop, [this] { check_clients(); }) {
   occupancy.read_ahead_budget.set_limit(limits.read_ahead_bytes_max);
@@ -27,7 +23,7 @@ TcpShare::TcpShare(LoopContext& context, const TcpLimits& limits, Occupancy& occ
 TcpShare::~TcpShare() {
   drained_ = nullptr;
   end_all();
-  home_.late.deliver();
+  home_.late_replies.deliver();
   connections_.clear_and_dispose([](Connection* last) {
     check(last->unanswered() == 0);
     delete last;
@@ -55,7 +51,7 @@ void TcpShare::start_serving(Accepted& accepted) {
   connections_.push_back(*connection);
   check_.arm(home_.limits.check_interval);
   if (accepted.refusal) {
-    return connection->closer().refuse(*accepted.refusal);
+    return connection->refuse(*accepted.refusal);
   }
   context_.counters.connections.add();
   context_.counters.connections_total.add();
@@ -84,7 +80,9 @@ void TcpShare::for_each(const std::function<void(Connection&)>& step) {
 }
 
 void TcpShare::check_clients() {
-  for_each([](Connection& connection) { connection.closer().check_client(); });
+  for_each([this](Connection& connection) {
+    connection.closer().check_client(home_.limits.silence_max);
+  });
   if (!connections_.empty()) {
     check_.arm(draining_ ? Duration{stop_check_interval} : home_.limits.check_interval);
   }

@@ -13,10 +13,10 @@
 #include "common/core/mutex.h"
 #include "common/core/result.h"
 #include "common/dialects/command_table.h"
+#include "common/dialects/line/line_conversation.h"
 #include "common/os/log.h"
 #include "common/os/metric.h"
 #include "common/os/sockets/credentials.h"
-#include "phase1_sockets/line_conversation.h"
 #include "server/protocol.h"
 
 namespace kv::sockets {

@@ -58,7 +58,7 @@ bool CommandConnection::may_go_on() {
     return false;
   }
   --requests_left_;
-  ++requests_done_;
+  has_executed_ = true;
   context_.counters.commands.add();
   return true;
 }
@@ -71,7 +71,9 @@ bool CommandConnection::is_idle(State state) const {
 /// Even an immediate reply goes through the loop's inbox, because the conversation must not get it
 /// during feed().
 Service::Done CommandConnection::later() {
-  return [this](const Reply& reply) { late_replies_.hand_over(0, reply, ReplySpace::reserved); };
+  return [this](const Reply& reply) {
+    home_.late_replies.hand_over(*this, 0, reply, ReplySpace::reserved);
+  };
 }
 
 void CommandConnection::deliver(std::uint64_t, const Reply& reply, ReplySpace) {
@@ -79,20 +81,20 @@ void CommandConnection::deliver(std::uint64_t, const Reply& reply, ReplySpace) {
   if (conversation_->quiet()) {
     writes_.on_quiet();
   }
-  late_replies_.schedule_send();
+  schedule_send();
 }
 
 std::function<void()> CommandConnection::waker() {
   if (!alarm_) {
     alarm_ = std::make_shared<Alarm>(*context_.loop, [this] {
       alarm_at_ = never;
-      late_replies_.schedule_feed();
+      schedule_feed();
     });
   }
   return [this, &loop = *context_.loop, is_alive = std::weak_ptr{alarm_}] {
     loop.post([this, is_alive] {
       if (!is_alive.expired()) {
-        late_replies_.schedule_feed();
+        schedule_feed();
       }
     });
   };

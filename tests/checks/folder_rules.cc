@@ -24,6 +24,7 @@ constexpr FolderRule folder_rules[] = {
     {"common/store", "core kv wire", "", true},
     {"common/store/service", "core kv store os replica"},
     {"common/dialects", "core kv wire store"},
+    {"common/dialects/line", "core kv wire store", "", true},
     {"common/storage", "core kv wire store", "", true},
     {"common/os", "core kv wire"},
     {"common/replica", "core kv wire", "", true},
@@ -31,12 +32,13 @@ constexpr FolderRule folder_rules[] = {
     {"common/replica/threads", "core kv wire store storage os replica replica/loop"},
     {"common/checker", "core kv wire", "", true},
     {"common/sim", "core kv wire store storage replica replica/loop checker", "os", true},
-    {"common/sim/dialects", "core kv wire store dialects replica replica/loop sim", "", true},
+    {"common/sim/dialects", "core kv wire store dialects dialects/line replica replica/loop sim",
+     "", true},
     {"common/sim/program", "os sim sim/dialects"},
-    {"phase1_sockets", "core kv wire client client/program store store/service os"},
+    {"phase1_sockets", "core kv wire client client/program store store/service dialects/line os"},
     {"phase2_rpc", "core kv wire client store os", "client/program store/service"},
     {"phase2_rpc/server/program", "core kv wire store os phase2_rpc server"},
-    {"server", "core kv wire store store/service dialects os phase1_sockets"},
+    {"server", "core kv wire store store/service dialects dialects/line os phase1_sockets"},
     {"server/replica", "core kv wire store os replica replica/threads phase2_rpc server"},
     {"phase3_2pc", "core kv wire store replica", "os sim sim/program", true},
     {"phase4_paxos", "core kv wire store replica", "os replica/threads sim sim/program", true},
@@ -130,9 +132,6 @@ bool may_include(std::string_view path, std::string_view target) {
   }
   if (is_in(path, "tools/logs") && target.ends_with("/catalogue/labels.h")) {
     return true;
-  }
-  if (is_in(path, "common/sim/dialects") && target == "phase1_sockets/line_conversation.h") {
-    return true;  // it has no socket
   }
   if (path.ends_with("/server_main.cc") && to != nullptr && to->folder == "server") {
     return true;

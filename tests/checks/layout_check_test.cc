@@ -95,6 +95,8 @@ BOOST_AUTO_TEST_CASE(each_arrow_that_is_not_drawn_is_found) {
       {"common/sim/a.cc", "common/os/log.h"},
       {"common/client/a.cc", "common/os/log.h"},
       {"common/os/a.cc", "phase1_sockets/tcp_server.h"},
+      {"common/sim/dialects/a.cc", "phase1_sockets/line_connection.h"},
+      {"phase1_sockets/a.cc", "common/dialects/resp_conversation.h"},
       {"common/core/a.cc", "tests/checks/layout_check.h"},
       {"phase1_sockets/a.cc", "phase2_rpc/server/rpc_server.h"},
       {"phase1_sockets/server_main.cc", "phase2_rpc/server/rpc_server.h"},

@@ -1,6 +1,6 @@
 # A program X_fuzz for each tests/fuzz/X_fuzz.cc. Clang's build with AddressSanitizer has the real fuzzers, in its bin/.
 # Other builds put them into replay/, where they only replay the files that you name.
-library_targets(decoders kv wire changes key_commands store dialects storage checker sockets front_door rpc rpc_server copy)
+library_targets(decoders kv wire changes key_commands store dialects storage checker line_dialect sockets front_door rpc rpc_server copy)
 if(mode STREQUAL asan AND CMAKE_CXX_COMPILER_ID STREQUAL Clang)
   # These libraries report their coverage to the fuzzer, and get more checks of UBSan. In others that would only cost time.
   # The vptr check stays off: it opens a pipe, and so reports false errors in the tests that use up the descriptors.

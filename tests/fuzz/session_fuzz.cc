@@ -8,7 +8,7 @@
 
 #include "common/core/check.h"
 #include "common/core/random.h"
-#include "phase1_sockets/line_conversation.h"
+#include "common/dialects/line/line_conversation.h"
 
 namespace kv::sockets {
 namespace {

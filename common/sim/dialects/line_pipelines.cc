@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <deque>
 
+#include "common/dialects/line/line_conversation.h"
 #include "common/replica/loop/host_core.h"
-#include "phase1_sockets/line_conversation.h"
 
 namespace kv::commands_sim {
 namespace {

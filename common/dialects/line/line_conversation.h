@@ -1,7 +1,7 @@
 // One client's conversation in the line protocol, without its socket. Bytes come in, and become
 // numbered commands. Their replies become answers, in the order of the requests.
 //
-// Begin with line_conversation.cc. The parts marked "extension" are in the subfolders.
+// Begin with line_conversation.cc. phase1_sockets/README.md follows a request through it.
 #pragma once
 
 #include <cstddef>
@@ -13,16 +13,17 @@
 #include <type_traits>
 
 #include "common/core/bytes.h"
+#include "common/core/result.h"
 #include "common/core/time.h"
+#include "common/dialects/line/answer_queue.h"
+#include "common/dialects/line/line_buffer.h"
+#include "common/dialects/line/line_owner.h"
+#include "common/dialects/line/look_ahead.h"
+#include "common/dialects/line/open_batch.h"
 #include "common/kv/command.h"
 #include "common/kv/service.h"
 #include "common/wire/text/legacy.h"
 #include "common/wire/text/line.h"
-#include "phase1_sockets/dialects/open_batch.h"
-#include "phase1_sockets/fast/look_ahead.h"
-#include "phase1_sockets/line_buffer.h"
-#include "phase1_sockets/replicated/answer_queue.h"
-#include "phase1_sockets/tcp/line_owner.h"
 
 namespace kv::sockets {
 
@@ -102,38 +103,40 @@ class LineConversation {
   using Stop = std::optional<State>;
   static constexpr Stop go_on = std::nullopt;
 
-  Stop serve_next(const Turn& turn);
+  Stop serve_line(const Turn& turn);
   Stop await_rest(const Turn& turn);
   Stop serve_parsed(ByteView text, std::size_t bytes, const Turn& turn);
   void submit(const Turn& turn);
   bool is_submitting(std::uint64_t number) const {
     return submitting_ != nullptr && number == next_number_;
   }
-  void append_answer(Bytes& out, const Command& command, const ReplyView& reply) const;
-  void refuse(ByteView text, const Turn& turn);
+  void refuse(ByteView text, std::string_view why, const Turn& turn);
   Stop refuse_and_finish(ByteView text, Ending ending, const Turn& turn);
-  Stop must_stop(LineOwner& owner);
   Stop finish(Ending ending);
 
+  Stop serve_next(const Turn& turn);
   Stop serve_plain_lines(const Turn& turn);
+  bool belongs_to_batch(const wire::LineRequest& request) const;
+  Stop wait_or_serve_batch(ByteView text, std::size_t bytes, const Turn& turn);
+  void append_answer(Bytes& out, const Command& command, const ReplyView& reply) const;
   void answer_at_once(Bytes&& answer, Bytes& out);
   void answer_in_order(std::uint64_t number, const ReplyView& reply, Bytes& out);
 
-  // dialects/line_legacy.cc
+  // line_legacy.cc
   bool decide_dialect();
   Stop serve_legacy_frame(const Turn& turn);
 
-  // dialects/line_auth.cc
+  // line_auth.cc
   bool begins_with_http();
   Stop greet(const Turn& turn);
   Stop authenticate(const Turn& turn);
-  void answer_before_auth(const Origin& origin, std::string_view refusal, Bytes& out) const;
+  void answer_before_auth(const Origin& origin, std::optional<std::string_view> refusal,
+                          Bytes& out) const;
 
-  // dialects/line_batches.cc
-  enum class Action : std::uint8_t { submit, answered, refused };
+  // line_batches.cc
   void serve_batch_line(ByteView text, const Turn& turn);
-  Action add_to_batch(wire::LineRequest& request, Bytes& out);
-  Action begin_or_end_batch(wire::LineRequest& request, Bytes& out);
+  Result<> add_to_batch(const Turn& turn);
+  Result<> begin_or_end_batch(const Turn& turn);
 
   LineBuffer input_;
   std::uint64_t next_number_ = 1;

@@ -2,7 +2,7 @@
 
 #include <boost/test/unit_test.hpp>
 
-#include "tests/phase1_sockets/conversation.h"
+#include "tests/common/dialects/line/conversation.h"
 
 namespace kv::sockets {
 BOOST_AUTO_TEST_SUITE(sockets_line_conversation_dialect)

@@ -2,8 +2,8 @@
 #include <algorithm>
 #include <optional>
 
+#include "common/dialects/line/line_conversation.h"
 #include "common/wire/text/http_request_line.h"
-#include "phase1_sockets/line_conversation.h"
 
 namespace kv::sockets {
 
@@ -64,7 +64,7 @@ LineConversation::Stop LineConversation::authenticate(const Turn& turn) {
   const Bytes request = dialect_ == Dialect::legacy ? wire::from_frame_text(text) : Bytes{text};
   const std::optional<ByteView> guess = is_whole ? password_in(request) : std::nullopt;
   if (guess && (*password_)(*guess)) {
-    answer_before_auth(origin, {}, turn.out);
+    answer_before_auth(origin, std::nullopt, turn.out);
     password_ = nullptr;
     ++next_number_;
     return go_on;
@@ -74,13 +74,14 @@ LineConversation::Stop LineConversation::authenticate(const Turn& turn) {
   return guess || !is_whole ? finish(Ending::no_password) : go_on;
 }
 
-/// Answers OK if `refusal` is empty. No earlier answer can be missing.
-void LineConversation::answer_before_auth(const Origin& origin, std::string_view refusal,
+/// Answers OK if there is no `refusal`. No earlier answer can be missing.
+void LineConversation::answer_before_auth(const Origin& origin,
+                                          std::optional<std::string_view> refusal,
                                           Bytes& out) const {
   // The legacy wire has no reason for a bad request.
   const Status no = dialect_ == Dialect::legacy ? Status::unavailable : Status::bad_request;
   append_answer(out, {.verb = Verb::ping, .origin = origin},
-                {.status = refusal.empty() ? Status::ok : no, .why = refusal});
+                {.status = refusal ? no : Status::ok, .why = refusal.value_or("")});
 }
 
 }  // namespace kv::sockets

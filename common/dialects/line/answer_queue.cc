@@ -1,4 +1,4 @@
-#include "phase1_sockets/replicated/answer_queue.h"
+#include "common/dialects/line/answer_queue.h"
 
 #include <algorithm>
 #include <utility>

@@ -9,8 +9,8 @@
 
 #include <boost/test/unit_test.hpp>
 
+#include "common/dialects/line/line_conversation.h"
 #include "common/wire/text/legacy.h"
-#include "phase1_sockets/line_conversation.h"
 
 namespace kv::sockets {
 

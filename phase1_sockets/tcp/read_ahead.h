@@ -6,6 +6,7 @@
 #pragma once
 
 #include <cstddef>
+#include <functional>
 #include <list>
 #include <memory>
 
@@ -16,19 +17,23 @@
 
 namespace kv::sockets {
 
-/// A connection has one only from its first blocked input until it has taken all of it. Use it from
+/// A TcpStream has one only from its first blocked input until it has taken all of it. Use it from
 /// the loop's thread.
 class ReadAhead {
  public:
-  explicit ReadAhead(Connection& connection);
+  /// The loop calls `turn` when read() may get space again. `socket` is the client's.
+  ReadAhead(LoopContext& context, ReadAheadBudget& budget, Again& turn, int socket);
   ReadAhead(const ReadAhead&) = delete;
   ReadAhead& operator=(const ReadAhead&) = delete;
   ~ReadAhead();
 
-  /// Receives and decrypts once, unless it has reached a limit of TcpLimits, or memory lacks.
-  void read();
+  /// Keeps the bytes of one call of `receive`. It makes no call if it has reached a limit of
+  /// TcpLimits, or memory lacks.
+  void read(const std::function<ByteView()>& receive);
+  /// From now on, read() does nothing.
+  void stop() { is_stopped_ = true; }
   /// Returns true if read() should follow soon. At the shared limit it asks for a turn by itself.
-  bool wants_turn() const { return !is_full() && !tls_has_replied_ && !retry_.armed(); }
+  bool wants_turn() const { return !is_full() && !is_stopped_ && !retry_.armed(); }
   /// Removes the oldest bytes, as many as one recv() brings. They are valid until the turn ends.
   ByteView take();
   std::size_t bytes() const { return bytes_; }
@@ -36,7 +41,7 @@ class ReadAhead {
   /// free.
   bool extends_timeout();
   /// Logs which limit has stopped the client, if one has. Call it before a timeout closes.
-  void warn_of_limit() const;
+  void warn_of_limit(const LoggedClient& client) const;
 
  private:
   /// The shared limit counts whole blocks. One long string would take up to thrice its size.
@@ -51,19 +56,20 @@ class ReadAhead {
   std::size_t memory_bytes() const { return blocks_.size() * block_bytes; }
   bool has_unread_input() const;
   static std::list<Bytes> allocate_blocks();
-  void receive(std::list<Bytes> spare);
   void keep(ByteView bytes, std::list<Bytes>& spare);
   void on_reserve_taken(std::size_t bytes);
   void check_pause();
 
-  Connection& connection_;
+  LoopContext& context_;
   ReadAheadBudget& budget_;
+  Again& turn_;
+  const int socket_;
   ReadAheadClaim claim_;
   std::list<Bytes> blocks_;
   std::size_t bytes_ = 0;
   std::size_t reserve_bytes_ = 0;    // allocated as the holder of the reserve
   bool lacks_shared_space_ = false;  // at the last read()
-  bool tls_has_replied_ = false;
+  bool is_stopped_ = false;
   Duration paused_for_{};
   Alarm retry_;
   Alarm pause_check_;  // armed while the claim is in the budget's queue

@@ -1,26 +1,27 @@
-#include "phase1_sockets/dialects/open_batch.h"
+#include "common/dialects/line/open_batch.h"
 
 #include <utility>
 
 namespace kv::sockets {
 
-std::string_view OpenBatch::add(wire::LineRequest& request) {
+Result<> OpenBatch::add(wire::LineRequest& request) {
   using Kind = wire::LineRequest::Kind;
   Command& part = request.command;
   const bool guards = request.kind == Kind::guard || request.kind == Kind::guard_absent;
   const bool writes =
       request.kind == Kind::command && (part.verb == Verb::put || part.verb == Verb::erase);
   if (!guards && !writes) {
-    return "only PUT, DELETE, IF and IFNOT are allowed between MULTI and EXEC";
+    return Error{"only PUT, DELETE, IF and IFNOT are allowed between MULTI and EXEC"};
   }
   if (part.lives_ms != 0) {
-    return "PUTFOR is not allowed between MULTI and EXEC";
+    return Error{"PUTFOR is not allowed between MULTI and EXEC"};
   }
   if (part.wants_revision) {
-    return "a batch has one revision: ask for it with REV EXEC";
+    return Error{"a batch has one revision: ask for it with REV EXEC"};
   }
   if (!fits(part)) {
-    return "the batch is too large: it may have at most 1024 lines, and 4 MiB of keys and values";
+    return Error{
+        "the batch is too large: it may have at most 1024 lines, and 4 MiB of keys and values"};
   }
   if (has_failed_) {
     return {};  // this line is valid, but a failed batch keeps nothing
@@ -49,9 +50,9 @@ void OpenBatch::mark_failed() {
   bytes_ = 0;
 }
 
-std::string_view OpenBatch::take(Command& command) {
+Result<> OpenBatch::take(Command& command) {
   if (has_failed_) {
-    return "nothing was done: a line of the batch was refused";
+    return Error{"nothing was done: a line of the batch was refused"};
   }
   batch_.origin = std::move(command.origin);
   batch_.wants_revision = command.wants_revision;

@@ -1,25 +1,25 @@
-#include "phase1_sockets/tcp/connection_read_ahead.h"
+#include "phase1_sockets/tcp/read_ahead.h"
 
 #include <new>
 #include <string>
-#include <utility>
 
 #include "common/core/check.h"
 #include "common/wire/logfmt.h"
-#include "phase1_sockets/connection.h"
 
 namespace kv::sockets {
 
-ReadAhead::ReadAhead(Connection& connection)
-    : connection_(connection),
-      budget_(*connection.home_.read_ahead_budget),
-      retry_(*connection.context_.loop, [this] { connection_.context_.loop->again(connection_); }),
-      pause_check_(*connection.context_.loop, [this] { check_pause(); }) {
-  claim_.wake = [&loop = *connection.context_.loop, weak = std::weak_ptr{self_}] {
+ReadAhead::ReadAhead(LoopContext& context, ReadAheadBudget& budget, Again& turn, int socket)
+    : context_(context),
+      budget_(budget),
+      turn_(turn),
+      socket_(socket),
+      retry_(*context.loop, [this] { context_.loop->again(turn_); }),
+      pause_check_(*context.loop, [this] { check_pause(); }) {
+  claim_.wake = [&loop = *context.loop, weak = std::weak_ptr{self_}] {
     loop.post([&loop, weak] {
       if (const auto self = weak.lock()) {
         (*self)->retry_.disarm();
-        loop.again((*self)->connection_);
+        loop.again((*self)->turn_);
       }
     });
   };
@@ -30,8 +30,8 @@ ReadAhead::~ReadAhead() {
   budget_.remove(claim_);
 }
 
-void ReadAhead::read() {
-  if (is_full() || tls_has_replied_) {
+void ReadAhead::read(const std::function<ByteView()>& receive) {
+  if (is_full() || is_stopped_) {
     return;
   }
   const ReadAheadBudget::Grant grant = budget_.request(claim_);
@@ -50,7 +50,7 @@ void ReadAhead::read() {
     return retry_.arm(retry_interval);
   }
   const std::size_t before = memory_bytes();
-  receive(std::move(spare));
+  keep(receive(), spare);
   budget_.settle(claim_, memory_bytes());
   if (grant == ReadAheadBudget::Grant::reserve) {
     on_reserve_taken(memory_bytes() - before);
@@ -70,15 +70,6 @@ std::list<Bytes> ReadAhead::allocate_blocks() {
     return blocks;
   } catch (const std::bad_alloc&) {
     return {};
-  }
-}
-
-void ReadAhead::receive(std::list<Bytes> spare) {
-  keep(connection_.receive_plain(), spare);
-  if (connection_.tls_) {  // TLS refuses each renegotiation, and that output needs a limit too
-    const std::size_t before = connection_.unsent_.size();
-    connection_.tls_->pipe.take_output(connection_.unsent_);
-    tls_has_replied_ = connection_.unsent_.size() > before;
   }
 }
 
@@ -117,7 +108,7 @@ void ReadAhead::check_pause() {
 }
 
 ByteView ReadAhead::take() {
-  char* const buffer = connection_.context_.input.get();
+  char* const buffer = context_.input.get();
   std::size_t taken = 0;
   while (!blocks_.empty() && taken + block_bytes <= read_bytes_max) {
     taken += blocks_.front().copy(buffer + taken, block_bytes);
@@ -129,14 +120,14 @@ ByteView ReadAhead::take() {
 }
 
 bool ReadAhead::has_unread_input() const {
-  return unread_bytes(connection_.socket_.number()) > 0;
+  return unread_bytes(socket_) > 0;
 }
 
 bool ReadAhead::extends_timeout() {
   return budget_.extends_timeout(claim_, has_unread_input());
 }
 
-void ReadAhead::warn_of_limit() const {
+void ReadAhead::warn_of_limit(const LoggedClient& client) const {
   if ((!is_full() && !lacks_shared_space_) || !has_unread_input()) {
     return;
   }
@@ -145,10 +136,10 @@ void ReadAhead::warn_of_limit() const {
                                             " MiB for one connection"
                                       : "--read-ahead-max, the limit for all connections";
   wire::LogFields line;
-  line.add("event", "read_ahead_full").add("connection", connection_.id_);
-  line.add("from", connection_.peer_).add("bytes", bytes_);
+  line.add("event", "read_ahead_full").add("connection", client.connection);
+  line.add("from", client.address).add("bytes", bytes_);
   line.add("why", "the client reads no answers, and its waiting requests have reached " + limit);
-  connection_.context_.log.write(Level::warn, line.text());
+  context_.log.write(Level::warn, line.text());
 }
 
 }  // namespace kv::sockets

@@ -10,9 +10,9 @@
 #include <array>
 #include <cstddef>
 
+#include "common/dialects/line/line_buffer.h"
 #include "common/store/store.h"
 #include "common/wire/text/line_ahead.h"
-#include "phase1_sockets/line_buffer.h"
 
 namespace kv::sockets {
 

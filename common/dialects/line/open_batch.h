@@ -6,8 +6,8 @@
 #pragma once
 
 #include <cstddef>
-#include <string_view>
 
+#include "common/core/result.h"
 #include "common/kv/command.h"
 #include "common/wire/text/line.h"
 
@@ -15,14 +15,14 @@ namespace kv::sockets {
 
 class OpenBatch {
  public:
-  /// Adds a line. Returns the empty string, or the reason why it can't be part of a batch.
-  std::string_view add(wire::LineRequest& request);
+  /// Adds a line. Fails if it can't be part of a batch.
+  Result<> add(wire::LineRequest& request);
   /// Makes EXEC fail. Call it when the client has sent a line that can't be part of a batch.
   void mark_failed();
 
-  /// Handles EXEC: it moves the batch into `command`, and keeps its origin. Returns the empty
-  /// string, or the reason why it can't be executed.
-  std::string_view take(Command& command);
+  /// Handles EXEC: it moves the batch into `command`, and keeps its origin. Fails after
+  /// mark_failed().
+  Result<> take(Command& command);
 
  private:
   bool fits(const Command& part);

@@ -1,5 +1,5 @@
 // How a LineConversation recognizes and reads the legacy dialect, whose frames begin with a length.
-#include "phase1_sockets/line_conversation.h"
+#include "common/dialects/line/line_conversation.h"
 
 namespace kv::sockets {
 

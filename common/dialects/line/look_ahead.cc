@@ -1,4 +1,4 @@
-#include "phase1_sockets/fast/look_ahead.h"
+#include "common/dialects/line/look_ahead.h"
 
 #include <algorithm>
 #include <optional>

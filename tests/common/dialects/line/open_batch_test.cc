@@ -1,4 +1,4 @@
-#include "phase1_sockets/dialects/open_batch.h"
+#include "common/dialects/line/open_batch.h"
 
 #include <algorithm>
 #include <string>
@@ -6,8 +6,8 @@
 
 #include <boost/test/unit_test.hpp>
 
+#include "common/dialects/line/line_conversation.h"
 #include "common/store/sharded_store.h"
-#include "phase1_sockets/line_conversation.h"
 
 namespace kv::sockets {
 namespace {

@@ -1,4 +1,4 @@
-#include "phase1_sockets/line_conversation.h"
+#include "common/dialects/line/line_conversation.h"
 
 #include <algorithm>
 #include <map>
@@ -8,7 +8,7 @@
 #include <boost/test/unit_test.hpp>
 
 #include "common/core/random.h"
-#include "tests/phase1_sockets/conversation.h"
+#include "tests/common/dialects/line/conversation.h"
 
 namespace kv::sockets {
 BOOST_AUTO_TEST_SUITE(sockets_line_conversation)

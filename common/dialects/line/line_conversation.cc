@@ -1,9 +1,7 @@
 // The middle of a request's way over TCP: find a line, parse it, execute it, and answer it.
-// connection.cc has received the bytes (step 1), and will send the answers (step 6). The owner is
-// the LineConnection (line_connection.cc), which has the store and the log.
-//
-// Lines marked "extension" leave that way. You can skip them on a first reading.
-#include "phase1_sockets/line_conversation.h"
+// phase1_sockets/connection.cc has received the bytes (step 1), and will send the answers (step 6).
+// The owner is its LineConnection, which has the store and the log.
+#include "common/dialects/line/line_conversation.h"
 
 #include <utility>
 
@@ -15,13 +13,13 @@ LineConversation::State LineConversation::feed(ByteView bytes, Instant now, Scra
     return State::finished;
   }
   const Turn turn{.request = scratch.request, .ahead = scratch.ahead, .out = out, .owner = owner};
-  turn.ahead.begin(owner.near_store());  // extension
+  turn.ahead.begin(owner.near_store());  // extension: a faster way for lines without an ID
   fed_at_ = now;
 
   input_.add(bytes);
   for (;;) {
-    if (const Stop stop = serve_next(turn)) {
-      input_.keep_rest();  // a partial line waits in input_ for the next recv()
+    if (const Stop stop = serve_next(turn)) {  // for our request, this calls serve_line()
+      input_.keep_rest();                      // a partial line waits in input_ for the next recv()
       return *stop;
     }
   }
@@ -29,20 +27,7 @@ LineConversation::State LineConversation::feed(ByteView bytes, Instant now, Scra
 
 // --- steps 2 and 3: find a line, and parse it ----------------------------------------------------
 
-inline LineConversation::Stop LineConversation::serve_next(const Turn& turn) {
-  if (const Stop stop = must_stop(turn.owner)) {
-    return stop;
-  }
-  if (next_number_ == 1 && (needs_auth() || begins_with_http())) {
-    return greet(turn);  // extension: a password, or a browser at the wrong port
-  }
-  if (dialect_ == wire::Dialect::legacy) {
-    return serve_legacy_frame(turn);  // extension: the clients of the original course
-  }
-  if (turn.ahead.has_plain_line(input_)) {
-    return serve_plain_lines(turn);  // extension: a faster way for lines without an ID
-  }
-
+inline LineConversation::Stop LineConversation::serve_line(const Turn& turn) {
   const std::optional<ByteView> line = input_.find_line();
   if (!line) {
     return await_rest(turn);
@@ -70,19 +55,16 @@ LineConversation::Stop LineConversation::await_rest(const Turn& turn) {
 LineConversation::Stop LineConversation::serve_parsed(ByteView text, std::size_t bytes,
                                                       const Turn& turn) {
   using Kind = wire::LineRequest::Kind;
-  if (queue_.must_wait(turn.request)) {  // extension: replicas answer later
-    return State::full;
+  if (queue_.must_wait(turn.request) || belongs_to_batch(turn.request)) [[unlikely]] {
+    return wait_or_serve_batch(text, bytes, turn);  // extension: replicas, and MULTI
   }
   input_.consume(bytes);
-  const Kind kind = turn.request.kind;
-  if (kind == Kind::command && batch_ == nullptr) [[likely]] {
+  if (turn.request.kind == Kind::command) [[likely]] {
     submit(turn);
-  } else if (kind == Kind::malformed && batch_ == nullptr) {
-    refuse(text, turn);
-  } else if (kind == Kind::exit) {
-    return finish(Ending::exit);
+  } else if (turn.request.kind == Kind::malformed) {
+    refuse(text, turn.request.why, turn);
   } else {
-    serve_batch_line(text, turn);  // extension: MULTI, EXEC and the lines between them
+    return finish(Ending::exit);
   }
   return go_on;
 }
@@ -100,32 +82,21 @@ void LineConversation::submit(const Turn& turn) {
 // --- step 5: answer ------------------------------------------------------------------------------
 
 void LineConversation::answer(std::uint64_t number, const ReplyView& reply, Bytes& out) {
-  if (!is_submitting(number) || !queue_.empty()) [[unlikely]] {
-    return answer_in_order(number, reply, out);  // extension: replicas answer later
+  if (!is_submitting(number) || !queue_.empty() || dialect_ == wire::Dialect::legacy) [[unlikely]] {
+    return answer_in_order(number, reply, out);  // extension: replicas, and the legacy dialect
   }
   ++next_number_;
-  append_answer(out, *std::exchange(submitting_, nullptr), reply);
-}
-
-void LineConversation::append_answer(Bytes& out, const Command& command,
-                                     const ReplyView& reply) const {
-  if (dialect_ == wire::Dialect::legacy) [[unlikely]] {
-    return wire::append_legacy_frame_answer(out, command, reply);  // extension
-  }
+  const Command& command = *std::exchange(submitting_, nullptr);
   wire::append_line_answer(out, command.origin, command.verb, reply);  // such as "OK\n"
 }
 
 // --- malformed requests --------------------------------------------------------------------------
 
 /// Answers with ERROR and the reason. The next line is a new request.
-void LineConversation::refuse(ByteView text, const Turn& turn) {
+void LineConversation::refuse(ByteView text, std::string_view why, const Turn& turn) {
   Bytes error;
-  if (dialect_ == wire::Dialect::legacy) {
-    wire::append_legacy_frame(error, wire::legacy_malformed_answer);  // extension
-  } else {
-    wire::append_line_answer(error, turn.request.command.origin, Verb::get,
-                             {.status = Status::bad_request, .why = turn.request.why});
-  }
+  append_answer(error, {.verb = Verb::get, .origin = turn.request.command.origin},
+                {.status = Status::bad_request, .why = why});
   answer_at_once(std::move(error), turn.out);
   turn.owner.malformed(text.size());  // logs event=malformed
 }
@@ -133,25 +104,11 @@ void LineConversation::refuse(ByteView text, const Turn& turn) {
 LineConversation::Stop LineConversation::refuse_and_finish(ByteView text, Ending ending,
                                                            const Turn& turn) {
   wire::clear(turn.request);
-  turn.request.why = ending == Ending::oversized ? "the line is too long" : "the line has no end";
-  refuse(text, turn);
+  refuse(text, ending == Ending::oversized ? "the line is too long" : "the line has no end", turn);
   return finish(ending);
 }
 
-// --- when feed() returns -------------------------------------------------------------------------
-
-inline LineConversation::Stop LineConversation::must_stop(LineOwner& owner) {
-  if (input_.unread().empty()) {
-    return input_ended_ ? finish(Ending::input_ended) : State::need_input;
-  }
-  if (dialect_ == wire::Dialect::undecided && !decide_dialect()) {  // extension
-    return State::need_input;
-  }
-  if (queue_.is_full()) {  // extension
-    return State::full;
-  }
-  return owner.may_go_on() ? go_on : State::paused;
-}
+// --- the end -------------------------------------------------------------------------------------
 
 LineConversation::Stop LineConversation::finish(Ending ending) {
   ending_ = ending_ == Ending::none ? ending : ending_;
@@ -164,7 +121,30 @@ void LineConversation::close_input() {
   finish(Ending::input_ended);
 }
 
-// --- extensions: the calls into fast/ and replicated/ --------------------------------------------
+// --- extensions: the other ways of a request -----------------------------------------------------
+
+/// Decides whether another request may begin, and which way it takes.
+inline LineConversation::Stop LineConversation::serve_next(const Turn& turn) {
+  if (input_.unread().empty()) {
+    return input_ended_ ? finish(Ending::input_ended) : State::need_input;
+  }
+  if (dialect_ == wire::Dialect::undecided && !decide_dialect()) {
+    return State::need_input;
+  }
+  if (queue_.is_full()) {
+    return State::full;
+  }
+  if (!turn.owner.may_go_on()) {
+    return State::paused;
+  }
+  if (next_number_ == 1 && (needs_auth() || begins_with_http())) {
+    return greet(turn);  // a password, or a browser at the wrong port
+  }
+  if (dialect_ == wire::Dialect::legacy) {
+    return serve_legacy_frame(turn);  // the clients of the original course
+  }
+  return turn.ahead.has_plain_line(input_) ? serve_plain_lines(turn) : serve_line(turn);
+}
 
 inline LineConversation::Stop LineConversation::serve_plain_lines(const Turn& turn) {
   if (turn.ahead.may_take_shortcut() && queue_.empty() && batch_ == nullptr) {
@@ -179,17 +159,43 @@ inline LineConversation::Stop LineConversation::serve_plain_lines(const Turn& tu
   return serve_parsed(wire::without_line_end(line), line.size(), turn);
 }
 
+inline bool LineConversation::belongs_to_batch(const wire::LineRequest& request) const {
+  using enum wire::LineRequest::Kind;
+  if (batch_ == nullptr && request.kind == command) [[likely]] {
+    return false;
+  }
+  return request.kind != exit && (batch_ != nullptr || request.kind != malformed);
+}
+
+LineConversation::Stop LineConversation::wait_or_serve_batch(ByteView text, std::size_t bytes,
+                                                             const Turn& turn) {
+  if (queue_.must_wait(turn.request)) {
+    return State::full;
+  }
+  input_.consume(bytes);
+  serve_batch_line(text, turn);
+  return go_on;
+}
+
+void LineConversation::append_answer(Bytes& out, const Command& command,
+                                     const ReplyView& reply) const {
+  if (dialect_ == wire::Dialect::legacy) [[unlikely]] {
+    return wire::append_legacy_frame_answer(out, command, reply);
+  }
+  wire::append_line_answer(out, command.origin, command.verb, reply);
+}
+
 /// Answers the request next_number_. The answer still waits for earlier ones.
 void LineConversation::answer_at_once(Bytes&& answer, Bytes& out) {
   queue_.add_answer(std::move(answer), out);
   ++next_number_;
 }
 
-/// Handles a reply that came late, or whose answer must wait for an earlier one.
+/// Handles any reply, in either dialect. It may be late, or its answer may wait for an earlier one.
 void LineConversation::answer_in_order(std::uint64_t number, const ReplyView& reply, Bytes& out) {
   Bytes parked;
   if (is_submitting(number)) {
-    append_answer(parked, *std::exchange(submitting_, nullptr), reply);
+    append_answer(queue_.empty() ? out : parked, *std::exchange(submitting_, nullptr), reply);
     return answer_at_once(std::move(parked), out);
   }
   append_answer(queue_.is_first(number) ? out : parked, queue_.asked(number).command, reply);

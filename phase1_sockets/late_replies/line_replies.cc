@@ -1,20 +1,35 @@
-// How a LineConnection takes a reply that comes outside of feed(), and repeats deferred reads.
+// How a LineConnection waits for a reply that comes after submit(), and repeats deferred reads.
 #include "phase1_sockets/line_connection.h"
 
 namespace kv::sockets {
 
+void LineConnection::submit_and_wait(std::uint64_t number, const Command& command) {
+  if (quiet()) {
+    conversation_.queue().see_order(context_.service.order());
+  }
+  context_.service.gather(command, [this, number](const Reply& reply) { on_reply(number, reply); });
+}
+
+/// Runs on the thread on which the service answers.
+void LineConnection::on_reply(std::uint64_t number, const Reply& reply) {
+  if (context_.loop->is_here() && output_ != nullptr) {
+    return answer(number, reply, *output_);
+  }
+  on_late_reply(number, reply, budget_.space_for(reply, home_.limits));
+}
+
 void LineConnection::on_late_reply(std::uint64_t number, const Reply& reply, ReplySpace space) {
   if (context_.loop->is_here()) {
     if (conversation_.queue().needs_replies_in_order()) {
-      home_.late.deliver();  // another thread may have given earlier replies
+      home_.late_replies.deliver();  // another thread may have given earlier replies
     }
     return answer_late(number, space == ReplySpace::none ? Reply{} : reply, space);
   }
   if (space == ReplySpace::none) {
-    return late_replies_.hand_over(number, {}, space);
+    return home_.late_replies.hand_over(*this, number, {}, space);
   }
   budget_.begin_transit(reply.value.size());
-  late_replies_.hand_over(number, reply, space);
+  home_.late_replies.hand_over(*this, number, reply, space);
 }
 
 void LineConnection::deliver(std::uint64_t number, const Reply& reply, ReplySpace space) {
@@ -29,7 +44,7 @@ void LineConnection::answer_late(std::uint64_t number, const Reply& reply, Reply
   } else {
     answer(number, reply, late_output());
   }
-  late_replies_.schedule_send();
+  schedule_send();
 }
 
 void LineConnection::on_output_space(std::size_t bytes) {
@@ -48,7 +63,7 @@ void LineConnection::submit_again(std::uint64_t number, Command& command,
     });
   } else {
     context_.service.gather(command, [this, number](const Reply& reply) {
-      on_late_reply(number, reply, budget_.space_for(reply));
+      on_late_reply(number, reply, budget_.space_for(reply, home_.limits));
     });
   }
 }

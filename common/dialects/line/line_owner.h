@@ -5,8 +5,8 @@
 #include <cstddef>
 #include <cstdint>
 
+#include "common/dialects/line/look_ahead.h"
 #include "common/kv/command.h"
-#include "phase1_sockets/fast/look_ahead.h"
 
 namespace kv::sockets {
 
