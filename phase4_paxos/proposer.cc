@@ -26,28 +26,29 @@ void Proposer::prepare(Instant now, RoleOutput& output) {
   ballot_ = {.round = round_seen_, .node = self_.value, .boot = boot_};
 
   // Section 3: one Prepare covers every slot after the last applied one.
-  phase1_ = {.from = learner_.applied() + 1};
+  const Slot from = learner_.applied() + 1;
   adopted_.clear();
   adopted_end_ = {};
   pipeline_.clear();
   // Section 3, the end: the applied slots determine the acceptors of the next α slots.
-  quorums_ = Quorums{learner_.configurations(), phase1_.from};
+  quorums_ = Quorums{learner_.configurations(), from};
   window_end_ = learner_.applied() + options_.window_slots;
+  promises_.begin_ballot(now, from, quorums_, links_);
 
   begin_ballot(now, output);  // extension
   send_prepares(output);
   // 2.3: this replica's learner may have missed chosen values. The paper runs a new proposal to
   // learn a value. We ask the other learners.
-  send_to_others(pack(Learn{phase1_.from}), output);
+  output.send_to_others(quorums_.nodes(), pack(Learn{from}));
 }
 
 void Proposer::send_prepares(RoleOutput& output) {
   check(stage_ == Stage::preparing);
-  const VoterSet acceptors = select_acceptors_to_ask();
+  const VoterSet acceptors = promises_.select_acceptors_to_ask(view());
   for (std::size_t i = 0; i < quorums_.voters().size(); ++i) {
     if ((acceptors & voter_bit(i)) != 0) {
       output.send_before_sync(quorums_.voters()[i].node,
-                              pack(Prepare{ballot_, phase1_.ask_from[i]}));
+                              pack(Prepare{ballot_, promises_.ask_from(i)}));
     }
   }
 }
@@ -68,20 +69,20 @@ void Proposer::on_promise(Instant now, NodeId from, const Promise& promise, Role
     return;
   }
   // 2.1: messages can be duplicated. Each acceptor counts once.
-  if ((phase1_.promised & acceptor) != 0) {
+  if ((promises_.acceptors() & acceptor) != 0) {
     return;
   }
   adopt(promise);
-  if (!complete_promise(now, from, promise, output)) {  // extension: a long one comes in parts
+  if (!complete_promise(now, acceptor, promise, output)) {  // extension: a long one comes in parts
     return;
   }
   check(std::has_single_bit(acceptor));  // one response is the promise of one acceptor
-  phase1_.promised |= acceptor;
+  promises_.add(acceptor);
   // 2.2, phase 2 (a): with promises from a majority, the proposer may send Accepts.
-  if (quorums_.is_majority_from(phase1_.from, phase1_.promised)) {
+  if (quorums_.is_majority_from(promises_.from(), promises_.acceptors())) {
     return lead(now, output);
   }
-  ask_own_acceptor_last(output);  // extension
+  promises_.ask_own_acceptor_last(view(), output);  // extension
 }
 
 /// 2.2, P2c: in each slot, the proposer adopts the value of the highest-numbered proposal among the
@@ -115,12 +116,12 @@ void Proposer::adopt(const Promise& promise) {
 /// Section 3: phase 1 has succeeded for all slots at once. From now on a value costs only phase 2.
 void Proposer::lead(Instant now, RoleOutput& output) {
   check(stage_ == Stage::preparing);  // a ballot wins only once
-  check(quorums_.is_majority_from(phase1_.from, phase1_.promised));
+  check(quorums_.is_majority_from(promises_.from(), promises_.acceptors()));
   check(pipeline_.empty());  // this ballot has proposed nothing yet
   stage_ = Stage::leading;
   leader_ = ballot_;
   // Section 3: slots that are known to be chosen need no proposal.
-  pipeline_.start_at(first_open_slot());
+  pipeline_.start_at(promises_.first_open_slot());
   adopted_.erase(adopted_.begin(), adopted_.upper_bound(chosen()));
   adopted_end_ = adopted_.empty() ? chosen() : adopted_.rbegin()->first;
   check(adopted_end_ >= chosen());
@@ -170,12 +171,12 @@ void Proposer::propose_queued(Instant now, RoleOutput& output) {
 void Proposer::propose(Instant now, ByteView value, RoleOutput& output) {
   const Slot slot = pipeline_.next_slot();
   check(leading() && knows_voters_of(slot));
-  check(quorums_.is_majority(slot, phase1_.promised));  // this slot's acceptors have promised
+  check(quorums_.is_majority(slot, promises_.acceptors()));  // this slot's acceptors have promised
   // 2.3: the Accept also tells the learners which slots are chosen.
   Bytes accept = pack(Accept{.ballot = ballot_, .slot = slot, .chosen = chosen()}, value);
   open_slot(now, accept, value, output);
   check(pipeline_.next_slot() == slot + 1);  // a ballot proposes only one value in each slot
-  send_to_all(std::move(accept), output);
+  output.send_to_all(quorums_.nodes(), std::move(accept));
 }
 
 /// 2.3: the acceptors respond to a distinguished learner, which is the leader.
@@ -214,7 +215,7 @@ void Proposer::advance(Instant now, RoleOutput& output) {
   check(chosen() + 1 == slot);  // the chosen slots have no gap
   // 2.3: the distinguished learner informs the other learners. The one in this replica hears it
   // now, and the others with the next Accept or notice.
-  output.send_before_sync(self_, pack(chosen_notice()));
+  output.send_before_sync(self_, pack(view().chosen_notice()));
 }
 
 // --- which slots it may propose in (section 3) ---------------------------------------------------
@@ -266,12 +267,12 @@ void Proposer::tick(Instant now, RoleOutput& output) {
     }
   } else if (leading()) {
     tick_as_leader(now, output);
-  } else if (now >= phase1_.give_up_at) {
+  } else if (now >= promises_.give_up_at()) {
     // 2.2, the end: a proposer can abandon a ballot at any time, and try a greater one later.
     follow(now, "no majority promises", output);
-  } else if (now >= phase1_.resend_at) {
+  } else if (now >= promises_.resend_at()) {
     // 2.1: messages can be lost, so the proposer asks again.
-    phase1_.resend_at = now + options_.resend_after;
+    promises_.schedule_resend(now);
     send_prepares(output);
   }
 }
@@ -280,11 +281,11 @@ void Proposer::tick_as_leader(Instant now, RoleOutput& output) {
   // A leader that is no longer a voter continues until everything that it decides is chosen, and
   // tells the others.
   if (!learner_.configurations().has(self_, chosen() + 1)) {
-    send_heartbeat(now, output);
+    heartbeats_.send(now, view(), output);
     return follow(now, "it is no member any more", output);
   }
   const std::uint64_t round = heartbeats_.round();
-  begin_reads(now, output);  // extension
+  reads_.serve(now, view(), heartbeats_, output);  // extension
   propose_adopted(now, output);
   propose_queued(now, output);
   keep_leading(now, round, output);  // extension: heartbeats, and Accepts that may be lost

@@ -6,7 +6,8 @@
 //   leading     phase 2: slot by slot, several at once
 //
 // proposer.cc has the paper's rules, in the paper's order. What the paper leaves out is in the
-// classes of leader/. The files roles/proposer_*.cc pass messages and time to them.
+// classes of leader/, which own their state and see the proposer's through a ProposerView.
+// roles/proposer_role.cc passes messages and time to them.
 //
 // It only needs stable storage for its boot number, which is part of its ballots. Its messages need
 // not wait for the disk of its own replica, whose acceptor is one of several.
@@ -17,12 +18,9 @@
 // ballot.
 #pragma once
 
-#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <map>
-#include <optional>
-#include <vector>
 
 #include "common/core/random.h"
 #include "common/core/time.h"
@@ -33,7 +31,8 @@
 #include "phase4_paxos/leader/heartbeats.h"
 #include "phase4_paxos/leader/leadership_transfer.h"
 #include "phase4_paxos/leader/learner_progress.h"
-#include "phase4_paxos/leader/lease.h"
+#include "phase4_paxos/leader/promises.h"
+#include "phase4_paxos/leader/proposer_view.h"
 #include "phase4_paxos/leader/slow_links.h"
 #include "phase4_paxos/members/configuration.h"
 #include "phase4_paxos/members/reconfiguration.h"
@@ -103,18 +102,6 @@ class Proposer final : public Role {
  private:
   enum class Stage : std::uint8_t { following, preparing, leading };
 
-  /// The responses to the Prepare of the current ballot.
-  struct Phase1 {
-    Slot from;              // the Prepare is for this slot and all later ones
-    VoterSet promised = 0;  // the acceptors whose Promise is complete
-    Instant give_up_at{};
-    // Extensions:
-    std::vector<Slot> ask_from{};  // for each voter: where its Promise continues
-    Slot floor{};                  // an acceptor knows that all slots up to here are chosen
-    bool has_asked_own = false;    // the acceptor beside this proposer has got the Prepare
-    Instant resend_at{};
-  };
-
   // --- the paper: proposer.cc ---
 
   // Phase 1:
@@ -140,24 +127,16 @@ class Proposer final : public Role {
   void tick_as_leader(Instant now, RoleOutput& output);
   void follow(Instant now, const char* why, RoleOutput& output);
 
-  // --- fetching replies, and which of them count: roles/proposer_replies.cc ---
+  // --- which replies count: roles/proposer_replies.cc ---
 
   VoterSet admit_promise(Instant now, NodeId from, const Promise& promise);
   VoterSet admit_accepted(Instant now, NodeId from, const Accepted& accepted, RoleOutput& output);
   bool defend_ballot(Instant now, NodeId refuser, RoleOutput& output);
   bool is_crash_consistent(std::size_t voter, const Boots& boots);
-
-  VoterSet select_acceptors_to_ask();
-  bool needs_own_promise() const;
-  void ask_own_acceptor_last(RoleOutput& output);
-  bool complete_promise(Instant now, NodeId from, const Promise& promise, RoleOutput& output);
+  bool complete_promise(Instant now, VoterSet acceptor, const Promise& promise, RoleOutput& output);
   void on_long_promise(Instant now, NodeId from, const LongPromise& coming, RoleOutput& output);
-  void await_long_promise(Instant now, RoleOutput& output);
-  void extend_ballot(Instant now);
-  /// Acceptors don't list the slots up to their floor, because those are chosen.
-  Slot first_open_slot() const { return std::max(phase1_.from, phase1_.floor + 1); }
 
-  // --- batches, heartbeats, reads and slow links: roles/proposer_role.cc ---
+  // --- batches, heartbeats, transfers and slow links: roles/proposer_role.cc ---
 
   void begin_ballot(Instant now, RoleOutput& output);
   void announce_leadership(RoleOutput& output) const;
@@ -174,39 +153,18 @@ class Proposer final : public Role {
 
   void start_heartbeats(Instant now, RoleOutput& output);
   void keep_leading(Instant now, std::uint64_t round, RoleOutput& output);
-  void send_heartbeat(Instant now, RoleOutput& output);
-  void send_chosen_notices(RoleOutput& output);
-  Heartbeat chosen_notice() const;
   void check_leadership(Instant now, RoleOutput& output);
 
-  void begin_reads(Instant now, RoleOutput& output);
-  Slot read_slot() const;
-  bool may_read() const;
-  bool holds_lease(Instant now) const;
+  ChangeTold serve(Instant now, const ChangeAsk& ask, RoleOutput& output);
+  void receive_transfer(Instant now, NodeId from, ByteView message, RoleOutput& output);
+  void answer_offer(RoleOutput& output);
 
   void on_link_signal(Instant now, NodeId from, const wire::LinkSignal& signal, RoleOutput& output);
   void on_replica_busy(Instant now);
   void on_port_refuses(Instant now, NodeId node, RoleOutput& output);
 
-  LeaderState leader_state() const;
-  void send_to_others(const Bytes& message, RoleOutput& output) const;
-  void send_to_all(Bytes message, RoleOutput& output) const;
+  ProposerView view() const;
   void note_stage(const char* event, const char* why, RoleOutput& output) const;
-
-  // --- handing leadership over: roles/proposer_transfer.cc ---
-
-  void receive_transfer(Instant now, NodeId from, ByteView message, RoleOutput& output);
-  ChangeTold serve(Instant now, const ChangeAsk& ask, RoleOutput& output);
-  ChangeTold transfer(Instant now, const ChangeAsk& ask, RoleOutput& output);
-  ChangeTold resign(Instant now, const ChangeAsk& ask, RoleOutput& output);
-  bool has_heard_recently(NodeId node, Instant now) const;
-  void offer_to_all(Instant now, const ChangeAsk& ask, RoleOutput& output);
-  void offer_to(NodeId node, RoleOutput& output) const;
-  void on_willing(Instant now, NodeId from, const Willing& willing, RoleOutput& output);
-  void note_transfer(const char* event, Level level, RoleOutput& output) const;
-  void on_offer(const Offer& offer, RoleOutput& output);
-  void answer_offer(RoleOutput& output);
-  void on_hand_over(Instant now, const HandOver& hand_over, RoleOutput& output);
 
   const NodeId self_;
   const PaxosOptions& options_;
@@ -220,9 +178,9 @@ class Proposer final : public Role {
   Ballot ballot_;                 // this proposer's latest ballot
   Ballot leader_;                 // the greatest ballot known to lead
   std::uint64_t round_seen_ = 0;  // the greatest in any ballot
-  Quorums quorums_;               // of the slots from phase1_.from on
+  Quorums quorums_;               // of the slots from promises_.from() on
   Slot window_end_;               // the voters are known up to here
-  Phase1 phase1_;
+  Promises promises_;
   std::map<Slot, Proposal> adopted_;  // the highest-numbered proposals, to be proposed again
   Slot adopted_end_;
   Pipeline pipeline_;
@@ -231,18 +189,15 @@ class Proposer final : public Role {
   BatchQueue queue_;
   Waiters next_waiters_;  // of the value from take_commands(), until open_slot()
   PendingReads reads_;
-  Lease lease_;
   Reconfiguration reconfiguration_;
   LeadershipTransfer transfer_;
   Succession succession_;
   LearnerProgress learner_;
   Heartbeats heartbeats_;
-  std::map<NodeId, Instant> watched_until_;  // until then, clients there watch for changes
   FailureDetector acceptors_;
   ElectionTimer election_;
   DuelBackOff back_off_;
   SlowLinks links_;
-  std::optional<Confirmations> challenge_;  // since an acceptor has promised a greater ballot
   Boots boots_;  // the acceptors' newest known boots; empty: they are durable
 };
 

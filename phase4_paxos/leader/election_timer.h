@@ -10,6 +10,7 @@
 #include "common/core/random.h"
 #include "common/core/time.h"
 #include "phase4_paxos/ballot.h"
+#include "phase4_paxos/leader/slow_links.h"
 #include "phase4_paxos/options.h"
 
 namespace kv::paxos {
@@ -40,16 +41,17 @@ class ElectionTimer {
   void expire() { timeout_ = {}; }
 
   Instant heard_at() const { return heard_at_; }
-  /// The wait from heard_at() until the ballot. A proposer that lacks many slots waits longer.
-  Duration timeout(Slot applied) const { return lags(applied) ? 2 * timeout_ : timeout_; }
-  Instant turn(Slot applied) const { return lags(applied) ? never : succeed_at_; }
+  /// When to start the ballot. A proposer that lacks many slots waits longer.
+  Instant due_at(Slot applied, const SlowLinks& links) const {
+    return chosen_ > applied + lagging_slots
+               ? heard_at_ + links.election_timeout(2 * timeout_)
+               : std::min(succeed_at_, heard_at_ + links.election_timeout(timeout_));
+  }
 
  private:
   /// A leader that lags can't answer its own clients. It also records the values that it adopts,
   /// and no snapshot frees them until it has caught up.
   static constexpr std::uint64_t lagging_slots = 16;
-
-  bool lags(Slot applied) const { return chosen_ > applied + lagging_slots; }
 
   Duration timeout_min_;
   Duration timeout_max_;

@@ -17,44 +17,57 @@
 
 #include "common/core/ids.h"
 #include "common/core/time.h"
-#include "phase4_paxos/ballot.h"
+#include "phase4_paxos/leader/proposer_view.h"
 #include "phase4_paxos/messages.h"
 #include "phase4_paxos/options.h"
+#include "phase4_paxos/roles/local_messages.h"
+#include "phase4_paxos/roles/role_output.h"
 
 namespace kv::paxos {
 
-/// The leader's side. It serves one request at a time, and tries each successor once for it.
+/// The leader's side. It serves one request at a time, and tries each successor once for it. The
+/// frontend repeats a request until the answer has a status. Each repetition repeats the offer.
 class LeadershipTransfer {
  public:
   explicit LeadershipTransfer(const PaxosOptions& options)
-      : offer_timeout_(options.election_min), take_over_timeout_(options.grant()) {}
+      : election_timeout_(options.election_min), take_over_timeout_(options.grant()) {}
 
-  /// Whether begin() was called for the request with this number.
-  bool serves(std::uint64_t number) const { return number_ == number; }
-  /// A successor must have applied up to `chosen`.
-  void begin(Instant now, std::uint64_t number, Slot chosen);
-  /// The request still waits. Without this, its offer ends after an election timeout.
-  void renew(Instant now) { offer_ends_at_ = now + offer_timeout_; }
-  bool is_offered(Instant now) const { return now < offer_ends_at_; }
-  Offer offer(const Ballot& ballot) const { return {ballot, number_.value_or(0), chosen_}; }
-  /// False if that node is stopping, or was tried.
-  bool may_succeed(NodeId node) const { return !passed_over_.contains(node); }
+  /// Serves a request to hand over to the node that it names.
+  ChangeTold transfer(Instant now, const ChangeAsk& ask, const ProposerView& proposer,
+                      RoleOutput& output);
+  /// Serves a request to hand over to any voter, because this replica is about to stop.
+  ChangeTold resign(Instant now, const ChangeAsk& ask, const ProposerView& proposer,
+                    RoleOutput& output);
+  /// Looks for any successor. The offer ends after an election timeout, unless it is repeated.
+  void offer_to_all(Instant now, const ChangeAsk& ask, const ProposerView& leader,
+                    RoleOutput& output);
 
   /// Returns true if `from` becomes the successor. Then the leader must step down.
-  bool on_willing(Instant now, NodeId from, const Willing& willing);
+  bool on_willing(Instant now, NodeId from, const Willing& willing, const ProposerView& proposer,
+                  RoleOutput& output);
   void on_stopping(Instant now, NodeId from);
 
   /// When the old leader begins a new ballot; `never` unless it waits for its successor.
   Instant resume_at() const { return resume_at_; }
-  NodeId successor() const { return successor_; }
-  /// A ballot has begun, here or at another proposer.
+  /// This proposer begins `ballot`. If it still waits for its successor, the transfer has failed.
+  void begin_ballot(const Ballot& ballot, RoleOutput& output);
+  /// Another proposer has begun a ballot.
   void end_wait() { resume_at_ = never; }
 
  private:
-  Duration offer_timeout_;
+  bool serves(std::uint64_t number) const { return number_ == number; }
+  void begin(Instant now, std::uint64_t number, Slot chosen);
+  bool is_offered(Instant now) const { return now < offer_ends_at_; }
+  /// False if that node is stopping, or was tried.
+  bool may_succeed(NodeId node) const { return !passed_over_.contains(node); }
+  bool has_heard_recently(NodeId node, Instant now, const ProposerView& leader) const;
+  void offer_to(NodeId node, const ProposerView& leader, RoleOutput& output) const;
+  void log(const char* event, Level level, const Ballot& ballot, RoleOutput& output) const;
+
+  Duration election_timeout_;
   Duration take_over_timeout_;
   std::optional<std::uint64_t> number_;
-  Slot chosen_;
+  Slot chosen_;  // a successor must have applied up to here
   Instant offer_ends_at_{};
   std::set<NodeId> passed_over_;
   NodeId successor_;
@@ -66,19 +79,18 @@ class Succession {
  public:
   /// This replica is about to stop.
   void stop() { is_stopping_ = true; }
-  bool is_stopping() const { return is_stopping_; }
 
-  void on_offer(const Offer& offer) { offer_ = offer; }
+  /// A replica that is stopping declines at once.
+  void on_offer(const Offer& offer, RoleOutput& output);
   /// The answer to the last offer: once, when the learner has applied enough.
   std::optional<Willing> take_answer(Slot applied);
-
-  /// False if this proposer has tried to take over from that ballot, or from a later one.
-  bool begin(const Ballot& leader);
+  /// Returns true if this proposer is the successor. Then it must begin a ballot.
+  bool on_hand_over(const HandOver& hand_over, const ProposerView& proposer, RoleOutput& output);
 
  private:
   bool is_stopping_ = false;
   std::optional<Offer> offer_;
-  Ballot from_;
+  Ballot from_;  // the last ballot from which this proposer has tried to take over
 };
 
 /// An acceptor's side: it need not protect a leader that has stepped down.

@@ -48,7 +48,7 @@ void Reconfiguration::begin_ballot(const Quorums& quorums) {
   last_base_.reset();
 }
 
-ChangeTold Reconfiguration::on_ask(Instant now, const ChangeAsk& ask, const LeaderState& leader,
+ChangeTold Reconfiguration::on_ask(Instant now, const ChangeAsk& ask, const ProposerView& leader,
                                    Random& random) {
   const Configuration& last = leader.learner.configurations().latest();
   ChangeFacts facts = facts_for(now, ask, last, leader.acceptors);
@@ -86,7 +86,7 @@ ChangeTold Reconfiguration::on_ask(Instant now, const ChangeAsk& ask, const Lead
   return {.number = ask.number, .status = {}, .why = change_not_committed, .has_proposed = true};
 }
 
-void Reconfiguration::on_complete(const Reconfigure& change, const LeaderState& leader) {
+void Reconfiguration::on_complete(const Reconfigure& change, const ProposerView& leader) {
   if (may_begin(leader) && change.base == leader.quorums.last_configuration()) {
     begin(change, leader);
   }
@@ -94,7 +94,7 @@ void Reconfiguration::on_complete(const Reconfigure& change, const LeaderState& 
 
 /// Whether the last change is final: a majority of its voters has applied everything that others
 /// decided. Until then, replicas that have not learned everything still need the earlier voters.
-bool Reconfiguration::is_settled(const LeaderState& leader) const {
+bool Reconfiguration::is_settled(const ProposerView& leader) const {
   if (!leader.quorums.includes_latest(leader.learner.configurations())) {
     return false;
   }
@@ -106,11 +106,11 @@ bool Reconfiguration::is_settled(const LeaderState& leader) const {
   return last.from <= leader.chosen + 1 && leader.quorums.is_majority(last.from, applied);
 }
 
-bool Reconfiguration::has_begun_change(const LeaderState& leader) const {
+bool Reconfiguration::has_begun_change(const ProposerView& leader) const {
   return last_base_ == leader.quorums.last_configuration();
 }
 
-bool Reconfiguration::may_begin(const LeaderState& leader) const {
+bool Reconfiguration::may_begin(const ProposerView& leader) const {
   return is_settled(leader) && leader.chosen >= leader.adopted_end && !has_begun_change(leader);
 }
 
@@ -129,7 +129,7 @@ bool Reconfiguration::has_future_majority(Instant now, const ChangeAsk& ask, con
   return static_cast<std::size_t>(heard) >= majority(ruling.next.members.size());
 }
 
-void Reconfiguration::begin(const Reconfigure& change, const LeaderState& leader) {
+void Reconfiguration::begin(const Reconfigure& change, const ProposerView& leader) {
   check(may_begin(leader) && change.base == leader.quorums.last_configuration());
   last_base_ = change.base;
   possible_.reset();

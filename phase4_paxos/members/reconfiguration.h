@@ -18,23 +18,12 @@
 #include "common/core/time.h"
 #include "common/replica/members/member_rules.h"
 #include "phase4_paxos/ballot.h"
-#include "phase4_paxos/leader/failure_detector.h"
-#include "phase4_paxos/leader/learner_progress.h"
+#include "phase4_paxos/leader/proposer_view.h"
 #include "phase4_paxos/members/configuration.h"
 #include "phase4_paxos/quorums.h"
 #include "phase4_paxos/roles/local_messages.h"
 
 namespace kv::paxos {
-
-/// What a proposer knows while it leads. Valid for one call.
-struct LeaderState {
-  const Quorums& quorums;
-  const FailureDetector& acceptors;
-  const LearnerProgress& learner;
-  Slot chosen;
-  Slot adopted_end;
-  NodeId self;
-};
 
 class Reconfiguration {
  public:
@@ -45,9 +34,9 @@ class Reconfiguration {
   /// Begins an operator's change if the rules allow it. When asked again, reports its state. Ok
   /// when it is settled, so a removed node may be switched off. A leader does not remove itself:
   /// it answers `leader_hands_over`, and its successor gets the request.
-  ChangeTold on_ask(Instant now, const ChangeAsk& ask, const LeaderState& leader, Random& random);
+  ChangeTold on_ask(Instant now, const ChangeAsk& ask, const ProposerView& leader, Random& random);
   /// Begins a change that keeps the voters, unless it is outdated or another one runs.
-  void on_complete(const Reconfigure& change, const LeaderState& leader);
+  void on_complete(const Reconfigure& change, const ProposerView& leader);
 
   /// Whether a change has begun and waits for a slot.
   bool has_change() const { return change_.has_value(); }
@@ -62,12 +51,12 @@ class Reconfiguration {
     Instant since;
   };
 
-  bool is_settled(const LeaderState& leader) const;
-  bool has_begun_change(const LeaderState& leader) const;
-  bool may_begin(const LeaderState& leader) const;
+  bool is_settled(const ProposerView& leader) const;
+  bool has_begun_change(const ProposerView& leader) const;
+  bool may_begin(const ProposerView& leader) const;
   bool has_future_majority(Instant now, const ChangeAsk& ask, const Ruling& ruling,
                            const FailureDetector& acceptors);
-  void begin(const Reconfigure& change, const LeaderState& leader);
+  void begin(const Reconfigure& change, const ProposerView& leader);
 
   std::vector<Slot> applied_by_;  // for each voter
   std::optional<Possible> possible_;

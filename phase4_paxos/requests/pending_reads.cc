@@ -4,6 +4,15 @@
 #include <utility>
 
 namespace kv::paxos {
+namespace {
+
+/// The slot that a read must see. Writes that an earlier leader may have answered are among the
+/// slots that this leader adopted. Writes that it answered itself are among the chosen ones.
+Slot read_slot(const ProposerView& leader) {
+  return std::max(leader.chosen, leader.adopted_end);
+}
+
+}  // namespace
 
 void PendingReads::add(NodeId from, const ReadAsk& ask) {
   if (waiting_.size() < waiting_max) {
@@ -11,12 +20,25 @@ void PendingReads::add(NodeId from, const ReadAsk& ask) {
   }
 }
 
-void PendingReads::answer_waiting(Slot slot, RoleOutput& output) {
-  answer(std::exchange(waiting_, {}), slot, output);
+/// A later leader needed a greater ballot at a majority of the next slot's voters. So these must
+/// confirm our ballot, and we must know who they are.
+bool PendingReads::is_due(Instant now, const ProposerView& leader, const Lease& lease) const {
+  const Slot next = read_slot(leader) + 1;
+  return has_waiting() && next <= leader.window_end &&
+         (!round_ || lease.covers(next, leader.quorums, now));
 }
 
-void PendingReads::begin_round(Confirmations confirmations, Slot slot) {
-  round_ = Round{confirmations, slot, std::exchange(waiting_, {})};
+void PendingReads::serve(Instant now, const ProposerView& leader, Heartbeats& heartbeats,
+                         RoleOutput& output) {
+  if (!is_due(now, leader, heartbeats.lease())) {
+    return;
+  }
+  const Slot slot = read_slot(leader);
+  if (heartbeats.lease().covers(slot + 1, leader.quorums, now)) {
+    return answer(std::exchange(waiting_, {}), slot, output);
+  }
+  round_ = Round{heartbeats.next_round(), slot, std::exchange(waiting_, {})};
+  heartbeats.send(now, leader, output);
 }
 
 void PendingReads::on_confirmed(VoterSet who, std::uint64_t round, const Quorums& quorums,

@@ -26,10 +26,10 @@ class PendingReads {
   static constexpr std::size_t waiting_max = 4096;
 
   void add(NodeId from, const ReadAsk& ask);
-  /// Answers the waiting reads without a round. The caller holds a lease.
-  void answer_waiting(Slot slot, RoleOutput& output);
-  /// The waiting reads get `slot` when a majority has confirmed. Requires !has_round().
-  void begin_round(Confirmations confirmations, Slot slot);
+  /// Whether serve() has something to do.
+  bool is_due(Instant now, const ProposerView& leader, const Lease& lease) const;
+  /// Answers the waiting reads under a lease, or else begins their round.
+  void serve(Instant now, const ProposerView& leader, Heartbeats& heartbeats, RoleOutput& output);
   /// Answers the reads of the round if this completes a majority.
   void on_confirmed(VoterSet who, std::uint64_t round, const Quorums& quorums, Slot chosen,
                     RoleOutput& output);
@@ -39,7 +39,6 @@ class PendingReads {
 
   /// Whether there are reads that no round covers yet.
   bool has_waiting() const { return !waiting_.empty(); }
-  bool has_round() const { return round_.has_value(); }
 
  private:
   struct Read {

@@ -1,8 +1,5 @@
-// Fetches the acceptors' replies, and decides which of them reach the rules in proposer.cc. A reply
-// does not count if it comes from a lost disk, or from an earlier boot of an acceptor without
-// stable storage.
-#include <algorithm>
-
+// Decides which of the acceptors' replies reach the rules in proposer.cc. A reply does not count if
+// it comes from a lost disk, or from an earlier boot of an acceptor without stable storage.
 #include "phase4_paxos/proposer.h"
 #include "phase4_paxos/requests/operation_notes.h"
 
@@ -24,7 +21,7 @@ VoterSet Proposer::admit_promise(Instant now, NodeId from, const Promise& promis
     return 0;
   }
   // The parts of a long Promise count only in their order.
-  return promise.from == phase1_.ask_from[voter_index(acceptor)] ? acceptor : 0;
+  return promise.from == promises_.ask_from(voter_index(acceptor)) ? acceptor : 0;
 }
 
 /// Returns the sender, or 0 if its acceptances must not count.
@@ -50,50 +47,19 @@ bool Proposer::defend_ballot(Instant now, NodeId refuser, RoleOutput& output) {
   // A leader first asks the majority. If that still follows, the leader wins a greater ballot, and
   // so gets this acceptor back: see on_confirmed(). Otherwise check_leadership() ends its ballot.
   const bool defends = leading() && !is_leaderless();
-  if (defends && !challenge_) {
-    challenge_ = heartbeats_.next_round();
-    send_heartbeat(now, output);
+  if (defends) {
+    heartbeats_.challenge(now, view(), output);
   }
   return defends;
 }
 
-// --- fetching promises ---------------------------------------------------------------------------
+// --- long promises -------------------------------------------------------------------------------
 
-/// Returns the acceptors that have not promised. The acceptor beside this proposer comes last. If
-/// there is a leader after all, the others refuse, and our own acceptor still follows it.
-VoterSet Proposer::select_acceptors_to_ask() {
-  phase1_.has_asked_own = phase1_.has_asked_own || needs_own_promise();
-  return ~phase1_.promised & ~(phase1_.has_asked_own ? 0 : quorums_.of(self_));
-}
-
-bool Proposer::needs_own_promise() const {
-  return quorums_.is_majority_from(phase1_.from, phase1_.promised | quorums_.of(self_));
-}
-
-void Proposer::ask_own_acceptor_last(RoleOutput& output) {
-  if (!phase1_.has_asked_own && needs_own_promise()) {
-    phase1_.has_asked_own = true;
-    output.send_before_sync(self_, pack(Prepare{ballot_, phase1_.from}));
-  }
-}
-
-/// Returns whether this was the last part of the Promise. Otherwise it asks for the next part.
-bool Proposer::complete_promise(Instant now, NodeId from, const Promise& promise,
+/// Returns whether this was the last part of that acceptor's Promise.
+bool Proposer::complete_promise(Instant now, VoterSet acceptor, const Promise& promise,
                                 RoleOutput& output) {
-  const std::size_t voter = voter_index(quorums_.of(from, promise.incarnation));
-  acceptors_.heard(voter, now);
-  phase1_.floor = std::max(phase1_.floor, promise.floor);
-  if (promise.floor > learner_.applied()) {
-    // That node's learner is ahead, and may know the current voters.
-    output.send_before_sync(self_, pack(CatchUpTo{promise.floor}));
-  }
-  if (promise.next <= promise.from) {
-    return true;
-  }
-  phase1_.ask_from[voter] = promise.next;
-  extend_ballot(now);
-  output.send_before_sync(from, pack(Prepare{ballot_, promise.next}));
-  return false;
+  acceptors_.heard(voter_index(acceptor), now);
+  return promises_.on_part(now, voter_index(acceptor), promise, view(), links_, output);
 }
 
 /// The sender is an acceptor that answers this proposer, or another proposer that awaits a Promise.
@@ -105,19 +71,8 @@ void Proposer::on_long_promise(Instant now, NodeId from, const LongPromise& comi
   }
   links_.on_long_promise(from);
   if (stage_ == Stage::preparing) {
-    await_long_promise(now, output);
+    promises_.await_long_promise(now, view(), links_, output);
   }
-}
-
-/// No proposer should start a new ballot now: it would have to fetch the Promise again.
-void Proposer::await_long_promise(Instant now, RoleOutput& output) {
-  extend_ballot(now);
-  send_to_others(pack(LongPromise{ballot_}), output);
-}
-
-/// A Promise, or its next part, is on its way.
-void Proposer::extend_ballot(Instant now) {
-  phase1_.give_up_at = now + links_.stretched(2 * options_.election_min) + links_.phase1_syncs();
 }
 
 // --- acceptors without stable storage ------------------------------------------------------------
@@ -139,8 +94,7 @@ bool Proposer::is_crash_consistent(std::size_t voter, const Boots& boots) {
       boots_[i] = boots[i];
       pipeline_.discount(voter_bit(i));
       if (stage_ == Stage::preparing) {
-        phase1_.promised &= ~voter_bit(i);
-        phase1_.ask_from[i] = phase1_.from;
+        promises_.discount(i);
       }
     }
   }

@@ -8,6 +8,7 @@
 #include "common/core/hash.h"
 #include "common/core/successor.h"
 #include "common/core/varint.h"
+#include "common/kv/failure_reason.h"
 #include "common/wire/logfmt.h"
 #include "phase4_paxos/proposer.h"
 #include "phase4_paxos/requests/operation_notes.h"
@@ -20,10 +21,11 @@ Proposer::Proposer(NodeId self, Configurations configurations, const PaxosOption
       options_(options),
       boot_(boot),
       random_(seed),
+      promises_(options),
       queue_(options),
-      lease_(options),
       transfer_(options),
       learner_(std::move(configurations)),
+      heartbeats_(options),
       acceptors_(options),
       election_(options),
       back_off_(options) {
@@ -73,7 +75,7 @@ void Proposer::receive(Instant now, NodeId from, ByteView message, RoleOutput& o
   } else if (const auto ask = unpack<ChangeAsk>(message)) {
     output.send_before_sync(self_, pack(serve(now, *ask, output)));
   } else if (const auto complete = unpack<Complete>(message); complete && leading()) {
-    reconfiguration_.on_complete(complete->change, leader_state());
+    reconfiguration_.on_complete(complete->change, view());
   } else {
     receive_transfer(now, from, message, output);
   }
@@ -89,20 +91,18 @@ Instant Proposer::wake_at() const {
         // They get no answer while the learner lacks forgotten slots, and each ballot would record
         // all later values again. So the learner gets the time to catch up.
         const Instant learner_ready =
-            phase1_.floor > learner_.applied()
+            promises_.floor() > learner_.applied()
                 ? now_ - learner_.stalled_for(now_) + 4 * options_.election_max
                 : Instant{};
         const bool has_clients = !queue_.empty() || reads_.has_waiting();
         return has_clients ? std::max(back_off_.retry_at(), learner_ready) : never;
       }
-      return std::min(
-          {transfer_.resume_at(), election_.turn(learner_.applied()),
-           election_.heard_at() + links_.election_timeout(election_.timeout(learner_.applied()))});
+      return std::min(transfer_.resume_at(), election_.due_at(learner_.applied(), links_));
     case Stage::preparing:
-      return voters_have_changed() ? now_ : std::min(phase1_.give_up_at, phase1_.resend_at);
+      return voters_have_changed() ? now_ : std::min(promises_.give_up_at(), promises_.resend_at());
     case Stage::leading: {
-      const bool reads = may_read() && (!reads_.has_round() || holds_lease(now_));
-      const bool has_work = heartbeats_.to_notify() != 0 || reads || may_propose_again() ||
+      const bool reads = reads_.is_due(now_, view(), heartbeats_.lease());
+      const bool has_work = heartbeats_.has_chosen_notices() || reads || may_propose_again() ||
                             must_fill() || voters_have_changed();
       const Instant commands_at = commands_due_at();
       const Instant propose_at = commands_at != never && may_propose() ? commands_at : never;
@@ -123,23 +123,14 @@ void Proposer::on_progress(Instant now, const Progress& progress) {
 
 // --- a ballot begins and ends --------------------------------------------------------------------
 
-/// What acceptors confirmed or granted counts for one ballot only.
 void Proposer::begin_ballot(Instant now, RoleOutput& output) {
-  phase1_.ask_from.assign(quorums_.voters().size(), phase1_.from);
-  phase1_.resend_at = now + options_.resend_after;
-  phase1_.give_up_at = now + links_.stretched(options_.election_min) + links_.phase1_syncs();
-  if (transfer_.resume_at() != never) {
-    note_transfer("transfer_aborted", Level::warn, output);
-    transfer_.end_wait();
-  }
+  transfer_.begin_ballot(ballot_, output);
   back_off_.on_new_ballot(now);
   acceptors_.begin_ballot(quorums_);
-  lease_.begin_ballot(quorums_);
+  heartbeats_.begin_ballot(quorums_);
   reconfiguration_.begin_ballot(quorums_);
   queue_.begin_ballot();
   reads_.abandon_round();
-  heartbeats_.on_notified();
-  challenge_.reset();
   note_stage("prepare", "", output);
 }
 
@@ -153,7 +144,7 @@ void Proposer::announce_leadership(RoleOutput& output) const {
   };
   // Heartbeats will queue behind a long value. The others must know whose bytes are a sign of life.
   if (std::ranges::any_of(adopted_, is_long)) {
-    send_to_all(pack(chosen_notice()), output);
+    output.send_to_all(quorums_.nodes(), pack(view().chosen_notice()));
   }
 }
 
@@ -179,8 +170,7 @@ void Proposer::end_ballot(Instant now, const char* why, RoleOutput& output) {
   }
   queue_.begin_ballot();
   reconfiguration_.drop_change();
-  heartbeats_.on_notified();
-  challenge_.reset();
+  heartbeats_.end_ballot();
 }
 
 void Proposer::give_up(Instant now, RoleOutput& output) {
@@ -225,9 +215,7 @@ void Proposer::close_slots_before(Instant now, Slot end, RoleOutput& output) {
     waiters += pipeline_.close_first();
   }
   if (pipeline_.empty() && queue_.empty()) {
-    for (const auto& [node, until] : watched_until_) {
-      waiters.seats |= now < until ? quorums_.of(node) : 0;
-    }
+    waiters.seats |= heartbeats_.watchers(now, quorums_);
   }
   heartbeats_.notify_chosen(waiters.seats & ~quorums_.of(self_));
   note_chosen(chosen(), ballot_, acceptors_.heard_at(now), latency, output);
@@ -237,13 +225,19 @@ void Proposer::close_slots_before(Instant now, Slot end, RoleOutput& output) {
   }
 }
 
-// --- heartbeats ----------------------------------------------------------------------------------
+// --- heartbeats and reads ------------------------------------------------------------------------
+
+void Proposer::on_read_ask(NodeId from, const ReadAsk& ask) {
+  if (leading() || is_leaderless()) {
+    reads_.add(from, ask);
+  }
+}
 
 void Proposer::start_heartbeats(Instant now, RoleOutput& output) {
   election_.heard_leader(now);
   learner_.restart_timer(now);
-  heartbeats_.schedule(now + options_.beat_every);
-  send_heartbeat(now, output);
+  heartbeats_.schedule_next(now);
+  heartbeats_.send(now, view(), output);
 }
 
 /// `round` is the round of heartbeats at the beginning of this tick.
@@ -253,41 +247,14 @@ void Proposer::keep_leading(Instant now, std::uint64_t round, RoleOutput& output
   }
   if (now >= heartbeats_.due_at()) {
     // Lost messages are repeated here only, however often reads cause a heartbeat.
-    heartbeats_.schedule(now + options_.beat_every);
+    heartbeats_.schedule_next(now);
     pipeline_.resend(now, options_.resend_after, quorums_, links_.monitor(), output);
     if (heartbeats_.round() == round) {
-      send_heartbeat(now, output);
+      heartbeats_.send(now, view(), output);
     }
     check_leadership(now, output);
   }
-  send_chosen_notices(output);
-}
-
-void Proposer::send_heartbeat(Instant now, RoleOutput& output) {
-  Heartbeat heartbeat = chosen_notice();
-  heartbeat.round = heartbeats_.begin_round();
-  lease_.request(now, heartbeat.round);
-  send_to_all(pack(heartbeat), output);
-}
-
-/// Replicas with waiting clients learn at once what was chosen; the others learn it with the next
-/// message.
-void Proposer::send_chosen_notices(RoleOutput& output) {
-  for (const NodeId node : quorums_.nodes()) {
-    if ((heartbeats_.to_notify() & quorums_.of(node)) != 0) {
-      output.send_before_sync(node, pack(chosen_notice()));
-    }
-  }
-  heartbeats_.on_notified();
-}
-
-/// A heartbeat that says what is chosen, and asks for no answer.
-Heartbeat Proposer::chosen_notice() const {
-  return {.ballot = ballot_,
-          .chosen = chosen(),
-          .round = 0,
-          .at = learner_.checksum_slot(),
-          .checksum = learner_.checksum()};
+  heartbeats_.send_chosen_notices(view(), output);
 }
 
 void Proposer::on_confirmed(Instant now, NodeId from, const Confirmed& confirmed,
@@ -303,10 +270,8 @@ void Proposer::on_confirmed(Instant now, NodeId from, const Confirmed& confirmed
     acceptors_.heard_own(who, confirmed.round);
   }
   reconfiguration_.on_applied(voter, confirmed.applied);
-  lease_.on_grant(voter, confirmed);
   reads_.on_confirmed(who, confirmed.round, quorums_, chosen(), output);
-  if (challenge_ && challenge_->count(who, confirmed.round) &&
-      quorums_.is_majority_from(chosen() + 1, challenge_->voters())) {
+  if (heartbeats_.on_confirmed(who, confirmed, view())) {
     prepare(now, output);
   }
 }
@@ -326,7 +291,7 @@ void Proposer::check_leadership(Instant now, RoleOutput& output) {
   if (learner_.applied() >= chosen()) {
     learner_.restart_timer(now);
   } else if (learner_.stalled_for(now) > 4 * options_.election_max) {
-    if (phase1_.floor > learner_.applied() && !is_leaderless()) {
+    if (promises_.floor() > learner_.applied() && !is_leaderless()) {
       // Phase 1 would only record the later values once more. Another replica is further, and gets
       // the time to win.
       follow(now, "its learner lags", output);
@@ -337,49 +302,28 @@ void Proposer::check_leadership(Instant now, RoleOutput& output) {
   }
 }
 
-// --- reads ---------------------------------------------------------------------------------------
+// --- changes of members, and of the leader -------------------------------------------------------
 
-void Proposer::on_read_ask(NodeId from, const ReadAsk& ask) {
-  if (leading() || is_leaderless()) {
-    reads_.add(from, ask);
+ChangeTold Proposer::serve(Instant now, const ChangeAsk& ask, RoleOutput& output) {
+  if (ask.change.verb == MemberVerb::transfer) {
+    return transfer_.transfer(now, ask, view(), output);
   }
-}
-
-void Proposer::begin_reads(Instant now, RoleOutput& output) {
-  if (!may_read()) {
-    return;
+  if (ask.change.verb == MemberVerb::resign) {
+    succession_.stop();
+    return transfer_.resign(now, ask, view(), output);
   }
-  if (holds_lease(now)) {
-    reads_.answer_waiting(read_slot(), output);
-  } else if (!reads_.has_round()) {
-    reads_.begin_round(heartbeats_.next_round(), read_slot());
-    send_heartbeat(now, output);
+  ChangeTold told = on_change_ask(now, ask);
+  if (reason_in(told.why) == FailureReason::leader_hands_over) {
+    transfer_.offer_to_all(now, ask, view(), output);
   }
+  return told;
 }
-
-/// The slot that a read must see. Writes that an earlier leader may have answered are among the
-/// slots that this leader adopted. Writes that it answered itself are among the chosen ones.
-Slot Proposer::read_slot() const {
-  return std::max(chosen(), adopted_end_);
-}
-
-/// A later leader needed a greater ballot at a majority of the next slot's voters. So these must
-/// confirm our ballot, and we must know who they are.
-bool Proposer::may_read() const {
-  return reads_.has_waiting() && knows_voters_of(read_slot() + 1);
-}
-
-bool Proposer::holds_lease(Instant now) const {
-  return lease_.covers(read_slot() + 1, quorums_, now);
-}
-
-// --- changes of members --------------------------------------------------------------------------
 
 ChangeTold Proposer::on_change_ask(Instant now, const ChangeAsk& ask) {
   if (!leading()) {
     return {ask.number, Status::unavailable, why_not_leading({})};
   }
-  return reconfiguration_.on_ask(now, ask, leader_state(), random_);
+  return reconfiguration_.on_ask(now, ask, view(), random_);
 }
 
 /// A change of members takes effect in a later slot, so no-ops fill the slots before it at once.
@@ -387,13 +331,36 @@ bool Proposer::must_fill() const {
   return configurations().latest().from > pipeline_.next_slot() && may_propose();
 }
 
-LeaderState Proposer::leader_state() const {
-  return {.quorums = quorums_,
-          .acceptors = acceptors_,
-          .learner = learner_,
-          .chosen = chosen(),
-          .adopted_end = adopted_end_,
-          .self = self_};
+void Proposer::receive_transfer(Instant now, NodeId from, ByteView message, RoleOutput& output) {
+  if (const auto offer = unpack<Offer>(message)) {
+    succession_.on_offer(*offer, output);
+    answer_offer(output);
+  } else if (const auto willing = unpack<Willing>(message)) {
+    now_ = now;
+    if (transfer_.on_willing(now, from, *willing, view(), output)) {
+      heartbeats_.send_chosen_notices(view(), output);
+      // Only a leader answers reads. So its lease ends here, before any acceptor stops to respect
+      // it.
+      follow(now, "it hands over", output);
+      output.send_to_all(quorums_.nodes(), pack(HandOver{ballot_, from}));
+    }
+  } else if (const auto stopping = unpack<Stopping>(message)) {
+    if (stopping->ballot == ballot_) {
+      transfer_.on_stopping(now, from);
+    }
+  } else if (const auto hand_over = unpack<HandOver>(message)) {
+    now_ = now;
+    if (may_campaign() && succession_.on_hand_over(*hand_over, view(), output)) {
+      leader_ = hand_over->ballot;
+      prepare(now, output);
+    }
+  }
+}
+
+void Proposer::answer_offer(RoleOutput& output) {
+  if (const auto willing = succession_.take_answer(learner_.applied()); willing && may_campaign()) {
+    output.send_before_sync(node_of(willing->ballot), pack(*willing));
+  }
 }
 
 // --- slow links ----------------------------------------------------------------------------------
@@ -407,7 +374,7 @@ void Proposer::on_link_signal(Instant now, NodeId from, const wire::LinkSignal& 
     const Duration before = links_.phase1_syncs();
     links_.set_disk_delay(*delay);
     if (stage_ == Stage::preparing) {
-      phase1_.give_up_at += links_.phase1_syncs() - before;
+      promises_.wait_longer(links_.phase1_syncs() - before);
     }
     return;
   }
@@ -419,7 +386,7 @@ void Proposer::on_link_signal(Instant now, NodeId from, const wire::LinkSignal& 
     back_off_.on_transfer(now);
   }
   if (signal.event == wire::LinkEvent::watched) {
-    watched_until_[from] = now + wire::watched_for;
+    heartbeats_.on_watched(now, from);
   }
   if (signal.event == wire::LinkEvent::refused) {
     return on_port_refuses(now, from, output);
@@ -430,7 +397,7 @@ void Proposer::on_link_signal(Instant now, NodeId from, const wire::LinkSignal& 
   if (stage_ == Stage::following && from.value == leader_.node) {
     election_.heard_leader(now);
   } else if (stage_ == Stage::preparing && links_.expects_promise(from)) {
-    await_long_promise(now, output);
+    promises_.await_long_promise(now, view(), links_, output);
   }
 }
 
@@ -463,17 +430,19 @@ void Proposer::on_port_refuses(Instant now, NodeId node, RoleOutput& output) {
 
 // --- output and checks ---------------------------------------------------------------------------
 
-void Proposer::send_to_others(const Bytes& message, RoleOutput& output) const {
-  for (const NodeId node : quorums_.nodes()) {
-    if (node != self_) {
-      output.send_before_sync(node, message);
-    }
-  }
-}
-
-void Proposer::send_to_all(Bytes message, RoleOutput& output) const {
-  send_to_others(message, output);
-  output.send_before_sync(self_, std::move(message));
+ProposerView Proposer::view() const {
+  return {.self = self_,
+          .is_preparing = preparing(),
+          .is_leading = leading(),
+          .ballot = ballot_,
+          .leader = leader_,
+          .quorums = quorums_,
+          .acceptors = acceptors_,
+          .learner = learner_,
+          .chosen = chosen(),
+          .adopted_end = adopted_end_,
+          .window_end = window_end_,
+          .leads_since = election_.heard_at()};
 }
 
 void Proposer::note_stage(const char* event, const char* why, RoleOutput& output) const {
@@ -483,9 +452,9 @@ void Proposer::note_stage(const char* event, const char* why, RoleOutput& output
   wire::LogFields fields;
   fields.add("role", "proposer").add("event", event).add("ballot", to_text(ballot_));
   if (stage_ == Stage::preparing) {
-    fields.add("from_slot", phase1_.from.value);
+    fields.add("from_slot", promises_.from().value);
   } else if (leading()) {
-    fields.add("promises", std::popcount(phase1_.promised))
+    fields.add("promises", std::popcount(promises_.acceptors()))
         .add("members", learner_.configurations().latest().text())
         .add("chosen", chosen().value)
         .add("adopted", adopted_end_ > chosen() ? adopted_end_ - chosen() : 0)
@@ -501,12 +470,8 @@ void Proposer::digest_to(Bytes& out) const {
   write_varint(out, static_cast<std::uint64_t>(stage_));
   wire::encode_to(ballot_, out);
   write_varint(out, round_seen_);
-  write_varint(out, phase1_.promised);
-  write_varint(out, phase1_.has_asked_own ? 1 : 0);
   write_varint(out, adopted_end_.value);
-  for (const Slot& from : phase1_.ask_from) {
-    write_varint(out, from.value);
-  }
+  promises_.digest_to(out);
   for (const auto& [slot, proposal] : adopted_) {
     wire::encode_to(proposal, out);
   }
@@ -522,7 +487,7 @@ void Proposer::digest_to(Bytes& out) const {
 }
 
 void Proposer::check_invariants() const {
-  check(!leading() || quorums_.is_majority_from(chosen() + 1, phase1_.promised));
+  check(!leading() || quorums_.is_majority_from(chosen() + 1, promises_.acceptors()));
   check(!leading() || chosen() + pipeline_.size() <= std::max(window_end_, chosen()));
   check(leading() || (pipeline_.empty() && pipeline_.bytes() == 0));
   check(stage_ != Stage::following || queue_.empty() || is_leaderless());

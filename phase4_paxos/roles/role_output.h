@@ -38,6 +38,19 @@ class RoleOutput {
       out_->send_before_sync(to, std::move(message));
     }
   }
+  /// As send_before_sync(), to each of `nodes` except this replica.
+  void send_to_others(const std::vector<NodeId>& nodes, const Bytes& message) {
+    for (const NodeId node : nodes) {
+      if (node != self_) {
+        out_->send_before_sync(node, message);
+      }
+    }
+  }
+  /// As send_to_others(), and then to this replica.
+  void send_to_all(const std::vector<NodeId>& nodes, Bytes message) {
+    send_to_others(nodes, message);
+    local_.push_back(std::move(message));
+  }
   /// The host sends the message when this step's records are durable, also to this replica itself.
   void send_after_sync(NodeId to, Bytes message) { out_->send_after_sync(to, std::move(message)); }
   /// For callers that choose between the two at run time.

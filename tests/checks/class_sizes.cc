@@ -21,7 +21,6 @@ constexpr LargeClass listed_classes[] = {
     {"phase3_2pc/options.h", "TwoPhaseOptions", 0, 40},
     {"phase3_2pc/replica/two_phase_replica.h", "TwoPhaseReplica", 53, 40},
     {"phase4_paxos/options.h", "PaxosOptions", 0, 35},
-    {"phase4_paxos/proposer.h", "Proposer", 67, 32},
     {"phase4_paxos/replica/paxos_replica.h", "PaxosReplica", 34, 37},
     {"phase5_raft/replica/raft_node.h", "RaftNode", 49, 48},
     {"server/replica/peers/peer_link.h", "PeerLink", 20, 41},
