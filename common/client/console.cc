@@ -243,11 +243,11 @@ void Console::run_demo() {
 
 /// False if an operation could not be sent.
 bool Console::run_group(std::string_view title, std::string_view group) {
-  if (terminal_.ended().empty()) {
+  if (!terminal_.ended()) {
     print(title);
   }
   for (const DemoStep& step : demo_steps) {
-    if (step.group != group || !terminal_.ended().empty()) {
+    if (step.group != group || terminal_.ended()) {
       continue;
     }
     Command command;
@@ -263,7 +263,7 @@ bool Console::run_group(std::string_view title, std::string_view group) {
 
 /// Returns the reason for the end, in one word.
 std::string_view Console::run_typed() {
-  while (terminal_.ended().empty()) {
+  while (!terminal_.ended()) {
     const auto line = terminal_.read_line(prompt);
     if (!line) {
       break;
@@ -274,7 +274,7 @@ std::string_view Console::run_typed() {
       return "exit";
     }
   }
-  return terminal_.ended().empty() ? "end_of_input" : terminal_.ended();
+  return terminal_.ended().value_or("end_of_input");
 }
 
 /// False if the line was EXIT. If a line of a batch is invalid, nothing of the batch is executed.

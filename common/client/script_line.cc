@@ -240,8 +240,9 @@ bool begins_with_comma(std::string_view value) {
   return value.size() > 1 && value.starts_with(',');
 }
 
-/// Empty if the line probably means what the protocol reads in it.
-std::string mistake_in(std::string_view line, const Command& command, bool has_quoted_form) {
+/// Nothing if the line probably means what the protocol reads in it.
+std::optional<std::string> mistake_in(std::string_view line, const Command& command,
+                                      bool has_quoted_form) {
   const auto would_be = [](std::string_view part, std::string_view bytes, std::string_view advice) {
     const std::string_view shown = cut_utf8(bytes, shown_request_bytes_max);
     return fmt::format("the {} would be '{}{}': {}", part, escaped(shown),
@@ -256,7 +257,7 @@ std::string mistake_in(std::string_view line, const Command& command, bool has_q
     return std::string{blank_in_quoted_key};
   }
   if (!has_script_form(command.verb)) {
-    return {};
+    return std::nullopt;
   }
   const std::string example = fmt::format(", as in {}", spec_of(command.verb).line.form());
   if (has_quoted_form ? key.find(',') != key.npos : key.size() > 1 && key.ends_with(',')) {
@@ -267,7 +268,7 @@ std::string mistake_in(std::string_view line, const Command& command, bool has_q
   }
   return begins_with_comma(command.value)
              ? would_be("value", command.value, "drop the comma" + example)
-             : "";
+             : std::optional<std::string>{};
 }
 
 std::string quoted_form_advice(const Command& command) {
@@ -330,11 +331,11 @@ std::string without_row_syntax(std::string_view read) {
 
 Result<> check_plain_line(std::string_view line, const Command& command) {
   const bool has_quoted_form = has_script_form(verb_in(line).value_or(Verb::ping));
-  const std::string mistake = mistake_in(line, command, has_quoted_form);
-  if (mistake.empty()) {
+  const auto mistake = mistake_in(line, command, has_quoted_form);
+  if (!mistake) {
     return {};
   }
-  return Error{has_quoted_form ? mistake + ". " + quoted_form_advice(command) : mistake};
+  return Error{has_quoted_form ? *mistake + ". " + quoted_form_advice(command) : *mistake};
 }
 
 std::string_view before_comment(std::string_view text) {

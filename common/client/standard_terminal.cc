@@ -147,7 +147,7 @@ bool StandardTerminal::take_terminal() {
 }
 
 std::optional<std::string> StandardTerminal::read_line(std::string_view shown) {
-  if (!ended().empty()) {
+  if (ended()) {
     return std::nullopt;
   }
   if (keyboard_) {
@@ -218,14 +218,14 @@ void StandardTerminal::print(std::string_view text) {
   }
 }
 
-std::string_view StandardTerminal::ended() const {
+std::optional<std::string_view> StandardTerminal::ended() const {
   if (output_error_ != 0) {
     return "output_closed";
   }
   if (input_error_ != 0) {
     return "input_failed";
   }
-  return is_signalled(stop_) ? "signal" : "";
+  return is_signalled(stop_) ? std::optional<std::string_view>{"signal"} : std::nullopt;
 }
 
 std::string_view StandardTerminal::unread() {
@@ -287,7 +287,7 @@ std::optional<std::string> StandardTerminal::read_plain_line() {
   bool any = false;
   for (;;) {
     if (buffer_.empty() && !fill_buffer()) {
-      return any && ended().empty() ? std::optional{line} : std::nullopt;
+      return any && !ended() ? std::optional{line} : std::nullopt;
     }
     any = true;
     const std::size_t length = std::min(buffer_.find(line_end_), buffer_.size());

@@ -35,7 +35,7 @@ class StandardTerminal final : public Terminal {
   std::string_view unread() override;
   /// After a signal it gives up where it would have to wait, and prints nothing more.
   void print(std::string_view text) override;
-  std::string_view ended() const override;
+  std::optional<std::string_view> ended() const override;
   /// The error number behind ended() == "output_closed"; else 0.
   int output_error() const { return output_error_; }
   /// The error number behind ended() == "input_failed"; else 0.

@@ -30,9 +30,8 @@ class Terminal {
 
   virtual void print(std::string_view text) = 0;
 
-  /// Why to stop before the input ends: "signal", "output_closed" or "input_failed". Empty:
-  /// continue.
-  virtual std::string_view ended() const = 0;
+  /// Why to stop before the input ends: "signal", "output_closed" or "input_failed".
+  virtual std::optional<std::string_view> ended() const = 0;
 };
 
 }  // namespace kv::client

@@ -59,14 +59,14 @@ struct FakeTerminal final : Terminal {
   }
   bool is_typed() const override { return typed; }
   void print(std::string_view text) override { printed += text; }
-  std::string_view ended() const override { return end; }
+  std::optional<std::string_view> ended() const override { return end; }
 
   bool shows(std::string_view text) const { return printed.contains(text); }
 
   std::deque<std::string> lines;
   std::vector<std::string> prompts;
   std::string printed;
-  std::string end;
+  std::optional<std::string_view> end;
   bool typed = false;
 };
 
@@ -438,7 +438,7 @@ BOOST_AUTO_TEST_CASE(a_script_succeeds_only_if_the_store_has_executed_each_line)
 BOOST_AUTO_TEST_CASE(a_signal_ends_the_demo_after_the_operation_in_flight) {
   World world;
   world.transport.answer = [&](const Command& command) {
-    world.terminal.end = command.origin.sequence == 7 ? "signal" : "";
+    world.terminal.end = command.origin.sequence == 7 ? std::optional{"signal"} : std::nullopt;
     return world.transport.answer_as_a_store(command);
   };
   BOOST_TEST(!world.console(true).run());

@@ -177,10 +177,10 @@ BOOST_AUTO_TEST_CASE(a_signal_ends_the_wait_for_input) {
   Pipe output;
   Pipe stop;
   StandardTerminal terminal{input.ends[0], output.ends[1], stop.ends[0]};
-  BOOST_TEST(terminal.ended().empty());
+  BOOST_TEST(!terminal.ended());
   stop.fill("x");
   BOOST_TEST(!terminal.read_line("").has_value());
-  BOOST_TEST(terminal.ended() == "signal");
+  BOOST_TEST(terminal.ended().value() == "signal");
 }
 
 BOOST_AUTO_TEST_CASE(a_closed_output_ends_it) {
@@ -191,7 +191,7 @@ BOOST_AUTO_TEST_CASE(a_closed_output_ends_it) {
   const auto before = signal(SIGPIPE, SIG_IGN);
   terminal.print("lost\n");
   signal(SIGPIPE, before);
-  BOOST_TEST(terminal.ended() == "output_closed");
+  BOOST_TEST(terminal.ended().value() == "output_closed");
   BOOST_TEST(!terminal.read_line("").has_value());
 }
 

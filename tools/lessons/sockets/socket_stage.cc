@@ -30,7 +30,7 @@ class OneLine final : public client::Terminal {
     return std::exchange(line_, std::nullopt);
   }
   void print(std::string_view) override {}
-  std::string_view ended() const override { return {}; }
+  std::optional<std::string_view> ended() const override { return std::nullopt; }
 
  private:
   std::optional<std::string> line_;
