@@ -286,8 +286,7 @@ Result<> FrontDoor::open_http() {
   }
   HttpPages pages{.metrics = [this] { return to_prometheus(with_common_metrics(metrics())); },
                   .status = [this] { return to_json(metrics()); },
-                  .healthy = {},
-                  .why_unhealthy = [this] { return why_unhealthy(); }};
+                  .why_unhealthy = [this] { return health().why; }};
   Worker& first = *workers_.front();
   auto http = HttpServer::listen(first.context.loop->base(), options_.http, std::move(pages), {},
                                  access_.tls_for_http());
@@ -348,12 +347,12 @@ ServerHealth FrontDoor::health() const {
   } else if (!service_.is_local() && !service_.healthy()) {
     health = {.why = "the store does not serve", .offer = ServerHealth::Offer::nothing};
   }
-  if (health.why.empty() && (service_.is_local() ? !service_.healthy() : is_store_full())) {
+  if (!health.why && (service_.is_local() ? !service_.healthy() : is_store_full())) {
     health.why = "the store is full (--memory-max)";
   }
   // Open connections continue, so the offer stays. But the certificate may explain missing peers.
   if (const std::string why = access_.why_unusable(); !why.empty()) {
-    health.why = "new TLS connections fail: " + why + (health.why.empty() ? "" : "; ") + health.why;
+    health.why = "new TLS connections fail: " + why + (health.why ? "; " + *health.why : "");
   }
   return health;
 }

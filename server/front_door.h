@@ -120,15 +120,13 @@ class FrontDoor {
   /// Returns the content of /metrics and /status. Any thread may call it if `more_figures` allows.
   std::vector<host::Metric> metrics() const;
 
-  // Any thread may call these four.
+  // Any thread may call these three.
 
   /// Returns true if the store refused to grow when it was last asked.
   bool is_store_full() const { return sweeper_->is_store_full(); }
   /// Returns true if a write would succeed now.
-  bool healthy() const { return why_unhealthy().empty(); }
+  bool healthy() const { return !health().why; }
   ServerHealth health() const;
-  /// Says in one line why no write would succeed. It is empty if one would.
-  std::string why_unhealthy() const { return health().why; }
 
   // One thread that watches FrontDoorOptions::health calls these, between start() and stop().
 

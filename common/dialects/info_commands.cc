@@ -101,7 +101,7 @@ void info(DoorCall& call) {
   sections.open("Replication");
   sections.add("role", health.offer == ServerHealth::Offer::writes ? "master" : "slave");
   sections.add("connected_slaves", "0");
-  sections.add("quintet_health", health.why.empty() ? "ok" : health.why);
+  sections.add("quintet_health", health.why.value_or("ok"));
   sections.open("Cluster");
   sections.add("cluster_enabled", "0");
   if (!health.is_out) {  // the store would refuse, and an operator needs the rest

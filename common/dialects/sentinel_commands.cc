@@ -50,7 +50,7 @@ void describe_master(DoorCall& call) {
                           {"flags", master ? "master" : "s_down,master"},
                           {"num-slaves", health.offer == Offer::reads ? "1" : "0"},
                           {"num-other-sentinels", std::to_string(others)},
-                          {"quintet-health", health.why.empty() ? "ok" : health.why}});
+                          {"quintet-health", health.why.value_or("ok")}});
 }
 
 /// If not, the client has got the error.
@@ -132,7 +132,7 @@ void sentinel_check_quorum(DoorCall& call) {
     call.out.simple("OK " + usable + "Quorum and failover authorization can be reached");
   } else {
     call.out.error("NOQUORUM " + usable + "None of them takes writes" +
-                   (health.why.empty() ? "" : ": " + health.why));
+                   (health.why ? ": " + *health.why : ""));
   }
 }
 

@@ -10,7 +10,7 @@ void ping(DoorCall& call) {
   }
   if (call.server.is_out.load(std::memory_order_relaxed)) [[unlikely]] {
     if (const ServerHealth health = call.server.health(); health.is_out) {
-      return call.out.error("CLUSTERDOWN " + health.why);
+      return call.out.error("CLUSTERDOWN " + health.why.value_or(""));
     }
   }
   if (call.size() == 2) {

@@ -12,8 +12,8 @@ namespace kv {
 struct ServerHealth {
   enum class Offer : std::uint8_t { nothing, reads, writes };
 
-  /// Why no write can succeed now, in one line. Empty: the server is healthy.
-  std::string why;
+  /// Why no write can succeed now, in one line. A healthy server has no reason.
+  std::optional<std::string> why{};
   /// What a client may come here for. It can be `writes` despite `why`: a write waits for a short
   /// election, and a full store takes deletes.
   Offer offer = Offer::writes;

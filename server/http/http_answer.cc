@@ -83,12 +83,10 @@ std::optional<HttpPage> refuse_header(ByteView line, const HttpLimits& limits) {
 }
 
 HttpPage health_page(const HttpPages& pages) {
-  const std::string why = pages.why_unhealthy ? pages.why_unhealthy() : "";
-  if (pages.why_unhealthy ? why.empty() : pages.healthy()) {
-    return {http_ok, "ok\n"};
+  if (const std::optional<std::string> why = pages.why_unhealthy()) {
+    return {"503 Service Unavailable", "no write can succeed: " + *why + "\n"};
   }
-  return {"503 Service Unavailable",
-          "no write can succeed" + (why.empty() ? "" : ": " + why) + "\n"};
+  return {http_ok, "ok\n"};
 }
 
 HttpPage page_for(const HttpRequest& request, const HttpPages& pages) {

@@ -16,9 +16,8 @@ namespace kv::sockets {
 struct HttpPages {
   std::function<std::string()> metrics;  // Prometheus text, version 0.0.4
   std::function<std::string()> status;   // JSON
-  std::function<bool()> healthy;         // whether a write could succeed
-  /// If it is set, it replaces `healthy`. It returns one line, or none if a write could succeed.
-  std::function<std::string()> why_unhealthy{};
+  /// Says in one line why no write could succeed, if none could.
+  std::function<std::optional<std::string>()> why_unhealthy;
 };
 
 struct HttpLimits {

@@ -58,7 +58,7 @@ struct Absences {
 /// refusal by the peer, proves that the network works.
 bool may_be_cut_off(const PeerContact& link) {
   if (link.fault == LinkFault::unreachable) {
-    return !link.why.empty() && link.reason != std::errc::connection_refused;
+    return link.failure && link.failure->code != std::errc::connection_refused;
   }
   return link.fault != LinkFault::refused;
 }
@@ -159,12 +159,13 @@ std::string explained(const Error& refusal) {
 Advice advice_for_missing(const PeerContact& link, const std::string& subject) {
   const std::string who = subject + " at " + link.address;
   const char* const flag = link.routed ? "--routes" : "--peers";
+  const Error failure = link.failure.value_or(Error{"no connection yet"});
   switch (link.fault) {
     case LinkFault::unreachable:
       return {subject, "unreachable",
               fmt::format("{} does not answer ({}): start it. If it runs, its --rpc and its entry "
                           "in {} must be the same address",
-                          who, link.why.empty() ? "no connection yet" : link.why, flag)};
+                          who, failure.message, flag)};
     case LinkFault::silent:
       return {subject, "silent",
               fmt::format("{} does not answer, although its port is open. It may be starting; if "
@@ -178,12 +179,12 @@ Advice advice_for_missing(const PeerContact& link, const std::string& subject) {
               fmt::format("{} does not answer as a replica ({}): start it if it is down. Otherwise "
                           "check that {} has its --rpc port, and give all replicas --tls-cert, "
                           "--tls-key and the same --tls-ca, or none",
-                          who, link.why, flag)};
+                          who, failure.message, flag)};
     case LinkFault::refused:
       break;
   }
-  return {subject, link.why,
-          fmt::format("{} refuses this one: {}", who, explained({link.why, link.reason}))};
+  return {subject, failure.message,
+          fmt::format("{} refuses this one: {}", who, explained(failure))};
 }
 
 /// Adds at most one line for each node. Two replicas usually refuse each other, and one line is
@@ -208,8 +209,8 @@ void advise_on_peers(const ReplicaSetup& setup, const PeerContacts& contacts, In
       lines[node] = {
           subject, call.refusal->message,
           "this replica refuses a connection from " + subject + ": " + explained(*call.refusal)};
-    } else if (!call.difference.empty() && lines.contains(node) && lines[node].kind.empty()) {
-      lines[node] = {subject, call.difference, call.difference};
+    } else if (call.difference && lines.contains(node) && lines[node].kind.empty()) {
+      lines[node] = {subject, *call.difference, *call.difference};
     }
   }
   for (auto& [node, line] : lines) {
@@ -306,8 +307,10 @@ std::string disks_are(const std::vector<NodeId>& nodes, std::string_view what) {
 
 }  // namespace
 
-std::string why_peers_cannot_write(const ReplicaSetup& setup, const MemberList& members,
-                                   const PeerContacts& contacts, const OwnState& own) {
+std::optional<std::string> why_peers_cannot_write(const ReplicaSetup& setup,
+                                                  const MemberList& members,
+                                                  const PeerContacts& contacts,
+                                                  const OwnState& own) {
   const auto with = [&](PeerTrouble trouble) {
     return voters_with(trouble, setup, members, contacts, own.now);
   };
@@ -320,17 +323,18 @@ std::string why_peers_cannot_write(const ReplicaSetup& setup, const MemberList& 
     std::vector<NodeId> useless;
     std::ranges::set_union(hung, unreached, std::back_inserter(useless));
     if (useless.empty() || voters - useless.size() >= majority(voters)) {
-      return {};
+      return std::nullopt;
     }
     if (!hung.empty()) {
       return "no majority can write: " + disks_are(hung, "hung");
     }
     // If the replica checks its health with probes (test reads), let them decide: a probe may still
     // reach a majority through the leader.
-    return setup.probes ? "" : "no majority: " + replicas_do_not(unreached, "answer");
+    return setup.probes ? std::nullopt
+                        : std::optional{"no majority: " + replicas_do_not(unreached, "answer")};
   }
   if (setup.quorum != Quorum::all) {
-    return {};
+    return std::nullopt;
   }
   if (const auto full = with(PeerTrouble::disk_full); !own.serving && !full.empty()) {
     return disks_are(full, "full");
@@ -342,7 +346,8 @@ std::string why_peers_cannot_write(const ReplicaSetup& setup, const MemberList& 
     return "two-phase commit needs all replicas: " + replicas_do_not(unreached, "answer");
   }
   const std::vector<NodeId> cut_off = with(PeerTrouble::misses_members);
-  return cut_off.empty() ? "" : replicas_do_not(cut_off, "reach all the others");
+  return cut_off.empty() ? std::nullopt
+                         : std::optional{replicas_do_not(cut_off, "reach all the others")};
 }
 
 bool has_healthy_peer(const ReplicaSetup& setup, const MemberList& members,
@@ -407,11 +412,10 @@ std::vector<Advice> advice_for(const ReplicaSetup& setup, const MemberList& memb
   advise_on_peers(setup, contacts, now, all);
   all.push_back(advice_for_disk(setup, members, contacts, now));
   const Absences absent = absences_of(setup, members, contacts, now);
-  const std::string not_called = absent.not_calling.empty() || disk_waits(members)
-                                     ? ""
-                                     : why_peers_do_not_call(setup, absent.not_calling);
-  if (!not_called.empty()) {
-    all.push_back({"callers", not_called, not_called});
+  std::optional<std::string> not_called;
+  if (!absent.not_calling.empty() && !disk_waits(members)) {
+    not_called = why_peers_do_not_call(setup, absent.not_calling);
+    all.push_back({"callers", *not_called, *not_called});
   }
   if (serves) {
     all.push_back({"quorum", "", "enough replicas answer now: this replica serves"});

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -58,10 +59,11 @@ struct OwnState {
   bool serving = false;   // the protocol expects a write to succeed
 };
 
-/// Returns why the other voters would delay a write, even if there is no outage yet. Returns an
-/// empty string if they would not.
-std::string why_peers_cannot_write(const ReplicaSetup& setup, const MemberList& members,
-                                   const PeerContacts& contacts, const OwnState& own);
+/// Returns why the other voters would delay a write, even if there is no outage yet.
+std::optional<std::string> why_peers_cannot_write(const ReplicaSetup& setup,
+                                                  const MemberList& members,
+                                                  const PeerContacts& contacts,
+                                                  const OwnState& own);
 
 /// Whether another voter has reported good health without a break for at least `silence_max`.
 bool has_healthy_peer(const ReplicaSetup& setup, const MemberList& members,

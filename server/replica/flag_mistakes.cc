@@ -44,8 +44,9 @@ const host::Peer* own_peer(const host::ServerFlags& flags) {
   return own == flags.peers.end() ? nullptr : &*own;
 }
 
-std::string doubt_about_rpc(const host::ServerFlags& flags, const host::Endpoint& entry,
-                            const host::Endpoint& listens) {
+std::optional<std::string> doubt_about_rpc(const host::ServerFlags& flags,
+                                           const host::Endpoint& entry,
+                                           const host::Endpoint& listens) {
   const std::string called = host::to_text(entry);
   if (leads_to(entry, flags.tcp)) {
     return fmt::format(
@@ -71,7 +72,7 @@ std::string doubt_about_rpc(const host::ServerFlags& flags, const host::Endpoint
         "calls, put this machine's address into --rpc and --peers, with TLS or --insecure",
         host::to_text(listens), remote->node.value, host::to_text(remote->rpc));
   }
-  return {};
+  return std::nullopt;
 }
 
 }  // namespace
@@ -88,7 +89,7 @@ std::string entry_that_differs(const host::ServerFlags& flags, const host::Endpo
   return fits || !flags.routes.empty() ? "" : own_entry(flags);
 }
 
-std::string why_another_node(const host::ServerFlags& flags) {
+Result<> check_rpc_is_own(const host::ServerFlags& flags) {
   const host::Peer* const own = own_peer(flags);
   const auto other = std::ranges::find_if(
       flags.peers, [&flags](const host::Peer& peer) { return leads_to(peer.rpc, flags.rpc); });
@@ -96,31 +97,30 @@ std::string why_another_node(const host::ServerFlags& flags) {
       !flags.routes.empty()) {
     return {};
   }
-  return fmt::format(
+  return Error{fmt::format(
       "--rpc: {0} is node {1} in --peers, but this is node {2}: give --node {1}, or --rpc {3}",
       host::to_text(flags.rpc), other->node.value, flags.node.value,
-      own == nullptr ? "with its own address" : host::to_text(own->rpc));
+      own == nullptr ? "with its own address" : host::to_text(own->rpc))};
 }
 
-std::string doubt_about(const host::ServerFlags& flags, const host::Endpoint& listens) {
+std::optional<std::string> doubt_about(const host::ServerFlags& flags,
+                                       const host::Endpoint& listens) {
   const host::Peer* const own = own_peer(flags);
-  if (own == nullptr) {
-    return flags.node.value == 1 || flags.joins || !flags.peers.empty()
-               ? ""
-               : fmt::format(
-                     "without --peers, node {} is a cluster of its own. If it belongs to a cluster "
-                     "with other nodes, delete {} and start it with their --peers",
-                     flags.node.value, flags.data);
+  if (flags.peers.empty() && flags.node.value != 1 && !flags.joins) {
+    return fmt::format(
+        "without --peers, node {} is a cluster of its own. If it belongs to a cluster with other "
+        "nodes, delete {} and start it with their --peers",
+        flags.node.value, flags.data);
   }
-  if (flags.peers.size() == 1) {
-    return {};
+  if (own == nullptr || flags.peers.size() == 1) {
+    return std::nullopt;
   }
   if (listens.off) {
     return "with --rpc off no other replica can connect to this replica: start it with --rpc " +
            host::to_text(own->rpc);
   }
   // With --routes, the replicas reach each other indirectly, so different addresses are expected.
-  return flags.routes.empty() ? doubt_about_rpc(flags, own->rpc, listens) : "";
+  return flags.routes.empty() ? doubt_about_rpc(flags, own->rpc, listens) : std::nullopt;
 }
 
 std::string advice_for_ports(const host::ServerFlags& flags,

@@ -3,9 +3,11 @@
 // wrong.
 #pragma once
 
+#include <optional>
 #include <string>
 #include <vector>
 
+#include "common/core/result.h"
 #include "common/os/process/server_flags.h"
 
 namespace kv::rpc {
@@ -17,14 +19,15 @@ std::string own_entry(const host::ServerFlags& flags);
 /// `listens`.
 std::string entry_that_differs(const host::ServerFlags& flags, const host::Endpoint& listens);
 
-/// Returns a message if --rpc is another node's entry in --peers. The replica must not start then:
+/// Fails if --rpc is another node's entry in --peers. The replica must not start then:
 /// it would mark its directory with the wrong node, and announce a second disk for that node.
-std::string why_another_node(const host::ServerFlags& flags);
+Result<> check_rpc_is_own(const host::ServerFlags& flags);
 
 /// Returns a warning about a likely mistake. The replica starts anyway, because the flags may be
 /// right behind a proxy or NAT, or in a container. `listens` is --rpc with the port that was
 /// actually bound.
-std::string doubt_about(const host::ServerFlags& flags, const host::Endpoint& listens);
+std::optional<std::string> doubt_about(const host::ServerFlags& flags,
+                                       const host::Endpoint& listens);
 
 /// Returns advice about ports that are in use. `taken` has the flags of those ports, for example
 /// "--tcp".

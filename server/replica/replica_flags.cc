@@ -5,7 +5,6 @@
 #include <algorithm>
 
 #include "common/core/joined.h"
-#include "common/core/result.h"
 #include "common/os/disk/directory_owner.h"
 #include "server/replica/flag_mistakes.h"
 
@@ -68,11 +67,13 @@ std::optional<host::SnapshotRule> snapshot_rule_of(const ReplicaFlags& flags) {
   return is_fixed ? std::nullopt : std::optional{host::SnapshotRule{}};
 }
 
-std::string why_unsafe_with_peers(const ReplicaFlags& flags) {
-  return flags.server.security.tls.client_certificates_optional && flags.secret_file.empty()
-             ? "--tls-client-certs optional would let every client act as a replica: give all "
-               "replicas a --cluster-secret"
-             : "";
+Result<> check_safe_with_peers(const ReplicaFlags& flags) {
+  if (flags.server.security.tls.client_certificates_optional && flags.secret_file.empty()) {
+    return Error{
+        "--tls-client-certs optional would let every client act as a replica: give all "
+        "replicas a --cluster-secret"};
+  }
+  return {};
 }
 
 void declare(host::Flags& flags, const ReplicaProgram& program, ReplicaFlags& target) {
@@ -85,7 +86,9 @@ void declare(host::Flags& flags, const ReplicaProgram& program, ReplicaFlags& ta
   flags.add("--cluster-secret", target.secret_file,
             "a file with the secret that all replicas must know", "FILE");
   flags.finally([&] {
-    return names_others(target.server) || target.server.joins ? why_unsafe_with_peers(target) : "";
+    const Result<> safe = check_safe_with_peers(target);
+    return safe || (!names_others(target.server) && !target.server.joins) ? ""
+                                                                          : safe.error().message;
   });
   flags.topic("Limits and timeouts");
   flags.add("--connections-max", target.connections_max, {.least = 1},
@@ -110,9 +113,9 @@ void declare(host::Flags& flags, const ReplicaProgram& program, ReplicaFlags& ta
   flags.topic({});
   flags.finally([&]() -> std::string {
     const Result<> roles = check_failing_roles(program, target);
-    return roles ? "" : roles.error().message;
+    const Result<> checked = roles ? check_rpc_is_own(target.server) : roles;
+    return checked ? "" : checked.error().message;
   });
-  flags.finally([&] { return why_another_node(target.server); });
   flags.finally([&]() -> std::string {
     const host::ServerFlags& server = target.server;
     if (target.founds && !server.peers.empty() && own_entry(server).empty()) {

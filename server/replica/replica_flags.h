@@ -7,6 +7,7 @@
 #include <optional>
 #include <string>
 
+#include "common/core/result.h"
 #include "common/core/time.h"
 #include "common/os/flags.h"
 #include "common/os/process/server_flags.h"
@@ -43,9 +44,8 @@ struct ReplicaFlags {
 /// Returns nothing if the flags ask for a fixed interval.
 std::optional<host::SnapshotRule> snapshot_rule_of(const ReplicaFlags& flags);
 
-/// Returns why these flags are unsafe for a replica that has peers, or an empty string if they are
-/// safe.
-std::string why_unsafe_with_peers(const ReplicaFlags& flags);
+/// Fails if these flags are unsafe for a replica that has peers.
+Result<> check_safe_with_peers(const ReplicaFlags& flags);
 
 /// Declares these flags and the program's own flags. The parser then refuses a --fail for a role
 /// that the program does not have.

@@ -254,9 +254,9 @@ Result<Service*> ReplicaParts::open_service() {
     return recovered.error();
   }
   // The recovered member list may have peers that the flags don't name, so check the flags again.
-  if (std::string why = why_unsafe_with_peers(flags);
-      !why.empty() && replica->members().members.size() > 1) {
-    return Error{std::move(why)};
+  if (const Result<> safe = check_safe_with_peers(flags);
+      !safe && replica->members().members.size() > 1) {
+    return safe.error();
   }
   make_health_watch();
   serve_methods();
@@ -275,11 +275,11 @@ Result<> ReplicaParts::start() {
   host::ServerFlags server = flags.server;
   // A directory that was used before founds no cluster now, so treat it like --join.
   server.joins = server.joins || other_first_start;
-  if (std::string doubt = doubt_about(server, listens()); !doubt.empty()) {
-    first.push_back({"flags", "doubt", std::move(doubt)});
+  if (auto doubt = doubt_about(server, listens())) {
+    first.push_back({"flags", "doubt", std::move(*doubt)});
   }
-  if (!doubt_about_peers.empty()) {
-    first.push_back({"peers", "doubt", doubt_about_peers});
+  if (doubt_about_peers) {
+    first.push_back({"peers", "doubt", *doubt_about_peers});
   }
   watch->start(*replica, std::move(first));
   health->start(shared.door());
@@ -639,7 +639,7 @@ void ReplicaParts::serve_methods() {
                 .flags = flags,
                 .replica = *replica,
                 .metrics = [this] { return shared.door().metrics(); },
-                .why_unhealthy = [this] { return shared.door().why_unhealthy(); }});
+                .why_unhealthy = [this] { return shared.door().health().why; }});
   access.attach(dispatcher);
 }
 

@@ -92,7 +92,7 @@ struct ReplicaParts final : sockets::Server::Parts {
   /// Describes the first start on this directory, if its --peers or --join differed from the
   /// current flags.
   std::optional<FirstStart> other_first_start;
-  std::string doubt_about_peers;
+  std::optional<std::string> doubt_about_peers;
   bool may_lead = false;  // the server has started, and its protocol has a leader
   std::string backup;     // the backup that the data directory was restored from; empty: none
   std::atomic<bool> is_restored_alone{false};

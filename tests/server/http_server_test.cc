@@ -72,7 +72,7 @@ struct World {
     std::signal(SIGPIPE, SIG_IGN);
     HttpPages pages{.metrics = [this] { return metrics; },
                     .status = [] { return std::string{"{\"phase\":1}"}; },
-                    .healthy = [this] { return healthy; }};
+                    .why_unhealthy = [this] { return why_unhealthy; }};
     server = must(HttpServer::listen(base, {.host = "127.0.0.1", .port = 0, .off = false},
                                      std::move(pages), limits));
   }
@@ -92,7 +92,7 @@ struct World {
     return ask("GET " + path + " HTTP/1.1\r\nHost: x\r\n\r\n");
   }
 
-  bool healthy = true;
+  std::optional<std::string> why_unhealthy;
   std::string metrics = "quintet_up 1\n";
   event_base* base = event_base_new();
   std::unique_ptr<HttpServer> server;
@@ -124,7 +124,7 @@ BOOST_AUTO_TEST_CASE(the_status_is_json) {
 BOOST_AUTO_TEST_CASE(healthz_is_200_only_while_a_write_could_succeed) {
   World world;
   BOOST_TEST(begins(world.get("/healthz"), "200"));
-  world.healthy = false;
+  world.why_unhealthy = "no majority";
   BOOST_TEST(begins(world.get("/healthz"), "503"));
   BOOST_TEST(begins(world.get("/livez"), "200"));
 }
@@ -198,7 +198,7 @@ BOOST_AUTO_TEST_CASE(who_does_not_read_is_closed_at_the_deadline) {
   World world{{.connection_deadline = std::chrono::milliseconds{20}}};
   HttpPages pages{.metrics = [] { return std::string(64 << 20, 'x'); },
                   .status = [] { return std::string{}; },
-                  .healthy = [] { return true; }};
+                  .why_unhealthy = [] { return std::nullopt; }};
   const auto server = must(
       HttpServer::listen(world.base, {.host = "127.0.0.1", .port = 0, .off = false},
                          std::move(pages), {.connection_deadline = std::chrono::milliseconds{20}}));

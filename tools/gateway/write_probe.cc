@@ -78,19 +78,20 @@ ServerHealth WriteProbe::health() const {
   using enum ServerHealth::Offer;
   const Health& status = etcd_.health();
   if (status.why_out) {
-    return {.why = *status.why_out, .offer = nothing};
+    return {.why = status.why_out, .offer = nothing};
   }
   if (why_refused_) {
-    return {.why = *why_refused_, .offer = may_read_ ? reads : nothing};
+    return {.why = why_refused_, .offer = may_read_ ? reads : nothing};
   }
   if (status.has_alarm()) {
     return {.why = status.is_corrupt ? why_etcd_is_corrupt : words_of(FailureReason::etcd_is_full),
             .offer = reads};
   }
   if (why_failing_) {
-    return {.why = *why_failing_, .offer = nothing};
+    return {.why = why_failing_, .offer = nothing};
   }
-  return {.why = has_succeeded_ ? "" : "etcd has not accepted a write yet", .offer = writes};
+  return has_succeeded_ ? ServerHealth{}
+                        : ServerHealth{.why = "etcd has not accepted a write yet", .offer = writes};
 }
 
 bool WriteProbe::is_lasting() const {

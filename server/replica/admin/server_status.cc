@@ -17,7 +17,7 @@ ServerStatus status_from(const StatusSources& sources) {
                       .node = server.node,
                       .phase = static_cast<std::uint32_t>(sources.phase),
                       .cluster = sources.flags.cluster,
-                      .why_unhealthy = sources.why_unhealthy(),
+                      .why_unhealthy = sources.why_unhealthy().value_or(""),
                       .disk = members.introduction.disk,
                       .standing = members.introduction.standing,
                       .address = members.introduction.address,

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <functional>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -21,7 +22,7 @@ struct StatusSources {
   const ReplicaFlags& flags;
   const host::ReplicaHost& replica;
   std::function<std::vector<host::Metric>()> metrics;
-  std::function<std::string()> why_unhealthy;
+  std::function<std::optional<std::string>()> why_unhealthy;
 };
 
 /// The answer includes the member list, so pass the same `callers` as for members.list.

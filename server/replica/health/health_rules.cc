@@ -33,13 +33,13 @@ class HealthJudge {
     const bool others_serve = has_healthy_peer(setup_, signs_.members, signs_.contacts, signs_.now);
     health.is_out = is_no_member() || !signs_.ailments.why_distrusted.empty() ||
                     has_lost_quorum() || (is_long_silent() && others_serve);
-    health.offer = health.is_out || !has_round_trip() ? Offer::nothing : offer(health.why.empty());
+    health.offer = health.is_out || !has_round_trip() ? Offer::nothing : offer(!health.why);
     health.dismisses_clients = health.is_out || (!signs_.why_no_space.empty() && others_serve &&
                                                  setup_.quorum == Quorum::majority);
-    if (health.why.empty()) {
+    if (!health.why) {
       health.why = why_unconfirmed();
     }
-    if (health.why.empty()) {
+    if (!health.why) {
       health.why = why_requests_fail();
     }
     return health;
@@ -116,9 +116,8 @@ class HealthJudge {
         }));
   }
 
-  /// Returns a known cause that blocks writes and that an election would not end, or an empty
-  /// string.
-  std::string why_blocked() const {
+  /// Returns a known cause that blocks writes and that an election would not end.
+  std::optional<std::string> why_blocked() const {
     if (!signs_.ailments.why_distrusted.empty()) {
       return signs_.ailments.why_distrusted;
     }
@@ -143,9 +142,9 @@ class HealthJudge {
         {.now = signs_.now, .awake_since = signs_.history.awake_since, .serving = signs_.serving});
   }
 
-  std::string why_unconfirmed() const {
+  std::optional<std::string> why_unconfirmed() const {
     if (signs_.serving && has_round_trip()) {
-      return {};
+      return std::nullopt;
     }
     std::string why;
     if (!signs_.serving) {
@@ -171,7 +170,7 @@ class HealthJudge {
 
   /// Returns why requests fail although the replica is connected. The replica keeps its clients in
   /// these cases, because the other replicas may be no better.
-  std::string why_requests_fail() const {
+  std::optional<std::string> why_requests_fail() const {
     if (since_round_trip() >= busy_silence_max) {
       return fmt::format(
           "a replica is too busy: no request has finished for {} ms. Wait, or send fewer costly "
@@ -184,7 +183,7 @@ class HealthJudge {
           "shows whose disk is slow",
           milliseconds_in(signs_.ailments.disk_delay));
     }
-    return {};
+    return std::nullopt;
   }
 
   /// Returns which requests the replica can serve. Call it only if there was a recent round trip.
@@ -221,7 +220,7 @@ PeerTrouble trouble_of(const ReplicaSetup& setup, const HealthSigns& signs) {
   if (!signs.outage.why.empty()) {
     return PeerTrouble::misses_members;
   }
-  return judge.health().why.empty() ? PeerTrouble::none : PeerTrouble::other;
+  return judge.health().why ? PeerTrouble::other : PeerTrouble::none;
 }
 
 Dismissals::Whom Dismissals::due(Instant now, const ServerHealth& health) {

@@ -35,7 +35,7 @@ RespReport resp_report_of(const sockets::FrontDoor& door) {
 /// which of them accept writes, and the first Sentinel client needs to know that.
 void await_first_contacts(const RpcPeerTransport& transport) {
   const auto is_pending = [](const PeerContact& link) {
-    return link.connected_since == never && link.why.empty();
+    return link.connected_since == never && !link.failure;
   };
   const Instant deadline = host::run_now() + HealthWatch::first_contact_timeout;
   while (std::ranges::any_of(transport.contacts().links, is_pending) &&
@@ -109,16 +109,17 @@ void HealthWatch::publish(sockets::FrontDoor& door) {
   sources_.trouble = trouble_of(setup(), seen);
   guide_clients(door, seen);
   door.set_out(health.is_out);
-  sources_.host.feed()->suspend(health.is_out ? health.why : "");
+  sources_.host.feed()->suspend(health.is_out ? health.why.value_or("") : "");
   switch (dismissals_.due(seen.now, health)) {
     case Dismissals::Whom::nobody:
       return;
     case Dismissals::Whom::earlier:
       return door.dismiss_earlier_clients();
     case Dismissals::Whom::all:
-      sources_.notice(
-          Level::warn,
-          wire::LogFields{}.add("event", "clients_dismissed").add("why", health.why).text());
+      sources_.notice(Level::warn, wire::LogFields{}
+                                       .add("event", "clients_dismissed")
+                                       .add("why", health.why.value_or(""))
+                                       .text());
       return door.dismiss_clients();
   }
 }

@@ -59,7 +59,6 @@ struct PeerResp {
   std::uint64_t cluster = 0;
   std::uint64_t disk = 0;
   std::string rpc_address{};        // may be empty
-  std::error_code reason{};         // the code of `why`
   bool lists_this_replica = false;  // the peer's member list has this node at this address
 };
 
@@ -71,8 +70,7 @@ struct PeerContact {
   Instant heard{};                  // the peer's last sign of life; initially, when dialling began
   Instant connected_since = never;  // `never` while the peer is not connected
   LinkFault fault = LinkFault::unreachable;
-  std::string why;           // the last failure; may be empty
-  std::error_code reason{};  // the code of `why`
+  std::optional<Error> failure{};  // the last one
   /// The time of the peer's last poll. The time is set only if this replica sends its messages over
   /// the connection that the peer opened.
   Instant polled{};
@@ -86,9 +84,9 @@ struct PeerContact {
 /// The last hello from one node, and the contents of its last poll.
 struct PeerCall {
   Instant at{};
-  std::optional<Error> refusal;  // nothing if the hello was accepted
-  Instant refused_since{};       // when this refusal was first given
-  std::string difference;        // describes flags that should be the same but differ; empty: none
+  std::optional<Error> refusal;           // nothing if the hello was accepted
+  Instant refused_since{};                // when this refusal was first given
+  std::optional<std::string> difference;  // of flags that should be the same
   PeerTrouble trouble = PeerTrouble::other;
   Instant trouble_at{};         // when `trouble` was last reported
   Instant trouble_since{};      // when `trouble` was first reported

@@ -371,8 +371,8 @@ CallResult PeerIntake::on_hello(const CallContext& context, ByteView body) {
 /// and what to do. It continues a sentence that begins with "node N".
 Result<> PeerIntake::check_hello(const PeerHello& hello) const {
   const std::uint32_t self = options_.self.value;
-  if (const std::string versions = refusal_of_versions(hello.versions); !versions.empty()) {
-    return Error{" runs " + versions};
+  if (const auto versions = refusal_of_versions(hello.versions)) {
+    return Error{" runs " + *versions};
   }
   if (hello.phase != 0 && options_.phase != 0 && hello.phase != options_.phase) {
     return Error{
@@ -435,10 +435,11 @@ void PeerIntake::record_hello(const PeerHello& hello, const std::optional<Error>
     call.refused_since = now;
   }
   call.refusal = refusal;
-  const bool differs = !hello.advised.empty() && hello.advised != options_.advised;
-  call.difference = differs ? "node " + std::to_string(hello.from.value) +
-                                  difference_of(hello.advised, options_.advised)
-                            : "";
+  call.difference.reset();
+  if (!hello.advised.empty() && hello.advised != options_.advised) {
+    call.difference =
+        "node " + std::to_string(hello.from.value) + difference_of(hello.advised, options_.advised);
+  }
 }
 
 // --- polls and messages --------------------------------------------------------------------------

@@ -176,8 +176,7 @@ void PeerLink::record_failure_locked(const Error& error) {
   const Instant silent_since = state_ == State::up ? contact_.heard : greeting_since_;
   greeting_since_ = contact_.connected_since = never;
   contact_.address = host::to_text(place());
-  contact_.why = error.message;
-  contact_.reason = error.code;
+  contact_.failure = error;
   if (std::exchange(refused_, false)) {
     contact_.fault = LinkFault::refused;
   } else if (silent_since <= host::run_now() - options_.hello_patience) {
@@ -187,11 +186,10 @@ void PeerLink::record_failure_locked(const Error& error) {
   } else if (greeted_ && !options_.secret.empty()) {
     // A server closes the connection without an answer when the proof of the secret is wrong.
     contact_.fault = LinkFault::refused;
-    contact_.reason.clear();
-    contact_.why =
+    contact_.failure = Error{
         "the peer does not accept this replica's secret: give all replicas the same "
         "--cluster-secret. If the cluster runs without --cluster-secret, give all replicas the "
-        "same --password-file";
+        "same --password-file"};
   } else {
     contact_.fault = LinkFault::foreign;
   }
@@ -449,8 +447,8 @@ void PeerLink::hear_welcome_locked(const CallResult& result) {
     return;
   }
   const Error refusal{welcome->refusal, reason_in(welcome->refusal)};
-  if (const std::string why = refusal_of_versions(welcome->versions); !why.empty()) {
-    failed_ = Error{"it runs " + why};
+  if (const auto why = refusal_of_versions(welcome->versions)) {
+    failed_ = Error{"it runs " + *why};
   } else if (!options_.secret.empty() && !secret_is_proved(options_.current_secret(), nonce_,
                                                            welcome->proof, welcome_purpose)) {
     failed_ = welcome->refusal.empty() ? Error{std::string{"it"} + lacks_secret} : refusal;

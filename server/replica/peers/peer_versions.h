@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <optional>
 #include <string>
 
 namespace kv::rpc {
@@ -24,11 +25,11 @@ struct PeerVersions {
 inline constexpr PeerVersions peer_versions{.oldest = 1, .newest = 2};
 
 /// Returns why a replica with the versions `theirs` can't work with this one, and what to do. The
-/// text continues a sentence that begins with "it runs". Returns an empty string if the ranges have
-/// a version in common.
-inline std::string refusal_of_versions(PeerVersions theirs, PeerVersions ours = peer_versions) {
+/// text continues a sentence that begins with "it runs". Returns nothing if the ranges overlap.
+inline std::optional<std::string> refusal_of_versions(PeerVersions theirs,
+                                                      PeerVersions ours = peer_versions) {
   if (std::max(theirs.oldest, ours.oldest) <= std::min(theirs.newest, ours.newest)) {
-    return {};
+    return std::nullopt;
   }
   const auto text_of = [](PeerVersions range) {
     return std::to_string(range.oldest) + " to " + std::to_string(range.newest);

@@ -22,8 +22,9 @@ std::vector<NodeId> strangers_in(const host::ServerFlags& flags,
 
 }  // namespace
 
-Result<std::string> judge_other_peers(const host::ServerFlags& flags, const FirstStart& first,
-                                      const MemberList& members) {
+Result<std::optional<std::string>> judge_other_peers(const host::ServerFlags& flags,
+                                                     const FirstStart& first,
+                                                     const MemberList& members) {
   const std::vector<NodeId> named = founders_of(flags);
   const Introduction& own = members.introduction;
   if (own.standing != DiskStanding::member && own.list.cluster == 0) {
@@ -54,11 +55,12 @@ Result<std::string> judge_other_peers(const host::ServerFlags& flags, const Firs
   return doubt_about_strangers(flags, first.founders, members);
 }
 
-std::string doubt_about_strangers(const host::ServerFlags& flags,
-                                  const std::vector<NodeId>& founders, const MemberList& members) {
+std::optional<std::string> doubt_about_strangers(const host::ServerFlags& flags,
+                                                 const std::vector<NodeId>& founders,
+                                                 const MemberList& members) {
   const std::vector<NodeId> strangers = strangers_in(flags, founders, members);
   if (strangers.empty()) {
-    return {};
+    return std::nullopt;
   }
   return fmt::format(
       "--peers has {}, which the member list in {} lacks. That is expected if the members changed "

@@ -6,6 +6,7 @@
 // mistake.
 #pragma once
 
+#include <optional>
 #include <string>
 
 #include "common/core/result.h"
@@ -16,13 +17,14 @@
 namespace kv::rpc {
 
 /// `members` is the list that the replica has recovered. Fails if the flags are certainly a
-/// mistake. Otherwise returns a warning, or an empty string.
-Result<std::string> judge_other_peers(const host::ServerFlags& flags, const FirstStart& first,
-                                      const MemberList& members);
+/// mistake. Otherwise it may return a warning.
+Result<std::optional<std::string>> judge_other_peers(const host::ServerFlags& flags,
+                                                     const FirstStart& first,
+                                                     const MemberList& members);
 
-/// Returns a warning if --peers names nodes that are neither `founders` nor members, and an empty
-/// string otherwise.
-std::string doubt_about_strangers(const host::ServerFlags& flags,
-                                  const std::vector<NodeId>& founders, const MemberList& members);
+/// Returns a warning if --peers names nodes that are neither `founders` nor members.
+std::optional<std::string> doubt_about_strangers(const host::ServerFlags& flags,
+                                                 const std::vector<NodeId>& founders,
+                                                 const MemberList& members);
 
 }  // namespace kv::rpc

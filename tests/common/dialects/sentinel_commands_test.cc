@@ -89,7 +89,7 @@ BOOST_FIXTURE_TEST_CASE(a_server_that_hears_nobody_takes_its_guesses_in_turn, Se
   BOOST_TEST(named() == resp_request({"b", "2"}));
   BOOST_TEST(ask("SENTINEL ckquorum quintet").starts_with("-NOQUORUM 1 usable Sentinels."));
   BOOST_TEST(ask("SENTINEL ckquorum quintet").ends_with("takes writes: no majority\r\n"));
-  health.why.clear();
+  health.why.reset();
   BOOST_TEST(ask("SENTINEL ckquorum quintet").ends_with("takes writes\r\n"));
 }
 

@@ -36,7 +36,8 @@ std::string doubt_of_node_1(const host::Endpoint& listens, std::string_view peer
   host::ServerFlags flags;
   flags.rpc = listens;
   BOOST_REQUIRE_EQUAL(host::read_peers(peer_list, flags.peers), "");
-  return why_another_node(flags) + doubt_about(flags, listens);
+  const Result<> own = check_rpc_is_own(flags);
+  return own ? doubt_about(flags, listens).value_or("") : own.error().message;
 }
 
 }  // namespace
@@ -61,8 +62,7 @@ BOOST_FIXTURE_TEST_CASE(the_advice_suspects_the_network_for_a_silent_peer_but_no
                         FirstOfFive) {
   silence({3, 4, 5}, setup.silence_max);
   for (PeerContact& link : contacts.links) {
-    link.why = "Connection refused";
-    link.reason = std::make_error_code(std::errc::connection_refused);
+    link.failure = Error{"Connection refused", std::make_error_code(std::errc::connection_refused)};
   }
   BOOST_TEST(outage().why.ends_with("1 of them"));
   contacts.links.back().fault = LinkFault::silent;

@@ -43,6 +43,7 @@ struct WatchedNode {
     signs.history = history.summary(signs.now);
     return health_of(setup, signs);
   }
+  std::string why() { return health().why.value_or("healthy"); }
   void report(std::uint32_t node, PeerTrouble trouble, Duration lasted = 1s) {
     signs.contacts.calls[{node}] = {
         .trouble = trouble, .trouble_at = signs.now, .trouble_since = signs.now - lasted};
@@ -70,7 +71,7 @@ BOOST_FIXTURE_TEST_CASE(a_busy_cluster_does_not_take_a_replica_out_of_service, W
   BOOST_TEST(health().is_out);
   signs.contacts.any_stall_at = signs.now;
   BOOST_TEST(!health().is_out);
-  BOOST_TEST(health().why.empty());
+  BOOST_TEST(!health().why);
   run(5s);
   report(2, PeerTrouble::none);
   BOOST_TEST(health().is_out);
@@ -81,7 +82,7 @@ BOOST_FIXTURE_TEST_CASE(
   probe_reply = probe_timeout;
   run(5s);
   signs.contacts.any_stall_at = signs.now;
-  BOOST_TEST(health().why.starts_with("a replica is too busy"));
+  BOOST_TEST(why().starts_with("a replica is too busy"));
   BOOST_TEST(!health().is_out);
 }
 
@@ -93,7 +94,7 @@ BOOST_FIXTURE_TEST_CASE(a_replica_that_is_overloaded_with_reads_stays_in_service
   for (const bool lasts : {false, true}) {
     run(4s);
     report(2, PeerTrouble::none);
-    BOOST_TEST((!health().why.empty() && health().is_out == lasts));
+    BOOST_TEST((health().why.has_value() && health().is_out == lasts));
   }
 }
 
@@ -102,22 +103,22 @@ BOOST_FIXTURE_TEST_CASE(a_replica_with_a_slow_disk_is_healthy_until_writes_fail,
   probe_reply = probe_timeout;
   counts.records_wait = true;
   run(2s);
-  BOOST_TEST(health().why.empty());
+  BOOST_TEST(!health().why);
   signs.ailments.writes_fail = true;
-  BOOST_TEST(health().why.starts_with("writes fail while a disk is slow"));
+  BOOST_TEST(why().starts_with("writes fail while a disk is slow"));
   run(2s);
-  BOOST_TEST(health().why.starts_with("the disk hangs"));
+  BOOST_TEST(why().starts_with("the disk hangs"));
 }
 
 BOOST_FIXTURE_TEST_CASE(
     a_replica_that_knows_a_leader_becomes_unhealthy_when_its_probes_keep_failing, WatchedNode) {
-  BOOST_TEST(health().why.empty());
+  BOOST_TEST(!health().why);
   BOOST_TEST(health().other_voters == 2U);
   probe_reply = probe_timeout;
   run(1200ms);
-  BOOST_TEST(health().why.empty());
+  BOOST_TEST(!health().why);
   run(300ms);
-  BOOST_TEST(health().why.starts_with("no round trip to a majority for 1"));
+  BOOST_TEST(why().starts_with("no round trip to a majority for 1"));
   report(2, PeerTrouble::none);
   BOOST_TEST((health().offer == Offer::nothing && !health().is_out));
   run(1500ms);
@@ -126,12 +127,12 @@ BOOST_FIXTURE_TEST_CASE(
 }
 
 BOOST_FIXTURE_TEST_CASE(a_replica_keeps_its_clients_if_all_replicas_are_slow, WatchedNode) {
-  BOOST_TEST((health().why.empty() && trouble_of(setup, signs) == PeerTrouble::none));
+  BOOST_TEST((!health().why && trouble_of(setup, signs) == PeerTrouble::none));
   probe_reply = probe_timeout;
   run(1min);
   report(2, PeerTrouble::other);
   report(3, PeerTrouble::none, 500ms);  // node 3 has been healthy too briefly to count
-  BOOST_TEST((!health().why.empty() && !health().dismisses_clients));
+  BOOST_TEST((health().why.has_value() && !health().dismisses_clients));
   BOOST_TEST((trouble_of(setup, signs) == PeerTrouble::other));
 }
 
@@ -140,7 +141,7 @@ BOOST_FIXTURE_TEST_CASE(a_replica_keeps_its_clients_while_its_peers_may_be_busy_
   probe_reply = probe_timeout;
   signs.outage = {.why = "no majority", .refuses = true};
   run(2s);
-  BOOST_TEST((health().why == "no majority" && !health().dismisses_clients));
+  BOOST_TEST((why() == "no majority" && !health().dismisses_clients));
   run(1s);
   BOOST_TEST(health().dismisses_clients);
 }
@@ -149,7 +150,7 @@ BOOST_FIXTURE_TEST_CASE(a_replica_keeps_its_clients_during_a_short_election, Wat
   signs.serving = false;
   probe_reply = probe_timeout;
   run(700ms);
-  BOOST_TEST(health().why.starts_with("no leader"));
+  BOOST_TEST(why().starts_with("no leader"));
   BOOST_TEST((health().offer == Offer::writes));
   run(300ms);
   BOOST_TEST((health().offer == Offer::nothing && !health().dismisses_clients));
@@ -163,9 +164,9 @@ BOOST_FIXTURE_TEST_CASE(answered_requests_outweigh_failed_health_probes_for_a_li
   clients_are_served = true;
   signs.lag_entries = 70'000;
   run(5s);
-  BOOST_TEST(health().why.empty());
+  BOOST_TEST(!health().why);
   run(2s);
-  BOOST_TEST(health().why == "this replica is behind by 70000 entries; a read failed: too late");
+  BOOST_TEST(why() == "this replica is behind by 70000 entries; a read failed: too late");
 }
 
 // The process is paused for 700 ms. A probe (test read) that was sent before the pause does not
@@ -174,13 +175,13 @@ BOOST_FIXTURE_TEST_CASE(a_resumed_replica_is_unhealthy_until_a_new_probe_succeed
   const Instant before = signs.now += 200ms;
   BOOST_REQUIRE(history.begin_probe(before));
   signs.now += 700ms;
-  BOOST_TEST(!health().why.empty());
+  BOOST_TEST(health().why.has_value());
   history.look(signs.now, counts);
   history.on_probe(signs.now, before, probe_reply);
   history.look(signs.now, {.served = 10});
-  BOOST_TEST((!health().why.empty() && !health().is_out));
+  BOOST_TEST((health().why.has_value() && !health().is_out));
   run(100ms);
-  BOOST_TEST(health().why.empty());
+  BOOST_TEST(!health().why);
 }
 
 BOOST_FIXTURE_TEST_CASE(the_number_of_unanswered_health_probes_is_limited, WatchedNode) {
@@ -193,9 +194,9 @@ BOOST_FIXTURE_TEST_CASE(the_number_of_unanswered_health_probes_is_limited, Watch
 
 BOOST_FIXTURE_TEST_CASE(a_follower_that_reaches_only_its_leader_is_healthy, WatchedNode) {
   signs.outage = {.why = "no majority", .refuses = true};
-  BOOST_TEST(health().why.empty());
+  BOOST_TEST(!health().why);
   signs.serving = false;
-  BOOST_TEST((health().why == "no majority" && health().is_out));
+  BOOST_TEST((why() == "no majority" && health().is_out));
 }
 
 BOOST_FIXTURE_TEST_CASE(a_disk_counts_as_hung_only_while_no_record_becomes_durable, WatchedNode) {
@@ -203,20 +204,20 @@ BOOST_FIXTURE_TEST_CASE(a_disk_counts_as_hung_only_while_no_record_becomes_durab
   for (int i = 0; i < 5; ++i) {
     ++counts.durable_records;
     run(1s);
-    BOOST_TEST(health().why.empty());
+    BOOST_TEST(!health().why);
   }
   run(1s);
-  BOOST_TEST(health().why.starts_with("the disk hangs"));
+  BOOST_TEST(why().starts_with("the disk hangs"));
   BOOST_TEST((trouble_of(setup, signs) == PeerTrouble::disk_hangs));
 }
 
 BOOST_FIXTURE_TEST_CASE(a_hung_disk_at_a_peer_is_harmless_while_a_majority_can_write, WatchedNode) {
   report(2, PeerTrouble::disk_hangs);
-  BOOST_TEST(health().why.empty());
+  BOOST_TEST(!health().why);
   signs.contacts.links[1] = {.node = {3}};
-  BOOST_TEST(health().why == "no majority can write: the disk of replica 2 is hung");
+  BOOST_TEST(why() == "no majority can write: the disk of replica 2 is hung");
   run(1s);
-  BOOST_TEST(health().why.empty());  // the report of the hung disk has expired
+  BOOST_TEST(!health().why);  // the report of the hung disk has expired
 }
 
 BOOST_FIXTURE_TEST_CASE(
@@ -229,25 +230,25 @@ BOOST_FIXTURE_TEST_CASE(
   report(3, PeerTrouble::none);
   BOOST_TEST((health().offer == Offer::reads && health().dismisses_clients && !health().is_out));
   setup.quorum = Quorum::all;
-  BOOST_TEST((health().why == "the disk is full" && !health().dismisses_clients));
+  BOOST_TEST((why() == "the disk is full" && !health().dismisses_clients));
 }
 
 BOOST_FIXTURE_TEST_CASE(a_two_phase_commit_replica_is_healthy_only_if_every_member_answers,
                         WatchedNode) {
   setup.quorum = Quorum::all;
-  BOOST_TEST(health().why.empty());
+  BOOST_TEST(!health().why);
   deaf = {3};
   run(1100ms);
-  BOOST_TEST(health().why == "two-phase commit needs all replicas: replica 3 does not answer");
+  BOOST_TEST(why() == "two-phase commit needs all replicas: replica 3 does not answer");
   BOOST_TEST((health().offer == Offer::reads && !health().dismisses_clients));
 }
 
 BOOST_FIXTURE_TEST_CASE(a_replica_that_is_stopping_or_is_not_a_member_serves_no_requests,
                         WatchedNode) {
   signs.members.introduction.standing = DiskStanding::waiting;
-  BOOST_TEST((health().why.starts_with("this replica is no member") && health().is_out));
+  BOOST_TEST((why().starts_with("this replica is no member") && health().is_out));
   signs.stopping = true;
-  BOOST_TEST((health().why == "the server is stopping" && health().offer == Offer::nothing));
+  BOOST_TEST((why() == "the server is stopping" && health().offer == Offer::nothing));
 }
 
 // The first round closes all connections. Later rounds spare the clients that have connected since

@@ -23,7 +23,7 @@ struct ProbedWorld : GatewayWorld {
         etcd.own_health = by_status;
       }
     }
-    return probe.health().why;
+    return probe.health().why.value_or("");
   }
   std::string read(const Words& words) { return answer_in(ask(as_read(redis({words})))); }
 

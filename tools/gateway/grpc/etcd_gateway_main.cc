@@ -82,7 +82,7 @@ class EtcdService final : public Service {
   }
 
   Order order() const override { return Order::none; }
-  bool healthy() const override { return health().why.empty(); }
+  bool healthy() const override { return !health().why; }
 
   ServerHealth health() const {
     const MutexLock lock{mutex_};
@@ -192,12 +192,12 @@ class EtcdService final : public Service {
          real(gateway_.conflicts())}};
   }
 
-  void advise(const std::string& why) {
-    if (why.empty() ? !has_advised_ : has_advised_ || !probe_.is_lasting()) {
+  void advise(const std::optional<std::string>& why) {
+    if (why ? has_advised_ || !probe_.is_lasting() : !has_advised_) {
       return;
     }
-    has_advised_ = !why.empty();
-    const std::string words = has_advised_ ? why : "etcd serves again";
+    has_advised_ = why.has_value();
+    const std::string words = why.value_or("etcd serves again");
     note(has_advised_ ? Level::warn : Level::info,
          wire::LogFields{}.add("event", "advice").add("why", words));
     host::print_warning({gateway_name, ": ", words});
