@@ -1,21 +1,12 @@
 #include "common/kv/failure_reason.h"
 
-#include <cerrno>
-#include <cstring>
 #include <string>
-#include <utility>
 
 #include "common/core/lasting.h"
 #include "common/core/result.h"
 
 namespace kv {
 namespace {
-
-constexpr std::pair<FailureReason, int> system_errors[] = {
-    {FailureReason::connection_refused, ECONNREFUSED},
-    {FailureReason::address_is_taken, EADDRINUSE},
-    {FailureReason::address_is_foreign, EADDRNOTAVAIL},
-};
 
 bool has_wording(std::string_view sentence, const FailureWording& wording) {
   switch (wording.part) {
@@ -38,34 +29,35 @@ struct FailureCategory final : std::error_category {
   }
 };
 
-}  // namespace
-
-std::error_code make_error_code(FailureReason reason) {
+const FailureCategory& failure_category() {
   static const Lasting<FailureCategory> category;
-  return reason == FailureReason::other ? std::error_code{}
-                                        : std::error_code{static_cast<int>(reason), *category};
+  return *category;
 }
+
+}  // namespace
 
 Error error_of(FailureReason reason, std::string_view subject) {
   return {std::string{subject} + words_of(reason), reason};
 }
 
+std::error_code make_error_code(FailureReason reason) {
+  return reason == FailureReason::other
+             ? std::error_code{}
+             : std::error_code{static_cast<int>(reason), failure_category()};
+}
+
+FailureReason reason_of(std::error_code code) {
+  return code.category() == failure_category() ? static_cast<FailureReason>(code.value())
+                                               : FailureReason::other;
+}
+
 FailureReason reason_in(std::string_view sentence) {
-  if (sentence.empty()) {
-    return FailureReason::other;
-  }
   for (const FailureWording& wording : failure_wordings) {
     if (has_wording(sentence, wording)) {
       return wording.reason;
     }
   }
-  for (const auto& [reason, number] : system_errors) {
-    if (sentence.ends_with(std::strerror(number))) {
-      return reason;
-    }
-  }
-  const auto has = [sentence](const char* word) { return sentence.find(word) != sentence.npos; };
-  return has("closed") || has("reset") ? FailureReason::connection_ended : FailureReason::other;
+  return FailureReason::other;
 }
 
 }  // namespace kv

@@ -1,6 +1,6 @@
-// The reasons for a failure on which a program acts. Wires and replies carry a reason as a
-// sentence, and only this module compares sentences. Other versions compare them too, so don't
-// reword one.
+// The reasons for a failure on which a program acts. Inside a process, a Reply or an Error has the
+// reason as a code. Wires and disks have only its sentence, and their decoders find the code again.
+// Other versions decode the same sentences, so don't reword one.
 #pragma once
 
 #include <algorithm>
@@ -18,32 +18,28 @@ enum class FailureReason : std::uint8_t {
   // Replies of a store or a replica:
   store_is_full,
   etcd_is_full,
-  time_is_needed,
+  time_is_needed,  // a stamp lacks the time, or a read has met an expired item: the host repeats it
   other_kind,
-  answer_is_long,
+  answer_is_long,  // 2PC has aborted a forwarded program: send it again with Attempt::stays
   waited_too_long,
-  reads_are_late,
+  reads_are_late,  // the read's deadline passed while it waited in the queue
   expired_at_repeat,
   session_expired,
   // Changes of the members:
   another_change_runs,
   leader_hands_over,
   another_leads,
+  newcomer_is_silent,
   node_is_silent,
   node_blocks_change,
   // Connections:
   unknown_verb,
   server_is_full,
-  no_hello,
+  no_hello,  // the server is frozen, or its port has another protocol
   secret_is_needed,
   secret_is_unknown,
   connection_closed,
   no_peer,
-  // The system and its libraries word these:
-  connection_refused,
-  address_is_taken,
-  address_is_foreign,
-  connection_ended,  // closed or reset
 };
 
 struct FailureWording {
@@ -78,6 +74,8 @@ inline constexpr FailureWording failure_wordings[] = {
     {FailureReason::leader_hands_over, FailureWording::whole,
      "the leader hands over before it leaves"},
     {FailureReason::another_leads, FailureWording::end, ": send the request there"},
+    {FailureReason::newcomer_is_silent, FailureWording::end,
+     " does not answer: start it on an empty disk, with --join"},
     {FailureReason::node_is_silent, FailureWording::end, " does not answer"},
     {FailureReason::node_blocks_change, FailureWording::end,
      " is dead for an unfinished change: remove it too"},
@@ -93,20 +91,21 @@ inline constexpr FailureWording failure_wordings[] = {
     {FailureReason::no_peer, FailureWording::anywhere, "it is not one of this replica's peers"},
 };
 
-/// It does not compile for a reason without a row.
-template <FailureReason reason>
-inline constexpr const char* wording_of =
-    std::ranges::find(failure_wordings, reason, &FailureWording::reason)->words;
-
+/// Only for text that leaves the process or is for people. A reply comes from Reply::failure(), and
+/// an Error from error_of(), so that each has the code too.
 constexpr const char* words_of(FailureReason reason) {
-  return std::ranges::find(failure_wordings, reason, &FailureWording::reason)->words;
+  const auto* const row = std::ranges::find(failure_wordings, reason, &FailureWording::reason);
+  return row != std::end(failure_wordings) ? row->words : "";
 }
 
-/// `other` becomes the empty code.
-std::error_code make_error_code(FailureReason reason);
 /// The message is `subject`, such as a node's name, and then the words of `reason`.
 Error error_of(FailureReason reason, std::string_view subject = {});
+/// Lets an Error's code be a FailureReason. `other` becomes the empty code.
+std::error_code make_error_code(FailureReason reason);
+/// The inverse. A code of the system becomes `other`.
+FailureReason reason_of(std::error_code code);
 
+/// Only for the decoder of a wire or a disk.
 FailureReason reason_in(std::string_view sentence);
 
 /// A decoder calls this after it has read `self.why`. For the writers of fields() it does nothing.

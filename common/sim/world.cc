@@ -130,6 +130,12 @@ void World::answer(const Answer& answer) {
   if (!answer.reply.why.empty()) {
     marks.insert(answer.reply.why + ';');
   }
+  // A client must act alike inside the process and behind a wire. Sentences for people may happen
+  // to end with the words of node_is_silent.
+  if (const FailureReason decoded = reason_in(answer.reply.why);
+      decoded != answer.reply.reason && decoded != FailureReason::node_is_silent) {
+    fail("a_reply_has_the_code_of_its_sentence", answer.reply.why);
+  }
   if (breaks_at_door(answer.request)) {
     ++counts.broken_connections;
     return;

@@ -14,7 +14,7 @@ namespace {
 
 // By these words a client knows that its request was not executed.
 static_assert(too_many_connections.substr(0, too_many_connections.find('\n'))
-                  .ends_with(wording_of<FailureReason::server_is_full>));
+                  .ends_with(words_of(FailureReason::server_is_full)));
 
 Descriptor open_spare() {
   return Descriptor{::open("/dev/null", O_RDONLY | O_CLOEXEC)};

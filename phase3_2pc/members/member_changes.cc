@@ -56,15 +56,15 @@ void MemberChanges::ask(Instant now, RequestId id, const MemberChange& change, E
   if (request_.ask(now, options_.change_patience, id, change, out.answers)) {
     was_silent_ = is_silent(change.node) || has_lost_disk(now, change.node);
     boot_ = std::max(participant_.boot_of(change.node), later_boots_[change.node]);
-    waits_for_ = another_change_runs;
+    waits_for_ = error_of(FailureReason::another_change_runs);
   }
 }
 
-void MemberChanges::end(Status status, const std::string& why, Effects& out) {
+void MemberChanges::end(Status status, const Error& why, Effects& out) {
   if (status != Status::ok) {
     note(out, options_.note_level, Level::warn, coordinator_role, "members_unchanged",
          [&](wire::LogFields& fields) {
-           fields.add("on", request_.what().node.value).add("why", why);
+           fields.add("on", request_.what().node.value).add("why", why.message);
          });
   }
   request_.end(status, why, out.answers);
@@ -75,7 +75,7 @@ void MemberChanges::advance_request(Instant now, Effects& out) {
   if (!request_.is_late(now)) {
     waits_for_ = proposal_ ? waits_for_ : propose(now, out);
   } else if (request_.has_begun()) {
-    request_.answer(Status::unknown, change_not_committed, out.answers);
+    request_.answer(Status::unknown, {change_not_committed}, out.answers);
   } else {
     end(Status::unavailable, waits_for_, out);
   }
@@ -110,7 +110,7 @@ ChangeFacts MemberChanges::facts(Instant now) const {
 }
 
 /// Returns what the change still waits for.
-std::string MemberChanges::propose(Instant now, Effects& out) {
+Error MemberChanges::propose(Instant now, Effects& out) {
   for (const NodeId node : request_.take_questions(now, identity_)) {
     outbox_.tell(node, wire::encode_introduction(identity_.question()));
   }
@@ -124,20 +124,20 @@ std::string MemberChanges::propose(Instant now, Effects& out) {
   }
   if (ruling.step == ChangeStep::remove) {
     if (const auto waits_for = plan_remove(now, next, out); waits_for || !request_) {
-      return waits_for.value_or("");
+      return {waits_for.value_or("")};
     }
   }
   const auto newcomer = ruling.admits() ? std::optional{request_.what().node} : std::nullopt;
   if (const auto refusal = refusal_to_force(now, next)) {
     dead_.erase(request_.what().node);
-    end(Status::bad_request, *refusal, out);
+    end(Status::bad_request, {*refusal}, out);
     return {};
   }
   for (const DiskOfMember& member : next.members) {
     if (member.node != newcomer && is_silent(member.node)) {
-      return node_text(member.node) + (takes_for_dead(member.node)
-                                           ? wording_of<FailureReason::node_blocks_change>
-                                           : wording_of<FailureReason::node_is_silent>);
+      return error_of(takes_for_dead(member.node) ? FailureReason::node_blocks_change
+                                                  : FailureReason::node_is_silent,
+                      node_text(member.node));
     }
   }
   for (const Promised& promised : promises_) {
@@ -145,16 +145,16 @@ std::string MemberChanges::propose(Instant now, Effects& out) {
     const bool is_lost =
         proposer == newcomer || (is_silent(proposer) && next.find(proposer) == nullptr);
     if (!is_lost) {
-      return another_change_runs;
+      return error_of(FailureReason::another_change_runs);
     }
     const auto is_there = [&](NodeId node) { return node == self_ || !is_silent(node); };
     if (!is_certainly_unused(promised, is_there) && !has_lost_all_disks(now, promised)) {
-      return why_it_may_have_continued(proposer);
+      return {why_it_may_have_continued(proposer)};
     }
   }
   begin(now, std::move(next), newcomer);
   request_.begin();
-  return change_not_committed;
+  return {change_not_committed};
 }
 
 /// Also removes other dead members whose removal was requested, because a list needs all its
@@ -163,7 +163,7 @@ std::optional<std::string> MemberChanges::plan_remove(Instant now, DisksOfCluste
                                                       Effects& out) {
   const NodeId node = request_.what().node;
   if (node == self_) {
-    end(Status::unavailable, "ask another replica to remove this one", out);
+    end(Status::unavailable, {"ask another replica to remove this one"}, out);
     return {};
   }
   if (!is_silent(node) && has_lost_disk(now, node)) {
@@ -171,7 +171,7 @@ std::optional<std::string> MemberChanges::plan_remove(Instant now, DisksOfCluste
   }
   if (is_silent(node)) {
     if (!was_silent_ || participant_.boot_of(node) > boot_) {
-      end(Status::aborted, node_text(node) + " does not answer: stop it, and try again", out);
+      end(Status::aborted, {node_text(node) + " does not answer: stop it, and try again"}, out);
       return {};
     }
     dead_[node] = boot_;
@@ -237,7 +237,7 @@ std::vector<Member> MemberChanges::members() const {
 void MemberChanges::on_applicant(NodeId node, std::uint64_t disk) {
   if (proposal_ && proposal_->newcomer == node &&
       proposal_->proposal.next.now.find(node)->disk != disk) {
-    proposal_->refused = another_disk;
+    proposal_->refused = Error{another_disk};
   }
 }
 
@@ -345,7 +345,7 @@ void MemberChanges::begin(Instant now, DisksOfCluster next, std::optional<NodeId
                .progress = now,
                .send_at = now,
                .holds = {},
-               .refused = {}};
+               .refused = Error{}};
 }
 
 /// All nodes that must promise, except this one.
@@ -386,17 +386,18 @@ void MemberChanges::advance_proposal(Instant now, bool roles_live, Effects& out)
 }
 
 /// Returns why the change is not possible now, or nothing if it is possible.
-std::optional<std::string> MemberChanges::why_impossible(Instant now) const {
+std::optional<Error> MemberChanges::why_impossible(Instant now) const {
   if (proposal_->refused) {
     return proposal_->refused;
   }
   for (const NodeId voter : voters()) {
     if (voter != proposal_->newcomer && is_silent(voter)) {
-      return node_text(voter) + wording_of<FailureReason::node_is_silent>;
+      return error_of(FailureReason::node_is_silent, node_text(voter));
     }
   }
-  return now - proposal_->progress >= options_.change_stall ? "not all members have promised it"
-                                                            : std::optional<std::string>{};
+  return now - proposal_->progress >= options_.change_stall
+             ? Error{"not all members have promised it"}
+             : std::optional<Error>{};
 }
 
 bool MemberChanges::have_all_promised(std::uint64_t holds) const {
@@ -439,7 +440,7 @@ void MemberChanges::commit(Instant now, Effects& out) {
   }
 }
 
-void MemberChanges::give_up(Instant now, const std::string& why, Effects& out) {
+void MemberChanges::give_up(Instant now, const Error& why, Effects& out) {
   tell_voters({.over = proposal_->proposal.id, .now = configured_});
   const bool needs_operator = proposal_->needs_operator;
   proposal_.reset();
@@ -459,7 +460,7 @@ void MemberChanges::tell_voters(const ListNews& news) {
 void MemberChanges::on_promise(Instant now, NodeId from, const Promise& promise) {
   if (proposal_ && promise.id == proposal_->proposal.id) {
     if (!promise.refusal.empty()) {
-      proposal_->refused = promise.refusal;
+      proposal_->refused = Error{promise.refusal, reason_in(promise.refusal)};
       std::uint64_t& lived = later_boots_[promise.lived.node];
       lived = std::max(lived, promise.lived.boot);
       proposal_->needs_operator = promise.lived.node.value != 0;
@@ -482,7 +483,7 @@ void MemberChanges::install(const Configured& configured) {
   recover(configured);
   new_ = configured;
   if (proposal_) {
-    proposal_->refused = "the list of members has changed";
+    proposal_->refused = Error{"the list of members has changed"};
   }
 }
 
@@ -552,7 +553,7 @@ void MemberChanges::tick(Instant now, bool roles_live, Effects& out) {
   // The identity learns only later of a list that came by news.
   const bool is_member = identity_.may_vote() && this->now().find(self_) != nullptr;
   if (request_ && !is_member) {
-    end(request_.undecided(), "this replica is no member", out);
+    end(request_.undecided(), {"this replica is no member"}, out);
   }
   if (request_) {
     advance_request(now, out);

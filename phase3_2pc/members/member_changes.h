@@ -139,7 +139,7 @@ class MemberChanges {
     Instant progress{};  // when something last happened
     Instant send_at{};
     std::map<NodeId, std::uint64_t> holds;  // who promised, and the hash of its state
-    std::optional<std::string> refused;
+    std::optional<Error> refused;
     bool needs_operator = false;
   };
 
@@ -153,7 +153,7 @@ class MemberChanges {
   static std::string why_it_may_have_continued(NodeId proposer);
   void complete_list(Instant now);
   void advance_request(Instant now, Effects& out);
-  std::string propose(Instant now, Effects& out);
+  Error propose(Instant now, Effects& out);
   bool has_latest_list() const;
   ChangeFacts facts(Instant now) const;
   std::uint64_t disk_of(const DiskOfMember& member) const;
@@ -164,11 +164,11 @@ class MemberChanges {
   bool has_lost_disk(Instant now, NodeId node) const;
   void begin(Instant now, DisksOfCluster next, std::optional<NodeId> newcomer);
   void advance_proposal(Instant now, bool roles_live, Effects& out);
-  std::optional<std::string> why_impossible(Instant now) const;
+  std::optional<Error> why_impossible(Instant now) const;
   std::vector<NodeId> voters() const;
   bool have_all_promised(std::uint64_t holds) const;
   void commit(Instant now, Effects& out);
-  void give_up(Instant now, const std::string& why, Effects& out);
+  void give_up(Instant now, const Error& why, Effects& out);
   void tell_voters(const ListNews& news);
   void install(const Configured& configured);
   void send_promise(Instant now, bool roles_live);
@@ -181,7 +181,7 @@ class MemberChanges {
                                         DeadMember& lived) const;
   bool is_silent(NodeId node) const { return peer_health_.silent().contains(node); }
   std::optional<std::uint64_t> state_hash(Instant now, const std::vector<DeadMember>& dead) const;
-  void end(Status status, const std::string& why, Effects& out);
+  void end(Status status, const Error& why, Effects& out);
 
   const NodeId self_;
   const TwoPhaseOptions& options_;
@@ -203,7 +203,7 @@ class MemberChanges {
   PendingChange request_;
   bool was_silent_ = false;  // whether its node was silent when it was requested …
   std::uint64_t boot_ = 0;   // … and that node's last known boot
-  std::string waits_for_;
+  Error waits_for_;
   std::optional<Proposing> proposal_;
   std::uint64_t last_proposal_ = 0;
   /// The silent nodes whose removal was requested, with their last boots.

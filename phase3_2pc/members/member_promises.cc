@@ -78,7 +78,7 @@ std::optional<std::string> MemberChanges::refusal_of(Instant now, const Proposal
                       return !proposal.is_dead(each.to.id.coordinator);
                     });
   if (busy) {
-    return another_change_runs;
+    return words_of(FailureReason::another_change_runs);
   }
   for (const Promised& promised : promises_) {
     const auto is_there = [&](NodeId node) { return !proposal.is_dead(node); };

@@ -90,7 +90,7 @@ class PeerHealth {
   std::optional<std::string> why_blocked() const {
     if (!silent_.empty()) {
       return "replica " + std::to_string(silent_.begin()->value) +
-             wording_of<FailureReason::node_is_silent>;
+             words_of(FailureReason::node_is_silent);
     }
     return full_.empty() ? std::nullopt : std::optional{full_disk_of(*full_.begin())};
   }

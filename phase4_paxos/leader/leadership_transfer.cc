@@ -19,7 +19,7 @@ ChangeTold LeadershipTransfer::transfer(Instant now, const ChangeAsk& ask,
     const NodeId leader =
         node_of(proposer.leader) == proposer.self ? NodeId{} : node_of(proposer.leader);
     if (has_begun && leader.value == 0) {
-      return {ask.number, {}, why_transfer_waits(node)};
+      return {ask.number, {}, {why_transfer_waits(node)}};
     }
     return has_begun && leader == node
                ? ChangeTold{ask.number, Status::ok, {}}
@@ -29,19 +29,19 @@ ChangeTold LeadershipTransfer::transfer(Instant now, const ChangeAsk& ask,
     return {ask.number, Status::ok, {}};
   }
   if (proposer.learner.configurations().latest().find(node) == nullptr) {
-    return {ask.number, Status::bad_request, why_no_successor(node)};
+    return {ask.number, Status::bad_request, {why_no_successor(node)}};
   }
   if (!has_begun && !has_heard_recently(node, now, proposer)) {
-    return {ask.number, Status::aborted, node_text(node) + ": " + successor_is_silent};
+    return {ask.number, Status::aborted, {node_text(node) + ": " + successor_is_silent}};
   }
   if (!has_begun) {
     begin(now, ask.number, proposer.chosen);
   } else if (!is_offered(now) || !may_succeed(node)) {
-    return {ask.number, Status::aborted, why_transfer_failed(node)};
+    return {ask.number, Status::aborted, {why_transfer_failed(node)}};
   }
   offer_to(node, proposer, output);
   return {
-      .number = ask.number, .status = {}, .why = why_transfer_waits(node), .has_proposed = true};
+      .number = ask.number, .status = {}, .why = {why_transfer_waits(node)}, .has_proposed = true};
 }
 
 ChangeTold LeadershipTransfer::resign(Instant now, const ChangeAsk& ask,
@@ -54,12 +54,12 @@ ChangeTold LeadershipTransfer::resign(Instant now, const ChangeAsk& ask,
              may_succeed(voter.node);
     });
     return static_cast<std::size_t>(staying) < majority(voters.size())
-               ? ChangeTold{ask.number, Status::aborted, too_few_voters_stay}
-               : ChangeTold{ask.number, {}, leader_hands_over};
+               ? ChangeTold{ask.number, Status::aborted, {too_few_voters_stay}}
+               : ChangeTold{ask.number, {}, error_of(FailureReason::leader_hands_over)};
   }
   const bool has_stepped_down = serves(ask.number) && node_of(proposer.leader) == proposer.self;
   if (has_stepped_down || proposer.is_preparing) {  // then it may lead in a moment
-    return {ask.number, {}, leader_hands_over};
+    return {ask.number, {}, error_of(FailureReason::leader_hands_over)};
   }
   if (proposer.leader.node != 0) {  // this proposer may have offered to take over
     output.send_before_sync(node_of(proposer.leader), pack(Stopping{proposer.leader}));

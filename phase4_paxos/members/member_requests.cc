@@ -41,7 +41,7 @@ void MemberRequests::ask(Instant now, RequestId id, const MemberChange& change,
   }
   std::vector<Answer> answers;
   if (request_.ask(now, options_.command_patience, id, change, answers)) {
-    waits_for_ = "its proposer does not answer";
+    waits_for_ = error_of(FailureReason::node_is_silent, "its proposer");
     awaits_proposer_ = has_asked_ = false;
     check_at_ = now;
   }
@@ -86,7 +86,7 @@ void MemberRequests::on_told(const ChangeTold& told, RoleOutput& output) {
   }
   awaits_proposer_ = false;
   if (!request_.has_begun() ||
-      reason_in(told.why) != FailureReason::another_change_runs) {  // or it is ours
+      told.why.code != FailureReason::another_change_runs) {  // or it is ours
     waits_for_ = told.why;
   }
   if (told.has_proposed) {
@@ -97,7 +97,7 @@ void MemberRequests::on_told(const ChangeTold& told, RoleOutput& output) {
   }
 }
 
-void MemberRequests::end(Status status, const std::string& why, RoleOutput& output) {
+void MemberRequests::end(Status status, const Error& why, RoleOutput& output) {
   std::vector<Answer> answers;
   request_.end(status, why, answers);
   pass_answers(answers, output);

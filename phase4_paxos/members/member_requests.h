@@ -35,11 +35,11 @@ class MemberRequests {
   std::vector<Member> joining() const { return request_.invited(); }
 
  private:
-  void end(Status status, const std::string& why, RoleOutput& output);
+  void end(Status status, const Error& why, RoleOutput& output);
 
   const PaxosOptions& options_;
   PendingChange request_;
-  std::string waits_for_;
+  Error waits_for_;
   bool awaits_proposer_ = false;  // the last ChangeAsk has no answer yet
   bool has_asked_ = false;        // the proposer has seen this request
   Ballot leader_;                 // the greatest ballot that a leader has sent

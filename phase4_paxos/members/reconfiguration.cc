@@ -58,23 +58,23 @@ ChangeTold Reconfiguration::on_ask(Instant now, const ChangeAsk& ask, const Prop
   }
   const Ruling ruling = rule_on(ask.change, facts);
   if (ruling.step == ChangeStep::done && !is_settled(leader)) {
-    return {ask.number, {}, "others have not applied all before the change yet"};
+    return {ask.number, {}, {"others have not applied all before the change yet"}};
   }
   if (ruling.status() || ruling.step == ChangeStep::wait) {
     return {ask.number, ruling.status(), ruling.why};
   }
   if (ruling.admits() && !ask.replies.applicant->caught_up) {
-    return {ask.number, {}, why_not_caught_up(ask.change.node)};
+    return {ask.number, {}, {why_not_caught_up(ask.change.node)}};
   }
   if (!may_begin(leader)) {
-    return {ask.number, {}, another_change_runs};
+    return {ask.number, {}, error_of(FailureReason::another_change_runs)};
   }
   if ((ruling.admits() || ruling.step == ChangeStep::remove) &&
       !has_future_majority(now, ask, ruling, leader.acceptors)) {
-    return {ask.number, {}, no_future_majority};
+    return {ask.number, {}, {no_future_majority}};
   }
   if (ruling.step == ChangeStep::remove && ask.change.node == leader.self) {
-    return {ask.number, {}, leader_hands_over};
+    return {ask.number, {}, error_of(FailureReason::leader_hands_over)};
   }
   // The founders may have no ID yet. Without it, a new member would never vote.
   begin({.base = last.number,
@@ -83,7 +83,7 @@ ChangeTold Reconfiguration::on_ask(Instant now, const ChangeAsk& ask, const Prop
          .cluster = last.cluster == 0 ? fresh_id(random, now) : last.cluster,
          .feature_level = ruling.next.feature_level},
         leader);
-  return {.number = ask.number, .status = {}, .why = change_not_committed, .has_proposed = true};
+  return {.number = ask.number, .status = {}, .why = {change_not_committed}, .has_proposed = true};
 }
 
 void Reconfiguration::on_complete(const Reconfigure& change, const ProposerView& leader) {

@@ -9,8 +9,10 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <type_traits>
 #include <vector>
 
+#include "common/core/result.h"
 #include "common/kv/command.h"
 #include "common/replica/members/audited.h"
 #include "common/replica/members/member_rules.h"
@@ -145,13 +147,16 @@ struct ChangeTold {
   static constexpr Kind kind = Kind::change_told;
   std::uint64_t number = 0;
   std::optional<Status> status;
-  std::string why;
+  Error why;
   bool has_proposed = false;  // the proposer has just begun the change
 
   static void fields(auto& self, auto& visit) {
     visit("number", self.number);
     visit("status", self.status);
-    visit("why", self.why);
+    visit("why", self.why.message);
+    if constexpr (!std::is_const_v<std::remove_reference_t<decltype(self)>>) {
+      self.why.code = reason_in(self.why.message);
+    }
     visit("has_proposed", self.has_proposed);
   }
 };

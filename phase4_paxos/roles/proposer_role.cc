@@ -313,7 +313,7 @@ ChangeTold Proposer::serve(Instant now, const ChangeAsk& ask, RoleOutput& output
     return transfer_.resign(now, ask, view(), output);
   }
   ChangeTold told = on_change_ask(now, ask);
-  if (reason_in(told.why) == FailureReason::leader_hands_over) {
+  if (told.why.code == FailureReason::leader_hands_over) {
     transfer_.offer_to_all(now, ask, view(), output);
   }
   return told;

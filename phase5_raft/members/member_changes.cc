@@ -15,8 +15,8 @@ constexpr std::uint64_t entries_behind_max = 1024;
 
 void MemberChanges::ask(Instant now, RequestId id, const MemberChange& change, Effects& out) {
   if (!raft_.leads() && change.verb != MemberVerb::resign && refusal_of_form(change) == nullptr) {
-    out.answers.push_back(
-        {id, {.status = Status::unavailable, .value = {}, .why = why_not_leading(raft_.leader())}});
+    const Error why = why_not_leading(raft_.leader());
+    out.answers.push_back({id, {Status::unavailable, {}, why.message, reason_of(why.code)}});
   } else if (request_.ask(now, options_.request_patience, id, change, out.answers)) {
     advance(now, out);
   }
@@ -37,7 +37,7 @@ void MemberChanges::advance(Instant now, Effects& out) {
   if (!raft_.leads()) {
     return advance_without_leadership(now, out);
   }
-  const std::string why =
+  const Error why =
       request_.what().verb == MemberVerb::transfer ? transfer(now, out) : follow_rules(now, out);
   if (request_ && request_.is_late(now)) {
     request_.end(request_.undecided(), why, out.answers);
@@ -62,20 +62,21 @@ void MemberChanges::resign(Instant now, Effects& out) {
   const bool is_decided =
       request_.has_begun() ? raft_.leader().value != 0 : raft_.role() != Role::candidate;
   if (!raft_.resign(now, request_.since() + resign_timeout, out)) {
-    request_.end(Status::aborted, too_few_voters_stay, out.answers);
+    request_.end(Status::aborted, {too_few_voters_stay}, out.answers);
   } else if (!raft_.leads() && is_decided) {
     request_.end(Status::ok, {}, out.answers);
   } else if (request_.is_late(now)) {
-    request_.end(request_.undecided(), leader_hands_over, out.answers);
+    request_.end(request_.undecided(), error_of(FailureReason::leader_hands_over), out.answers);
   }
 }
 
-std::string MemberChanges::follow_rules(Instant now, Effects& out) {
+Error MemberChanges::follow_rules(Instant now, Effects& out) {
   for (const NodeId asked : request_.take_questions(now, identity_)) {
     out.send_after_sync(asked, wire::encode_introduction(identity_.question()));
   }
   if (!raft_.settled() || !raft_.knows_commit()) {
-    return request_.has_begun() ? change_not_committed : another_change_runs;
+    return request_.has_begun() ? Error{change_not_committed}
+                                : error_of(FailureReason::another_change_runs);
   }
   const NodeId node = request_.what().node;
   Membership next = raft_.completed_membership();
@@ -102,7 +103,7 @@ std::string MemberChanges::follow_rules(Instant now, Effects& out) {
   } else if (ruling.step == ChangeStep::promote) {
     const std::optional<std::uint64_t> behind = raft_.entries_behind(node, now);
     if (!behind || *behind > entries_behind_max) {
-      return why_not_caught_up(node);
+      return {why_not_caught_up(node)};
     }
     std::erase(next.learners, node);
     next.voters.insert(std::ranges::upper_bound(next.voters, node), node);
@@ -118,47 +119,47 @@ bool MemberChanges::hears(NodeId node, Instant since, Instant now) const {
   return raft_.hears_quorum_of(voters_only({node}), since, now);
 }
 
-std::string MemberChanges::remove(Instant now, Membership next, Effects& out) {
+Error MemberChanges::remove(Instant now, Membership next, Effects& out) {
   const NodeId node = request_.what().node;
   std::erase(next.voters, node);
   std::erase(next.learners, node);
   if (!raft_.hears_quorum_of(next, request_.since(), now)) {
-    return no_future_majority;
+    return {no_future_majority};
   }
   if (node == self_) {
     // Raft 6 allows a leader that is no member to continue. With a transfer, nobody has to wait for
     // an election.
     const char* const why = raft_.may_propose() ? raft_.transfer(now, {}, out) : nullptr;
-    return why != nullptr ? why : leader_hands_over;
+    return why != nullptr ? Error{why} : error_of(FailureReason::leader_hands_over);
   }
   return begin(now, next, out);
 }
 
-std::string MemberChanges::transfer(Instant now, Effects& out) {
+Error MemberChanges::transfer(Instant now, Effects& out) {
   const NodeId node = request_.what().node;
   const std::vector<NodeId>& voters = raft_.membership().voters;
   if (node == self_) {
     request_.end(Status::ok, {}, out.answers);
   } else if (std::ranges::find(voters, node) == voters.end()) {
-    request_.end(Status::bad_request, why_no_successor(node), out.answers);
+    request_.end(Status::bad_request, {why_no_successor(node)}, out.answers);
   } else if (raft_.may_propose() && request_.has_begun()) {
     // Programs must not retry this: during a transfer no writes are possible.
-    request_.end(Status::aborted, why_transfer_failed(node), out.answers);
+    request_.end(Status::aborted, {why_transfer_failed(node)}, out.answers);
   } else if (raft_.may_propose()) {
     request_.begin();
     if (const char* const why = raft_.transfer(now, node, out)) {
-      request_.end(Status::aborted, node_text(node) + ": " + why, out.answers);
+      request_.end(Status::aborted, {node_text(node) + ": " + why}, out.answers);
     }
   }
-  return why_transfer_waits(node);
+  return {why_transfer_waits(node)};
 }
 
-std::string MemberChanges::begin(Instant now, const Membership& next, Effects& out) {
+Error MemberChanges::begin(Instant now, const Membership& next, Effects& out) {
   if (const char* const why = raft_.change_membership(now, next, out)) {
-    return why;
+    return {why};
   }
   request_.begin();
-  return change_not_committed;
+  return {change_not_committed};
 }
 
 }  // namespace kv::raft

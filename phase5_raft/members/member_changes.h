@@ -40,10 +40,10 @@ class MemberChanges {
   bool resigns() const { return request_.what().verb == MemberVerb::resign; }
   void resign(Instant now, Effects& out);
   // Each step returns what the change waits for:
-  std::string follow_rules(Instant now, Effects& out);
-  std::string remove(Instant now, Membership next, Effects& out);
-  std::string transfer(Instant now, Effects& out);
-  std::string begin(Instant now, const Membership& next, Effects& out);
+  Error follow_rules(Instant now, Effects& out);
+  Error remove(Instant now, Membership next, Effects& out);
+  Error transfer(Instant now, Effects& out);
+  Error begin(Instant now, const Membership& next, Effects& out);
   bool hears(NodeId node, Instant since, Instant now) const;
 
   const NodeId self_;

@@ -200,13 +200,13 @@ BOOST_AUTO_TEST_CASE(a_node_that_waits_and_has_caught_up_is_added_with_its_disk)
 }
 
 BOOST_AUTO_TEST_CASE(a_node_that_is_not_heard_or_lags_is_not_added_yet) {
-  BOOST_TEST(judged(MemberVerb::add, {9}).why.starts_with("node 9 does not answer"));
-  BOOST_TEST(judged(MemberVerb::add, {9}, 5).why.starts_with("node 9 has not caught up"));
+  BOOST_TEST(judged(MemberVerb::add, {9}).why.message.starts_with("node 9 does not answer"));
+  BOOST_TEST(judged(MemberVerb::add, {9}, 5).why.message.starts_with("node 9 has not caught up"));
   BOOST_TEST(proposed_nodes().empty());
 }
 
 BOOST_AUTO_TEST_CASE(the_new_disk_of_a_member_takes_the_place_of_the_one_it_lost) {
-  BOOST_TEST(judged(MemberVerb::add, two, 5, true).why.starts_with("node 2 still answers"));
+  BOOST_TEST(judged(MemberVerb::add, two, 5, true).why.message.starts_with("node 2 still answers"));
   hear({one, three}, {}, 1302);
   judged(MemberVerb::add, two, 5, true, 1303);
   const auto change = proposed();
@@ -223,13 +223,13 @@ BOOST_AUTO_TEST_CASE(a_member_is_removed_while_a_majority_of_the_others_is_heard
 BOOST_AUTO_TEST_CASE(nobody_is_removed_while_no_majority_of_the_others_is_heard) {
   const ChangeTold told = judged(MemberVerb::remove, three, 0, false, 1002 + 300);
   BOOST_TEST(!told.status.has_value());
-  BOOST_TEST(told.why.starts_with("no majority"));
+  BOOST_TEST(told.why.message.starts_with("no majority"));
   BOOST_TEST(proposed_nodes().empty());
 }
 
 BOOST_AUTO_TEST_CASE(a_member_that_has_not_answered_since_the_change_is_possible_may_have_died) {
   const ChangeAsk ask{.number = 4, .change = {.verb = MemberVerb::remove, .node = three}};
-  BOOST_TEST(proposer.on_change_ask(at(1003), ask).why.starts_with("no majority"));
+  BOOST_TEST(proposer.on_change_ask(at(1003), ask).why.message.starts_with("no majority"));
   BOOST_TEST(proposed_nodes().empty());
   hear({one, two}, {}, 1008);
   proposer.on_change_ask(at(1009), ask);
@@ -243,7 +243,7 @@ BOOST_AUTO_TEST_CASE(a_new_node_that_may_have_died_is_not_counted_on_either) {
       .replies = {.applicant = Announcement{.disk = 5, .heard = at(1002), .caught_up = true}}};
   BOOST_TEST(!proposer.on_change_ask(at(1003), ask).status.has_value());
   hear({one, two}, {}, 1004);  // of four
-  BOOST_TEST(proposer.on_change_ask(at(1005), ask).why.starts_with("no majority"));
+  BOOST_TEST(proposer.on_change_ask(at(1005), ask).why.message.starts_with("no majority"));
   ask.replies.applicant->heard = at(1006);
   proposer.on_change_ask(at(1006), ask);
   BOOST_TEST(proposed_nodes().size() == 4U);
@@ -252,7 +252,7 @@ BOOST_AUTO_TEST_CASE(a_new_node_that_may_have_died_is_not_counted_on_either) {
 BOOST_AUTO_TEST_CASE(one_change_is_under_way_at_a_time) {
   judged(MemberVerb::remove, three);
   const ChangeTold told = judged(MemberVerb::add, {9}, 5, true);
-  BOOST_TEST(told.why == "another change of the members is under way");
+  BOOST_TEST(told.why.message == "another change of the members is under way");
   BOOST_TEST((proposed_nodes() == std::vector<std::uint32_t>{1, 2}));
 }
 
@@ -274,7 +274,7 @@ BOOST_AUTO_TEST_CASE(a_removal_is_not_done_already_while_an_adopted_slot_may_add
   Leading successor{{{{1}, ballot(1, 2), "perhaps the add of node 9"}}};
   const ChangeTold told = successor.judged(MemberVerb::remove, {9});
   BOOST_TEST(!told.status.has_value());
-  BOOST_TEST(told.why.starts_with("the other members have not confirmed"));
+  BOOST_TEST(told.why.message.starts_with("the other members have not confirmed"));
 }
 
 BOOST_AUTO_TEST_CASE(a_removal_is_not_done_already_while_the_add_of_the_node_is_under_way) {
@@ -285,7 +285,7 @@ BOOST_AUTO_TEST_CASE(a_removal_is_not_done_already_while_the_add_of_the_node_is_
 BOOST_AUTO_TEST_CASE(a_member_that_is_silent_may_have_lost_its_disk_and_is_not_said_to_be_added) {
   const ChangeTold told = judged(MemberVerb::add, two, 0, false, 1002 + 300);
   BOOST_TEST(!told.status.has_value());
-  BOOST_TEST(told.why == "node 2 is a member, but does not answer");
+  BOOST_TEST(told.why.message == "node 2 is a member, but does not answer");
 }
 
 BOOST_AUTO_TEST_CASE(who_does_not_lead_changes_nothing) {

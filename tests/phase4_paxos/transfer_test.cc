@@ -164,7 +164,7 @@ BOOST_FIXTURE_TEST_CASE(a_transfer_is_refused_as_in_raft, LeasedGroup) {
   BOOST_TEST(outcome(ask(first, MemberVerb::transfer, {7})) ==
              "bad_request node 7 has no vote, so it cannot lead: choose a voting member");
   BOOST_TEST(outcome(ask(second, MemberVerb::transfer, third)) ==
-             "unavailable " + why_not_leading(first));
+             "unavailable " + why_not_leading(first).message);
   cut(second);
   const std::uint64_t transfer = ask(first, MemberVerb::transfer, second);
   BOOST_TEST(outcome(request(third, Verb::put, "meanwhile")) == "ok ");
@@ -187,7 +187,7 @@ BOOST_FIXTURE_TEST_CASE(a_voter_that_lacks_chosen_values_does_not_take_over, Lea
 BOOST_FIXTURE_TEST_CASE(a_leader_hands_over_before_it_is_removed, LeasedGroup) {
   const std::string told = outcome(ask(first, MemberVerb::remove, first), 200);
   BOOST_REQUIRE((leader() == second || leader() == third));
-  BOOST_TEST(told == "unavailable " + why_not_leading(leader()));
+  BOOST_TEST(told == "unavailable " + why_not_leading(leader()).message);
   BOOST_TEST(outcome(ask(leader(), MemberVerb::remove, first), 500) == "ok ");
 }
 

@@ -4,9 +4,9 @@
 
 #include <algorithm>
 #include <cctype>
+#include <system_error>
 #include <vector>
 
-#include "common/kv/failure_reason.h"
 #include "tools/cluster/control/control_server.h"
 
 namespace kv::cluster {
@@ -89,8 +89,9 @@ std::string start_failure_by_hand(std::string_view why, const Plan& plan,
     why.remove_suffix(see_help.size());
     return fmt::format("{} (see {} --help)", without_operators_advice(why), plan.program);
   }
+  // `why` is what the server's process has printed, so the system's error comes as its text.
   if (const std::string_view fact = why.substr(0, why.find(". "));
-      reason_in(fact) == FailureReason::address_is_taken) {
+      fact.ends_with(std::make_error_code(std::errc::address_in_use).message())) {
     return fmt::format("{}. Take free ports with --base-port 0 (for make run: in FLAGS)", fact);
   }
   const bool is_about_data =

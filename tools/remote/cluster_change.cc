@@ -88,7 +88,7 @@ class ChangeRun {
   bool await_view(const std::function<bool()>& holds);
   void watch_newcomer();
   bool has_own_process_ended() const;
-  std::string advice_after_timeout(const std::string& why) const;
+  std::string advice_after_timeout(FailureReason reason) const;
   void print_result();
   void print_progress(const std::string& line);
 
@@ -312,7 +312,7 @@ Result<> ChangeRun::carry_out() {
                    "and then repeat the command"};
     }
     if (client_.now() >= deadline_) {
-      return Error{"not done in time: " + reply.why + advice_after_timeout(reply.why)};
+      return Error{"not done in time: " + reply.why + advice_after_timeout(reply.reason)};
     }
     if (std::exchange(has_progressed_, false) && client_.probe(asked_address_).status) {
       continue;  // don't pause: a new node gets data only while a request for it is open
@@ -396,9 +396,8 @@ Reply ChangeRun::ask(const MemberView& member) {
   if (const MemberView* const leader = view_.find(view_.leader);
       leader != nullptr && !leader->answers() && reply.status == Status::unavailable) {
     reply.why += "; " + leader->why_missing();
-  }
-  if (reason_in(reply.why) == FailureReason::another_leads) {
-    constexpr std::string_view order = wording_of<FailureReason::another_leads>;
+  } else if (reply.reason == FailureReason::another_leads) {
+    constexpr std::string_view order = words_of(FailureReason::another_leads);
     // Drop the advice to ask the leader, because this command does that by itself.
     reply.why.resize(reply.why.size() - order.size());
   }
@@ -492,16 +491,16 @@ void ChangeRun::watch_newcomer() {
   print_progress(line);
 }
 
-std::string ChangeRun::advice_after_timeout(const std::string& why) const {
+std::string ChangeRun::advice_after_timeout(FailureReason reason) const {
   if (is_in_doubt_) {
     return may_take_effect;
   }
   if (!view_.has_leaders() && change_.verb == MemberVerb::remove &&
-      reason_in(why) == FailureReason::node_is_silent) {
+      reason == FailureReason::node_is_silent) {
     return ". Bring that node back, or remove it too; then repeat this command";
   }
   if (change_.verb == MemberVerb::add && own_ == nullptr &&
-      why.starts_with(node_text(request_.node) + wording_of<FailureReason::node_is_silent>)) {
+      reason == FailureReason::newcomer_is_silent) {
     return ". The new node answers this command, but not the cluster's members. Check that the "
            "members' machines can reach " +
            newcomer_address_ + ", and look for errors in the new node's log (its standard error)";

@@ -10,10 +10,10 @@ namespace kv {
 namespace {
 
 Ruling refuse_change(std::string why) {
-  return {.step = ChangeStep::refuse, .why = std::move(why), .next = {}};
+  return {.step = ChangeStep::refuse, .why = {std::move(why)}, .next = {}};
 }
 
-Ruling delay_change(std::string why) {
+Ruling delay_change(Error why) {
   return {.step = ChangeStep::wait, .why = std::move(why), .next = {}};
 }
 
@@ -36,8 +36,8 @@ Ruling rule_on_new_disk(const MemberChange& change, const Announcement& applican
   }
   const bool replaces = facts.list.find(change.node) != nullptr;
   if (replaces && facts.answers) {
-    return delay_change(node_text(change.node) +
-                        " still answers on its old disk: stop it, or remove it first");
+    return delay_change(
+        {node_text(change.node) + " still answers on its old disk: stop it, or remove it first"});
   }
   return with_member(
       replaces ? ChangeStep::replace : ChangeStep::admit, facts.list,
@@ -57,8 +57,7 @@ Ruling rule_on_add(const MemberChange& change, const ChangeFacts& facts) {
     return rule_on_new_disk(change, *applicant, facts);
   }
   if (member == nullptr) {
-    return delay_change(node_text(change.node) +
-                        " does not answer: start it on an empty disk, with --join");
+    return delay_change(error_of(FailureReason::newcomer_is_silent, node_text(change.node)));
   }
   const DiskOfMember moved{member->node, member->disk,
                            change.address.empty() ? member->address : change.address};
@@ -66,11 +65,11 @@ Ruling rule_on_add(const MemberChange& change, const ChangeFacts& facts) {
     return with_member(ChangeStep::promote, facts.list, moved);
   }
   if (applicant) {
-    return delay_change(why_not_caught_up(change.node));
+    return delay_change({why_not_caught_up(change.node)});
   }
   if (!facts.answered_since) {
-    return delay_change(node_text(change.node) + " is a member, but" +
-                        wording_of<FailureReason::node_is_silent>);
+    return delay_change(
+        error_of(FailureReason::node_is_silent, node_text(change.node) + " is a member, but"));
   }
   return moved == *member ? Ruling{} : with_member(ChangeStep::move, facts.list, moved);
 }
@@ -110,8 +109,8 @@ Ruling rule_on_raise(FeatureLevel level, const ChangeFacts& facts) {
     }
   }
   if (silent.value != 0) {
-    return delay_change(node_text(silent) + " has not said that it supports feature level " +
-                        std::to_string(level) + ": start it, or remove it");
+    return delay_change({node_text(silent) + " has not said that it supports feature level " +
+                         std::to_string(level) + ": start it, or remove it"});
   }
   Ruling ruling{.step = ChangeStep::raise, .why = {}, .next = facts.list};
   ruling.next.feature_level = level;
@@ -151,8 +150,8 @@ Ruling rule_on(const MemberChange& change, const ChangeFacts& facts) {
   // answer "done" from a member list that may be outdated.
   if (ruling.step == ChangeStep::done && !facts.is_confirmed) {
     return delay_change(
-        "the other members have not confirmed this replica's member list: check that they are "
-        "running, and try again");
+        {"the other members have not confirmed this replica's member list: check that they are "
+         "running, and try again"});
   }
   return ruling;
 }
@@ -177,10 +176,9 @@ std::string why_transfer_failed(NodeId node) {
   return node_text(node) + " did not take over in time: check that it is running, and try again";
 }
 
-std::string why_not_leading(NodeId leader) {
-  return leader.value == 0
-             ? "there is no leader"
-             : node_text(leader) + " leads" + wording_of<FailureReason::another_leads>;
+Error why_not_leading(NodeId leader) {
+  return leader.value == 0 ? Error{"there is no leader"}
+                           : error_of(FailureReason::another_leads, node_text(leader) + " leads");
 }
 
 std::string why_unsupported(NodeId node, FeatureLevel supported, FeatureLevel needed) {

@@ -12,6 +12,7 @@
 #include <string>
 #include <vector>
 
+#include "common/core/result.h"
 #include "common/kv/failure_reason.h"
 #include "common/replica/members/announcements.h"
 #include "common/replica/members/disk_identity.h"
@@ -63,7 +64,7 @@ enum class ChangeStep : std::uint8_t {
 
 struct Ruling {
   ChangeStep step = ChangeStep::done;
-  std::string why;  // set for `refuse` and `wait`
+  Error why;  // set for `refuse` and `wait`
   /// The next member list, which still has the old version number. It is empty for `done`, `refuse`
   /// and `wait`.
   DisksOfCluster next;
@@ -81,7 +82,6 @@ Ruling rule_on(const MemberChange& change, const ChangeFacts& facts);
 
 // The reasons that the protocols themselves give when a change waits or fails.
 
-inline constexpr const char* another_change_runs = wording_of<FailureReason::another_change_runs>;
 inline constexpr const char* change_not_committed = "the change is not committed yet";
 inline constexpr const char* no_future_majority =
     "no majority of the future members answers, so the cluster could not work after this change: "
@@ -94,10 +94,9 @@ std::string why_transfer_waits(NodeId node);
 std::string why_transfer_failed(NodeId node);
 inline constexpr const char* successor_is_silent =
     "it has not answered lately, so it can't take over";
-inline constexpr const char* leader_hands_over = wording_of<FailureReason::leader_hands_over>;
 inline constexpr const char* too_few_voters_stay = "too few voters stay to elect another leader";
 /// `leader` is the other node that leads, or 0 if there is no leader.
-std::string why_not_leading(NodeId leader);
+Error why_not_leading(NodeId leader);
 std::string why_unsupported(NodeId node, FeatureLevel supported, FeatureLevel needed);
 
 }  // namespace kv

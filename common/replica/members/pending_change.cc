@@ -11,11 +11,11 @@ bool PendingChange::ask(Instant now, Duration timeout, RequestId id, const Membe
     return false;
   }
   if (state_ && state_->what != change && change.verb == MemberVerb::resign) {
-    end(undecided(), "this replica is stopping", answers);
+    end(undecided(), {"this replica is stopping"}, answers);
   }
   if (state_ && (state_->what != change || state_->askers.size() >= askers_max)) {
     answers.push_back(
-        {id, {.status = Status::unavailable, .value = {}, .why = another_change_runs}});
+        {id, Reply::failure(Status::unavailable, FailureReason::another_change_runs)});
     return false;
   }
   const bool is_new = !state_;
@@ -66,13 +66,13 @@ ChangeReplies PendingChange::replies(Instant now, const DiskIdentity& identity) 
   return replies;
 }
 
-void PendingChange::answer(Status status, const std::string& why, std::vector<Answer>& answers) {
+void PendingChange::answer(Status status, const Error& why, std::vector<Answer>& answers) {
   for (const RequestId id : std::exchange(state_->askers, {})) {
-    answers.push_back({id, {.status = status, .value = {}, .why = why}});
+    answers.push_back({id, {status, {}, why.message, reason_of(why.code)}});
   }
 }
 
-void PendingChange::end(Status status, const std::string& why, std::vector<Answer>& answers) {
+void PendingChange::end(Status status, const Error& why, std::vector<Answer>& answers) {
   answer(status, why, answers);
   state_.reset();
   ++version_;

@@ -46,8 +46,8 @@ class PendingChange {
   /// Returns the status for an answer while the change is neither done nor refused.
   Status undecided() const { return has_begun() ? Status::unknown : Status::unavailable; }
   /// Answers the waiting requests, but keeps the change pending.
-  void answer(Status status, const std::string& why, std::vector<Answer>& answers);
-  void end(Status status, const std::string& why, std::vector<Answer>& answers);
+  void answer(Status status, const Error& why, std::vector<Answer>& answers);
+  void end(Status status, const Error& why, std::vector<Answer>& answers);
 
   /// Returns the node that is being added, if any: see MemberList::invited.
   std::vector<Member> invited() const;

@@ -336,13 +336,13 @@ void Operator::try_members() {
   }
 }
 
-/// If the refusal `why` says that a node blocks the change of the members, marks that node for
+/// If `refusal` says that a node blocks the change of the members, marks that node for
 /// removal. The operator does so only during the final repair. Before that, the blocked change may
 /// still finish by itself when a fault ends.
-void Operator::find_blamed_node(const std::string& why) {
+void Operator::find_blamed_node(const Reply& refusal) {
   for (const NodeId node : nodes_) {
-    known(node).is_blamed |= repairs_ && why.starts_with(node_text(node) + ' ') &&
-                             reason_in(why) == FailureReason::node_blocks_change;
+    known(node).is_blamed |= repairs_ && refusal.reason == FailureReason::node_blocks_change &&
+                             refusal.why.starts_with(node_text(node) + ' ');
   }
 }
 
@@ -365,7 +365,7 @@ void Operator::on_answer(std::uint64_t number, const Reply& reply) {
   }
   const Open ended = *open_;
   open_.reset();
-  find_blamed_node(reply.why);
+  find_blamed_node(reply);
   if (ended.verb == MemberVerb::raise) {
     has_raised_ = is_ok;
     return;

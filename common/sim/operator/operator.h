@@ -111,7 +111,7 @@ class Operator {
   void ask(MemberVerb verb, NodeId node);
   std::optional<std::vector<NodeId>> dead_for(NodeId removed);
   void try_members();
-  void find_blamed_node(const std::string& why);
+  void find_blamed_node(const Reply& refusal);
   Known& known(NodeId node) { return known_.at(node.value - 1); }
   const Known& known(NodeId node) const { return known_.at(node.value - 1); }
 

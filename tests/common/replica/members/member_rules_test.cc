@@ -56,7 +56,7 @@ std::string ruled(const MemberChange& change, const Known& known) {
   if (!ruling.next.members.empty()) {
     text += " level " + std::to_string(ruling.next.feature_level);
   }
-  return ruling.why.empty() ? text : text + ": " + ruling.why;
+  return ruling.why.message.empty() ? text : text + ": " + ruling.why.message;
 }
 
 struct RuleCase {
@@ -146,7 +146,7 @@ BOOST_AUTO_TEST_CASE(
   }
   BOOST_TEST(pending.ask({}, seconds{1}, {1}, add(2), answers));
   BOOST_TEST(!pending.ask({}, seconds{1}, {2}, add(3), answers));
-  BOOST_TEST(answers.back().reply.why == another_change_runs);
+  BOOST_TEST((answers.back().reply.reason == FailureReason::another_change_runs));
 }
 
 // Up to askers_max requests wait for the change together. One more request is refused at once.
