@@ -139,7 +139,7 @@ class Acceptor final : public Role {
   Slot end_slot() const { return floor_ + 1 + entries_.size(); }
   bool has_accepted(const Accept& accept);
 
-  // Records, responses and log lines: roles/acceptor_replies.cc
+  // Records, responses and log lines: roles/acceptor_role.cc
   void persist(const Prepare& prepare, RoleOutput& output) const;
   void persist(const Accept& accept, ByteView record, RoleOutput& output) const;
   bool is_on_its_way(Instant now, NodeId to, const Prepare& prepare, RoleOutput& output);

@@ -127,7 +127,7 @@ class Proposer final : public Role {
   void tick_as_leader(Instant now, RoleOutput& output);
   void follow(Instant now, const char* why, RoleOutput& output);
 
-  // --- which replies count: roles/proposer_replies.cc ---
+  // --- what the paper leaves out: roles/proposer_role.cc ---
 
   VoterSet admit_promise(Instant now, NodeId from, const Promise& promise);
   VoterSet admit_accepted(Instant now, NodeId from, const Accepted& accepted, RoleOutput& output);
@@ -135,8 +135,6 @@ class Proposer final : public Role {
   bool is_crash_consistent(std::size_t voter, const Boots& boots);
   bool complete_promise(Instant now, VoterSet acceptor, const Promise& promise, RoleOutput& output);
   void on_long_promise(Instant now, NodeId from, const LongPromise& coming, RoleOutput& output);
-
-  // --- batches, heartbeats, transfers and slow links: roles/proposer_role.cc ---
 
   void begin_ballot(Instant now, RoleOutput& output);
   void announce_leadership(RoleOutput& output) const;

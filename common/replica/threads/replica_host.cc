@@ -4,8 +4,6 @@
 #include <utility>
 
 #include "common/core/bounded_time.h"
-#include "common/kv/command_bytes.h"
-#include "common/kv/command_group.h"
 #include "common/os/disk/file_system_errors.h"
 #include "common/os/guest/anchored_path.h"
 #include "common/os/process/start_failure.h"
@@ -248,36 +246,7 @@ void ReplicaHost::Driver::stop() {
   }
 }
 
-// --- submitting requests -------------------------------------------------------------------------
-
-void ReplicaHost::Driver::add(const Command& command, Done done, ReplicaInbox::Wake wake) {
-  if (refuse_if_forked(done)) {
-    return;
-  }
-  if (is_group(command.verb)) [[unlikely]] {
-    return refuse(done,
-                  {.status = Status::bad_request,
-                   .why = "a group of commands can't be submitted: submit each command alone"});
-  }
-  Requester requester{.id = {}, .done = std::move(done)};
-  if (!published_.makes_groups.load(std::memory_order_relaxed) ||
-      !inbox_.join(command, requester, wake)) {
-    add({command, std::move(requester.done), run_now(), nullptr}, wake);
-  }
-}
-
-void ReplicaHost::Driver::add(WaitingRequest request, ReplicaInbox::Wake wake) {
-  if (bytes_of(request.command) > command_bytes_max) {
-    return refuse(request.done, {.status = Status::bad_request,
-                                 .why = "the command is too long: it may have at most " +
-                                        std::to_string(command_bytes_max) + " bytes"});
-  }
-  const bool is_probe = request.command.key == health_probe_key;
-  if (const char* const why = inbox_.add(request, wake)) {
-    metrics_.counts().refused.fetch_add(is_probe ? 0 : 1, std::memory_order_relaxed);
-    refuse(request.done, {.status = Status::unavailable, .why = why});
-  }
-}
+// --- refusals, and requests other than clients' commands -----------------------------------------
 
 void ReplicaHost::Driver::add(const RoleControl::Request& request) {
   if (refuse_if_forked(request.done)) {

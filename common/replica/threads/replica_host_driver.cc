@@ -1,5 +1,5 @@
-// Runs the turns of a HostCore on real threads, and connects it to the transport, the log and the
-// metrics.
+// Takes clients' commands, runs the turns of a HostCore on real threads, and connects it to the
+// transport, the log and the metrics.
 #include "common/replica/threads/replica_host_driver.h"
 
 #include <algorithm>
@@ -8,6 +8,8 @@
 #include <new>
 #include <utility>
 
+#include "common/kv/command_bytes.h"
+#include "common/kv/command_group.h"
 #include "common/os/guest/thrown.h"
 #include "common/os/process/standard_output.h"
 
@@ -70,6 +72,38 @@ void ReplicaHost::Driver::call_hook(const Hook& hook) {
 
 bool ReplicaHost::Driver::is_in_callback() const {
   return host_in_callback == this;
+}
+
+// --- clients' commands ---------------------------------------------------------------------------
+
+/// submit() and gather() are this function. They differ only in `wake`.
+void ReplicaHost::Driver::add(const Command& command, Done done, ReplicaInbox::Wake wake) {
+  if (refuse_if_forked(done)) {
+    return;
+  }
+  if (is_group(command.verb)) [[unlikely]] {
+    return refuse(done,
+                  {.status = Status::bad_request,
+                   .why = "a group of commands can't be submitted: submit each command alone"});
+  }
+  Requester requester{.id = {}, .done = std::move(done)};
+  if (!published_.makes_groups.load(std::memory_order_relaxed) ||
+      !inbox_.join(command, requester, wake)) {
+    add({command, std::move(requester.done), run_now(), nullptr}, wake);
+  }
+}
+
+void ReplicaHost::Driver::add(WaitingRequest request, ReplicaInbox::Wake wake) {
+  if (bytes_of(request.command) > command_bytes_max) {
+    return refuse(request.done, {.status = Status::bad_request,
+                                 .why = "the command is too long: it may have at most " +
+                                        std::to_string(command_bytes_max) + " bytes"});
+  }
+  const bool is_probe = request.command.key == health_probe_key;
+  if (const char* const why = inbox_.add(request, wake)) {
+    metrics_.counts().refused.fetch_add(is_probe ? 0 : 1, std::memory_order_relaxed);
+    refuse(request.done, {.status = Status::unavailable, .why = why});
+  }
 }
 
 // --- turns ---------------------------------------------------------------------------------------

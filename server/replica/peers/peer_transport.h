@@ -11,8 +11,13 @@
 #pragma once
 
 #include <memory>
+#include <thread>
 #include <vector>
 
+#include <boost/asio/io_context.hpp>
+#include <boost/asio/steady_timer.hpp>
+
+#include "common/core/mutex.h"
 #include "common/os/flags.h"
 #include "common/replica/threads/peer_transport.h"
 #include "phase2_rpc/server/dispatcher.h"
@@ -22,6 +27,7 @@
 namespace kv::rpc {
 
 class PeerIntake;
+class PeerLink;
 
 class RpcPeerTransport final : public host::PeerTransport {
  public:
@@ -44,7 +50,7 @@ class RpcPeerTransport final : public host::PeerTransport {
   /// opened does not count.
   bool connected(NodeId peer) const override;
   bool lends_threads() const override { return true; }
-  bool carries_link_signals() const override { return knows_phase_; }
+  bool carries_link_signals() const override { return options_.phase != 0; }
   void send_busy(Duration length) override;
   void stop() override;
 
@@ -55,11 +61,21 @@ class RpcPeerTransport final : public host::PeerTransport {
   void set_own_resp(const RespReport& report);
 
  private:
-  class Links;
+  void update_links();
+  PeerLink* link_to(NodeId peer) const QUINTET_REQUIRES(mutex_);
+  void connect_soon(const std::shared_ptr<PeerLink>& link);
+  void close_soon(const std::shared_ptr<PeerLink>& link);
+  void tick();
 
-  const bool knows_phase_;
+  const Options options_;
+  const Notice notice_;
   std::unique_ptr<PeerIntake> intake_;
-  std::unique_ptr<Links> links_;
+  boost::asio::io_context loop_;
+  boost::asio::steady_timer timer_;
+  mutable Mutex mutex_;
+  std::vector<std::shared_ptr<PeerLink>> links_ QUINTET_GUARDED_BY(mutex_);
+  bool started_ QUINTET_GUARDED_BY(mutex_) = false;
+  std::thread thread_;
 };
 
 }  // namespace kv::rpc
