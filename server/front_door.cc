@@ -351,8 +351,8 @@ ServerHealth FrontDoor::health() const {
     health.why = "the store is full (--memory-max)";
   }
   // Open connections continue, so the offer stays. But the certificate may explain missing peers.
-  if (const std::string why = access_.why_unusable(); !why.empty()) {
-    health.why = "new TLS connections fail: " + why + (health.why ? "; " + *health.why : "");
+  if (const auto why = access_.why_unusable()) {
+    health.why = "new TLS connections fail: " + *why + (health.why ? "; " + *health.why : "");
   }
   return health;
 }
@@ -360,7 +360,7 @@ ServerHealth FrontDoor::health() const {
 ServerHealth FrontDoor::redis_health() const {
   ServerHealth seen = health();
   const bool has_tls = !options_.resp.off && options_.tls_ports.resp;
-  if (options_.health && has_tls && !access_.why_unusable().empty()) {
+  if (options_.health && has_tls && access_.why_unusable()) {
     seen.offer = ServerHealth::Offer::nothing;
   }
   return seen;

@@ -92,17 +92,22 @@ bool AccessPolicy::check_certificate() {
   return true;
 }
 
+std::optional<std::string> AccessPolicy::why_unusable() const {
+  const std::string why = credentials_->why_unusable();
+  return why.empty() ? std::nullopt : std::optional{why};
+}
+
 void AccessPolicy::report_certificate_trouble() {
   MutexLock lock{mutex_};
-  const std::string unusable = credentials_->why_unusable();
+  const std::optional<std::string> unusable = why_unusable();
   const std::string doubt = credentials_->doubt();
   const bool has_changed = std::exchange(reported_unusable_, unusable) != unusable;
   const bool is_new_doubt = std::exchange(reported_doubt_, doubt) != doubt && !doubt.empty();
   lock.unlock();
-  if (has_changed && unusable.empty()) {
+  if (has_changed && !unusable) {
     report(Level::info, "certificate_usable", "the certificate is usable now");
   } else if (has_changed) {
-    report(Level::error, "certificate_unusable", "new TLS connections fail: " + unusable);
+    report(Level::error, "certificate_unusable", "new TLS connections fail: " + *unusable);
   }
   if (is_new_doubt) {
     report(Level::warn, "certificate_doubt", doubt);

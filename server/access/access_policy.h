@@ -6,6 +6,7 @@
 #include <chrono>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -62,8 +63,8 @@ class AccessPolicy {
   host::Metric certificate_metric() const;
   /// Returns the metric reload_failed.
   host::Metric reload_metric() const;
-  /// Says why new TLS connections fail now. It is empty if the certificate is usable.
-  std::string why_unusable() const { return credentials_->why_unusable(); }
+  /// Says why new TLS connections fail now, if the certificate is unusable.
+  std::optional<std::string> why_unusable() const;
 
  private:
   Result<> open_tls();
@@ -78,7 +79,7 @@ class AccessPolicy {
   std::atomic<bool> reload_failed_{false};
 
   Mutex mutex_;
-  std::string reported_unusable_ QUINTET_GUARDED_BY(mutex_);
+  std::optional<std::string> reported_unusable_ QUINTET_GUARDED_BY(mutex_);
   std::string reported_doubt_ QUINTET_GUARDED_BY(mutex_);
   host::CertificateEnd::Stage reported_ QUINTET_GUARDED_BY(mutex_){};
   Instant remind_at_ QUINTET_GUARDED_BY(mutex_){};
