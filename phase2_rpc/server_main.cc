@@ -52,6 +52,5 @@ int main(int argc, char** argv) {
         rpc::Served{.service = {backend, backend->once.get()},
                     .add_metrics = std::bind_front(&sockets::Backend::add_metrics, backend)}};
   };
-  return rpc::run_service({.name = "phase2_server", .log_context = "phase=2", .open = open},
-                          settings);
+  return rpc::run_service("phase2_server", "phase=2", settings, open);
 }

@@ -258,7 +258,15 @@ Result<Service*> ReplicaParts::open_service() {
       !safe && replica->members().members.size() > 1) {
     return safe.error();
   }
-  make_health_watch();
+  health = std::make_unique<HealthWatch>(HealthWatch::Sources{
+      .host = *replica,
+      .transport = *transport,
+      .peers = *watch,
+      .lag_gauge = lag_gauge_among(program.gauges),
+      .trouble = trouble,
+      .notice = notice(),
+      .tell_peers = [this](const RespReport& resp) { transport->set_own_resp(resp); }});
+  disk_usage.start(flags.server.data, flags.disk_max.value);
   serve_methods();
   return replica.get();
 }
@@ -312,18 +320,6 @@ void ReplicaParts::make_watch() {
         access.write(advice.kind.empty() ? Level::info : Level::warn, log_fields_of(advice));
         shared.warn(advice.text);
       });
-}
-
-void ReplicaParts::make_health_watch() {
-  health = std::make_unique<HealthWatch>(HealthWatch::Sources{
-      .host = *replica,
-      .transport = *transport,
-      .peers = *watch,
-      .lag_gauge = lag_gauge_among(program.gauges),
-      .trouble = trouble,
-      .notice = notice(),
-      .tell_peers = [this](const RespReport& resp) { transport->set_own_resp(resp); }});
-  disk_usage.start(flags.server.data, flags.disk_max.value);
 }
 
 Result<> ReplicaParts::read_restore() {

@@ -66,7 +66,6 @@ struct ReplicaParts final : sockets::Server::Parts {
   Result<> open_replica();
   void serve_methods();
   void make_watch();
-  void make_health_watch();
   host::Endpoint listens() const {
     return flags.server.rpc.off ? host::endpoint_off : rpc->address();
   }

@@ -146,18 +146,20 @@ void add_service_flags(host::Flags& flags, ServiceSettings& settings) {
   flags.topic({});
 }
 
-int run_service(const ServiceProgram& program, const ServiceSettings& settings) {
+int run_service(const std::string& program, const std::string& log_context,
+                const ServiceSettings& settings,
+                const std::function<Result<Served>(host::Log&, std::uint64_t seed)>& open) {
   const auto make_parts =
       [&](sockets::Server& server) -> Result<std::unique_ptr<sockets::Server::Parts>> {
     const std::uint64_t seed = host::seed_or_drawn(settings.server.seed);
-    Result<Served> served = program.open(server.log(), seed);
+    Result<Served> served = open(server.log(), seed);
     if (!served) {
       return served.error();
     }
     return std::make_unique<RpcParts>(server, settings, std::move(*served), seed);
   };
-  return sockets::run_server(program.name, settings.drain_patience,
-                             {settings.server, program.log_context, make_parts});
+  return sockets::run_server(program, settings.drain_patience,
+                             {settings.server, log_context, make_parts});
 }
 
 }  // namespace kv::rpc

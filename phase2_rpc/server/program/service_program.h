@@ -44,14 +44,10 @@ struct Served {
   host::UpstreamTls upstream_tls{};
 };
 
-struct ServiceProgram {
-  std::string name;
-  std::string log_context;
-  /// The log outlives the result.
-  std::function<Result<Served>(host::Log&, std::uint64_t seed)> open;
-};
-
-/// Serves until SIGTERM or SIGINT, then stops in order. Returns the exit status.
-int run_service(const ServiceProgram& program, const ServiceSettings& settings);
+/// Serves until SIGTERM or SIGINT, then stops in order. Returns the exit status. The log outlives
+/// the result of `open`.
+int run_service(const std::string& program, const std::string& log_context,
+                const ServiceSettings& settings,
+                const std::function<Result<Served>(host::Log&, std::uint64_t seed)>& open);
 
 }  // namespace kv::rpc

@@ -269,8 +269,6 @@ int main(int argc, char** argv) {
     gpr_set_log_function([](gpr_log_func_args*) {});  // it would repeat each failed handshake
   }
   return rpc::run_service(
-      {.name = etcd::gateway_name,
-       .log_context = "engine=etcd node=" + std::to_string(settings.node),
-       .open = [&settings](host::Log& log, std::uint64_t) { return etcd::open(settings, log); }},
-      settings.service);
+      etcd::gateway_name, "engine=etcd node=" + std::to_string(settings.node), settings.service,
+      [&settings](host::Log& log, std::uint64_t) { return etcd::open(settings, log); });
 }
