@@ -42,9 +42,9 @@ void declare(host::Flags& flags, Settings& settings) {
 /// can't tell whether TLS is required.
 Result<> may_call(const sockets::ServerAddresses& server, const host::Security& security) {
   for (const host::SocketAddress& address : server.all()) {
-    if (std::string why = host::why_not_in_plain(address, security.tls, security.insecure);
-        !why.empty()) {
-      return Error{std::move(why)};
+    if (auto allowed = host::check_plain_allowed(address, security.tls, security.insecure);
+        !allowed) {
+      return allowed;
     }
   }
   if (server.all().empty() && !security.tls.wanted() && !security.insecure) {

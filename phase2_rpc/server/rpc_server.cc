@@ -147,8 +147,8 @@ Result<> RpcServer::Impl::listen() {
     return addresses.error();
   }
   for (const host::SocketAddress& each : *addresses) {
-    if (std::string why = host::why_not_in_plain(each, {}, options.insecure || tls); !why.empty()) {
-      return Error{std::move(why)};
+    if (auto allowed = host::check_plain_allowed(each, {}, options.insecure || tls); !allowed) {
+      return allowed.error();
     }
   }
   sockets::OpenPort port = sockets::listen_at(*addresses);

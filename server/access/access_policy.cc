@@ -92,17 +92,12 @@ bool AccessPolicy::check_certificate() {
   return true;
 }
 
-std::optional<std::string> AccessPolicy::why_unusable() const {
-  const std::string why = credentials_->why_unusable();
-  return why.empty() ? std::nullopt : std::optional{why};
-}
-
 void AccessPolicy::report_certificate_trouble() {
   MutexLock lock{mutex_};
   const std::optional<std::string> unusable = why_unusable();
-  const std::string doubt = credentials_->doubt();
+  const auto doubt = credentials_->doubt();
   const bool has_changed = std::exchange(reported_unusable_, unusable) != unusable;
-  const bool is_new_doubt = std::exchange(reported_doubt_, doubt) != doubt && !doubt.empty();
+  const bool is_new_doubt = std::exchange(reported_doubt_, doubt) != doubt && doubt;
   lock.unlock();
   if (has_changed && !unusable) {
     report(Level::info, "certificate_usable", "the certificate is usable now");
@@ -110,7 +105,7 @@ void AccessPolicy::report_certificate_trouble() {
     report(Level::error, "certificate_unusable", "new TLS connections fail: " + *unusable);
   }
   if (is_new_doubt) {
-    report(Level::warn, "certificate_doubt", doubt);
+    report(Level::warn, "certificate_doubt", *doubt);
   }
 }
 
@@ -136,7 +131,7 @@ Result<> AccessPolicy::reload() {
     const MutexLock lock{mutex_};
     remind_at_ = {};
     if (reloaded) {
-      reported_doubt_.clear();
+      reported_doubt_.reset();
     }
   }
   check_certificate();

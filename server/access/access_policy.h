@@ -64,7 +64,7 @@ class AccessPolicy {
   /// Returns the metric reload_failed.
   host::Metric reload_metric() const;
   /// Says why new TLS connections fail now, if the certificate is unusable.
-  std::optional<std::string> why_unusable() const;
+  std::optional<std::string> why_unusable() const { return credentials_->why_unusable(); }
 
  private:
   Result<> open_tls();
@@ -80,7 +80,7 @@ class AccessPolicy {
 
   Mutex mutex_;
   std::optional<std::string> reported_unusable_ QUINTET_GUARDED_BY(mutex_);
-  std::string reported_doubt_ QUINTET_GUARDED_BY(mutex_);
+  std::optional<std::string> reported_doubt_ QUINTET_GUARDED_BY(mutex_);
   host::CertificateEnd::Stage reported_ QUINTET_GUARDED_BY(mutex_){};
   Instant remind_at_ QUINTET_GUARDED_BY(mutex_){};
 };

@@ -16,9 +16,9 @@ Result<> may_call(const host::Endpoint& server, const host::Security& security) 
     return {};
   }
   for (const host::SocketAddress& address : *addresses) {
-    if (std::string why = host::why_not_in_plain(address, security.tls, security.insecure);
-        !why.empty()) {
-      return Error{std::move(why)};
+    if (auto allowed = host::check_plain_allowed(address, security.tls, security.insecure);
+        !allowed) {
+      return allowed;
     }
   }
   return {};

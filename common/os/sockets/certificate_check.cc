@@ -151,8 +151,9 @@ std::string words_for_failure(X509_STORE_CTX* trial, const X509List& own, const 
   }
 }
 
-/// Why the other side refuses our chain at that time, if we are `side`. Empty if it need not.
-std::string why_chain_fails(SSL_CTX* context, const TlsFiles& files, TlsSide side, WallTime at) {
+/// Why the other side refuses our chain at that time, if we are `side`.
+std::optional<std::string> why_chain_fails(SSL_CTX* context, const TlsFiles& files, TlsSide side,
+                                           WallTime at) {
   STACK_OF(X509)* chain = nullptr;
   SSL_CTX_get_extra_chain_certs(context, &chain);
   const std::unique_ptr<X509_STORE_CTX, void (*)(X509_STORE_CTX*)> owner{X509_STORE_CTX_new(),
@@ -171,7 +172,8 @@ std::string why_chain_fails(SSL_CTX* context, const TlsFiles& files, TlsSide sid
   X509_STORE_CTX_set_verify_cb(trial, pass_unknown_authority);
   const bool passes = X509_verify_cert(trial) == 1;
   ERR_clear_error();
-  return passes ? "" : words_for_failure(trial, own_chain_of(context), files, side);
+  return passes ? std::nullopt
+                : std::optional{words_for_failure(trial, own_chain_of(context), files, side)};
 }
 
 /// Closed if no address of the name accepts the connection.
@@ -246,27 +248,25 @@ bool CertificateCheck::is_for(const std::string& host) const {
   return has_name(certificate.get(), host);
 }
 
-std::string CertificateCheck::why_unusable(WallTime now, bool has_peers) const {
+std::optional<std::string> CertificateCheck::why_unusable(WallTime now, bool has_peers) const {
   if (verdicts_.empty()) {
-    return {};
+    return std::nullopt;
   }
   const auto later = verdicts_.upper_bound(now);
   const Verdicts& verdicts = (later == verdicts_.begin() ? later : std::prev(later))->second;
-  if (!verdicts.as_server.empty()) {
-    return verdicts.as_server;
-  }
-  if (has_peers && !verdicts.as_client.empty()) {
-    return verdicts.as_client;
+  if (verdicts.as_server || (has_peers && verdicts.as_client)) {
+    return verdicts.as_server ? verdicts.as_server : verdicts.as_client;
   }
   const bool has_authority = std::ranges::any_of(authority_periods_, [now](const auto& period) {
     return period.first <= now && now < period.second;
   });
-  return has_authority || !(has_peers || needs_authority_) ? "" : why_no_authority_;
+  return has_authority || !(has_peers || needs_authority_) ? std::nullopt
+                                                           : std::optional{why_no_authority_};
 }
 
 /// With TLS 1.3 the server's refusal comes after our side of the handshake. So this reads on until
 /// the server closes.
-std::string why_handshake_fails(boost::asio::ssl::context& context, const Endpoint& server) {
+Result<> try_handshake(boost::asio::ssl::context& context, const Endpoint& server) {
   const Descriptor link = connect_for_trial(server);
   TlsPipe pipe{context, TlsSide::client, server.host};
   std::array<char, 4096> buffer{};
@@ -284,7 +284,7 @@ std::string why_handshake_fails(boost::asio::ssl::context& context, const Endpoi
     }
     if (const Result<> read = pipe.decrypt({buffer.data(), static_cast<std::size_t>(count)}, plain);
         !read) {
-      return read.error().message;
+      return read.error();
     }
   }
   return {};

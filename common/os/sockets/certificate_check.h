@@ -3,10 +3,12 @@
 
 #include <chrono>
 #include <map>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
 
+#include "common/core/result.h"
 #include "common/core/time.h"
 #include "common/os/sockets/address.h"
 #include "common/os/sockets/tls.h"
@@ -20,13 +22,13 @@ class CertificateCheck {
   /// `context` is what open_tls() returned for a server with `files`.
   CertificateCheck(boost::asio::ssl::context& context, const TlsFiles& files);
 
-  /// Why new connections fail at that time, whatever the other side trusts. Empty if they need not.
-  std::string why_unusable(WallTime now, bool has_peers) const;
+  /// Why new connections fail at that time, whatever the other side trusts.
+  std::optional<std::string> why_unusable(WallTime now, bool has_peers) const;
 
-  /// Why a peer with the same --tls-ca and --tls-name would refuse the certificate. Empty if it
-  /// would not. A real peer may have other flags.
-  const std::string& why_untrusted() const { return why_untrusted_; }
-  const std::string& why_misnamed() const { return why_misnamed_; }
+  /// Why a peer with the same --tls-ca and --tls-name would refuse the certificate. A real peer
+  /// may have other flags.
+  const std::optional<std::string>& why_untrusted() const { return why_untrusted_; }
+  const std::optional<std::string>& why_misnamed() const { return why_misnamed_; }
 
   /// An intermediate authority has signed the certificate, and one of the files has it.
   bool has_intermediate() const { return has_intermediate_; }
@@ -45,16 +47,16 @@ class CertificateCheck {
 
  private:
   struct Verdicts {
-    std::string as_server;
-    std::string as_client;
+    std::optional<std::string> as_server;
+    std::optional<std::string> as_client;
   };
 
   std::map<WallTime, Verdicts> verdicts_;  // each holds from that time on
   std::vector<std::pair<WallTime, WallTime>> authority_periods_;
   std::string why_no_authority_;  // outside of those periods
   bool needs_authority_ = false;  // also without peers
-  std::string why_untrusted_;
-  std::string why_misnamed_;
+  std::optional<std::string> why_untrusted_;
+  std::optional<std::string> why_misnamed_;
   bool has_intermediate_ = false;
   bool lacks_issuer_ = false;
   std::vector<std::string> names_;
@@ -66,8 +68,8 @@ class CertificateCheck {
 /// For each step of a trial: the name's look-up, the connection, and each answer.
 inline constexpr Duration handshake_trial_timeout = std::chrono::seconds{3};
 
-/// Connects to `server`, shakes hands by this client's `context`, and closes. Returns why one side
-/// has refused the other. Empty if none has, also if the server does not answer.
-std::string why_handshake_fails(boost::asio::ssl::context& context, const Endpoint& server);
+/// Connects to `server`, shakes hands by this client's `context`, and closes. Fails only if one
+/// side has refused the other, so not if the server does not answer.
+Result<> try_handshake(boost::asio::ssl::context& context, const Endpoint& server);
 
 }  // namespace kv::host

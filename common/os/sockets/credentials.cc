@@ -32,8 +32,9 @@ std::vector<std::string> names_lacking_in(const CertificateCheck& other,
 }
 
 /// Clients may dial any name of the old certificate, and Sentinel sends them to the announced one.
-std::string why_names_fail(const CertificateCheck& old, const CertificateCheck& fresh,
-                           const CredentialFiles& files) {
+std::optional<std::string> why_names_fail(const CertificateCheck& old,
+                                          const CertificateCheck& fresh,
+                                          const CredentialFiles& files) {
   const std::string which = "the certificate in " + files.tls.certificate;
   const std::string& host = files.announced_host;
   if (!host.empty() && old.is_for(host) && !fresh.is_for(host)) {
@@ -75,8 +76,8 @@ Result<> Credentials::reload() {
   if (!loaded) {
     return loaded.error();
   }
-  if (const std::string why = why_worse(before, loaded->values); !why.empty()) {
-    return Error{"TLS: " + why};
+  if (const auto why = why_worse(before, loaded->values)) {
+    return Error{"TLS: " + *why};
   }
   if (Result<> tried = try_peers(before, *loaded); !tried) {
     return tried;
@@ -103,7 +104,7 @@ bool Credentials::calls_peers() const {
 
 /// What the other side trusts is unknown here. So where it matters, only a change for the worse
 /// counts.
-std::string Credentials::why_worse(const Values& before, const Values& fresh) const {
+std::optional<std::string> Credentials::why_worse(const Values& before, const Values& fresh) const {
   const CertificateCheck& old = before.check;
   const CertificateCheck& check = fresh.check;
   if (old.has_same_chain(check) && old.has_same_authorities(check) &&
@@ -112,16 +113,16 @@ std::string Credentials::why_worse(const Values& before, const Values& fresh) co
   }
   const WallTime now = wall_now();
   const bool has_peers = calls_peers();
-  if (std::string why = check.why_unusable(now, has_peers); !why.empty()) {
+  if (auto why = check.why_unusable(now, has_peers)) {
     return why;
   }
   if (old.has_intermediate() && check.lacks_issuer()) {
     return files_.tls.certificate + " lacks its chain: append the authority that has signed it";
   }
-  if (!check.why_untrusted().empty()) {
+  if (check.why_untrusted()) {
     // A public authority's certificate always comes with a chain.
-    if (old.why_untrusted().empty() && (has_peers || check.lacks_issuer())) {
-      return check.why_untrusted() +
+    if (!old.why_untrusted() && (has_peers || check.lacks_issuer())) {
+      return *check.why_untrusted() +
              ": append its intermediate authority to it, or add the new authority there first" +
              (has_peers ? ", at all replicas" : "");
     }
@@ -129,7 +130,7 @@ std::string Credentials::why_worse(const Values& before, const Values& fresh) co
       return fresh.end->text(now);
     }
   }
-  if (has_peers && old.why_misnamed().empty() && !check.why_misnamed().empty()) {
+  if (has_peers && !old.why_misnamed() && check.why_misnamed()) {
     return check.why_misnamed();
   }
   return why_names_fail(old, check, files_);
@@ -140,17 +141,17 @@ std::string Credentials::why_worse(const Values& before, const Values& fresh) co
 Result<> Credentials::try_peers(const Values& before, Loaded& loaded) const {
   const bool keeps_chain = before.check.has_same_chain(loaded.values.check);
   const bool keeps_authorities = before.check.has_same_authorities(loaded.values.check);
-  loaded.values.peer_refusal.clear();
+  loaded.values.peer_refusal.reset();
   if (!files_.connected_peers || (keeps_chain && keeps_authorities)) {
     return {};
   }
   for (const Endpoint& peer : files_.connected_peers()) {
-    const std::string why = why_handshake_fails(*loaded.client_tls, peer);
-    if (why.empty() || !why_handshake_fails(*client_tls_, peer).empty()) {
+    const Result<> tried = try_handshake(*loaded.client_tls, peer);
+    if (tried || !try_handshake(*client_tls_, peer)) {
       continue;
     }
-    const std::string fails =
-        "a new connection to the replica at " + to_text(peer) + " fails (" + why + ")";
+    const std::string fails = "a new connection to the replica at " + to_text(peer) + " fails (" +
+                              tried.error().message + ")";
     if (keeps_chain) {
       return Error{"with " + files_.tls.authority + ", " + fails +
                    ": keep its authority until it has a new certificate"};
@@ -230,28 +231,28 @@ std::optional<CertificateEnd> Credentials::certificate_end() const {
   return upstream && (!values_.end || upstream->at < values_.end->at) ? upstream : values_.end;
 }
 
-std::string Credentials::why_unusable() const {
+std::optional<std::string> Credentials::why_unusable() const {
   if (!files_.tls.wanted() || !files_.has_tls_port) {
     return {};
   }
   const WallTime now = wall_now();
   MutexLock lock{mutex_};
-  const std::string alone = values_.check.why_unusable(now, false);
-  const std::string with_peers = values_.check.why_unusable(now, true);
+  const auto alone = values_.check.why_unusable(now, false);
+  const auto with_peers = values_.check.why_unusable(now, true);
   lock.unlock();
   return alone != with_peers && calls_peers() ? with_peers : alone;
 }
 
-std::string Credentials::doubt() const {
+std::optional<std::string> Credentials::doubt() const {
   MutexLock lock{mutex_};
-  if (!values_.peer_refusal.empty()) {
+  if (values_.peer_refusal) {
     return values_.peer_refusal;
   }
   const CertificateCheck& check = values_.check;
-  const std::string why =
-      check.why_untrusted().empty() ? check.why_misnamed() : check.why_untrusted();
+  const auto why = check.why_untrusted() ? check.why_untrusted() : check.why_misnamed();
   lock.unlock();
-  return why.empty() || !calls_peers() ? "" : why + ": peers with the same flags refuse it";
+  return why && calls_peers() ? std::optional{*why + ": peers with the same flags refuse it"}
+                              : std::nullopt;
 }
 
 std::vector<std::string> Credentials::dropped_names() const {

@@ -56,10 +56,10 @@ class Credentials {
   /// peers, and wait handshake_trial_timeout for each.
   Result<> reload();
 
-  /// Why new TLS connections fail now. Empty if they need not.
-  std::string why_unusable() const;
-  /// Why a replica's peers may refuse it. Empty if no reason is known.
-  std::string doubt() const;
+  /// Why new TLS connections fail now.
+  std::optional<std::string> why_unusable() const;
+  /// Why a replica's peers may refuse it, if a reason is known.
+  std::optional<std::string> doubt() const;
   /// The names that the certificate has lost in the last reload that succeeded.
   std::vector<std::string> dropped_names() const;
 
@@ -83,7 +83,7 @@ class Credentials {
     std::string secret;
     std::optional<CertificateEnd> end;
     CertificateCheck check;
-    std::string peer_refusal;  // in a trial, when these files were new
+    std::optional<std::string> peer_refusal;  // in a trial, when these files were new
     std::vector<std::string> dropped_names;
   };
   struct Loaded {
@@ -97,7 +97,7 @@ class Credentials {
   Result<Loaded> load(const Values* before) const;
   Result<> load_tls(Loaded& loaded) const;
   bool calls_peers() const;
-  std::string why_worse(const Values& before, const Values& fresh) const;
+  std::optional<std::string> why_worse(const Values& before, const Values& fresh) const;
   Result<> try_peers(const Values& before, Loaded& loaded) const;
 
   const CredentialFiles files_;

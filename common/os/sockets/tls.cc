@@ -289,13 +289,14 @@ void add_tls_ports_flag(Flags& flags, TlsPorts& target) {
       "Leaving out an open port with keys needs --insecure");
 }
 
-std::string why_not_in_plain(const SocketAddress& address, const TlsFiles& files, bool insecure) {
+Result<> check_plain_allowed(const SocketAddress& address, const TlsFiles& files, bool insecure) {
   if (files.wanted() || insecure || is_loopback(address)) {
     return {};
   }
-  return "RPC at " + to_text(address) +
-         " is for other machines too: give --tls-cert, --tls-key and --tls-ca, or --insecure to "
-         "speak in plain";
+  return Error{
+      "RPC at " + to_text(address) +
+      " is for other machines too: give --tls-cert, --tls-key and --tls-ca, or --insecure to "
+      "speak in plain"};
 }
 
 Result<std::shared_ptr<ssl::context>> open_tls(const TlsFiles& files, TlsSide side) {

@@ -61,9 +61,8 @@ void add_security_flags(Flags& flags, Security& target);
 /// Declares --tls-ports.
 void add_tls_ports_flag(Flags& flags, TlsPorts& target);
 
-/// Without TLS, only this machine may be reached, unless --insecure is given. Returns the empty
-/// string, or the error in one line.
-std::string why_not_in_plain(const SocketAddress& address, const TlsFiles& files, bool insecure);
+/// Without TLS, only this machine may be reached, unless --insecure is given.
+Result<> check_plain_allowed(const SocketAddress& address, const TlsFiles& files, bool insecure);
 
 enum class TlsSide : std::uint8_t { server, client };
 
