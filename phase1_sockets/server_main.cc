@@ -41,10 +41,10 @@ void declare(host::Flags& flags, Settings& settings) {
             "bytes of a UDP answer, more become an ERROR; 0: 65507 on loopback, else 1400");
   flags.add_choice("--when-full", settings.when_full, {"refuse", "evict"},
                    "at --memory-max: refuse writes, or erase the least recently used items");
-  flags.finally([&settings]() -> std::string {
+  flags.finally([&settings] {
     return settings.when_full == "evict" && settings.server.memory_max.value == 0
-               ? "--when-full evict: needs --memory-max"
-               : "";
+               ? Error{"--when-full evict: needs --memory-max"}
+               : Result<>{};
   });
   flags.add("--request-timeout", door.request_patience,
             "from a request's first byte to its last; 0s: for ever");

@@ -24,8 +24,8 @@ int main(int argc, char** argv) {
   flags.topic({});
   flags.finally([&] {
     return hold_locks == Duration{} || settings.server.log_level == Level::debug
-               ? ""
-               : "--hold-locks needs --log-steps or --log-level debug, which show the wait";
+               ? Result<>{}
+               : Error{"--hold-locks needs --log-steps or --log-level debug, which show the wait"};
   });
   host::fit_memory_max(flags, host::Phase::rpc, settings.server);
   host::add_port_argument(flags, host::Phase::rpc, settings.server);

@@ -171,12 +171,12 @@ std::vector<Member> Node::members() const {
 }
 
 Reply Node::add_member(std::uint32_t number, std::string_view address) {
-  kv::host::Endpoint endpoint;
-  if (const std::string why = kv::host::read_endpoint(address, endpoint); !why.empty()) {
-    return {.status = Status::bad_request, .why = "address: " + why};
+  const auto endpoint = kv::host::read_endpoint(address);
+  if (!endpoint) {
+    return {.status = Status::bad_request, .why = "address: " + endpoint.error().message};
   }
   return server_->wait_for(MemberChange{
-      .verb = MemberVerb::add, .node = {number}, .address = kv::host::to_text(endpoint)});
+      .verb = MemberVerb::add, .node = {number}, .address = kv::host::to_text(*endpoint)});
 }
 Reply Node::remove_member(std::uint32_t number) {
   return server_->wait_for(MemberChange{

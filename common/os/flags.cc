@@ -64,68 +64,87 @@ std::string with_unit(std::uint64_t value, std::span<const Unit> units) {
   return std::to_string(value / best->factor) + std::string{best->name};
 }
 
-/// Calls `take` for each part between commas, without blanks around it, until one is invalid.
-std::string for_each_part(std::string_view text,
-                          const std::function<std::string(std::string_view)>& take) {
+/// Calls `read` for each part between commas, without blanks around it, and with the values so far.
+template <typename T>
+Result<std::vector<T>> read_list(std::string_view text, const auto& read) {
+  std::vector<T> values;
   while (true) {
     const auto comma = text.find(',');
     std::string_view part = text.substr(0, comma);
     part.remove_prefix(std::min(part.find_first_not_of(' '), part.size()));
     part = part.substr(0, part.find_last_not_of(' ') + 1);
-    std::string why = part.empty() ? "there is an empty part between commas" : take(part);
-    if (!why.empty() || comma == std::string_view::npos) {
-      return why;
+    Result<T> value =
+        part.empty() ? Error{"there is an empty part between commas"} : read(part, values);
+    if (!value) {
+      return value.error();
+    }
+    values.push_back(std::move(*value));
+    if (comma == std::string_view::npos) {
+      return values;
     }
     text.remove_prefix(comma + 1);
   }
 }
 
-std::string read_role_failure(std::string_view text, RoleFailure& failure) {
+Result<RoleFailure> read_role_failure(std::string_view text,
+                                      const std::vector<RoleFailure>& earlier) {
+  if (text == "none") {
+    return Error{"'none' can't be combined with other values"};
+  }
   const auto equals = text.find('=');
   const auto colon = text.find(':', equals == std::string_view::npos ? 0 : equals);
   if (equals == std::string_view::npos || colon == std::string_view::npos) {
-    return in_quotes(text) + " should be ROLE=UP:DOWN, say acceptor=5s:1s, or none";
+    return Error{in_quotes(text) + " should be ROLE=UP:DOWN, say acceptor=5s:1s, or none"};
   }
-  failure.role = text.substr(0, equals);
-  if (std::ranges::find(role_names, failure.role) == std::end(role_names)) {
-    return in_quotes(failure.role) + " is not one of this server's roles";
+  const std::string role{text.substr(0, equals)};
+  if (!std::ranges::contains(role_names, role)) {
+    return Error{in_quotes(role) + " is not one of this server's roles"};
   }
-  std::string why = read_duration(text.substr(equals + 1, colon - equals - 1), failure.up);
-  if (why.empty()) {
-    why = read_duration(text.substr(colon + 1), failure.down);
+  const auto up = read_duration(text.substr(equals + 1, colon - equals - 1));
+  const auto down = read_duration(text.substr(colon + 1));
+  if (!up || !down) {
+    return up ? down.error() : up.error();
   }
-  if (why.empty() && (failure.up == Duration::zero() || failure.down == Duration::zero())) {
-    why = "both mean times in " + in_quotes(text) + " must be more than 0";
+  if (*up == Duration::zero() || *down == Duration::zero()) {
+    return Error{"both mean times in " + in_quotes(text) + " must be more than 0"};
   }
-  return why;
+  if (std::ranges::contains(earlier, role, &RoleFailure::role)) {
+    return Error{"role " + role + " is there twice"};
+  }
+  return RoleFailure{role, *up, *down};
 }
 
 /// An endpoint to connect to.
-std::string read_reachable(std::string_view text, Endpoint& endpoint) {
+Result<Endpoint> read_reachable(std::string_view text) {
   if (text.contains("://")) {
-    return in_quotes(text) + " is a URL: give only HOST:PORT";
+    return Error{in_quotes(text) + " is a URL: give only HOST:PORT"};
   }
-  Endpoint read;
-  std::string why = read_endpoint(text, read);
-  if (why.empty() && (read.off || read.port == 0)) {
-    why = in_quotes(text) +
-          " is not an address to connect to: give HOST:PORT, with a port from 1 to 65535";
+  auto endpoint = read_endpoint(text);
+  if (endpoint && (endpoint->off || endpoint->port == 0)) {
+    return Error{in_quotes(text) +
+                 " is not an address to connect to: give HOST:PORT, with a port from 1 to 65535"};
   }
-  if (why.empty()) {
-    endpoint = std::move(read);
-  }
-  return why;
+  return endpoint;
 }
 
-std::string read_peer(std::string_view text, Peer& peer) {
+Result<Peer> read_peer(std::string_view text, const std::vector<Peer>& earlier) {
   const auto equals = text.find('=');
   if (equals == std::string_view::npos) {
-    return in_quotes(text) + " should be NODE=HOST:PORT";
+    return Error{in_quotes(text) + " should be NODE=HOST:PORT"};
   }
-  std::uint64_t node = 0;
-  std::string why = read_number(text.substr(0, equals), {.least = 1, .most = UINT32_MAX}, node);
-  peer.node.value = static_cast<std::uint32_t>(node);
-  return why.empty() ? read_reachable(text.substr(equals + 1), peer.rpc) : why;
+  const auto number = read_number(text.substr(0, equals), {.least = 1, .most = UINT32_MAX});
+  const auto rpc = read_reachable(text.substr(equals + 1));
+  if (!number || !rpc) {
+    return number ? rpc.error() : number.error();
+  }
+  const NodeId node{static_cast<std::uint32_t>(*number)};
+  if (std::ranges::contains(earlier, node, &Peer::node)) {
+    return Error{fmt::format("node {} is there twice: give each replica its own number", *number)};
+  }
+  if (std::ranges::contains(earlier, *rpc, &Peer::rpc)) {
+    return Error{"address " + to_text(*rpc) + " is there twice: give each replica its own port"};
+  }
+  return Peer{node, *rpc};
 }
 
 constexpr const char* arguments_group = "Arguments";
@@ -171,95 +190,54 @@ struct WrappingFormatter final : CLI::Formatter {
 
 }  // namespace
 
-std::string read_duration(std::string_view text, Duration& duration) {
+Result<Duration> read_duration(std::string_view text) {
   std::uint64_t us = 0;
   if (!read_with_unit(text, duration_units, us)) {
-    return in_quotes(text) + " is not a duration: write 250us, 500ms, 2s, 1m or 1h";
+    return Error{in_quotes(text) + " is not a duration: write 250us, 500ms, 2s, 1m or 1h"};
   }
   if (us > duration_max_us) {
-    return in_quotes(text) + " is out of range, 0 to a year";
+    return Error{in_quotes(text) + " is out of range, 0 to a year"};
   }
-  duration = Duration{static_cast<Duration::rep>(us)};
-  return {};
+  return Duration{static_cast<Duration::rep>(us)};
 }
 
-std::string read_bytes(std::string_view text, ByteCount& bytes) {
-  return read_with_unit(text, byte_units, bytes.value)
-             ? ""
-             : in_quotes(text) + " is not a number of bytes: write 4096, 64KiB, 16MiB or 2GiB";
+Result<ByteCount> read_bytes(std::string_view text) {
+  if (ByteCount bytes; read_with_unit(text, byte_units, bytes.value)) {
+    return bytes;
+  }
+  return Error{in_quotes(text) + " is not a number of bytes: write 4096, 64KiB, 16MiB or 2GiB"};
 }
 
-std::string read_number(std::string_view text, Range range, std::uint64_t& number) {
+Result<std::uint64_t> read_number(std::string_view text, Range range) {
   std::uint64_t read = 0;
   const char* end = text.data() + text.size();
   const auto result = std::from_chars(text.data(), end, read);
   if (result.ptr != end || result.ec == std::errc::invalid_argument) {
-    return in_quotes(text) + " is not an integer";
+    return Error{in_quotes(text) + " is not an integer"};
   }
   if (result.ec != std::errc{} || read < range.least || read > range.most) {
-    return std::string{text} + " is out of range, " + std::to_string(range.least) + " to " +
-           std::to_string(range.most);
+    return Error{std::string{text} + " is out of range, " + std::to_string(range.least) + " to " +
+                 std::to_string(range.most)};
   }
-  number = read;
-  return {};
+  return read;
 }
 
-std::string read_role_failures(std::string_view text, std::vector<RoleFailure>& failures) {
-  if (text == "none") {
-    failures.clear();
-    return {};
-  }
-  std::vector<RoleFailure> read;
-  std::string why = for_each_part(text, [&](std::string_view part) {
-    RoleFailure failure;
-    std::string wrong = part == "none" ? "'none' can't be combined with other values"
-                                       : read_role_failure(part, failure);
-    if (wrong.empty() && std::ranges::find(read, failure.role, &RoleFailure::role) != read.end()) {
-      wrong = "role " + failure.role + " is there twice";
-    }
-    read.push_back(std::move(failure));
-    return wrong;
-  });
-  if (why.empty()) {
-    failures = std::move(read);
-  }
-  return why;
+Result<std::vector<RoleFailure>> read_role_failures(std::string_view text) {
+  return text == "none" ? std::vector<RoleFailure>{}
+                        : read_list<RoleFailure>(text, read_role_failure);
 }
 
-std::string read_peers(std::string_view text, std::vector<Peer>& peers) {
-  std::vector<Peer> read;
-  std::string why = for_each_part(text, [&](std::string_view part) {
-    Peer peer;
-    std::string wrong = read_peer(part, peer);
-    if (wrong.empty() && std::ranges::find(read, peer.node, &Peer::node) != read.end()) {
-      wrong = "node " + std::to_string(peer.node.value) +
-              " is there twice: give each replica its own number";
-    }
-    if (wrong.empty() && std::ranges::find(read, peer.rpc, &Peer::rpc) != read.end()) {
-      wrong = "address " + to_text(peer.rpc) + " is there twice: give each replica its own port";
-    }
-    read.push_back(std::move(peer));
-    return wrong;
-  });
-  if (why.empty()) {
-    peers = std::move(read);
-  }
-  return why;
+Result<std::vector<Peer>> read_peers(std::string_view text) {
+  return read_list<Peer>(text, read_peer);
 }
 
-std::string read_endpoints(std::string_view text, std::vector<Endpoint>& endpoints) {
-  std::vector<Endpoint> read;
-  std::string why = for_each_part(
-      text, [&](std::string_view part) { return read_reachable(part, read.emplace_back()); });
-  if (why.empty()) {
-    endpoints = std::move(read);
-  }
-  return why;
+Result<std::vector<Endpoint>> read_endpoints(std::string_view text) {
+  return read_list<Endpoint>(text, [](auto part, const auto&) { return read_reachable(part); });
 }
 
 struct Flags::Parser {
   Parser(std::string program, std::string purpose) : app{std::move(purpose), std::move(program)} {
-    app.allow_extras();  // see why_refused()
+    app.allow_extras();  // see check_extras()
     app.formatter(formatter);
     app.option_defaults()->group(other_group);
     app.set_help_flag("-h,--help", "print this and exit");
@@ -270,8 +248,8 @@ struct Flags::Parser {
   /// The reader gets the occurrences that the option's policy keeps, joined by commas.
   CLI::Option* add(const std::string& name, const Reader& reader, const std::string& help) {
     const auto take = [name, reader](const CLI::results_t& occurrences) {
-      if (const std::string why = reader(joined(occurrences, ",")); !why.empty()) {
-        throw CLI::ValidationError(name, why);
+      if (const Result<> read = reader(joined(occurrences, ",")); !read) {
+        throw CLI::ValidationError(name, read.error().message);
       }
       return true;
     };
@@ -308,28 +286,28 @@ struct Flags::Parser {
     }
   }
 
-  /// The error for an unknown flag, or else `parse_error`, or else that for an argument too many.
-  /// CLI11's own error would repeat the value of an unknown flag, which may be a password.
-  std::string why_refused(const std::string& parse_error) const {
+  /// The error for an unknown flag, or else that of `parsed`, or else that for an argument too
+  /// many. CLI11's own error would repeat the value of an unknown flag, which may be a password.
+  Result<> check_extras(const Result<>& parsed) const {
     std::vector<std::string> extras = app.remaining();
     std::erase(extras, "--");                  // it only ends the flags
     for (const std::string& extra : extras) {  // first, because a missing flag may be misspelt
       if (extra.size() > 1 && extra.starts_with('-')) {
-        return "there is no flag " + extra.substr(0, extra.find('='));
+        return Error{"there is no flag " + extra.substr(0, extra.find('='))};
       }
     }
-    if (!parse_error.empty() || extras.empty()) {
-      return parse_error;
+    if (!parsed || extras.empty()) {
+      return parsed;
     }
     const std::string advice = advice_on_surplus(extras.front());
-    return "argument " + in_quotes(extras.front()) + " is one too many" +
-           (advice.empty() ? "" : ". " + advice);
+    return Error{"argument " + in_quotes(extras.front()) + " is one too many" +
+                 (advice.empty() ? "" : ". " + advice)};
   }
 
   CLI::App app;
   std::shared_ptr<WrappingFormatter> formatter = std::make_shared<WrappingFormatter>();
-  Reader advice_on_surplus = [](std::string_view) { return std::string{}; };
-  std::vector<std::function<std::string()>> steps;
+  std::function<std::string(std::string_view)> advice_on_surplus = [](auto) { return ""; };
+  std::vector<std::function<Result<>()>> steps;
 };
 
 Flags::Flags(std::string program, std::string purpose)
@@ -355,19 +333,21 @@ void Flags::add_list(const std::string& name, const std::string& shape, const st
 
 void Flags::allow_once(const std::string& name) {
   parser_->steps.insert(parser_->steps.begin(), [this, name] {
-    return parser_->app.count(name) > 1 ? name + ": is given twice: run the command once for each"
-                                        : "";
+    return parser_->app.count(name) > 1
+               ? Error{name + ": is given twice: run the command once for each"}
+               : Result<>{};
   });
 }
 
 void Flags::allow_alone(const std::string& name, const std::string& why) {
-  parser_->steps.insert(parser_->steps.begin(), [this, name, why] {
+  parser_->steps.insert(parser_->steps.begin(), [this, name, why]() -> Result<> {
     for (const CLI::Option* const other : parser_->app.parse_order()) {
       if (was_given(name) && other != parser_->find(name)) {
-        return fmt::format("{}: can't be combined with {}. {}", name, other->get_name(), why);
+        return Error{
+            fmt::format("{}: can't be combined with {}. {}", name, other->get_name(), why)};
       }
     }
-    return std::string{};
+    return {};
   });
 }
 
@@ -390,37 +370,36 @@ void Flags::add(const std::string& name, std::string& target, const std::string&
                 const std::string& shape) {
   const auto reader = [&target](std::string_view text) {
     target = text;
-    return std::string{text.empty() ? "its value is empty: leave the flag out to go without" : ""};
+    return text.empty() ? Error{"its value is empty: leave the flag out to go without"}
+                        : Result<>{};
   };
   add_value(name, shape, target, reader, help);
 }
 
 void Flags::add(const std::string& name, Endpoint& target, const std::string& help) {
-  const auto reader = [&target](std::string_view text) { return read_endpoint(text, target); };
-  add_value(name, "[HOST:]PORT", to_text(target), reader, help);
+  add_value(name, "[HOST:]PORT", to_text(target), reader_of(target, read_endpoint), help);
 }
 
 void Flags::add(const std::string& name, Duration& target, const std::string& help) {
   check(target >= Duration::zero());
-  const auto reader = [&target](std::string_view text) { return read_duration(text, target); };
   const auto us = static_cast<std::uint64_t>(target.count());
-  add_value(name, "TIME", with_unit(us, duration_units), reader, help);
+  add_value(name, "TIME", with_unit(us, duration_units), reader_of(target, read_duration), help);
 }
 
 void Flags::add(const std::string& name, ByteCount& target, const std::string& help) {
-  const auto reader = [&target](std::string_view text) { return read_bytes(text, target); };
-  add_value(name, "BYTES", with_unit(target.value, byte_units), reader, help);
+  add_value(name, "BYTES", with_unit(target.value, byte_units), reader_of(target, read_bytes),
+            help);
 }
 
 void Flags::add(const std::string& name, Level& target, const std::string& help) {
-  const auto reader = [&target](std::string_view text) {
+  const auto reader = [&target](std::string_view text) -> Result<> {
     for (const Level known : {Level::debug, Level::info, Level::warn, Level::error}) {
       if (text == name_of(known)) {
         target = known;
-        return std::string{};
+        return {};
       }
     }
-    return in_quotes(text) + " is not a log level: use debug, info, warn or error";
+    return Error{in_quotes(text) + " is not a log level: use debug, info, warn or error"};
   };
   add_value(name, "debug|info|warn|error", std::string{name_of(target)}, reader, help);
 }
@@ -429,7 +408,7 @@ void Flags::add(const std::string& name, std::uint64_t& target, Range range,
                 const std::string& help) {
   check(range.least <= target && target <= range.most);
   const auto reader = [&target, range](std::string_view text) {
-    return read_number(text, range, target);
+    return assign(target, read_number(text, range));
   };
   add_value(name, "N", std::to_string(target), reader, help);
 }
@@ -439,10 +418,7 @@ void Flags::add(const std::string& name, std::uint32_t& target, Range range,
   range.most = std::min<std::uint64_t>(range.most, UINT32_MAX);
   check(range.least <= target && target <= range.most);
   const auto reader = [&target, range](std::string_view text) {
-    std::uint64_t number = target;
-    std::string why = read_number(text, range, number);
-    target = static_cast<std::uint32_t>(number);
-    return why;
+    return assign(target, read_number(text, range));
   };
   add_value(name, "N", std::to_string(target), reader, help);
 }
@@ -450,25 +426,18 @@ void Flags::add(const std::string& name, std::uint32_t& target, Range range,
 void Flags::add(const std::string& name, std::optional<std::uint64_t>& target,
                 const std::string& help) {
   const auto reader = [&target](std::string_view text) {
-    std::uint64_t number = 0;
-    std::string why = read_number(text, {}, number);
-    if (why.empty()) {
-      target = number;
-    }
-    return why;
+    return assign(target, read_number(text, {}));
   };
   add_value(name, "N", target ? std::to_string(*target) : "", reader, help);
 }
 
 void Flags::add(const std::string& name, std::vector<RoleFailure>& target,
                 const std::string& help) {
-  const auto reader = [&target](std::string_view text) { return read_role_failures(text, target); };
-  add_list(name, "ROLE=UP:DOWN,...", "", reader, help);
+  add_list(name, "ROLE=UP:DOWN,...", "", reader_of(target, read_role_failures), help);
 }
 
 void Flags::add(const std::string& name, std::vector<Peer>& target, const std::string& help) {
-  const auto reader = [&target](std::string_view text) { return read_peers(text, target); };
-  add_list(name, "1=HOST:PORT,...", "", reader, help);
+  add_list(name, "1=HOST:PORT,...", "", reader_of(target, read_peers), help);
 }
 
 void Flags::add_switch(const std::string& name, bool& target, const std::string& help) {
@@ -480,12 +449,13 @@ void Flags::add_choice(const std::string& name, std::string& target, std::vector
                        const std::string& help) {
   check(std::ranges::find(words, target) != words.end());
   const std::string shape = joined(words, "|");
-  const auto reader = [&target, words = std::move(words), shape](std::string_view text) {
+  const auto reader = [&target, words = std::move(words),
+                       shape](std::string_view text) -> Result<> {
     if (std::ranges::find(words, text) == words.end()) {
-      return in_quotes(text) + " is none of " + shape;
+      return Error{in_quotes(text) + " is none of " + shape};
     }
     target = text;
-    return std::string{};
+    return {};
   };
   add_value(name, shape, target, reader, help);
 }
@@ -493,28 +463,23 @@ void Flags::add_choice(const std::string& name, std::string& target, std::vector
 void Flags::add_positional(const std::string& shape, std::string& target, const std::string& help) {
   const auto reader = [&target](std::string_view text) {
     target = text;
-    return std::string{text.empty() ? "is empty" : ""};
+    return text.empty() ? Error{"is empty"} : Result<>{};
   };
   parser_->add_required(shape, reader, help);
 }
 
 void Flags::add_positional(const std::string& shape, Endpoint& target, const std::string& help) {
-  const auto reader = [&target](std::string_view text) { return read_reachable(text, target); };
-  parser_->add_required(shape, reader, help);
+  parser_->add_required(shape, reader_of(target, read_reachable), help);
 }
 
 void Flags::add_positional(const std::string& shape, std::vector<Endpoint>& target,
                            const std::string& help) {
-  const auto reader = [&target](std::string_view text) { return read_endpoints(text, target); };
-  parser_->add_required(shape, reader, help);
+  parser_->add_required(shape, reader_of(target, read_endpoints), help);
 }
 
 void Flags::add_port(const std::string& shape, std::uint16_t& target, const std::string& help) {
   const auto reader = [&target](std::string_view text) {
-    std::uint64_t port = target;
-    std::string why = read_number(text, {.least = 1, .most = 65535}, port);
-    target = static_cast<std::uint16_t>(port);
-    return why;
+    return assign(target, read_number(text, {.least = 1, .most = 65535}));
   };
   parser_->add_required(shape, reader, help);
 }
@@ -533,11 +498,11 @@ void Flags::refuse(const std::string& name, const std::string& why) {
   parser_->app.get_option(name)->group("Refused")->check([why](const std::string&) { return why; });
 }
 
-void Flags::advise_on_surplus(Reader advice) {
+void Flags::advise_on_surplus(std::function<std::string(std::string_view)> advice) {
   parser_->advice_on_surplus = std::move(advice);
 }
 
-void Flags::finally(std::function<std::string()> step) {
+void Flags::finally(std::function<Result<>()> step) {
   parser_->steps.push_back(std::move(step));
 }
 
@@ -547,7 +512,7 @@ bool Flags::was_given(const std::string& name) const {
 
 std::optional<int> Flags::parse(std::vector<std::string> arguments, std::string& output,
                                 std::string& error) {
-  std::string why;
+  Result<> parsed;
   try {
     parser_->give_each_its_value(arguments);
     std::ranges::reverse(arguments);  // CLI11 reads them from the back
@@ -558,16 +523,16 @@ std::optional<int> Flags::parse(std::vector<std::string> arguments, std::string&
     output = text.str();
     return 0;
   } catch (const CLI::ParseError& wrong) {
-    why = wrong.what();
+    parsed = Error{wrong.what()};
   }
-  why = parser_->why_refused(why);
+  parsed = parser_->check_extras(parsed);
   for (const auto& step : parser_->steps) {
-    why = why.empty() ? step() : why;
+    parsed = parsed ? step() : parsed;
   }
-  if (why.empty()) {
+  if (parsed) {
     return std::nullopt;
   }
-  error = parser_->app.get_name() + ": " + why + " (see --help)";
+  error = parser_->app.get_name() + ": " + parsed.error().message + " (see --help)";
   std::ranges::replace_if(
       error, [](unsigned char byte) { return byte < ' '; }, '?');
   error += '\n';

@@ -23,10 +23,12 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "common/core/ids.h"
 #include "common/core/level.h"
+#include "common/core/result.h"
 #include "common/core/time.h"
 #include "common/os/sockets/address.h"
 
@@ -61,19 +63,34 @@ struct Range {
   std::uint64_t most = UINT64_MAX;
 };
 
-// Parsers for single values. They return the empty string, or the error; then the target is
-// unchanged.
-std::string read_duration(std::string_view text, Duration& duration);  // 250us, 500ms, 2s, 1m, 1h
-std::string read_bytes(std::string_view text, ByteCount& bytes);
-std::string read_number(std::string_view text, Range range, std::uint64_t& number);
-std::string read_role_failures(std::string_view text, std::vector<RoleFailure>& failures);
-std::string read_peers(std::string_view text, std::vector<Peer>& peers);
-std::string read_endpoints(std::string_view text, std::vector<Endpoint>& endpoints);
+// Parsers for single values.
+Result<Duration> read_duration(std::string_view text);  // 250us, 500ms, 2s, 1m, 1h
+Result<ByteCount> read_bytes(std::string_view text);
+Result<std::uint64_t> read_number(std::string_view text, Range range);
+Result<std::vector<RoleFailure>> read_role_failures(std::string_view text);
+Result<std::vector<Peer>> read_peers(std::string_view text);
+Result<std::vector<Endpoint>> read_endpoints(std::string_view text);
+
+/// Sets `target` to a parser's value, which must fit. After an error, `target` is unchanged.
+template <typename Target, typename T>
+Result<> assign(Target& target, Result<T> read) {
+  if (!read) {
+    return read.error();
+  }
+  target = static_cast<Target>(std::move(*read));
+  return {};
+}
+
+/// Returns a Flags::Reader that assigns the value of the parser `read` to `target`.
+template <typename Target, typename T>
+auto reader_of(Target& target, Result<T> (*read)(std::string_view)) {
+  return [&target, read](std::string_view text) { return assign(target, read(text)); };
+}
 
 class Flags {
  public:
-  /// Parses a value into its target. Returns the empty string or the error.
-  using Reader = std::function<std::string(std::string_view text)>;
+  /// Parses a value into its target.
+  using Reader = std::function<Result<>(std::string_view text)>;
 
   Flags(std::string program, std::string purpose);
   Flags(const Flags&) = delete;
@@ -137,11 +154,11 @@ class Flags {
 
   /// If an argument is one too many, the error goes on with the sentence that `advice` returns for
   /// that argument. It may return the empty string.
-  void advise_on_surplus(Reader advice);
+  void advise_on_surplus(std::function<std::string(std::string_view argument)> advice);
 
   /// Adds a step that runs after all flags are parsed, in the order of declaration. It can set
-  /// defaults that depend on other flags, and refuse combinations by returning the reason.
-  void finally(std::function<std::string()> step);
+  /// defaults that depend on other flags, and refuse combinations by returning an Error.
+  void finally(std::function<Result<>()> step);
   /// For such a step: whether the command line has this declared flag.
   bool was_given(const std::string& name) const;
 

@@ -3,6 +3,7 @@
 
 #include <string>
 
+#include "common/core/result.h"
 #include "common/sim/runner.h"
 
 namespace kv::sim {
@@ -31,16 +32,18 @@ void add_machine_flags(auto& flags, RunnerOptions& options) {
   flags.add_switch(
       "--ailing", options.ailing,
       "adds slow disks, overload, bursts of costly reads, or damage to a replica's memory");
-  flags.finally([&options]() -> std::string {
+  flags.finally([&options]() -> Result<> {
     if (options.ailing && !options.scenario.empty()) {
-      return "--ailing: can't be combined with --scenario, because --ailing draws its own faults; "
-             "leave out one of the two flags";
+      return Error{
+          "--ailing: can't be combined with --scenario, because --ailing draws its own faults; "
+          "leave out one of the two flags"};
     }
     if (options.volumes && !options.scenario.empty()) {
-      return "--volumes: can't be combined with --scenario, which sets its own disks; leave out "
-             "--volumes, and write planned= or volume_bytes= on the scenario's 'disk' line";
+      return Error{
+          "--volumes: can't be combined with --scenario, which sets its own disks; leave out "
+          "--volumes, and write planned= or volume_bytes= on the scenario's 'disk' line"};
     }
-    return "";
+    return {};
   });
 }
 

@@ -89,11 +89,9 @@ std::optional<CallResult> TcpTransport::connect(CallDeadline& deadline) {
 
 Result<> TcpTransport::connect_to(const host::SocketAddress& address, CallDeadline& deadline,
                                   Instant until) {
-  host::Endpoint dialed;
-  if (!host::read_endpoint(server_, dialed).empty()) {
-    dialed.host = server_;
-  }
-  if (const Result<> begun = driver_.connect(address, access_, dialed.host); !begun) {
+  const auto dialed = host::read_endpoint(server_);
+  if (const Result<> begun = driver_.connect(address, access_, dialed ? dialed->host : server_);
+      !begun) {
     return begun.error();
   }
   if (const Result<> connected = await_connection(driver_.socket(), deadline, until); !connected) {

@@ -85,7 +85,7 @@ void add_flags(host::Flags& flags, Settings& settings) {
   flags.add(
       "--gather", settings.paxos.gather,
       "the longest time that commands wait for the previous slot; a single command never waits");
-  flags.finally([&settings]() -> std::string {
+  flags.finally([&settings]() -> Result<> {
     settings.paxos.acceptor = settings.memory == "durable" ? paxos::AcceptorMemory::durable
                                                            : paxos::AcceptorMemory::diskless;
     settings.paxos.leadership =
@@ -94,11 +94,11 @@ void add_flags(host::Flags& flags, Settings& settings) {
         settings.reads == "lease" ? paxos::ReadsBy::lease : paxos::ReadsBy::majority;
     if (settings.paxos.reads == paxos::ReadsBy::lease &&
         settings.paxos.leadership == paxos::Leadership::none) {
-      return "--reads lease needs a leader: it can't be used with --leader none";
+      return Error{"--reads lease needs a leader: it can't be used with --leader none"};
     }
     if (settings.paxos.election_max < settings.paxos.election_min ||
         settings.paxos.election_min <= 2 * settings.paxos.beat_every) {
-      return "--election-min must be more than two --beat and not above --election-max";
+      return Error{"--election-min must be more than two --beat and not above --election-max"};
     }
     return {};
   });

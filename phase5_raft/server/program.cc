@@ -25,9 +25,10 @@ void add_flags(host::Flags& flags, RaftReplicaOptions& options) {
             "how long a follower without a leader waits before it asks for votes: this time to "
             "twice this time; "
             "heartbeats come eight times as often");
-  flags.finally([&options]() -> std::string {
-    return options.election_timeout < election_timeout_min ? "--election-timeout: 20ms is the least"
-                                                           : "";
+  flags.finally([&options] {
+    return options.election_timeout < election_timeout_min
+               ? Error{"--election-timeout: 20ms is the least"}
+               : Result<>{};
   });
 }
 

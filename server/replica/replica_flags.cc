@@ -33,17 +33,21 @@ void declare_snapshots(host::Flags& flags, ReplicaFlags& target) {
   const auto read = [&target](std::string_view text) {
     target.uses_snapshot_rule = text == "auto";
     target.snapshot_every = ReplicaFlags{}.snapshot_every;
-    const std::string error =
-        target.uses_snapshot_rule ? "" : host::read_bytes(text, target.snapshot_every);
-    return error.empty() ? error : error + ", or auto";
+    const Result<> bytes = target.uses_snapshot_rule
+                               ? Result<>{}
+                               : host::assign(target.snapshot_every, host::read_bytes(text));
+    return bytes ? bytes : Error{bytes.error().message + ", or auto"};
   };
   flags.add_value("--snapshot-every", "BYTES", "auto", read,
                   "bytes of journal between two snapshots; auto derives the number from the "
                   "store's size and the free disk space");
-  flags.finally([&]() -> std::string {
-    return target.snapshot_every.value == 0 ? "--snapshot-every: 0 would take a snapshot after "
-                                              "each record; give a size such as 256MiB, or auto"
-                                            : "";
+  flags.finally([&]() -> Result<> {
+    if (target.snapshot_every.value == 0) {
+      return Error{
+          "--snapshot-every: 0 would take a snapshot after each record; give a size such as "
+          "256MiB, or auto"};
+    }
+    return {};
   });
 }
 
@@ -51,11 +55,12 @@ void declare_disk_max(host::Flags& flags, ReplicaFlags& target) {
   flags.add("--disk-max", target.disk_max,
             "the quota of --data: the replica treats that directory as a volume of this size; 0: "
             "no quota");
-  flags.finally([&]() -> std::string {
+  flags.finally([&]() -> Result<> {
     constexpr std::uint64_t bytes_least = std::uint64_t{2} * 1024 * 1024;
-    return target.disk_max.value > 0 && target.disk_max.value < bytes_least
-               ? "--disk-max: even an empty replica needs 2MiB; give a size such as 10GiB, or 0"
-               : "";
+    if (target.disk_max.value > 0 && target.disk_max.value < bytes_least) {
+      return Error{"--disk-max: even an empty replica needs 2MiB; give a size such as 10GiB, or 0"};
+    }
+    return {};
   });
 }
 
@@ -86,9 +91,8 @@ void declare(host::Flags& flags, const ReplicaProgram& program, ReplicaFlags& ta
   flags.add("--cluster-secret", target.secret_file,
             "a file with the secret that all replicas must know", "FILE");
   flags.finally([&] {
-    const Result<> safe = check_safe_with_peers(target);
-    return safe || (!names_others(target.server) && !target.server.joins) ? ""
-                                                                          : safe.error().message;
+    return names_others(target.server) || target.server.joins ? check_safe_with_peers(target)
+                                                              : Result<>{};
   });
   flags.topic("Limits and timeouts");
   flags.add("--connections-max", target.connections_max, {.least = 1},
@@ -111,25 +115,22 @@ void declare(host::Flags& flags, const ReplicaProgram& program, ReplicaFlags& ta
   flags.topic("Protocol");
   program.add_flags(flags);
   flags.topic({});
-  flags.finally([&]() -> std::string {
-    const Result<> roles = check_failing_roles(program, target);
-    const Result<> checked = roles ? check_rpc_is_own(target.server) : roles;
-    return checked ? "" : checked.error().message;
-  });
-  flags.finally([&]() -> std::string {
+  flags.finally([&] { return check_failing_roles(program, target); });
+  flags.finally([&] { return check_rpc_is_own(target.server); });
+  flags.finally([&]() -> Result<> {
     const host::ServerFlags& server = target.server;
     if (target.founds && !server.peers.empty() && own_entry(server).empty()) {
-      return "--found: --peers must name all founders, including this replica";
+      return Error{"--found: --peers must name all founders, including this replica"};
     }
-    return server.joins && !target.founds && !names_others(server) && !host::holds_data(server.data)
-               ? "--join: --peers has no other node: name the cluster's members in --peers, or "
-                 "leave --join out"
-               : "";
-  });
-  flags.finally([&]() -> std::string {
-    return target.server.joins && !program.members_change
-               ? "--join: the members of " + program.name + " cannot change, so leave --join out"
-               : "";
+    if (server.joins && !target.founds && !names_others(server) && !host::holds_data(server.data)) {
+      return Error{
+          "--join: --peers has no other node: name the cluster's members in --peers, or "
+          "leave --join out"};
+    }
+    return server.joins && !program.members_change
+               ? Error{"--join: the members of " + program.name +
+                       " cannot change, so leave --join out"}
+               : Result<>{};
   });
 }
 

@@ -221,9 +221,8 @@ void ReplicaParts::add_credential_files(host::CredentialFiles& files) {
   files.connected_peers = [this] {
     std::vector<host::Endpoint> peers;
     for (const PeerContact& link : transport->contacts().links) {
-      host::Endpoint peer;
-      if (link.connected_since != never && host::read_endpoint(link.address, peer).empty()) {
-        peers.push_back(std::move(peer));
+      if (auto peer = host::read_endpoint(link.address); peer && link.connected_since != never) {
+        peers.push_back(std::move(*peer));
       }
     }
     return peers;

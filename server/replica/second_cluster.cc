@@ -64,10 +64,8 @@ bool SecondClusterGuard::is_listed_at(const Introduction& own, NodeId node,
   if (last != answered_.end() && last->second.disk == listed) {
     return address == last->second.address;
   }
-  const std::string& text = own.list.find(node)->address;
-  host::Endpoint endpoint;
-  return !text.empty() && host::read_endpoint(text, endpoint).empty() &&
-         address == host::to_text(endpoint);
+  const auto endpoint = host::read_endpoint(own.list.find(node)->address);
+  return endpoint && address == host::to_text(*endpoint);
 }
 
 void SecondClusterGuard::persist() {

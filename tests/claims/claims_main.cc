@@ -210,12 +210,13 @@ int main(int argc, char** argv) {
   kv::two_phase::add_choices(flags, options.two_phase);
   flags.add_choice("--leader", options.leader, {"one", "none"}, "of Paxos");
   flags.add_switch("--print-log", options.prints_log, "prints the log of each run");
-  flags.finally([&options]() -> std::string {
+  flags.finally([&options] {
     const bool is_usual =
         options.two_phase.conflict == "home" && options.two_phase.presumed == "abort";
-    return options.phase != 4 && options.leader != "one" ? "--leader is for phase 4"
-           : options.phase != 3 && !is_usual ? "--conflict and --presumed are for phase 3"
-                                             : "";
+    return options.phase != 4 && options.leader != "one" ? kv::Error{"--leader is for phase 4"}
+           : options.phase != 3 && !is_usual
+               ? kv::Error{"--conflict and --presumed are for phase 3"}
+               : kv::Result<>{};
   });
   if (const auto exit_code = flags.parse(argc, argv)) {
     return *exit_code;

@@ -161,7 +161,7 @@ BOOST_AUTO_TEST_CASE(a_server_starts_at_a_port_that_the_kernel_gave_to_a_client)
     RpcClient client{world.to_server(), ignore};
     BOOST_REQUIRE(client.call_and_wait(echo, Text{}, {}, 30s).answer.has_value());
     auto options = on_free_port();
-    BOOST_REQUIRE_EQUAL(host::read_endpoint(from.get_future().get(), options.listen), "");
+    options.listen = host::read_endpoint(from.get_future().get()).value();
     return RpcServer(options, world.service.dispatcher, ignore).start();
   };
   // The kernel may have given the same port to another program's connection, which keeps servers

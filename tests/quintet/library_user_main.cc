@@ -109,8 +109,7 @@ void refuse_other_flags() {
 
 /// Reads --key at --server.
 void run_rpc_client() {
-  host::Endpoint server;
-  refuse_if(host::read_endpoint(take("--server"), server));
+  const host::Endpoint server = value_of(host::read_endpoint(take("--server")));
   const rpc::RpcClient::Options options{
       .servers = {server},
       .tls = take_tls<host::TlsFiles>(),

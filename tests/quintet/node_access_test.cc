@@ -27,7 +27,7 @@ BOOST_AUTO_TEST_CASE(a_node_asks_for_its_password_and_reloads_it) {
   const auto lets_in = [&](const std::string& password) {
     kv::rpc::RpcClient::Options caller{
         .servers = {{}}, .tls = {.authority = authority, .name = "node"}, .password = password};
-    BOOST_REQUIRE(kv::host::read_endpoint(options.peers.at(1), caller.servers[0]).empty());
+    caller.servers[0] = kv::host::read_endpoint(options.peers.at(1)).value();
     kv::rpc::RpcClient client{caller, [](kv::Level, std::string_view) {}};
     const auto result = client
                             .call_and_wait(kv::rpc::server_methods, kv::rpc::Nothing{}, {},

@@ -195,10 +195,9 @@ class Player {
       return false;
     }
     if (words.size() == 2 && words[0] == "tick") {
-      Duration time{};
-      const bool good = host::read_duration(words[1], time).empty();
-      cluster_->pass(good ? time : Duration{});
-      return good;
+      const auto time = host::read_duration(words[1]);
+      cluster_->pass(time ? *time : Duration{});
+      return time.has_value();
     }
     if (words.size() == 1 && words[0] == "heal") {
       cluster_->heal();

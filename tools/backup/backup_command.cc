@@ -27,18 +27,18 @@ struct Settings {
   Duration timeout = std::chrono::seconds{10};
 };
 
-std::string why_wrong(const Settings& settings, std::span<const char* const> words) {
+Result<> check_settings(const Settings& settings, std::span<const char* const> words) {
   if (settings.remote.servers.empty() == settings.data.empty()) {
-    return "give either --servers of a running cluster, or --data of a stopped replica";
+    return Error{"give either --servers of a running cluster, or --data of a stopped replica"};
   }
   const auto is_flag = [](std::string_view word) { return word.starts_with("--") && word != "--"; };
   if (!settings.data.empty() && std::ranges::count_if(words, is_flag) > 1) {
-    return "--data: the other flags are only for --servers";
+    return Error{"--data: the other flags are only for --servers"};
   }
   if (settings.file == "-") {
-    return "FILE: a backup can't go to standard output; name a file";
+    return Error{"FILE: a backup can't go to standard output; name a file"};
   }
-  return settings.timeout > Duration{} ? "" : "--timeout: must be more than 0";
+  return settings.timeout > Duration{} ? Result<>{} : Error{"--timeout: must be more than 0"};
 }
 
 Result<backup::FrozenStore> freeze(const Settings& settings) {
@@ -84,7 +84,7 @@ int backup_command(int argc, const char* const* argv) {
             "with --servers: until a replica has frozen its store, and for each chunk");
   flags.add("--data", settings.data, "instead of --servers: the directory of a stopped replica",
             "DIR");
-  flags.finally([&] { return why_wrong(settings, {argv + 1, argv + argc}); });
+  flags.finally([&] { return check_settings(settings, {argv + 1, argv + argc}); });
   flags.show_first({"--data"});
   if (const auto exit_code = flags.parse(argc, argv)) {
     return *exit_code;

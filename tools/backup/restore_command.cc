@@ -43,10 +43,7 @@ void declare(host::Flags& flags, Settings& settings) {
   flags.add_value(
       "--phase", "3|4|5", "",
       [&settings](std::string_view text) {
-        std::uint64_t phase = 0;
-        std::string why = host::read_number(text, {.least = 3, .most = 5}, phase);
-        settings.phase = static_cast<std::uint32_t>(phase);
-        return why;
+        return host::assign(settings.phase, host::read_number(text, {.least = 3, .most = 5}));
       },
       "of the new cluster; the backup may be of another one");
   flags.add("--node", settings.node.value, {.least = 1}, "this founder's number");
@@ -62,21 +59,21 @@ void declare(host::Flags& flags, Settings& settings) {
 }
 
 /// `argc` counts the subcommand, FILE and --check.
-std::string why_wrong(const Settings& settings, int argc) {
+Result<> check_settings(const Settings& settings, int argc) {
   if (settings.only_checks) {
-    return argc > 3 ? "--check only checks the file, so it takes no other flag" : "";
+    return argc > 3 ? Error{"--check only checks the file, so it takes no other flag"} : Result<>{};
   }
   if (settings.phase == 0 || settings.data.empty()) {
-    return "give --phase and --data of the new replica, or --check";
+    return Error{"give --phase and --data of the new replica, or --check"};
   }
   const std::vector<host::Peer>& peers = settings.peers;
   if (!peers.empty() && std::ranges::find(peers, settings.node, &host::Peer::node) == peers.end()) {
-    return fmt::format("--peers: does not name --node {}", settings.node.value);
+    return Error{fmt::format("--peers: does not name --node {}", settings.node.value)};
   }
   const std::size_t most = backup::founders_max(settings.phase);
   return peers.size() > most
-             ? fmt::format("--peers: phase {} has at most {} members", settings.phase, most)
-             : "";
+             ? Error{fmt::format("--peers: phase {} has at most {} members", settings.phase, most)}
+             : Result<>{};
 }
 
 backup::Founder founder_of(const Settings& settings, const BackupMoment& moment) {
@@ -153,7 +150,7 @@ int restore_command(int argc, const char* const* argv) {
                     "Makes a founder of a new cluster from a backup. Run it once for each founder, "
                     "in the place of --found."};
   declare(flags, settings);
-  flags.finally([&] { return why_wrong(settings, argc); });
+  flags.finally([&] { return check_settings(settings, argc); });
   if (const auto exit_code = flags.parse(argc, argv)) {
     return *exit_code;
   }

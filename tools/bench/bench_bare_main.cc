@@ -252,10 +252,9 @@ int main(int argc, char** argv) {
   kv::host::Flags flags{"bench_bare",
                         "Replicates lines without a protocol: what `make bench` compares with."};
   flags.add("--tcp", tcp, "where a leader awaits clients, and a follower its leader");
-  flags.add_list(
-      "--followers", "HOST:PORT,...", "",
-      [&followers](std::string_view text) { return kv::host::read_endpoints(text, followers); },
-      "makes this process their leader");
+  flags.add_list("--followers", "HOST:PORT,...", "",
+                 kv::host::reader_of(followers, kv::host::read_endpoints),
+                 "makes this process their leader");
   flags.add("--file", path, "a new file for the lines", "FILE");
   flags.add_choice("--sync", sync, {"always", "never"}, "whether it syncs each batch");
   if (const auto exit_code = flags.parse(argc, argv)) {

@@ -210,9 +210,9 @@ int main(int argc, char** argv) {
   flags.add("--seed", plan.mix.seed, {}, "of the keys drawn");
   flags.add_switch("--no-fill", plan.no_fill, "don't write every key once at the beginning");
   flags.finally([&plan] {
-    return std::string{plan.wait_for > 0 && plan.dialect != "resp"
-                           ? "--wait works only with the protocol resp"
-                           : ""};
+    return plan.wait_for > 0 && plan.dialect != "resp"
+               ? kv::Error{"--wait works only with the protocol resp"}
+               : kv::Result<>{};
   });
   flags.show_first({"--dialect", "--clients", "--seconds"});
   if (const auto exit_code = flags.parse(argc, argv)) {

@@ -196,10 +196,10 @@ std::uint16_t Cluster::peer_port(NodeId from, NodeId to) const {
 void Cluster::on_ready(NodeId node) {
   Seat& here = seat_of(node);
   const auto rpc = here.process->addresses().find("rpc");
-  host::Endpoint endpoint;
-  if (proxy_ && !plan().is_etcd && rpc != here.process->addresses().end() &&
-      host::read_endpoint(rpc->second, endpoint).empty()) {
-    if (const auto found = host::resolve(endpoint, SOCK_STREAM, host::Purpose::connect)) {
+  if (proxy_ && !plan().is_etcd && rpc != here.process->addresses().end()) {
+    const auto endpoint = host::read_endpoint(rpc->second);
+    if (const auto found = endpoint ? host::resolve(*endpoint, SOCK_STREAM, host::Purpose::connect)
+                                    : endpoint.error()) {
       proxy_->set_target(node, found->front());
     }
   }

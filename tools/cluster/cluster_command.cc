@@ -129,19 +129,20 @@ Result<> complete_for_script(Settings& settings) {
   return {};
 }
 
-/// Returns the error, or the empty string.
-std::string complete_for_etcd(Settings& settings) {
+Result<> complete_for_etcd(Settings& settings) {
   cluster::Plan& plan = settings.options.plan;
   constexpr std::uint16_t base_port_max = cluster::base_port_max - 200;
   if (settings.phase != 0 || !settings.options.through_proxy) {
-    return fmt::format("--engine etcd takes no {}", settings.phase != 0 ? "--phase" : "--links");
+    return Error{
+        fmt::format("--engine etcd takes no {}", settings.phase != 0 ? "--phase" : "--links")};
   }
   if (cluster::guards_keys(plan)) {
-    return "--engine etcd takes no password or TLS, because etcd's own ports would stay open. "
-           "Guard etcd yourself, and connect `quintet gateway` to it";
+    return Error{
+        "--engine etcd takes no password or TLS, because etcd's own ports would stay open. "
+        "Guard etcd yourself, and connect `quintet gateway` to it"};
   }
   if (plan.base_port > base_port_max) {
-    return fmt::format("--base-port may be at most {} with --engine etcd", base_port_max);
+    return Error{fmt::format("--base-port may be at most {} with --engine etcd", base_port_max)};
   }
   plan.is_etcd = true;
   plan.program = plan.program.empty() ? beside_us("etcd_gateway") : plan.program;
@@ -149,17 +150,17 @@ std::string complete_for_etcd(Settings& settings) {
   return {};
 }
 
-std::string combination_error(Settings& settings) {
+Result<> complete_settings(Settings& settings) {
   cluster::Plan& plan = settings.options.plan;
-  if (std::string why = settings.engine == "etcd" ? complete_for_etcd(settings) : "";
-      !why.empty()) {
-    return why;
+  if (auto done = settings.engine == "etcd" ? complete_for_etcd(settings) : Result<>{}; !done) {
+    return done;
   }
   if (settings.phase == 0) {
-    return "--phase is missing: give a number from 1 to 5";
+    return Error{"--phase is missing: give a number from 1 to 5"};
   }
   if (settings.script_file.empty() ? settings.dry_run : plan.is_etcd) {
-    return settings.dry_run ? "--dry-run needs --script and --phase" : "--script needs --phase";
+    return settings.dry_run ? Error{"--dry-run needs --script and --phase"}
+                            : Error{"--script needs --phase"};
   }
   plan.phase = static_cast<host::Phase>(settings.phase);
   if (!cluster::has_peers(plan.phase)) {
@@ -174,7 +175,7 @@ std::string combination_error(Settings& settings) {
   }
   plan.seed = settings.seed;
   settings.options.seed = host::seed_or_drawn(settings.seed);
-  return cluster::flags_error(plan.server_flags);
+  return cluster::check_server_flags(plan.server_flags);
 }
 
 void declare(host::Flags& flags, Settings& settings) {
@@ -182,10 +183,7 @@ void declare(host::Flags& flags, Settings& settings) {
   flags.add_value(
       "--phase", "1..5", "",
       [&settings](std::string_view text) {
-        std::uint64_t phase = 0;
-        std::string wrong = host::read_number(text, {.least = 1, .most = 5}, phase);
-        settings.phase = static_cast<std::uint32_t>(phase);
-        return wrong;
+        return host::assign(settings.phase, host::read_number(text, {.least = 1, .most = 5}));
       },
       "the phase whose server runs");
   flags.add("--replicas", plan.replicas, {.least = 1, .most = cluster::replicas_max},
@@ -205,12 +203,8 @@ void declare(host::Flags& flags, Settings& settings) {
   flags.add_value(
       "--base-port", "PORT", plan.usual_ports ? "" : std::to_string(plan.base_port),
       [&plan](std::string_view text) {
-        std::uint64_t port = 0;
-        std::string wrong =
-            host::read_number(text, {.least = 0, .most = cluster::base_port_max}, port);
-        plan.base_port = wrong.empty() ? static_cast<std::uint16_t>(port) : plan.base_port;
         plan.usual_ports = false;
-        return wrong;
+        return host::assign(plan.base_port, host::read_number(text, {0, cluster::base_port_max}));
       },
       "node i has tcp PORT+i, udp PORT+100+i, rpc PORT+200+i, resp PORT+300+i, memcache "
       "PORT+400+i, http PORT+500+i; 0 finds free ones");
@@ -224,9 +218,9 @@ void declare(host::Flags& flags, Settings& settings) {
   bool* const through_proxy = &settings.options.through_proxy;
   flags.add_value(
       "--links", "proxy|direct", "proxy",
-      [through_proxy](std::string_view text) -> std::string {
+      [through_proxy](std::string_view text) -> Result<> {
         if (text != "proxy" && text != "direct") {
-          return "'" + std::string{text} + "' is neither proxy nor direct";
+          return Error{"'" + std::string{text} + "' is neither proxy nor direct"};
         }
         *through_proxy = text == "proxy";
         return {};
@@ -234,7 +228,7 @@ void declare(host::Flags& flags, Settings& settings) {
       "direct: replicas connect without the fault proxy, and links can't be cut");
   flags.show_first(
       {"--phase", "--replicas", settings.by_hand ? "--fresh" : "--dir", "--base-port"});
-  flags.finally([&settings] { return combination_error(settings); });
+  flags.finally([&settings] { return complete_settings(settings); });
 }
 
 /// The links run on the caller's thread, so a line waits for its reader only briefly.

@@ -92,10 +92,8 @@ std::string text_of(NodeId node) {
 }
 
 std::optional<NodeId> node_of(std::string_view text, std::uint32_t most) {
-  std::uint64_t number = 0;
-  return host::read_number(text, {.least = 1, .most = most}, number).empty()
-             ? std::optional{NodeId{static_cast<std::uint32_t>(number)}}
-             : std::nullopt;
+  const auto number = host::read_number(text, {.least = 1, .most = most});
+  return number ? std::optional{NodeId{static_cast<std::uint32_t>(*number)}} : std::nullopt;
 }
 
 std::string cluster_log_file(const Plan& plan) {
@@ -185,10 +183,10 @@ std::vector<std::string> arguments_of(const Plan& plan, NodeId node, const Compa
   return arguments;
 }
 
-std::string flags_error(const std::vector<std::string>& server_flags) {
+Result<> check_server_flags(const std::vector<std::string>& server_flags) {
   for (const std::string& flag : server_flags) {
     if (std::ranges::find(own_flags, flag.substr(0, flag.find('='))) != own_flags.end()) {
-      return flag.substr(0, flag.find('=')) + ": the cluster gives each replica its own";
+      return Error{flag.substr(0, flag.find('=')) + ": the cluster gives each replica its own"};
     }
   }
   return {};

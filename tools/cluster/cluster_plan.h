@@ -98,8 +98,8 @@ std::vector<std::string> arguments_of(const Plan& plan, NodeId node, const Compa
 /// addresses, and must not bypass the proxy.
 Company founders_company(const Plan& plan, bool through_proxy);
 
-/// The empty string, or the name of a flag that only the cluster itself may set.
-std::string flags_error(const std::vector<std::string>& server_flags);
+/// Fails if there is a flag that only the cluster itself may set.
+Result<> check_server_flags(const std::vector<std::string>& server_flags);
 
 /// The first of the founders' usual ports that another program has. Nothing if all are free.
 std::optional<std::uint16_t> usual_port_in_use(const Plan& plan);

@@ -33,13 +33,12 @@ void on_page(evhttp_request* request, void* argument) {
 void ask_page(sockets::EventLoop& loop, const ReplicaProcess& replica, const char* path,
               Duration timeout, OnPage answered) {
   const auto http = replica.addresses().find("http");
-  host::Endpoint door;
-  if (replica.state() != ReplicaProcess::State::ready || http == replica.addresses().end() ||
-      !host::read_endpoint(http->second, door).empty() || door.off) {
+  const auto door = host::read_endpoint(http == replica.addresses().end() ? "off" : http->second);
+  if (replica.state() != ReplicaProcess::State::ready || !door || door->off) {
     return answered(no_page, {});
   }
   evhttp_connection* const connection =
-      evhttp_connection_base_new(loop.base(), nullptr, door.host.c_str(), door.port);
+      evhttp_connection_base_new(loop.base(), nullptr, door->host.c_str(), door->port);
   if (connection == nullptr) {
     return answered(no_page, {});
   }
@@ -50,7 +49,7 @@ void ask_page(sockets::EventLoop& loop, const ReplicaProcess& replica, const cha
       evhttp_request_new(on_page, std::make_unique<OnPage>(std::move(answered)).release());
   check(request != nullptr);
   evhttp_add_header(evhttp_request_get_output_headers(request), "Connection", "close");
-  evhttp_add_header(evhttp_request_get_output_headers(request), "Host", door.host.c_str());
+  evhttp_add_header(evhttp_request_get_output_headers(request), "Host", door->host.c_str());
   static_cast<void>(evhttp_make_request(connection, request, EVHTTP_REQ_GET, path));
 }
 

@@ -39,7 +39,7 @@ bool is_for_operators(std::string_view clause) {
   for (std::size_t at = clause.find("--"); at != clause.npos; at = clause.find("--", at + 2)) {
     const std::size_t end = clause.find_first_not_of("-abcdefghijklmnopqrstuvwxyz", at);
     const std::string flag{clause.substr(at, end - at)};
-    if (flag == "--dir" || !flags_error({flag}).empty()) {
+    if (flag == "--dir" || !check_server_flags({flag})) {
       return true;
     }
   }

@@ -61,48 +61,49 @@ void fill_if_empty(std::string& value, const std::string& otherwise) {
   value = value.empty() ? otherwise : value;
 }
 
-/// Reads the URL, and takes the flags for both sides where the side has none. Returns the error.
-std::string complete_side(SideFlags& side, const AccessFlags& both) {
+/// Reads the URL, and takes the flags for both sides where the side has none.
+Result<> complete_side(SideFlags& side, const AccessFlags& both) {
   auto url = copy::read_redis_url(side.url_text);
   if (!url) {
-    return side.argument + ": " + url.error().message;
+    return Error{side.argument + ": " + url.error().message};
   }
   side.url = std::move(*url);
   AccessFlags& access = side.access;
   if (!side.url.password.empty() && !access.password_file.empty()) {
-    return side.argument + " has a password: leave it out, or " + side.password_flag;
+    return Error{side.argument + " has a password: leave it out, or " + side.password_flag};
   }
   if (side.url.password.empty() && access.password_file.empty() && !both.password_file.empty()) {
     access.password_file = both.password_file;
     side.password_flag = "--password-file";
   }
   if (!side.url.user.empty() && side.url.password.empty() && access.password_file.empty()) {
-    return side.argument + " names a user: give " + side.password_flag;
+    return Error{side.argument + " names a user: give " + side.password_flag};
   }
   if (!side.url.has_tls) {
-    return access.tls.wanted() ? side.prefix + "tls-* needs rediss:// in " + side.argument : "";
+    return access.tls.wanted() ? Error{side.prefix + "tls-* needs rediss:// in " + side.argument}
+                               : Result<>{};
   }
   fill_if_empty(access.tls.authority, both.tls.authority);
   fill_if_empty(access.tls.certificate, both.tls.certificate);
   fill_if_empty(access.tls.key, both.tls.key);
   fill_if_empty(access.tls.name, both.tls.name);
   if (access.tls.authority.empty()) {
-    return "rediss:// in " + side.argument + " needs " + side.prefix + "tls-ca or --tls-ca";
+    return Error{"rediss:// in " + side.argument + " needs " + side.prefix + "tls-ca or --tls-ca"};
   }
   if (access.tls.certificate.empty() != access.tls.key.empty()) {
-    return side.prefix + "tls-cert and " + side.prefix + "tls-key need each other";
+    return Error{side.prefix + "tls-cert and " + side.prefix + "tls-key need each other"};
   }
   return {};
 }
 
-std::string why_flags_conflict(const CopyFlags& given) {
+Result<> check_combination(const CopyFlags& given) {
   if (given.both.tls.wanted() && !given.from.url.has_tls && !given.to.url.has_tls) {
-    return "--tls-* needs rediss:// in FROM or TO";
+    return Error{"--tls-* needs rediss:// in FROM or TO"};
   }
   if (given.to.url.database && !given.from.url.database) {
-    return "TO names a database: name one in FROM too, such as /0";
+    return Error{"TO names a database: name one in FROM too, such as /0"};
   }
-  return given.timeout == Duration::zero() ? "--timeout must be more than 0" : "";
+  return given.timeout == Duration::zero() ? Error{"--timeout must be more than 0"} : Result<>{};
 }
 
 void add_copy_flags(host::Flags& flags, CopyFlags& given) {
@@ -130,7 +131,7 @@ void add_copy_flags(host::Flags& flags, CopyFlags& given) {
   add_access_flags(flags, "--", "both sides", given.both);
   flags.finally([&given] { return complete_side(given.from, given.both); });
   flags.finally([&given] { return complete_side(given.to, given.both); });
-  flags.finally([&given] { return why_flags_conflict(given); });
+  flags.finally([&given] { return check_combination(given); });
 }
 
 /// As Flags::parse(), whose error may repeat a misplaced URL: this one leaves out its password.

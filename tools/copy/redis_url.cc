@@ -7,6 +7,7 @@
 #include <memory>
 
 #include "common/core/number_text.h"
+#include "common/os/flags.h"
 
 namespace kv::copy {
 namespace {
@@ -57,7 +58,7 @@ Result<RedisUrl> read_redis_url(std::string_view text) {
   const std::string_view server = text.substr(0, slash);
   const bool has_port = server.find(':') != server.npos && !server.ends_with(']');
   const std::string address = std::string{server} + (has_port ? "" : ":6379");
-  if (address.starts_with(':') || !host::read_endpoint(address, url.endpoint).empty() ||
+  if (address.starts_with(':') || !host::assign(url.endpoint, host::read_endpoint(address)) ||
       url.endpoint.port == 0) {
     return Error{"it needs HOST, HOST:PORT or [IPv6]:PORT, with a port from 1 to 65535"};
   }

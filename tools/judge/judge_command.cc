@@ -183,12 +183,6 @@ Result<> complete_settings(Settings& settings) {
   return read_scenario(settings);
 }
 
-/// Converts a Result for Flags::finally(), which expects an error message, or an empty string for
-/// success.
-std::string refusal_text(const Result<>& checked) {
-  return checked ? "" : checked.error().message;
-}
-
 int fail(const Error& error) {
   host::print_error({program, ": ", error.message});
   return exit_cannot_tell;
@@ -280,18 +274,15 @@ void add_grade_flags(host::Flags& flags, Settings& settings) {
       "--only", "NAME,...", "",
       [&settings](std::string_view text) {
         settings.only = text;
-        return std::string{text.empty() ? "its value is empty: leave the flag out to play all"
-                                        : ""};
+        return text.empty() ? Error{"its value is empty: leave the flag out to play all"}
+                            : Result<>{};
       },
       "play only these tests, and print their faults");
   flags.add_switch("--list", settings.lists, "print the names of the tests");
-  flags.add_value(
-      "--progress-within", "TIME", "15s",
-      [&settings](std::string_view text) {
-        return host::read_duration(text, settings.progress_within.emplace());
-      },
-      "a connected majority must write and read within this time");
-  flags.finally([&settings] { return refusal_text(choose_tests(settings)); });
+  flags.add_value("--progress-within", "TIME", "15s",
+                  host::reader_of(settings.progress_within, host::read_duration),
+                  "a connected majority must write and read within this time");
+  flags.finally([&settings] { return choose_tests(settings); });
 }
 
 }  // namespace
@@ -312,7 +303,7 @@ int judge_command(int argc, const char* const* argv) {
   flags.add_value(
       "--seconds", "N", "",
       [&settings](std::string_view text) {
-        return host::read_number(text, seconds_range, settings.seconds);
+        return host::assign(settings.seconds, host::read_number(text, seconds_range));
       },
       "seconds from the start until the faults end, 1 to 600; without it, a slow program gets more "
       "time");
@@ -332,7 +323,7 @@ int judge_command(int argc, const char* const* argv) {
   flags.add("--dir", options.programs.dir,
             "the folder for the history, the messages and the report", "DIR");
   add_grade_flags(flags, settings);
-  flags.finally([&settings] { return refusal_text(complete_settings(settings)); });
+  flags.finally([&settings] { return complete_settings(settings); });
   flags.show_first({"--grade", "--nodes", "--seconds", "--until-wrong", "--dir"});
   if (const auto exit_code = flags.parse(static_cast<int>(dashes - words.begin()), argv)) {
     return *exit_code;

@@ -92,8 +92,9 @@ int lesson_command(std::initializer_list<Player> players, int argc, const char* 
             "has the lesson as the original has printed it",
             "FILE");
   flags.finally([&] {
-    return names.size() > 1 || (names.empty() && !with_rule.empty()) ? "name exactly one lesson"
-                                                                     : "";
+    return names.size() > 1 || (names.empty() && !with_rule.empty())
+               ? Error{"name exactly one lesson"}
+               : Result<>{};
   });
   if (const auto exit_code = flags.parse(argc, argv)) {
     return *exit_code;

@@ -49,91 +49,91 @@ struct Settings {
   sockets::ClientAccessFlags access;
 };
 
-std::string read_seconds(std::string_view text, double& seconds) {
+Result<double> read_seconds(std::string_view text) {
   double read = 0;
   const auto [end, failure] = std::from_chars(text.data(), text.data() + text.size(), read);
   if (failure != std::errc{} || end != text.data() + text.size() || !(read >= 0) ||
       read > seconds_max) {
-    return "'" + std::string{text} + "' is not a number of seconds from 0 to 1000000";
+    return Error{"'" + std::string{text} + "' is not a number of seconds from 0 to 1000000"};
   }
-  seconds = read;
-  return {};
+  return read;
 }
 
-std::string record_error(Settings& settings) {
+Result<> complete_for_history(Settings& settings) {
   Plan& plan = settings.plan;
   if (plan.history.empty()) {
     return plan.mix.deletes_percent + plan.mix.swaps_percent + plan.readers > 0 || plan.read_back
-               ? "--deletes, --swaps, --readers and --read-back need --history"
-               : "";
+               ? Error{"--deletes, --swaps, --readers and --read-back need --history"}
+               : Result<>{};
   }
   settings.no_fill = true;
   if (plan.mix.dialect != Dialect::line) {
-    return "--history works only with the targets line, udp and rpc";
+    return Error{"--history works only with the targets line, udp and rpc"};
   }
   if (plan.depth != 1) {
-    return "--history needs --depth 1, so that each client has one operation under way";
+    return Error{"--history needs --depth 1, so that each client has one operation under way"};
   }
   return plan.mix.gets_percent + plan.mix.deletes_percent + plan.mix.swaps_percent > 100
-             ? "--gets, --deletes and --swaps are more than 100 together"
-             : "";
+             ? Error{"--gets, --deletes and --swaps are more than 100 together"}
+             : Result<>{};
 }
 
-std::string access_error(const Settings& settings) {
+Result<> check_access(const Settings& settings) {
   if (settings.access.password_file.empty() && !settings.access.security.tls.wanted()) {
     return {};
   }
   const load::Target& target = settings.plan.target;
   if (target.transport == Transport::udp || target.dialect == Dialect::echo) {
-    return "--password-file and TLS work only with the targets line, rpc, resp and memcache";
+    return Error{"--password-file and TLS work only with the targets line, rpc, resp and memcache"};
   }
   return settings.idle + settings.accepts > 0
-             ? "--idle and --accepts do not work with a password or TLS"
-             : "";
+             ? Error{"--idle and --accepts do not work with a password or TLS"}
+             : Result<>{};
 }
 
-std::string combination_error(Settings& settings) {
+Result<> complete_settings(Settings& settings) {
   Plan& plan = settings.plan;
   if (plan.target.endpoints.empty()) {
-    return "--target is missing: say where, as in --target line://127.0.0.1:1111";
+    return Error{"--target is missing: say where, as in --target line://127.0.0.1:1111"};
   }
   plan.mix.dialect = plan.target.dialect;
   plan.mix.transport = plan.target.transport;
   plan.requests_max = settings.requests_max.value_or(plan.requests_max);
   const bool line_like = plan.mix.dialect == Dialect::line || plan.mix.dialect == Dialect::echo;
   if (plan.mix.with_ids && !line_like) {
-    return "--ids works only with the line protocol";
+    return Error{"--ids works only with the line protocol"};
   }
   if (plan.mix.transport == Transport::udp) {
     const std::size_t most = plan.mix.dialect == Dialect::memcache
                                  ? memcache_udp_value_bytes_max
                                  : load::datagram_bytes_max - request_frame_bytes_max;
     if (plan.mix.value_bytes > most) {
-      return "--value: at most " + std::to_string(most) + " bytes fit into this target's datagrams";
+      return Error{"--value: at most " + std::to_string(most) +
+                   " bytes fit into this target's datagrams"};
     }
   }
   plan.mix.skew = settings.skew == "zipf" ? load::KeySkew::zipf : load::KeySkew::even;
   if (plan.mix.skew == load::KeySkew::zipf && plan.mix.keys > load::zipf_keys_max) {
-    return "--skew zipf allows at most " + std::to_string(load::zipf_keys_max) + " --keys";
+    return Error{"--skew zipf allows at most " + std::to_string(load::zipf_keys_max) + " --keys"};
   }
-  if (std::string wrong = record_error(settings); !wrong.empty()) {
-    return wrong;
+  if (Result<> completed = complete_for_history(settings); !completed) {
+    return completed;
   }
   if (settings.idle + settings.accepts > 0 && plan.mix.transport == Transport::udp) {
-    return "--idle and --accepts: UDP has no connections";
+    return Error{"--idle and --accepts: UDP has no connections"};
   }
   if (settings.idle + settings.accepts > 0 && plan.mix.transport == Transport::rpc) {
-    return "--idle and --accepts do not work with an RPC target";
+    return Error{"--idle and --accepts do not work with an RPC target"};
   }
-  return settings.idle > 0 && settings.accepts > 0 ? "give --idle or --accepts, not both" : "";
+  return settings.idle > 0 && settings.accepts > 0 ? Error{"give --idle or --accepts, not both"}
+                                                   : Result<>{};
 }
 
 void declare_load(host::Flags& flags, Settings& settings) {
   Plan& plan = settings.plan;
   flags.topic("Load");
   flags.add_list(
-      "--target", "SCHEME://HOST:PORT[,...]", "",
-      [&plan](std::string_view text) { return load::read_target(text, plan.target); },
+      "--target", "SCHEME://HOST:PORT[,...]", "", host::reader_of(plan.target, load::read_target),
       "the servers and their protocol: line, udp, rpc (Quintet); resp (Redis); memcache, "
       "memcache-udp; echo, "
       "echo-udp");
@@ -147,10 +147,8 @@ void declare_load(host::Flags& flags, Settings& settings) {
   flags.add("--keys", plan.mix.keys, {1, keys_max}, "different keys");
   flags.add_choice("--skew", settings.skew, {"even", "zipf"},
                    "how keys are chosen: all equally often, or a few much more often");
-  flags.add_value(
-      "--seconds", "SECONDS", "5",
-      [&plan](std::string_view text) { return read_seconds(text, plan.seconds); },
-      "how long to run");
+  flags.add_value("--seconds", "SECONDS", "5", host::reader_of(plan.seconds, read_seconds),
+                  "how long to run");
   flags.add("--ops", settings.requests_max, "end after that many requests, if that is sooner");
   flags.add("--rate", plan.rate, {0, rate_max},
             "requests a second (open loop: latency counts from when a request was due); 0: as "
@@ -198,8 +196,8 @@ void declare_rest(host::Flags& flags, Settings& settings) {
             "the server's process: report its memory and processor time");
   flags.show_first({"--target", "--clients", "--seconds", "--gets", "--keys", "--history"});
   sockets::add_client_access_flags(flags, settings.access);
-  flags.finally([&settings] { return combination_error(settings); });
-  flags.finally([&settings] { return access_error(settings); });
+  flags.finally([&settings] { return complete_settings(settings); });
+  flags.finally([&settings] { return check_access(settings); });
 }
 
 int fail(const std::string& why) {

@@ -31,13 +31,13 @@ constexpr std::array schemes = {
 
 }  // namespace
 
-std::string read_target(std::string_view text, Target& target) {
+Result<Target> read_target(std::string_view text) {
   const std::size_t slashes = text.find("://");
   const std::string_view name = text.substr(0, std::min(slashes, text.size()));
   const auto* const scheme = std::ranges::find(schemes, name, &Scheme::name);
   if (slashes == std::string_view::npos || scheme == schemes.end()) {
-    return fmt::format("write SCHEME://HOST:PORT[,HOST:PORT...], where SCHEME is one of {}",
-                       joined(transformed(schemes, &Scheme::name), ", "));
+    return Error{fmt::format("write SCHEME://HOST:PORT[,HOST:PORT...], where SCHEME is one of {}",
+                             joined(transformed(schemes, &Scheme::name), ", "))};
   }
   // A repeated --target names its scheme each time.
   std::string addresses{text.substr(slashes + 3)};
@@ -47,19 +47,13 @@ std::string read_target(std::string_view text, Target& target) {
     addresses.replace(at, again.size(), ",");
   }
   if (addresses.contains("://")) {
-    return fmt::format("all targets of a run must have the same scheme, here {}", name);
+    return Error{fmt::format("all targets of a run must have the same scheme, here {}", name)};
   }
-  std::vector<host::Endpoint> endpoints;
-  if (std::string wrong = host::read_endpoints(addresses, endpoints); !wrong.empty()) {
-    return wrong;
+  auto endpoints = host::read_endpoints(addresses);
+  if (!endpoints) {
+    return endpoints.error();
   }
-  for (const host::Endpoint& endpoint : endpoints) {
-    if (endpoint.off || endpoint.port == 0) {
-      return "'" + host::to_text(endpoint) + "' is not an address to connect to";
-    }
-  }
-  target = {scheme->dialect, scheme->transport, std::move(endpoints)};
-  return {};
+  return Target{scheme->dialect, scheme->transport, std::move(*endpoints)};
 }
 
 std::string to_text(const Target& target) {

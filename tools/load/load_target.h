@@ -6,6 +6,7 @@
 #include <string_view>
 #include <vector>
 
+#include "common/core/result.h"
 #include "common/os/sockets/address.h"
 
 namespace kv::load {
@@ -21,13 +22,12 @@ struct Target {
   bool operator==(const Target&) const = default;
 };
 
-/// Parses SCHEME://HOST:PORT[,HOST:PORT…]. Returns the empty string, or the error; then `target` is
-/// unchanged.
+/// Parses SCHEME://HOST:PORT[,HOST:PORT…].
 ///
 /// Schemes: line and udp (Quintet's line protocol over TCP and UDP), rpc, resp (Redis), memcache
 /// and memcache-udp (memcached's ASCII protocol), echo and echo-udp (a server that returns its
 /// input; it gets the requests of `line`).
-std::string read_target(std::string_view text, Target& target);
+Result<Target> read_target(std::string_view text);
 
 /// The host name or address of the endpoint for this client; empty if there is none.
 inline std::string_view dialed_host(const Target& target, std::size_t client) {

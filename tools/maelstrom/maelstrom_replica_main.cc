@@ -210,8 +210,10 @@ int main(int argc, char** argv) {
                     "Its journal is in the folder QUINTET_DATA."};
   flags.add_positional("PROTOCOL", protocol, "paxos or raft; the flags after it are its server's");
   program.add_flags(flags);
-  flags.finally([&protocol, is_paxos]() -> std::string {
-    return protocol == (is_paxos ? "paxos" : "raft") ? "" : "the first word must be paxos or raft";
+  flags.finally([&protocol, is_paxos] {
+    return protocol == (is_paxos ? "paxos" : "raft")
+               ? Result<>{}
+               : Error{"the first word must be paxos or raft"};
   });
   if (const auto exit_code = flags.parse(argc, argv)) {
     return *exit_code;

@@ -96,23 +96,23 @@ bool RpcClusterClient::pause(Duration duration) {
 }
 
 Result<std::unique_ptr<RpcClient>> RpcClusterClient::client_for(const std::string& address) const {
-  host::Endpoint server;
-  if (!host::read_endpoint(address, server).empty() || server.off) {
+  const auto server = host::read_endpoint(address);
+  if (!server || server->off) {
     return Error{"that is not an address of the form HOST:PORT"};
   }
   // An address on another machine needs TLS or --insecure, whether it comes from a member list or
   // from --servers.
   if (const host::Security& security = options_.access.security;
       !security.tls.wanted() && !security.insecure) {
-    if (const auto allowed = client_options({.servers = {server}, .security = security});
+    if (const auto allowed = client_options({.servers = {*server}, .security = security});
         !allowed) {
       return allowed.error();
     }
   }
   RpcClient::Options options = rpc_options_;
-  options.servers = {server};
+  options.servers = {*server};
   options.tls.checks_dialed_name =
-      std::ranges::find(options_.access.servers, server) != options_.access.servers.end();
+      std::ranges::find(options_.access.servers, *server) != options_.access.servers.end();
   auto client = std::make_unique<RpcClient>(options, [](Level, std::string_view) {});
   if (!client->why_unusable().empty()) {
     return Error{client->why_unusable()};

@@ -27,10 +27,9 @@ Result<> may_call(const host::Endpoint& server, const host::Security& security) 
 }  // namespace
 
 void add_remote_flags(host::Flags& flags, RemoteFlags& target) {
-  flags.add_list(
-      "--servers", "HOST:PORT,...", "",
-      [&target](std::string_view text) { return host::read_endpoints(text, target.servers); },
-      "the RPC address of one or more replicas");
+  flags.add_list("--servers", "HOST:PORT,...", "",
+                 host::reader_of(target.servers, host::read_endpoints),
+                 "the RPC address of one or more replicas");
   flags.show_first({"--servers"});
   flags.topic("Passwords and TLS");
   flags.add("--password-file", target.password_file, "the password, if the servers ask for one",

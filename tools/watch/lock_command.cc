@@ -32,13 +32,13 @@ struct Settings {
   remote::RemoteFlags remote;
 };
 
-std::string why_wrong(const Settings& settings) {
+Result<> check_settings(const Settings& settings) {
   if (settings.names.size() != 1 || settings.names[0].empty() || settings.command.empty()) {
-    return "give a name, two dashes and a command: quintet lock NAME -- COMMAND...";
+    return Error{"give a name, two dashes and a command: quintet lock NAME -- COMMAND..."};
   }
   return settings.life < life_least || settings.life > life_max
-             ? "--ttl must be between 300ms and 24h"
-             : "";
+             ? Error{"--ttl must be between 300ms and 24h"}
+             : Result<>{};
 }
 
 /// People can see in it who holds a lock.
@@ -148,15 +148,11 @@ int lock_command(int argc, const char* const* argv) {
   flags.add_rest("NAME", settings.names, "the lock's key");
   flags.add("--ttl", settings.life,
             "how long the lock, or a place in its queue, outlives its last renewal");
-  flags.add_value(
-      "--wait", "DURATION", "",
-      [&settings](std::string_view text) {
-        return host::read_duration(text, settings.wait.emplace());
-      },
-      "for the lock; without it, for ever");
+  flags.add_value("--wait", "DURATION", "", host::reader_of(settings.wait, host::read_duration),
+                  "for the lock; without it, for ever");
   flags.show_first({"--ttl", "--wait"});
   add_store_flags(flags, settings.remote);
-  flags.finally([&settings] { return why_wrong(settings); });
+  flags.finally([&settings] { return check_settings(settings); });
   if (const auto exit_code = flags.parse(static_cast<int>(dashes - words.begin()), argv)) {
     return *exit_code;
   }

@@ -17,7 +17,7 @@ void add_store_flags(host::Flags& flags, remote::RemoteFlags& target) {
     if (target.servers.empty()) {
       target.servers = {host::ServerFlags{}.rpc};
     }
-    return std::string{};
+    return Result<>{};
   });
 }
 

@@ -30,12 +30,13 @@ struct Settings {
   remote::RemoteFlags remote;
 };
 
-std::string why_wrong(const Settings& settings) {
+Result<> check_settings(const Settings& settings) {
   const bool has_key = !settings.keys.empty() && !settings.keys.front().empty();
   if (settings.keys.size() > 1 || (!has_key && !settings.is_prefix)) {
-    return "give exactly one KEY, or --prefix alone to watch all keys";
+    return Error{"give exactly one KEY, or --prefix alone to watch all keys"};
   }
-  return settings.loads && settings.after ? "give either --load or --after, not both" : "";
+  return settings.loads && settings.after ? Error{"give either --load or --after, not both"}
+                                          : Result<>{};
 }
 
 /// So that `quintet watch … | head` ends also if the key is quiet.
@@ -109,14 +110,14 @@ int watch_command(int argc, const char* const* argv) {
       "--after", "POSITION", "",
       [&settings](std::string_view text) {
         settings.after = position_of(text);
-        return std::string{settings.after ? "" : "must be a position, such as 17 or 17.0"};
+        return settings.after ? Result<>{} : Error{"must be a position, such as 17 or 17.0"};
       },
       "begin after this position or revision, instead of now");
   flags.add("--count", settings.count, {}, "end after so many lines; 0: never");
   flags.add("--timeout", settings.timeout, "give up if no server answers for so long");
   flags.show_first({"--prefix", "--load"});
   add_store_flags(flags, settings.remote);
-  flags.finally([&settings] { return why_wrong(settings); });
+  flags.finally([&settings] { return check_settings(settings); });
   if (const auto exit_code = flags.parse(argc, argv)) {
     return *exit_code;
   }

@@ -35,47 +35,45 @@ bool lacks_port(std::string_view server) {
           server.find_first_not_of("0123456789 ") != std::string_view::npos);
 }
 
-std::string add_each_port(const std::string& name, std::string_view ports,
-                          std::vector<host::Endpoint>& servers) {
+Result<> add_each_port(const std::string& name, std::string_view ports,
+                       std::vector<host::Endpoint>& servers) {
   if (name.empty() || name == "[]") {
-    return std::string{"a host is empty: "} + server_forms;
+    return Error{std::string{"a host is empty: "} + server_forms};
   }
   const std::string bracketed = name.starts_with('[') ? name : "[" + name + "]";
   for (const std::string& port : split_at_commas(ports)) {
-    std::uint64_t number = 0;
-    if (const std::string why = host::read_number(port, {.least = 1, .most = UINT16_MAX}, number);
-        !why.empty()) {
-      return "PORT: " + why;
+    const auto number = host::read_number(port, {.least = 1, .most = UINT16_MAX});
+    if (!number) {
+      return Error{"PORT: " + number.error().message};
     }
-    const std::string server = bracketed + ":" + std::to_string(number);
-    if (std::string why = host::read_endpoint(server, servers.emplace_back()); !why.empty()) {
-      return why;
+    const auto server = host::read_endpoint(bracketed + ":" + std::to_string(*number));
+    if (!server) {
+      return server.error();
     }
+    servers.push_back(*server);
   }
   return {};
 }
 
 }  // namespace
 
-std::string read_servers(std::string_view hosts, std::string_view port,
-                         std::vector<host::Endpoint>& servers) {
+Result<std::vector<host::Endpoint>> read_servers(std::string_view hosts, std::string_view port) {
   const std::vector<std::string> names = split_at_commas(hosts);
   if (port.empty()) {
     const auto bare = std::ranges::find_if(names, lacks_port);
-    return bare == names.end() ? host::read_endpoints(hosts, servers)
-                               : "'" + *bare + "' has no port: " + server_forms;
+    return bare == names.end() ? host::read_endpoints(hosts)
+                               : Error{"'" + *bare + "' has no port: " + server_forms};
   }
   if (std::ranges::any_of(names, has_port)) {
-    return "argument '" + std::string{port} + "' is one too many: " + server_forms;
+    return Error{"argument '" + std::string{port} + "' is one too many: " + server_forms};
   }
   std::vector<host::Endpoint> read;
   for (const std::string& name : names) {
-    if (std::string why = add_each_port(name, port, read); !why.empty()) {
-      return why;
+    if (const Result<> added = add_each_port(name, port, read); !added) {
+      return added.error();
     }
   }
-  servers = std::move(read);
-  return {};
+  return read;
 }
 
 void add_server_arguments(host::Flags& flags, std::vector<host::Endpoint>& servers) {
@@ -87,11 +85,12 @@ void add_server_arguments(host::Flags& flags, std::vector<host::Endpoint>& serve
   flags.add_positional("HOST", typed->hosts,
                        "a name or address, or HOST:PORT[,HOST:PORT…] in the order to try them");
   flags.add_rest("PORT", typed->rest, "the server's port, if HOST has none");
-  flags.finally([typed, &servers] {
+  flags.finally([typed, &servers]() -> Result<> {
     if (typed->rest.size() > 1) {
-      return "argument '" + typed->rest[1] + "' is one too many: " + server_forms;
+      return Error{"argument '" + typed->rest[1] + "' is one too many: " + server_forms};
     }
-    return read_servers(typed->hosts, typed->rest.empty() ? "" : typed->rest[0], servers);
+    return host::assign(servers,
+                        read_servers(typed->hosts, typed->rest.empty() ? "" : typed->rest[0]));
   });
 }
 

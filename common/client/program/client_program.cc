@@ -64,10 +64,10 @@ struct ClientFlags {
 void add_client_flags(host::Flags& flags, ClientFlags& target) {
   flags.add_value(
       "--name", "NAME", "differs each time",
-      [&target](std::string_view text) -> std::string {
+      [&target](std::string_view text) -> Result<> {
         if (!client::is_client_name(text)) {
-          return "'" + std::string{text} + "' is not a valid name: it must have 1 to " +
-                 std::to_string(client::name_bytes_max) + " characters from A-Z a-z 0-9 _ -";
+          return Error{"'" + std::string{text} + "' is not a valid name: it must have 1 to " +
+                       std::to_string(client::name_bytes_max) + " characters from A-Z a-z 0-9 _ -"};
         }
         target.console.name = text;
         return {};
@@ -79,8 +79,8 @@ void add_client_flags(host::Flags& flags, ClientFlags& target) {
   flags.add_switch("--ping", target.ping, "sends one PING and ends: 0 if it was answered OK");
   flags.show_first({"--no-demo", "--log", "--timeout"});
   flags.finally([&target] {
-    return target.console.timeout > Duration::zero() ? std::string{}
-                                                     : std::string{"--timeout: must be above 0"};
+    return target.console.timeout > Duration::zero() ? Result<>{}
+                                                     : Error{"--timeout: must be above 0"};
   });
 }
 

@@ -9,13 +9,13 @@
 namespace kv::host {
 namespace {
 
-std::string conflict_with(const std::string& flag) {
-  return "PORT: the port is given twice: leave out this argument, or " + flag;
+Error conflict_with(const std::string& flag) {
+  return {"PORT: the port is given twice: leave out this argument, or " + flag};
 }
 
-std::string use_for_sockets(const Flags& flags, const Endpoint& port, ServerFlags& target) {
+Result<> use_for_sockets(const Flags& flags, const Endpoint& port, ServerFlags& target) {
   if (target.tcp.off && target.udp.off) {
-    return "PORT: this argument sets the port of TCP and UDP, but both are off";
+    return Error{"PORT: this argument sets the port of TCP and UDP, but both are off"};
   }
   for (const auto& [flag, endpoint] : {std::pair{"--tcp", &target.tcp}, {"--udp", &target.udp}}) {
     if (endpoint->off) {
@@ -29,7 +29,7 @@ std::string use_for_sockets(const Flags& flags, const Endpoint& port, ServerFlag
   return {};
 }
 
-std::string use_for_rpc(const Flags& flags, const Endpoint& port, ServerFlags& target) {
+Result<> use_for_rpc(const Flags& flags, const Endpoint& port, ServerFlags& target) {
   if (flags.was_given("--rpc") && target.rpc != port) {
     return conflict_with("--rpc");
   }
@@ -47,8 +47,8 @@ void add_port_argument(Flags& flags, Phase phase, ServerFlags& target) {
   flags.add_optional(
       "PORT",
       [port](std::string_view text) {
-        return text == "off" ? "'off' is not a port: give a number from 0 to 65535"
-                             : read_endpoint(text, *port);
+        return text == "off" ? Error{"'off' is not a port: give a number from 0 to 65535"}
+                             : assign(*port, read_endpoint(text));
       },
       phase == Phase::sockets
           ? "serves TCP and UDP on this port; also HOST:PORT"
@@ -56,7 +56,7 @@ void add_port_argument(Flags& flags, Phase phase, ServerFlags& target) {
   const auto use = phase == Phase::sockets ? use_for_sockets : use_for_rpc;
   flags.finally([&flags, &target, port, use] {
     target.has_port_argument = !port->off;
-    return port->off ? "" : use(flags, *port, target);
+    return port->off ? Result<>{} : use(flags, *port, target);
   });
 }
 

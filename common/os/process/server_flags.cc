@@ -122,7 +122,7 @@ void add_log_flags(Flags& flags, Phase phase, ServerFlags& target) {
       "--log", "FILE", target.log.empty() ? "logs/" + folder + "/server-N.log" : target.log,
       [&target](std::string_view text) {
         target.log = text;
-        return std::string{text.empty() ? "is empty" : ""};
+        return text.empty() ? Error{"is empty"} : Result<>{};
       },
       "where requests and answers are logged, but of --resp and --memcache only the changed keys; "
       "- is standard error");
@@ -134,7 +134,7 @@ void add_log_flags(Flags& flags, Phase phase, ServerFlags& target) {
     if (target.log.empty()) {
       target.log = "logs/" + folder + "/server-" + std::to_string(target.node.value) + ".log";
     }
-    return std::string{};
+    return Result<>{};
   });
 }
 
@@ -146,11 +146,11 @@ void add_udp_flag(Flags& flags, ServerFlags& target) {
       "--udp", "[HOST:]PORT", "auto",
       [is_automatic, &target](std::string_view text) {
         *is_automatic = text == "auto";
-        return *is_automatic ? std::string{} : read_endpoint(text, target.udp);
+        return *is_automatic ? Result<>{} : assign(target.udp, read_endpoint(text));
       },
       "the line protocol over UDP; off closes it, 0 takes a free port; auto is " + to_text(usual) +
           ", or off with a password or TLS");
-  flags.finally([is_automatic, usual, &target]() -> std::string {
+  flags.finally([is_automatic, usual, &target]() -> Result<> {
     if (*is_automatic) {
       target.udp = target.guards_keys() ? endpoint_off : usual;
     }
@@ -158,33 +158,34 @@ void add_udp_flag(Flags& flags, ServerFlags& target) {
       return {};
     }
     if (!target.password_file.empty()) {
-      return "--udp: a datagram can't give the password of --password-file: leave --udp out";
+      return Error{"--udp: a datagram can't give the password of --password-file: leave --udp out"};
     }
     return target.security.tls.certificate.empty()
-               ? ""
-               : "--udp: a datagram can't use the TLS of --tls-cert: leave --udp out";
+               ? Result<>{}
+               : Error{"--udp: a datagram can't use the TLS of --tls-cert: leave --udp out"};
   });
 }
 
-std::string why_tls_is_incomplete(const Flags& flags, const ServerFlags& target) {
+Result<> check_tls_is_complete(const Flags& flags, const ServerFlags& target) {
   const TlsFiles& tls = target.security.tls;
   if (!tls.certificate.empty() && !tls.key.empty() && !tls.authority.empty()) {
     return {};
   }
   std::string needs_all = "TLS needs all of --tls-cert, --tls-key and --tls-ca";
   if (flags.was_given("--tls-client-certs")) {
-    return "--tls-client-certs: " + needs_all;
+    return Error{"--tls-client-certs: " + needs_all};
   }
   if (tls.wanted()) {
-    return needs_all;
+    return Error{needs_all};
   }
   const TlsPorts& ports = target.tls_ports;
   const bool names_a_port = ports.tcp || ports.http || ports.resp || ports.memcache;
-  return flags.was_given("--tls-ports") && names_a_port ? "--tls-ports: " + needs_all : "";
+  return flags.was_given("--tls-ports") && names_a_port ? Error{"--tls-ports: " + needs_all}
+                                                        : Result<>{};
 }
 
-/// Names the open ports with keys that the certificate does not guard.
-std::string why_a_port_lacks_tls(const ServerFlags& target) {
+/// The Error names the open ports with keys that the certificate does not guard.
+Result<> check_ports_have_tls(const ServerFlags& target) {
   const TlsPorts& tls = target.tls_ports;
   std::vector<std::string> plain;
   for (const auto& [name, is_plain] : {std::pair{"tcp", !target.tcp.off && !tls.tcp},
@@ -197,8 +198,9 @@ std::string why_a_port_lacks_tls(const ServerFlags& target) {
   if (plain.empty() || !target.security.tls.wanted() || target.security.insecure) {
     return {};
   }
-  return "--tls-ports leaves out " + joined(plain, " and ") +
-         ", which would serve keys without TLS: list every open port with keys, or give --insecure";
+  return Error{
+      "--tls-ports leaves out " + joined(plain, " and ") +
+      ", which would serve keys without TLS: list every open port with keys, or give --insecure"};
 }
 
 void add_access_flags(Flags& flags, Phase phase, ServerFlags& target) {
@@ -206,12 +208,12 @@ void add_access_flags(Flags& flags, Phase phase, ServerFlags& target) {
             "clients of every port with keys must give the password in this file; closes UDP",
             "FILE");
   flags.add_value(
-      "--requirepass-file", "FILE", "", [](std::string_view) { return ""; }, "");
+      "--requirepass-file", "FILE", "", [](std::string_view) { return Result<>{}; }, "");
   flags.refuse(
       "--requirepass-file",
       "is gone, because it left ports open. Give --password-file, which guards every port. "
       "Beyond loopback it needs TLS or --insecure");
-  flags.finally([&flags, &target] { return why_tls_is_incomplete(flags, target); });
+  flags.finally([&flags, &target] { return check_tls_is_complete(flags, target); });
   add_security_flags(flags, target.security);
   if (phase <= Phase::rpc) {
     flags.refuse("--tls-name",
@@ -219,35 +221,31 @@ void add_access_flags(Flags& flags, Phase phase, ServerFlags& target) {
                  "admits every client of --tls-ca, so leave --tls-name out");
   }
   add_tls_ports_flag(flags, target.tls_ports);
-  flags.finally([&target] { return why_a_port_lacks_tls(target); });
+  flags.finally([&target] { return check_ports_have_tls(target); });
   bool& is_optional = target.security.tls.client_certificates_optional;
   flags.add_value(
       "--tls-client-certs", "required|optional", "required",
       [&is_optional](std::string_view text) {
         is_optional = text == "optional";
         return is_optional || text == "required"
-                   ? ""
-                   : "'" + std::string{text} + "' is not required or optional";
+                   ? Result<>{}
+                   : Error{"'" + std::string{text} + "' is not required or optional"};
       },
       "optional: with --password-file, clients need no certificate");
-  flags.finally([&is_optional, &target] {
-    return is_optional && target.password_file.empty()
-               ? "--tls-client-certs optional would let everybody in: give --password-file too"
-               : "";
+  flags.finally([&is_optional, &target]() -> Result<> {
+    if (is_optional && target.password_file.empty()) {
+      return Error{"--tls-client-certs optional would let everybody in: give --password-file too"};
+    }
+    return {};
   });
 }
 
 void add_announce_flag(Flags& flags, ServerFlags& target) {
-  flags.add_value(
-      "--announce", "HOST[:PORT]", "the address that the client has reached",
-      [&target](std::string_view text) {
-        const Result<Endpoint> address = read_announced_address(text);
-        target.announce = address ? *address : endpoint_off;
-        return address ? std::string{} : address.error().message;
-      },
-      "where Sentinel's discovery sends the clients of --resp");
-  flags.finally([&target]() -> std::string {
-    return !target.announce.off && target.resp.off ? "--announce: needs --resp" : "";
+  flags.add_value("--announce", "HOST[:PORT]", "the address that the client has reached",
+                  reader_of(target.announce, read_announced_address),
+                  "where Sentinel's discovery sends the clients of --resp");
+  flags.finally([&target] {
+    return !target.announce.off && target.resp.off ? Error{"--announce: needs --resp"} : Result<>{};
   });
 }
 
@@ -266,7 +264,7 @@ void add_limit_flags(Flags& flags, Phase phase, ServerFlags& target) {
       std::uint64_t& bytes = target.read_ahead_max.value;
       bytes = std::min(bytes, affordable_read_ahead_bytes(phase, target));
     }
-    return std::string{};
+    return Result<>{};
   });
 }
 
@@ -292,7 +290,7 @@ void add_replica_flags(Flags& flags, Phase phase, const std::vector<std::string>
             "a role stops after a random time (mean UP) and restarts after another (mean DOWN); "
             "roles: " +
                 known + "all. With none, no role fails");
-  flags.finally([&target, phase]() -> std::string {
+  flags.finally([&target, phase]() -> Result<> {
     const std::string node = std::to_string(target.node.value);
     if (target.data.empty()) {
       target.data = "data/phase" + std::to_string(static_cast<int>(phase)) + "/node" + node;
@@ -302,17 +300,17 @@ void add_replica_flags(Flags& flags, Phase phase, const std::vector<std::string>
     // A replica that founds nothing can tell the others its --rpc address itself.
     const bool is_optional = (target.joins || has_owner(target.data)) && target.rpc.port != 0;
     if (!target.peers.empty() && !named && !is_optional) {
-      return "--peers: does not name --node " + node + ": add " + node +
-             "=HOST:PORT, or give this replica's number with --node";
+      return Error{"--peers: does not name --node " + node + ": add " + node +
+                   "=HOST:PORT, or give this replica's number with --node"};
     }
-    return std::string{};
+    return {};
   });
 }
 
 /// The servers of phases 1 and 2 take a port as an argument, so a student tries that here too.
 void advise_on_port_argument(Flags& flags, Phase phase) {
   flags.advise_on_surplus([phase](std::string_view argument) -> std::string {
-    if (Endpoint port; !read_endpoint(argument, port).empty() || port.off) {
+    if (const auto port = read_endpoint(argument); !port || port->off) {
       return {};
     }
     const std::string number = std::to_string(static_cast<int>(phase));
@@ -371,20 +369,17 @@ void add_server_flags(Flags& flags, Phase phase, ServerFlags& target,
   flags.add("--memcache", target.memcache, "memcached's text protocol; 0 takes a free port");
   flags.topic("Passwords and TLS");
   add_access_flags(flags, phase, target);
-  flags.finally([&target, phase]() -> std::string {
+  flags.finally([&target, phase] {
     const bool all_off = target.tcp.off && target.udp.off && target.rpc.off && target.resp.off &&
                          target.memcache.off;
-    return !all_off ? ""
-                    : std::string{"--tcp, --udp"} + (phase >= Phase::rpc ? ", --rpc" : "") +
-                          ": all are off, so no client could connect";
+    return !all_off ? Result<>{}
+                    : Error{std::string{"--tcp, --udp"} + (phase >= Phase::rpc ? ", --rpc" : "") +
+                            ": all are off, so no client could connect"};
   });
   flags.add_value(
       "--reload", "PID", "",
       [&target](std::string_view text) {
-        std::uint64_t pid = 0;
-        std::string why = read_number(text, {.least = 1, .most = INT32_MAX}, pid);
-        target.reload_pid = static_cast<std::uint32_t>(pid);
-        return why;
+        return assign(target.reload_pid, read_number(text, {.least = 1, .most = INT32_MAX}));
       },
       "instead of serving: makes that server read its files again, and fails if it refuses them");
   flags.allow_once("--reload");
@@ -398,7 +393,7 @@ void add_server_flags(Flags& flags, Phase phase, ServerFlags& target,
       [&target](std::string_view text) {
         const std::optional<NoticeChoice> choice = NoticeChoice::of(text);
         target.notices = choice.value_or(target.notices);
-        return std::string{choice ? "" : NoticeChoice::rule};
+        return choice ? Result<>{} : Error{NoticeChoice::rule};
       },
       "as in Redis: what its subscribers learn about keys; KEA is all");
   flags.add("--http", target.http, "/metrics, /status, /healthz and /livez");
@@ -426,7 +421,7 @@ void fit_memory_max(Flags& flags, Phase phase, ServerFlags& target) {
     if (!flags.was_given("--memory-max")) {
       set_default_memory_max(phase, target);
     }
-    return std::string{};
+    return Result<>{};
   });
 }
 

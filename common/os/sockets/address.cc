@@ -26,26 +26,26 @@ namespace {
 
 constexpr std::size_t host_bytes_max = 255;  // the longest DNS name
 
-std::string read_port(std::string_view text, std::uint16_t& port) {
+Result<Endpoint> endpoint_of(std::string_view host, std::string_view port) {
   unsigned value = 0;
-  const char* end = text.data() + text.size();
-  const auto result = std::from_chars(text.data(), end, value);
-  if (text.empty() || result.ptr != end || result.ec == std::errc::invalid_argument) {
-    return "'" + std::string{text} + "' is not a port: give a number from 0 to 65535";
+  const char* end = port.data() + port.size();
+  const auto result = std::from_chars(port.data(), end, value);
+  if (port.empty() || result.ptr != end || result.ec == std::errc::invalid_argument) {
+    return Error{"'" + std::string{port} + "' is not a port: give a number from 0 to 65535"};
   }
   if (result.ec != std::errc{} || value > 65535) {
-    return "port " + std::string{text} + " is out of range, 0 to 65535";
+    return Error{"port " + std::string{port} + " is out of range, 0 to 65535"};
   }
-  port = static_cast<std::uint16_t>(value);
-  return {};
+  return Endpoint{
+      .host = std::string{host}, .port = static_cast<std::uint16_t>(value), .off = false};
 }
 
 /// Splits `[IPv6]:PORT`, `HOST:PORT` or `PORT`.
-std::string split(std::string_view text, std::string_view& host, std::string_view& port) {
+Result<> split(std::string_view text, std::string_view& host, std::string_view& port) {
   if (text.starts_with('[')) {
     const auto close = text.find("]:");
     if (close == std::string_view::npos) {
-      return "'" + std::string{text} + "' should be [IPv6]:PORT";
+      return Error{"'" + std::string{text} + "' should be [IPv6]:PORT"};
     }
     host = text.substr(1, close - 1);
     port = text.substr(close + 2);
@@ -56,14 +56,14 @@ std::string split(std::string_view text, std::string_view& host, std::string_vie
     host = text.substr(0, colon);
     port = text.substr(colon + 1);
     if (port.contains(':')) {
-      return "'" + std::string{text} + "' is ambiguous: write IPv6 as [ADDRESS]:PORT";
+      return Error{"'" + std::string{text} + "' is ambiguous: write IPv6 as [ADDRESS]:PORT"};
     }
   }
   if (host.empty()) {
-    return "'" + std::string{text} + "' has no host before the port";
+    return Error{"'" + std::string{text} + "' has no host before the port"};
   }
   if (host.size() > host_bytes_max) {
-    return "the host has more than " + std::to_string(host_bytes_max) + " bytes";
+    return Error{"the host has more than " + std::to_string(host_bytes_max) + " bytes"};
   }
   return {};
 }
@@ -97,22 +97,14 @@ std::string why_unresolved(const Endpoint& endpoint, const std::string& reason) 
 
 }  // namespace
 
-std::string read_endpoint(std::string_view text, Endpoint& endpoint) {
+Result<Endpoint> read_endpoint(std::string_view text) {
   if (text == "off") {
-    endpoint = endpoint_off;
-    return {};
+    return endpoint_off;
   }
   std::string_view host = "127.0.0.1";
-  std::string_view port_text;
-  std::string why = split(text, host, port_text);
-  std::uint16_t port = 0;
-  if (why.empty()) {
-    why = read_port(port_text, port);
-  }
-  if (why.empty()) {
-    endpoint = {.host = std::string{host}, .port = port, .off = false};
-  }
-  return why;
+  std::string_view port;
+  const Result<> parted = split(text, host, port);
+  return parted ? endpoint_of(host, port) : parted.error();
 }
 
 std::string to_text(const Endpoint& endpoint) {

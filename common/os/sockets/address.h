@@ -27,9 +27,8 @@ struct Endpoint {
 /// It is made before a program's own globals, which may open a node.
 [[gnu::init_priority(103)]] inline const Endpoint endpoint_off{.host = {}, .port = 0, .off = true};
 
-/// Parses `text`. Returns the empty string, or the error; then `endpoint` is unchanged. The default
-/// host is 127.0.0.1: to be reachable from other machines, name an address.
-std::string read_endpoint(std::string_view text, Endpoint& endpoint);
+/// The default host is 127.0.0.1: to be reachable from other machines, name an address.
+Result<Endpoint> read_endpoint(std::string_view text);
 std::string to_text(const Endpoint& endpoint);
 
 /// An IPv4 or IPv6 address with its port, ready for bind, connect and sendto.

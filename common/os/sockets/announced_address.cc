@@ -33,16 +33,15 @@ bool may_be_in_host(char letter) {
 
 Result<Endpoint> read_announced_address(std::string_view text) {
   const bool has_port = text.contains(':') && !text.ends_with(']');
-  Endpoint endpoint;
-  if (std::string why = read_endpoint(std::string{text} + (has_port ? "" : ":0"), endpoint);
-      !why.empty()) {
-    return Error{std::move(why)};
+  auto endpoint = read_endpoint(std::string{text} + (has_port ? "" : ":0"));
+  if (!endpoint) {
+    return endpoint;
   }
-  if (!std::ranges::all_of(endpoint.host, may_be_in_host) ||
-      endpoint.host.find_first_not_of("0123456789") == std::string::npos) {
+  if (!std::ranges::all_of(endpoint->host, may_be_in_host) ||
+      endpoint->host.find_first_not_of("0123456789") == std::string::npos) {
     return Error{"'" + std::string{text} + "' should be HOST or HOST:PORT"};
   }
-  if (is_wildcard_host(endpoint.host) || (has_port && endpoint.port == 0)) {
+  if (is_wildcard_host(endpoint->host) || (has_port && endpoint->port == 0)) {
     return Error{"no client can connect to " + std::string{text}};
   }
   return endpoint;

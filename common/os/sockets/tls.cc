@@ -254,17 +254,17 @@ void add_security_flags(Flags& flags, Security& target) {
       "--insecure", target.insecure,
       "speaks with other machines without TLS or a password: others on the network can read and "
       "change everything");
-  flags.finally([&tls] {
+  flags.finally([&tls]() -> Result<> {
     if (tls.wanted() && !is_complete(tls, TlsSide::client)) {
-      return std::string{
+      return Error{
           "TLS needs all of --tls-cert, --tls-key and --tls-ca; a client may have --tls-ca alone"};
     }
-    return std::string{};
+    return {};
   });
 }
 
 void add_tls_ports_flag(Flags& flags, TlsPorts& target) {
-  const auto read = [&target](std::string_view text) -> std::string {
+  const auto read = [&target](std::string_view text) -> Result<> {
     TlsPorts ports{.tcp = false, .resp = false, .memcache = false};
     for (bool more = text != "none"; more;) {
       const std::string_view name = text.substr(0, text.find(','));
@@ -276,7 +276,8 @@ void add_tls_ports_flag(Flags& flags, TlsPorts& target) {
                          : name == "memcache" ? &ports.memcache
                                               : nullptr;
       if (port == nullptr) {
-        return "'" + std::string{name} + "' is not tcp, http, resp or memcache; none stands alone";
+        return Error{"'" + std::string{name} +
+                     "' is not tcp, http, resp or memcache; none stands alone"};
       }
       *port = true;
     }

@@ -21,13 +21,13 @@ std::uint64_t served_by(const host::ReplicaCounts& counts) {
 }
 
 RespReport resp_report_of(const sockets::FrontDoor& door) {
-  host::Endpoint bound;
-  if (door.resp().length == 0 || !host::read_endpoint(host::to_text(door.resp()), bound).empty()) {
+  const auto bound = host::read_endpoint(host::to_text(door.resp()));
+  if (door.resp().length == 0 || !bound) {
     return {};
   }
   const host::Endpoint& announced = door.announced();
-  return {.host = announced.off ? bound.host : announced.host,
-          .port = announced.port == 0 ? bound.port : announced.port,
+  return {.host = announced.off ? bound->host : announced.host,
+          .port = announced.port == 0 ? bound->port : announced.port,
           .is_announced = !announced.off};
 }
 

@@ -20,8 +20,8 @@ std::string sentinel_id(NodeId node, std::uint64_t disk) {
 
 /// Returns the host in HOST:PORT, or an empty string if `address` is not valid.
 std::string host_in(const std::string& address) {
-  host::Endpoint endpoint;
-  return !address.empty() && host::read_endpoint(address, endpoint).empty() ? endpoint.host : "";
+  const auto endpoint = host::read_endpoint(address);
+  return endpoint ? endpoint->host : "";
 }
 
 bool is_loopback_host(const std::string& name) {

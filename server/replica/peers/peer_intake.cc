@@ -22,10 +22,8 @@ constexpr const char* frames_refused =
 /// Returns the address in a canonical form, because the table compares addresses as text. Returns
 /// an empty string if `text` is not an address.
 std::string normal_address(const std::string& text) {
-  host::Endpoint place;
-  return !text.empty() && host::read_endpoint(text, place).empty() && !place.off
-             ? host::to_text(place)
-             : std::string{};
+  const auto endpoint = host::read_endpoint(text);
+  return endpoint && !endpoint->off ? host::to_text(*endpoint) : "";
 }
 
 PeerTable::Addresses addresses_of(const std::vector<host::Peer>& peers) {
@@ -131,8 +129,8 @@ std::vector<PeerPlaces> PeerIntake::places() const {
   for (const auto& [node, addresses] : dials_) {
     PeerPlaces peer{.node = node, .at = {}};
     for (const std::string& address : addresses) {
-      if (host::Endpoint place; host::read_endpoint(address, place).empty()) {
-        peer.at.push_back(std::move(place));
+      if (auto endpoint = host::read_endpoint(address)) {
+        peer.at.push_back(std::move(*endpoint));
       }
     }
     if (!peer.at.empty()) {

@@ -84,8 +84,7 @@ BOOST_AUTO_TEST_CASE(a_wildcard_is_told_from_an_address) {
 BOOST_AUTO_TEST_CASE(a_printed_address_is_read_as_the_same_address) {
   for (const std::string printed : {"127.0.0.1:1", "0.0.0.0:1", "[::1]:1", "[::]:1",
                                     "[::ffff:127.0.0.1]:1", "[fe80::1%lo]:1"}) {
-    Endpoint endpoint;
-    BOOST_TEST(read_endpoint(printed, endpoint) == "");
+    const Endpoint endpoint = must(read_endpoint(printed));
     BOOST_TEST(to_text(endpoint) == printed);
     const auto found = must(resolve(endpoint, SOCK_STREAM, Purpose::listen));
     BOOST_TEST_REQUIRE(found.size() == 1U);

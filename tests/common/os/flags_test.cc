@@ -73,9 +73,8 @@ void check_refused(const std::vector<std::string>& arguments, std::string_view r
 }
 
 std::string endpoint_or_reason(std::string_view text) {
-  Endpoint endpoint;
-  const std::string why = read_endpoint(text, endpoint);
-  return why.empty() ? to_text(endpoint) : why;
+  const auto endpoint = read_endpoint(text);
+  return endpoint ? to_text(*endpoint) : endpoint.error().message;
 }
 
 }  // namespace
@@ -304,37 +303,34 @@ BOOST_AUTO_TEST_CASE(a_list_of_peers_or_failures_with_anything_wrong_is_refused_
   std::vector<Peer> peers{{NodeId{9}, {}}};
   for (const char* text : {"", "1", "0=h:1", "1=h", "1=h:0", "1=off", "1=h:1,", "1=h:1,1=h:2",
                            "1=h:1,2=h:1", "x=h:1", "1=h:1;2=h:2"}) {
-    BOOST_TEST(!read_peers(text, peers).empty(), text);
+    BOOST_TEST(!assign(peers, read_peers(text)), text);
   }
   BOOST_TEST(peers.size() == 1U);
   std::vector<RoleFailure> failures;
   for (const char* text : {"", "acceptor", "acceptor=5s", "king=5s:1s", "all=5:1s", "all=0s:1s",
                            "all=1s:0s", "all=1s:1s,", "all=1s:1s,all=2s:1s"}) {
-    BOOST_TEST(!read_role_failures(text, failures).empty(), text);
+    BOOST_TEST(!assign(failures, read_role_failures(text)), text);
   }
   BOOST_TEST(failures.empty());
-  BOOST_TEST(read_role_failures("acceptor=5s:1s", failures) == "");
-  BOOST_TEST(read_role_failures("none", failures) == "");
-  BOOST_TEST(failures.empty());
+  BOOST_TEST(read_role_failures("acceptor=5s:1s").value().size() == 1U);
+  BOOST_TEST(read_role_failures("none").value().empty());
 }
 
 BOOST_AUTO_TEST_CASE(a_unit_needs_a_decimal_number_that_fits) {
-  Duration duration{};
-  BOOST_TEST((read_duration("010s", duration).empty() && duration == 10s));
+  BOOST_TEST((read_duration("010s").value() == 10s));
   for (const char* text : {"s", "-1s", "0x10s", "1.5s", "1S"}) {
-    BOOST_TEST(!read_duration(text, duration).empty(), text);
+    BOOST_TEST(!read_duration(text), text);
   }
-  ByteCount bytes;
   for (const char* text : {"KiB", "-1", "18446744073709551616", "17179869184GiB"}) {
-    BOOST_TEST(!read_bytes(text, bytes).empty(), text);
+    BOOST_TEST(!read_bytes(text), text);
   }
 }
 
 BOOST_AUTO_TEST_CASE(a_duration_beyond_a_year_is_out_of_range) {
   Duration duration{};
-  BOOST_TEST(read_duration("8760h", duration).empty());
-  BOOST_TEST(!read_duration("8761h", duration).empty());
-  BOOST_TEST(!read_duration("18446744073709551615h", duration).empty());
+  BOOST_TEST(assign(duration, read_duration("8760h")).has_value());
+  BOOST_TEST(!assign(duration, read_duration("8761h")));
+  BOOST_TEST(!assign(duration, read_duration("18446744073709551615h")));
   BOOST_TEST((duration == std::chrono::hours{8760}));
 }
 

@@ -35,7 +35,7 @@ struct FirstOfFive {
 std::string doubt_of_node_1(const host::Endpoint& listens, std::string_view peer_list) {
   host::ServerFlags flags;
   flags.rpc = listens;
-  BOOST_REQUIRE_EQUAL(host::read_peers(peer_list, flags.peers), "");
+  flags.peers = host::read_peers(peer_list).value();
   const Result<> own = check_rpc_is_own(flags);
   return own ? doubt_about(flags, listens).value_or("") : own.error().message;
 }

@@ -74,9 +74,9 @@ BOOST_AUTO_TEST_CASE(phase_1_is_told_of_no_rpc_and_no_peers) {
 }
 
 BOOST_AUTO_TEST_CASE(what_each_replica_must_have_for_itself_is_no_flag_for_all) {
-  BOOST_TEST(flags_error({"--sync=never", "--log-level", "debug"}).empty());
-  BOOST_TEST(!flags_error({"--sync=never", "--tcp=1"}).empty());
-  BOOST_TEST(!flags_error({"--peers", "1=a:1"}).empty());
+  BOOST_TEST(check_server_flags({"--sync=never", "--log-level", "debug"}).has_value());
+  BOOST_TEST(!check_server_flags({"--sync=never", "--tcp=1"}));
+  BOOST_TEST(!check_server_flags({"--peers", "1=a:1"}));
 }
 
 BOOST_AUTO_TEST_CASE(the_words_of_ctl_are_those_of_scenarios) {

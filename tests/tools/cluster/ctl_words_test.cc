@@ -5,12 +5,14 @@
 
 #include <boost/test/unit_test.hpp>
 
+#include "tests/must.h"
+
 namespace kv::tools {
 namespace {
 
 std::string wrong(const std::string& line) {
   std::istringstream words{line};
-  return wrong_with({std::istream_iterator<std::string>{words}, {}});
+  return error_text(check_ctl_words({std::istream_iterator<std::string>{words}, {}}));
 }
 
 }  // namespace

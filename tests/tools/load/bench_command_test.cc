@@ -52,7 +52,7 @@ BOOST_AUTO_TEST_SUITE(tools_bench_command)
 
 BOOST_AUTO_TEST_CASE(the_report_has_what_was_run_and_what_came_of_it) {
   load::Plan plan;
-  BOOST_TEST(load::read_target("udp://[::1]:5555", plan.target) == "");
+  plan.target = load::read_target("udp://[::1]:5555").value();
   plan.clients = 3;
   plan.mix.keys = 77;
   load::Outcome outcome;

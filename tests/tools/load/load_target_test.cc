@@ -2,14 +2,15 @@
 
 #include <boost/test/unit_test.hpp>
 
+#include "tests/must.h"
+
 namespace kv::load {
 
 BOOST_AUTO_TEST_SUITE(tools_load_target)
 
 BOOST_AUTO_TEST_CASE(each_scheme_says_a_dialect_and_a_transport) {
   const auto read = [](std::string_view text) {
-    Target target;
-    BOOST_TEST(read_target(text, target) == "");
+    const Target target = must(read_target(text));
     BOOST_TEST(to_text(target) == text);
     return std::pair{target.dialect, target.transport};
   };
@@ -24,22 +25,19 @@ BOOST_AUTO_TEST_CASE(each_scheme_says_a_dialect_and_a_transport) {
 }
 
 BOOST_AUTO_TEST_CASE(several_addresses_keep_their_order) {
-  Target target;
-  BOOST_TEST(read_target("line://127.0.0.1:1,[::1]:2,three:3", target) == "");
+  const Target target = must(read_target("line://127.0.0.1:1,[::1]:2,three:3"));
   BOOST_TEST_REQUIRE(target.endpoints.size() == 3U);
   BOOST_TEST(target.endpoints[0].port == 1);
   BOOST_TEST(target.endpoints[1].host == "::1");
   BOOST_TEST(target.endpoints[2].host == "three");
 }
 
-BOOST_AUTO_TEST_CASE(what_is_no_target_is_refused_with_a_reason_and_changes_nothing) {
+BOOST_AUTO_TEST_CASE(what_is_no_target_is_refused_with_a_reason) {
   for (const std::string_view text :
        {"", "127.0.0.1:1111", "line:127.0.0.1:1111", "http://127.0.0.1:80", "line://",
         "line://127.0.0.1:", "line://127.0.0.1:0", "line://127.0.0.1:65536", "line://off",
         "line://127.0.0.1:1,", "line://127.0.0.1:1x"}) {
-    Target target;
-    BOOST_TEST(!read_target(text, target).empty(), "accepted: " << text);
-    BOOST_TEST((target == Target{}));
+    BOOST_TEST(!error_text(read_target(text)).empty(), "accepted: " << text);
   }
 }
 

@@ -138,50 +138,45 @@ struct CtlFlags {
   bool is_remote() const { return !remote.access.servers.empty(); }
 };
 
-std::string read_remote_command(CtlFlags& ctl) {
+Result<> read_remote_command(CtlFlags& ctl) {
   const auto change = read_remote_words(ctl.words);
   if (!change) {
-    return change.error().message;
+    return change.error();
   }
   ctl.remote.change = *change;
   if (ctl.remote.change) {
     ctl.remote.change->force = ctl.force;
   }
-  return ctl.dir.empty() && !ctl.reset ? "" : "--dir and --reset don't go with --servers";
+  return ctl.dir.empty() && !ctl.reset ? Result<>{}
+                                       : Error{"--dir and --reset don't go with --servers"};
 }
 
-std::string wrong_with_local_command(const CtlFlags& ctl) {
+Result<> check_local_command(const CtlFlags& ctl) {
   const remote::RemoteFlags& access = ctl.remote.access;
   if (access.security.tls.wanted() || access.security.insecure || !access.secret_file.empty() ||
       !access.password_file.empty() || ctl.remote.timeout) {
-    return "--timeout, --password-file, --cluster-secret, --insecure and TLS need --servers";
+    return Error{"--timeout, --password-file, --cluster-secret, --insecure and TLS need --servers"};
   }
-  return wrong_with(ctl.words);
+  return check_ctl_words(ctl.words);
 }
 
-/// The empty string, or what is wrong with the flags and the words.
-std::string read_command(CtlFlags& ctl) {
-  if (std::string wrong =
-          ctl.is_remote() ? read_remote_command(ctl) : wrong_with_local_command(ctl);
-      !wrong.empty()) {
-    return wrong;
+/// Checks the flags and the words.
+Result<> read_command(CtlFlags& ctl) {
+  if (auto read = ctl.is_remote() ? read_remote_command(ctl) : check_local_command(ctl); !read) {
+    return read;
   }
   const std::string& verb = ctl.words.front();
   if (ctl.force && verb != "add" && verb != "remove" && verb != "replace") {
-    return "--force is only for add, remove and replace";
+    return Error{"--force is only for add, remove and replace"};
   }
-  return ctl.remote.json && verb != "status" ? "--json is only for status" : "";
+  return ctl.remote.json && verb != "status" ? Error{"--json is only for status"} : Result<>{};
 }
 
-std::string read_ctl_timeout(std::string_view text, std::optional<Duration>& target) {
-  Duration timeout{};
-  if (std::string wrong = host::read_duration(text, timeout); !wrong.empty()) {
-    return wrong;
-  }
-  target = timeout;
-  return timeout > Duration{} && timeout <= ctl_timeout_max
-             ? ""
-             : "the time must be more than 0 and at most 24h";
+Result<Duration> read_ctl_timeout(std::string_view text) {
+  const auto timeout = host::read_duration(text);
+  return timeout && (*timeout <= Duration{} || *timeout > ctl_timeout_max)
+             ? Error{"the time must be more than 0 and at most 24h"}
+             : timeout;
 }
 
 void add_ctl_flags(host::Flags& flags, CtlFlags& ctl) {
@@ -196,8 +191,7 @@ void add_ctl_flags(host::Flags& flags, CtlFlags& ctl) {
   flags.show_first({"--dir"});
   remote::add_remote_flags(flags, ctl.remote.access);
   flags.add_value(
-      "--timeout", "TIME", "",
-      [&ctl](std::string_view text) { return read_ctl_timeout(text, ctl.remote.timeout); },
+      "--timeout", "TIME", "", host::reader_of(ctl.remote.timeout, read_ctl_timeout),
       "with --servers: how long status waits for a replica (1.5 s), or a change for progress (30 "
       "s; 2 minutes during a catch-up)");
   flags.add_rest("WORD", ctl.words, "what to do");

@@ -60,28 +60,27 @@ bool is_ctl_verb(const std::string& word) {
   return word == "for" || std::ranges::find(verbs, word, &CtlVerb::name) != std::end(verbs);
 }
 
-std::string wrong_with(const std::vector<std::string>& words) {
+Result<> check_ctl_words(const std::vector<std::string>& words) {
   std::span<const std::string> rest{words};
   const bool timed = !rest.empty() && rest.front() == "for";
   if (timed) {
-    Duration lasts;
-    const std::string wrong = rest.size() < 2 ? "the duration is missing, such as 2s"
-                                              : host::read_duration(rest[1], lasts);
-    if (!wrong.empty()) {
-      return "for: " + wrong;
+    const auto lasts = rest.size() < 2 ? Error{"the duration is missing, such as 2s"}
+                                       : host::read_duration(rest[1]);
+    if (!lasts) {
+      return Error{"for: " + lasts.error().message};
     }
     rest = rest.subspan(2);
   }
   if (rest.empty()) {
-    return "say what to do: " + list_of_verbs();
+    return Error{"say what to do: " + list_of_verbs()};
   }
   const auto verb = std::ranges::find(verbs, rest.front(), &CtlVerb::name);
   if (verb == std::end(verbs)) {
-    return "'" + rest.front() + "' is not a verb; the verbs are " + list_of_verbs();
+    return Error{"'" + rest.front() + "' is not a verb; the verbs are " + list_of_verbs()};
   }
   if (timed && !verb->is_fault) {
-    return std::string{verb->name} +
-           ": only a fault can follow `for`, and this verb is not a fault";
+    return Error{std::string{verb->name} +
+                 ": only a fault can follow `for`, and this verb is not a fault"};
   }
   rest = rest.subspan(1);
   const auto settings = static_cast<std::size_t>(std::ranges::count_if(rest, is_setting));
@@ -90,16 +89,17 @@ std::string wrong_with(const std::vector<std::string>& words) {
   const bool role_is_number = verb->shape.ends_with("[ROLE]") && named == 2 &&
                               rest[1].find_first_not_of("0123456789") == std::string::npos;
   if (named < verb->least || named > verb->most || setting_unknown || role_is_number) {
-    return std::string{verb->name} + ": say " + verb->usage();
+    return Error{std::string{verb->name} + ": say " + verb->usage()};
   }
   if (verb->is_fault && verb->shape.starts_with(" NODE") && rest.front() == "all") {
-    return std::string{verb->name} + ": name one node at a time; only restart and resume take all";
+    return Error{std::string{verb->name} +
+                 ": name one node at a time; only restart and resume take all"};
   }
   const bool lacks_delay =
       verb->name == "slow" && std::ranges::none_of(rest, [](const std::string& word) {
         return word.starts_with("delay=");
       });
-  return lacks_delay ? "slow: the delay is missing: write " + verb->usage() : "";
+  return lacks_delay ? Error{"slow: the delay is missing: write " + verb->usage()} : Result<>{};
 }
 
 }  // namespace kv::tools

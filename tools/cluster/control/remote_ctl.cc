@@ -41,16 +41,17 @@ constexpr RemoteVerb remote_verbs[] = {
 };
 
 Result<std::string> read_member_address(const std::string& text) {
-  host::Endpoint endpoint;
-  if (std::string wrong = host::read_endpoint(text, endpoint); !wrong.empty()) {
-    return Error{std::move(wrong)};
+  const auto endpoint = host::read_endpoint(text);
+  if (!endpoint) {
+    return endpoint.error();
   }
-  if (endpoint.off || endpoint.port == 0 || endpoint.host == "0.0.0.0" || endpoint.host == "::") {
+  if (endpoint->off || endpoint->port == 0 || endpoint->host == "0.0.0.0" ||
+      endpoint->host == "::") {
     return Error{"'" + text +
                  "' is not an address that the other members can call: give the new member's host "
                  "and RPC port"};
   }
-  return host::to_text(endpoint);
+  return host::to_text(*endpoint);
 }
 
 /// `words` has the right length.

@@ -15,16 +15,15 @@ void set_default_log(host::Flags& flags, GatewaySettings& settings) {
     if (!flags.was_given("--log")) {
       log = "logs/etcd/server-" + std::to_string(settings.node) + ".log";
     }
-    return std::string{};
+    return Result<>{};
   });
 }
 
 void declare(host::Flags& flags, GatewaySettings& settings) {
   flags.topic("Connection to etcd");
-  flags.add_list(
-      "--etcd", "HOST:PORT,...", "",
-      [&settings](std::string_view text) { return host::read_endpoints(text, settings.members); },
-      "the client addresses of etcd's members; one is enough, but then it must run");
+  flags.add_list("--etcd", "HOST:PORT,...", "",
+                 host::reader_of(settings.members, host::read_endpoints),
+                 "the client addresses of etcd's members; one is enough, but then it must run");
   flags.add("--etcd-ca", settings.tls.authority, "TLS to etcd: who has signed its certificates",
             "FILE");
   flags.add("--etcd-cert", settings.tls.certificate, "the certificate that etcd asks for", "FILE");
@@ -43,21 +42,20 @@ void declare(host::Flags& flags, GatewaySettings& settings) {
   flags.refuse("--notify-keyspace-events", "a gateway has no watches and no subscriptions");
 }
 
-/// Returns the error, or the empty string.
-std::string check_combination(const GatewaySettings& settings) {
+Result<> check_combination(const GatewaySettings& settings) {
   const host::TlsFiles& tls = settings.tls;
   if (settings.members.empty() && settings.service.server.reload_pid == 0) {
-    return "--etcd is missing: name etcd's members, as 127.0.0.1:2379";
+    return Error{"--etcd is missing: name etcd's members, as 127.0.0.1:2379"};
   }
   if (tls.certificate.empty() != tls.key.empty() || (!tls.key.empty() && tls.authority.empty())) {
-    return "--etcd-cert and --etcd-key need each other, and --etcd-ca";
+    return Error{"--etcd-cert and --etcd-key need each other, and --etcd-ca"};
   }
   if (!settings.prefix.ends_with('/') || settings.prefix.size() > prefix_bytes_max) {
-    return "--prefix: it must end with a slash, and have at most 256 bytes";
+    return Error{"--prefix: it must end with a slash, and have at most 256 bytes"};
   }
   if (settings.timeout < std::chrono::milliseconds{100} ||
       settings.timeout > std::chrono::minutes{1}) {
-    return "--timeout: must be from 100ms to 1m";
+    return Error{"--timeout: must be from 100ms to 1m"};
   }
   return {};
 }

@@ -173,20 +173,19 @@ struct Search {
 };
 
 /// Parses the value of --between, such as "2s 3s". The times count from the start of the load.
-/// Returns what is wrong with the text, or an empty string, as the flag parser expects.
-std::string read_interval(std::string_view text, logs::Interval& interval) {
+Result<> read_interval(std::string_view text, logs::Interval& interval) {
   const std::size_t blank = text.find(' ');
   if (blank == std::string_view::npos) {
-    return "give two times, such as --between 2s 3s";
+    return Error{"give two times, such as --between 2s 3s"};
   }
-  Duration begin{};
-  Duration end{};
-  std::string why = host::read_duration(text.substr(0, blank), begin);
-  why = why.empty() ? host::read_duration(text.substr(blank + 1), end) : why;
-  interval = {begin.count(), end.count()};
-  return why.empty() && end < begin
-             ? "the second time is before the first: give the earlier time first"
-             : why;
+  const auto begin = host::read_duration(text.substr(0, blank));
+  const auto end = host::read_duration(text.substr(blank + 1));
+  if (!begin || !end) {
+    return begin ? end.error() : begin.error();
+  }
+  interval = {begin->count(), end->count()};
+  return *end < *begin ? Error{"the second time is before the first: give the earlier time first"}
+                       : Result<>{};
 }
 
 /// The flag parser takes one value for each flag, so `--between 2s 3s` becomes `--between "2s 3s"`.
@@ -306,18 +305,17 @@ int trace_command(int argc, const char* const* argv) {
       "instead of --op: print the run's steps as in steps.txt; under load, only a sample");
   flags.add("--html", html, "write the operation's space-time diagram to this HTML file", "FILE");
   flags.add_rest("DIR", folders, "folders of logs");
-  flags.finally([&] {
+  flags.finally([&]() -> Result<> {
     const bool lists = search.slowest > 0 || search.within.has_value();
     if (steps && (lists || !op.empty() || !html.empty())) {
-      return std::string{
+      return Error{
           "--steps prints the whole run, so it cannot be combined with --op, --slowest, --between "
           "or --html"};
     }
-    return std::string{!op.empty() && lists ? "--op cannot be combined with --slowest or --between"
-                       : op.empty() && !html.empty()
-                           ? "--html draws one operation: name it with --op ID"
-                       : folders.empty() ? "name the folder that has the logs, such as logs/"
-                                         : ""};
+    return !op.empty() && lists ? Error{"--op cannot be combined with --slowest or --between"}
+           : op.empty() && !html.empty() ? Error{"--html draws one operation: name it with --op ID"}
+           : folders.empty()             ? Error{"name the folder that has the logs, such as logs/"}
+                                         : Result<>{};
   });
   const std::vector<std::string> arguments = with_intervals_joined(argc, argv);
   const std::vector<const char*> pointers = transformed(arguments, &std::string::c_str);
