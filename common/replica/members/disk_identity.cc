@@ -44,12 +44,13 @@ const DiskOfMember* DisksOfCluster::find(NodeId node) const {
   return found == members.end() ? nullptr : &*found;
 }
 
-const char* refusal_between(NodeId one, const Introduction& introduction_of_one, NodeId other,
-                            const Introduction& introduction_of_other) {
+std::optional<std::string_view> refusal_between(NodeId one, const Introduction& introduction_of_one,
+                                                NodeId other,
+                                                const Introduction& introduction_of_other) {
   const std::uint64_t first = introduction_of_one.list.cluster;
   const std::uint64_t second = introduction_of_other.list.cluster;
   if (introduction_of_one.disk == 0 || introduction_of_other.disk == 0 || first == second) {
-    return nullptr;
+    return std::nullopt;
   }
   if (first != 0 && second != 0) {
     return "they belong to different clusters";
@@ -59,12 +60,14 @@ const char* refusal_between(NodeId one, const Introduction& introduction_of_one,
   if (stranger.standing == DiskStanding::waiting) {
     // A waiting disk may join any cluster. That is safe, because it becomes a member only through a
     // member list that names it.
-    return nullptr;
+    return std::nullopt;
   }
   const DiskOfMember* const member = list.find(first != 0 ? other : one);
   const bool fits = member != nullptr && (member->disk == 0 || member->disk == stranger.disk);
-  return fits ? nullptr
-              : "one replica belongs to a cluster whose member list lacks the other replica's disk";
+  return fits ? std::nullopt
+              : std::optional{
+                    "one replica belongs to a cluster whose member list lacks the other replica's "
+                    "disk"};
 }
 
 DiskIdentity::DiskIdentity(NodeId self, std::vector<NodeId> founders, Options options)

@@ -39,6 +39,7 @@
 #include <algorithm>
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <set>
 #include <string>
 #include <string_view>
@@ -170,10 +171,11 @@ struct DiskNote {
   bool operator==(const DiskNote&) const = default;
 };
 
-/// Returns why two replicas must not exchange any messages except introductions, or null if they
+/// Returns why two replicas must not exchange any messages except introductions, or nothing if they
 /// may. Both replicas compute the same result.
-const char* refusal_between(NodeId one, const Introduction& introduction_of_one, NodeId other,
-                            const Introduction& introduction_of_other);
+std::optional<std::string_view> refusal_between(NodeId one, const Introduction& introduction_of_one,
+                                                NodeId other,
+                                                const Introduction& introduction_of_other);
 
 /// Receives the records, messages and log lines that a DiskIdentity produces.
 class IdentityOutput {

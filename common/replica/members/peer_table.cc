@@ -113,7 +113,7 @@ bool PeerTable::has_met_another_disk(const Process& process) const {
 
 // --- refusals ------------------------------------------------------------------------------------
 
-const char* PeerTable::refusal_of_cluster(const Process& process) const {
+std::optional<std::string_view> PeerTable::refusal_of_cluster(const Process& process) const {
   if (own_.list.cluster == 0 && cluster() != 0 && process.introduction.list.cluster != cluster() &&
       !is_listed(process)) {
     return joins_another_cluster;
@@ -138,27 +138,29 @@ bool PeerTable::reaches_listed_disk(NodeId node) const {
          });
 }
 
-const char* PeerTable::refusal_of_link(const Process& callee) const {
-  if (const char* const why = refusal_of_cluster(callee); why != nullptr || is_listed(callee)) {
+std::optional<std::string_view> PeerTable::refusal_of_link(const Process& callee) const {
+  if (const auto why = refusal_of_cluster(callee); why || is_listed(callee)) {
     return why;
   }
   if (invited_.contains(callee.node)) {
-    return invites(callee.node, callee.address) ? nullptr : not_the_invited_disk;
+    return invites(callee.node, callee.address) ? std::nullopt
+                                                : std::optional{not_the_invited_disk};
   }
   // This process's disk ID is not in the member list. If the node has more addresses, refuse the
   // process, so that the link tries the next address: the real member may be there.
   const bool tries_next = listed_disk(callee.node) != 0 && addresses_of(callee.node).size() > 1;
-  return tries_next || reaches_listed_disk(callee.node) ? not_the_listed_disk : nullptr;
+  return tries_next || reaches_listed_disk(callee.node) ? std::optional{not_the_listed_disk}
+                                                        : std::nullopt;
 }
 
-const char* PeerTable::refusal_of_caller(const Process& caller) const {
-  if (const char* const why = refusal_of_cluster(caller); why != nullptr || is_listed(caller)) {
+std::optional<std::string_view> PeerTable::refusal_of_caller(const Process& caller) const {
+  if (const auto why = refusal_of_cluster(caller); why || is_listed(caller)) {
     return why;
   }
   const Introduction& its = caller.introduction;
   if (invited_.contains(caller.node) && uses_link(caller.node) &&
       links_.at(caller.node).introduction.disk == its.disk) {
-    return nullptr;
+    return std::nullopt;
   }
   if (!address_in(invited_, caller.node).empty()) {
     return not_the_invited_disk;
@@ -171,15 +173,17 @@ const char* PeerTable::refusal_of_caller(const Process& caller) const {
   const bool is_guest =
       cluster() != 0 && its.list.cluster == cluster() && its.standing != DiskStanding::waiting;
   const bool is_waiting = own_.disk != 0 && own_.standing == DiskStanding::waiting;
-  return members_.contains(caller.node) || is_guest || is_waiting ? nullptr : no_peer;
+  return members_.contains(caller.node) || is_guest || is_waiting ? std::nullopt
+                                                                  : std::optional{no_peer};
 }
 
 /// Decides whether the replica still gets the introduction (handshake) of a refused process. The
 /// introduction is useful if it brings a newer member list, or shows that this replica must not
 /// vote. But it is withheld while that node is being added, because the replica could mistake the
 /// refused process for the new member.
-PeerTable::Verdict PeerTable::verdict(const Process& process, const char* refusal) const {
-  if (refusal == nullptr) {
+PeerTable::Verdict PeerTable::verdict(const Process& process,
+                                      std::optional<std::string_view> refusal) const {
+  if (!refusal) {
     return {};
   }
   const FailureReason reason = refusal == no_peer ? FailureReason::no_peer : FailureReason::other;
@@ -189,7 +193,7 @@ PeerTable::Verdict PeerTable::verdict(const Process& process, const char* refusa
   }
   const DisksOfCluster& list = process.introduction.list;
   const bool is_newer = list.cluster != 0 && list.version > own_.list.version;
-  return {refusal, is_newer || refusal_of_cluster(process) != nullptr, reason};
+  return {refusal, is_newer || refusal_of_cluster(process), reason};
 }
 
 // --- callers -------------------------------------------------------------------------------------
@@ -200,7 +204,7 @@ PeerTable::Verdict PeerTable::on_hello(Instant now, Connection connection, NodeI
   callers_.erase(connection);
   learn(introduction.list);
   const Process caller{.node = node, .introduction = introduction, .address = address};
-  if (const char* const why = refusal_of_caller(caller)) {
+  if (const auto why = refusal_of_caller(caller)) {
     return verdict(caller, why);
   }
   if (callers_.size() >= callers_max) {
@@ -212,8 +216,8 @@ PeerTable::Verdict PeerTable::on_hello(Instant now, Connection connection, NodeI
   return {};
 }
 
-const char* PeerTable::on_poll(Instant now, Connection connection, const Introduction& introduction,
-                               bool invites) {
+std::optional<std::string_view> PeerTable::on_poll(Instant now, Connection connection,
+                                                   const Introduction& introduction, bool invites) {
   const auto found = callers_.find(connection);
   if (found == callers_.end()) {
     return no_hello;
@@ -225,13 +229,13 @@ const char* PeerTable::on_poll(Instant now, Connection connection, const Introdu
     join(introduction.list.cluster);
   }
   learn(introduction.list);
-  if (const char* const why = refusal_of_caller(caller.process)) {
+  if (const auto why = refusal_of_caller(caller.process)) {
     callers_.erase(found);
     return why;
   }
   caller.returns = needs_return_path(caller.process);
   store_address(connection, caller.process);
-  return nullptr;
+  return std::nullopt;
 }
 
 void PeerTable::on_bytes(Instant now, Connection connection) {
@@ -249,7 +253,7 @@ void PeerTable::tick(Instant now) {
 bool PeerTable::hears(Connection connection, NodeId node) const {
   const auto caller = callers_.find(connection);
   return caller != callers_.end() && caller->second.process.node == node &&
-         refusal_of_caller(caller->second.process) == nullptr;
+         !refusal_of_caller(caller->second.process);
 }
 
 // --- where messages go ---------------------------------------------------------------------------
@@ -259,8 +263,8 @@ PeerTable::Verdict PeerTable::on_welcome(NodeId node, const std::string& address
   links_.erase(node);
   learn(introduction.list);
   const Process callee{.node = node, .introduction = introduction, .address = address};
-  const char* const why = refusal_of_link(callee);
-  if (why == nullptr) {
+  const auto why = refusal_of_link(callee);
+  if (!why) {
     links_[node] = callee;
     for (auto& [connection, caller] : callers_) {
       caller.returns = caller.returns && needs_return_path(caller.process);
@@ -287,7 +291,7 @@ bool PeerTable::on_refused(NodeId node, const std::string& address) {
 
 bool PeerTable::uses_link(NodeId node) const {
   const auto link = links_.find(node);
-  return link != links_.end() && refusal_of_link(link->second) == nullptr;
+  return link != links_.end() && !refusal_of_link(link->second);
 }
 
 bool PeerTable::needs_return_path(const Process& caller) const {

@@ -28,6 +28,7 @@
 #include <map>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -59,8 +60,8 @@ class PeerTable {
   static constexpr int refusals_told_max = 3;
 
   struct Verdict {
-    const char* refusal = nullptr;  // why the peer is refused; null if messages may pass
-    bool introduces = true;         // whether the replica gets the introduction
+    std::optional<std::string_view> refusal{};    // nothing if messages may pass
+    bool introduces = true;                       // whether the replica gets the introduction
     FailureReason reason = FailureReason::other;  // the code of `refusal`
   };
 
@@ -82,9 +83,9 @@ class PeerTable {
   Verdict on_hello(Instant now, Connection connection, NodeId node,
                    const Introduction& introduction, const std::string& address);
   /// Handles a poll, in which the caller repeats its introduction and offers its connection as a
-  /// return path. Returns the reason for a refusal, or null.
-  const char* on_poll(Instant now, Connection connection, const Introduction& introduction,
-                      bool invites);
+  /// return path. Returns the reason for a refusal.
+  std::optional<std::string_view> on_poll(Instant now, Connection connection,
+                                          const Introduction& introduction, bool invites);
   /// Call it when messages, or parts of one, arrive. They count as a sign of life, because polls
   /// may wait behind a long message in either direction.
   void on_bytes(Instant now, Connection connection);
@@ -162,10 +163,10 @@ class PeerTable {
   bool is_listed(const Process& process) const;
   bool has_met_another_disk(const Process& process) const;
   bool reaches_listed_disk(NodeId node) const;
-  const char* refusal_of_cluster(const Process& process) const;
-  const char* refusal_of_link(const Process& callee) const;
-  const char* refusal_of_caller(const Process& caller) const;
-  Verdict verdict(const Process& process, const char* refusal) const;
+  std::optional<std::string_view> refusal_of_cluster(const Process& process) const;
+  std::optional<std::string_view> refusal_of_link(const Process& callee) const;
+  std::optional<std::string_view> refusal_of_caller(const Process& caller) const;
+  Verdict verdict(const Process& process, std::optional<std::string_view> refusal) const;
   bool needs_return_path(const Process& caller) const;
   void store_address(Connection connection, const Process& caller);
   std::vector<std::string> addresses_of(NodeId node) const;

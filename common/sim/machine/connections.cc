@@ -314,7 +314,7 @@ Result<> Connections::shake_hands(Process& caller, Process& callee, Dial& link) 
   if (hello.introduces) {
     introduce(callee, caller);
   }
-  if (hello.refusal == nullptr) {
+  if (!hello.refusal) {
     callee.callers[connection] = caller.address;
   }
   const PeerTable::Verdict welcome =
@@ -323,13 +323,8 @@ Result<> Connections::shake_hands(Process& caller, Process& callee, Dial& link) 
     introduce(caller, callee);
   }
   link.connection = connection;
-  if (hello.refusal != nullptr) {
-    return Error{hello.refusal};
-  }
-  if (welcome.refusal != nullptr) {
-    return Error{welcome.refusal};
-  }
-  return {};
+  const auto refusal = hello.refusal ? hello.refusal : welcome.refusal;
+  return refusal ? Error{std::string{*refusal}} : Result<>{};
 }
 
 void Connections::poll(Process& caller, NodeId node, Dial& link) {
@@ -345,13 +340,13 @@ void Connections::poll(Process& caller, NodeId node, Dial& link) {
     return drop_link(caller, node, link, "the peer has closed the connection");
   }
   link.answered = world_.now();
-  const char* why = callee->table.on_poll(world_.now(), link.connection, caller.table.own(),
-                                          caller.table.invites(node, callee->address));
-  if (why == nullptr) {
+  auto why = callee->table.on_poll(world_.now(), link.connection, caller.table.own(),
+                                   caller.table.invites(node, callee->address));
+  if (!why) {
     why = caller.table.on_welcome(node, callee->address, callee->table.own()).refusal;
   }
-  if (why != nullptr) {
-    return drop_link(caller, node, link, why);
+  if (why) {
+    return drop_link(caller, node, link, std::string{*why});
   }
   check_polled(caller, *callee, link.connection);
 }

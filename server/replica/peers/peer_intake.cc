@@ -352,8 +352,8 @@ CallResult PeerIntake::on_hello(const CallContext& context, ByteView body) {
     hear(hello->from, hello->introduction);
   }
   std::optional<Error> refusal;
-  if (verdict.refusal != nullptr) {
-    welcome.refusal = with_remedy(verdict.refusal);
+  if (verdict.refusal) {
+    welcome.refusal = with_remedy(*verdict.refusal);
     refusal = {who + ": " + welcome.refusal, verdict.reason};
     log_refusal(refusal->message);
   }
@@ -451,7 +451,7 @@ void PeerIntake::on_poll(const CallContext& context, ByteView body, Dispatcher::
                           "malformed: check that all replicas run compatible versions"));
   }
   const PeerTable::Connection connection = context.caller.connection;
-  const char* refusal = nullptr;
+  std::optional<std::string_view> refusal;
   bool returns = false;
   bool is_heard = false;
   Introduction own;
@@ -479,8 +479,8 @@ void PeerIntake::on_poll(const CallContext& context, ByteView body, Dispatcher::
                   poll->resp ? poll->resp->takes_writes : poll->trouble == PeerTrouble::none);
     }
   }
-  if (refusal != nullptr) {
-    return respond(failure(Code::failed_precondition, Executed::no, refusal));
+  if (refusal) {
+    return respond(failure(Code::failed_precondition, Executed::no, std::string{*refusal}));
   }
   if (is_heard) {
     options_.on_clock(poll->from, poll->clock);

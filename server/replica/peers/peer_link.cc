@@ -472,8 +472,8 @@ void PeerLink::hear_welcome_locked(const CallResult& result) {
     if (!welcome->refusal.empty()) {
       failed_ = refusal;
     } else {
-      failed_ = verdict.refusal != nullptr
-                    ? std::optional{Error{with_remedy(verdict.refusal), verdict.reason}}
+      failed_ = verdict.refusal
+                    ? std::optional{Error{with_remedy(*verdict.refusal), verdict.reason}}
                     : std::nullopt;
     }
   }
@@ -524,19 +524,19 @@ void PeerLink::hear_poll_answer_locked(const CallResult& result, Instant asked_a
         "replicas run compatible versions"};
     return;
   }
-  const char* const refusal =
-      answer->introduction ? intake_.on_welcome(peer_.node, place(), *answer->introduction).refusal
-                           : nullptr;
+  const auto refusal = answer->introduction
+                           ? intake_.on_welcome(peer_.node, place(), *answer->introduction).refusal
+                           : std::nullopt;
   is_return_path_ = !answer->frames.empty();
-  if (refusal == nullptr && answer->clock) {
+  if (!refusal && answer->clock) {
     options_.on_clock_answer(peer_.node, *answer->clock, asked_at);
     options_.on_clock(peer_.node, *answer->clock);
   }
-  if (refusal == nullptr && answer->introduction && answer->resp) {
+  if (!refusal && answer->introduction && answer->resp) {
     intake_.on_resp(peer_.node, *answer->introduction, *answer->resp);
   }
-  if (refusal != nullptr) {
-    failed_ = Error{refusal};
+  if (refusal) {
+    failed_ = Error{std::string{*refusal}};
   } else if (is_return_path_) {
     returned_.push_back(std::move(answer->frames));
     poll_locked();

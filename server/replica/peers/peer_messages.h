@@ -146,7 +146,7 @@ struct PeerPollAnswer {
 inline constexpr std::size_t peer_batch_bytes_usual = 256 * 1024;
 
 /// Returns a refusal of the peer table, followed by advice for the operator.
-inline std::string with_remedy(const char* refusal) {
+inline std::string with_remedy(std::string_view refusal) {
   return std::string{refusal} + ": check --node, --peers and --data of both replicas";
 }
 

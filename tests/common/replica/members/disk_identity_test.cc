@@ -322,9 +322,9 @@ BOOST_AUTO_TEST_CASE(two_replicas_refuse_each_other_unless_they_can_belong_to_th
   const DisksOfCluster list{.cluster = 7, .version = 1, .members = {{{1}, 11, {}}, {{2}, 0, {}}}};
   const Introduction member{.disk = 11, .standing = DiskStanding::member, .list = list};
   const auto refused = [&](NodeId other, const Introduction& theirs) {
-    const char* const why = refusal_between({1}, member, other, theirs);
-    BOOST_TEST((why == nullptr) == (refusal_between(other, theirs, {1}, member) == nullptr));
-    return why != nullptr;
+    const bool is_refused = refusal_between({1}, member, other, theirs).has_value();
+    BOOST_TEST(is_refused == refusal_between(other, theirs, {1}, member).has_value());
+    return is_refused;
   };
   // Without a disk ID, there is nothing to compare.
   BOOST_TEST(!refused({3}, {.disk = 0}));

@@ -51,12 +51,13 @@ struct TableOfNode {
   PeerTable::Connection call(NodeId node, const Introduction& its, const std::string& address,
                              bool invites = false) {
     ++connections;
-    const bool accepted = table.on_hello(now, connections, node, its, address).refusal == nullptr &&
-                          table.on_poll(now, connections, its, invites) == nullptr;
+    const bool accepted =
+        table.on_hello(now, connections, node, its, address).refusal == std::nullopt &&
+        table.on_poll(now, connections, its, invites) == std::nullopt;
     return accepted ? connections : 0;
   }
   bool dial(NodeId node, const Introduction& its, const std::string& address) {
-    return table.on_welcome(node, address, its).refusal == nullptr;
+    return table.on_welcome(node, address, its).refusal == std::nullopt;
   }
 
   PeerTable table;
@@ -289,7 +290,7 @@ struct CrowdedNetwork : TableOfNode {
     }
     const Other& other = *callers[connection];
     const bool invites = other.introduction.list.cluster != 0 && random.below(8) == 0;
-    if (table.on_poll(now, connection, other.introduction, invites) != nullptr) {
+    if (table.on_poll(now, connection, other.introduction, invites)) {
       return;
     }
     invited = invited || invites;
