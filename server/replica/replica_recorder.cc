@@ -144,8 +144,8 @@ int replay_recording(const ReplicaProgram& program, const ReplayFlags& flags) {
                                                           }
                                                         },
                                                     .on_note = print_note});
-  if (!outcome.divergence.empty()) {
-    return fail(program, outcome.divergence);
+  if (outcome.divergence) {
+    return fail(program, *outcome.divergence);
   }
   if (!flags.until.empty() && !outcome.reached) {
     return fail(program, "the recording has no request " + flags.until +

@@ -499,11 +499,10 @@ Result<> ReplicaParts::open_replica() {
 Result<> ReplicaParts::accept_peers() {
   const host::ServerFlags& server = flags.server;
   const MemberList members = replica->members();
-  if (std::string why = is_restored_alone ? refusal_of_lone_restore(server.node, server.data,
-                                                                    founders_of(server), members)
-                                          : "";
-      !why.empty()) {
-    return Error{std::move(why)};
+  if (is_restored_alone) {
+    if (auto ok = check_lone_restore(server.node, server.data, founders_of(server), members); !ok) {
+      return ok;
+    }
   }
   if (!other_first_start) {
     doubt_about_peers = doubt_about_strangers(server, founders, members);

@@ -200,8 +200,8 @@ void HostCore::end_start() {
     return members_ != nullptr &&
            members_->members().introduction.standing == DiskStanding::waiting;
   };
-  if (waiting_.is_starting(now_) && (!driver_.may_be_in_outage() || stopping() || is_no_member() ||
-                                     !driver_.outage().why.empty())) {
+  if (waiting_.is_starting(now_) &&
+      (!driver_.may_be_in_outage() || stopping() || is_no_member() || driver_.outage().why)) {
     waiting_.start_until(now_);
   }
 }

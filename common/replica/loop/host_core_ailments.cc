@@ -9,7 +9,7 @@
 namespace kv::host {
 
 Ailments HostCore::ailments() const {
-  return {.why_distrusted = std::string{auditor_.refusal()},
+  return {.why_distrusted = std::optional<std::string>{auditor_.refusal()},
           .usual_sync = slow_disks_.usual_sync(),
           .disk_delay = slow_disks_.delay(),
           .writes_fail = open_.failed_writes() > 1,

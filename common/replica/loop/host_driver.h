@@ -20,8 +20,8 @@ namespace kv::host {
 
 /// Describes a state in which too many replicas are unreachable.
 struct Outage {
-  /// Names the unreachable replicas and says what to do; empty if enough replicas answer.
-  std::string why;
+  /// Names the unreachable replicas and says what to do; nothing if enough replicas answer.
+  std::optional<std::string> why;
   /// If true, the host refuses reads and writes. If false, the Replica still answers, and the host
   /// adds `why` to the Replica's refusals.
   bool refuses = false;
@@ -44,9 +44,8 @@ struct VolumeNeed {
 
 /// The current problems of a running replica: bad data, slow disks, or too little disk space.
 struct Ailments {
-  /// Why the replica refuses all clients: its data is disputed or damaged. Empty if the data is
-  /// trusted.
-  std::string why_distrusted{};
+  /// Why the replica refuses all clients: its data is disputed or damaged.
+  std::optional<std::string> why_distrusted{};
   Duration usual_sync{};     // the usual sync time of the local disk; 0 if it is fast
   Duration disk_delay{};     // the current sync time of the slowest member; 0 if all are fast
   bool writes_fail = false;  // the last writes have failed while a disk was slow

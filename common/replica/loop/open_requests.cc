@@ -86,7 +86,7 @@ OpenRequests::Open& OpenRequests::open_single(const Open& group, Requester& requ
 
 void OpenRequests::refuse_as_late(const WaitingRequest& request) {
   const Outage outage = driver_.outage();
-  refuse(request, why_too_busy + (outage.why.empty() ? "" : "; " + outage.why));
+  refuse(request, why_too_busy + (outage.why ? "; " + *outage.why : ""));
 }
 
 void OpenRequests::refuse_for_overload(const WaitingRequest& write) {
@@ -130,7 +130,7 @@ void OpenRequests::mark_delivered(const WaitingRequest& request, Instant now) {
                      [this](const Command& each) { delivered_writes_.add(each.origin); });
   }
   open.delivered = true;
-  open.began_in_outage = !outage_.why.empty();
+  open.began_in_outage = outage_.why.has_value();
 }
 
 void OpenRequests::keep_for_resubmission(RequestId id, Command&& command) {
@@ -240,7 +240,7 @@ std::optional<Reply> OpenRequests::with_outage_reason(const Open& request,
     return std::nullopt;
   }
   const Outage outage = driver_.outage();
-  if (outage.why.empty()) {
+  if (!outage.why) {
     return std::nullopt;
   }
   // A client retries at once after `aborted`, which is useless during an outage. So answer
@@ -248,7 +248,7 @@ std::optional<Reply> OpenRequests::with_outage_reason(const Open& request,
   const bool retry_is_useless = request.began_in_outage && reply.status == Status::aborted;
   // A decoder knows a longer sentence only if it is about a session, so other codes end here.
   return Reply{.status = retry_is_useless ? Status::unavailable : reply.status,
-               .why = reply.why + "; " + outage.why,
+               .why = reply.why + "; " + *outage.why,
                .reason = is_expiry(reply.reason) ? reply.reason : FailureReason::other};
 }
 
@@ -259,10 +259,10 @@ void OpenRequests::abandon_resignation() {
   }
 }
 
-void OpenRequests::check_outage(std::string_view refusal) {
+void OpenRequests::check_outage(std::optional<std::string_view> refusal) {
   outage_ = !open_.empty() && driver_.may_be_in_outage() ? driver_.outage() : Outage{};
-  if (!refusal.empty()) {
-    outage_ = {.why = std::string{refusal}, .refuses = true};
+  if (refusal) {
+    outage_ = {.why = std::string{*refusal}, .refuses = true};
   }
   if (!outage_.refuses) {
     return;
@@ -272,7 +272,8 @@ void OpenRequests::check_outage(std::string_view refusal) {
     if (found != open_.end() && found->second.delivered && found->second.kind != Kind::other) {
       // The protocol may still execute a write, so a write gets `unknown`.
       const bool writes = found->second.kind == Kind::write;
-      finish(found, {.status = writes ? Status::unknown : Status::unavailable, .why = outage_.why});
+      finish(found,
+             {.status = writes ? Status::unknown : Status::unavailable, .why = *outage_.why});
     }
   }
 }

@@ -67,7 +67,7 @@ class OpenRequests {
   // The next three functions refuse an open request that still waits in the queue. A write gets
   // `unknown` if the Replica has received an earlier attempt of it, because that attempt may take
   // effect.
-  void refuse_in_outage(const WaitingRequest& request) { refuse(request, outage_.why); }
+  void refuse_in_outage(const WaitingRequest& request) { refuse(request, *outage_.why); }
   void refuse_as_late(const WaitingRequest& request);
   void refuse_for_overload(const WaitingRequest& write);
   /// Call it after the Replica has received the request. It stores the command for a second
@@ -85,7 +85,7 @@ class OpenRequests {
   /// During an outage, fails the open requests at once. The protocol would keep them for seconds,
   /// and clients would give up before they learn the reason. Call it once a turn. If the host has
   /// its own reason to refuse all requests, pass that as `refusal`: it counts as an outage.
-  void check_outage(std::string_view refusal = {});
+  void check_outage(std::optional<std::string_view> refusal = std::nullopt);
   /// True if an outage refuses all reads and writes in this turn.
   bool refuses() const { return outage_.refuses; }
   /// Answers the requests that have timed out at `now`.

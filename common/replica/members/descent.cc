@@ -75,35 +75,36 @@ bool has_met_other_disks(NodeId founder, const Introduction& own, NodeId other,
   });
 }
 
-std::string mismatch_of_backups(const PeerDescent& caller, const PeerDescent& own) {
+Result<> check_same_backup(const PeerDescent& caller, const PeerDescent& own) {
   const std::uint64_t cluster = own.introduction.list.cluster;
   const std::string and_this = " and " + node_text(own.node);
   if (cluster != 0 && caller.introduction.list.cluster != 0) {
     const bool is_any_restored = !caller.restored_from.empty() || !own.restored_from.empty();
     return cluster != caller.introduction.list.cluster && is_any_restored
-               ? and_this + two_clusters_advice + std::string{restore_all_again}
-               : "";
+               ? Error{and_this + two_clusters_advice + std::string{restore_all_again}}
+               : Result<>{};
   }
   const bool have_other_backups =
       caller.is_founder && own.is_founder && caller.restored_from != own.restored_from;
   if (have_other_backups && !caller.restored_from.empty() && !own.restored_from.empty()) {
-    return why_other_backups(caller, own);
+    return Error{why_other_backups(caller, own)};
   }
   if (meets_survivor(own, caller)) {
-    return and_this + why_other_clusters(own.node, caller.node);
+    return Error{and_this + why_other_clusters(own.node, caller.node)};
   }
   if (meets_survivor(caller, own)) {
-    return and_this + why_other_clusters(caller.node, own.node);
+    return Error{and_this + why_other_clusters(caller.node, own.node)};
   }
   if (have_other_backups) {
-    return why_other_backups(caller, own);
+    return Error{why_other_backups(caller, own)};
   }
   if (is_of_another_restore(caller, own) || is_of_another_restore(own, caller)) {
-    return and_this +
-           " are of different restores: a founder was restored again while others ran. If the "
-           "cluster has taken writes since, start each node that it refuses with --join and an "
-           "empty --data, and `quintet ctl replace` it. Otherwise " +
-           std::string{restore_all_again};
+    return Error{
+        and_this +
+        " are of different restores: a founder was restored again while others ran. If the "
+        "cluster has taken writes since, start each node that it refuses with --join and an "
+        "empty --data, and `quintet ctl replace` it. Otherwise " +
+        std::string{restore_all_again}};
   }
   return {};
 }
@@ -120,18 +121,19 @@ std::string mismatch_of_founders(const std::vector<NodeId>& callers, NodeId self
                    "--join and an empty --data";
 }
 
-std::string refusal_of_lone_restore(NodeId self, const std::string& directory,
-                                    const std::vector<NodeId>& named, const MemberList& members) {
+Result<> check_lone_restore(NodeId self, const std::string& directory,
+                            const std::vector<NodeId>& named, const MemberList& members) {
   const auto is_other = [self](NodeId node) { return node != self; };
   if (std::ranges::none_of(named, is_other) ||
       std::ranges::any_of(members.members, is_other, &Member::node)) {
     return {};
   }
-  return directory + " was restored without --peers, so " + node_text(self) +
-         " is a cluster of its own. But --peers names other nodes. To found a cluster with them, "
-         "move the directory away, and restore again with the same --peers at each: that loses "
-         "what this node has written since. To keep this store, give --peers only this node; then "
-         "start the others with --join and an empty --data, and use `quintet ctl add`";
+  return Error{
+      directory + " was restored without --peers, so " + node_text(self) +
+      " is a cluster of its own. But --peers names other nodes. To found a cluster with them, "
+      "move the directory away, and restore again with the same --peers at each: that loses "
+      "what this node has written since. To keep this store, give --peers only this node; then "
+      "start the others with --join and an empty --data, and use `quintet ctl add`"};
 }
 
 }  // namespace kv

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "common/core/ids.h"
+#include "common/core/result.h"
 #include "common/replica/members/disk_identity.h"
 #include "common/replica/members/members.h"
 
@@ -34,20 +35,19 @@ inline constexpr std::string_view restore_all_again =
 bool has_met_other_disks(NodeId founder, const Introduction& own, NodeId other,
                          const Introduction& its);
 
-/// Returns why the two replicas must not even exchange introductions, or an empty string if they
-/// may. The text continues a sentence that begins with "node N", where N is the caller.
-std::string mismatch_of_backups(const PeerDescent& caller, const PeerDescent& own);
+/// Fails if the two replicas must not even exchange introductions. The message continues a sentence
+/// that begins with "node N", where N is the caller.
+Result<> check_same_backup(const PeerDescent& caller, const PeerDescent& own);
 
-/// Like mismatch_of_backups(), but returns the message for two founders that disagree on which
+/// Like check_same_backup(), but returns the message for two founders that disagree on which
 /// nodes are founders. They must not talk, because they would count different majorities.
 std::string mismatch_of_founders(const std::vector<NodeId>& callers, NodeId self,
                                  const std::vector<NodeId>& own, bool is_restored);
 
-/// Returns why a replica whose `directory` was restored without --peers must not start, or an empty
-/// string if it may. `named` are the nodes in its flags, and `members` is the list that it has
-/// recovered. The check ends once that list has other members, because a member's flags need not
-/// match its list.
-std::string refusal_of_lone_restore(NodeId self, const std::string& directory,
-                                    const std::vector<NodeId>& named, const MemberList& members);
+/// Fails if a replica whose `directory` was restored without --peers must not start. `named` are
+/// the nodes in its flags, and `members` is the list that it has recovered. The check ends once
+/// that list has other members, because a member's flags need not match its list.
+Result<> check_lone_restore(NodeId self, const std::string& directory,
+                            const std::vector<NodeId>& named, const MemberList& members);
 
 }  // namespace kv

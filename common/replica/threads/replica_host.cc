@@ -311,8 +311,8 @@ ReplicaHost::DiskState ReplicaHost::Driver::disk_state() const {
   const std::uint64_t durable = journal_->durable_records();
   const bool awaits_snapshot = journal_->space() == Journal::Space::wait && journal_->lacks_space();
   return {.why_no_space = Journal::has_space(journal_->space())
-                              ? ""
-                              : ailments().volume.added_to(journal_->why_no_space()),
+                              ? std::nullopt
+                              : std::optional{ailments().volume.added_to(journal_->why_no_space())},
           .durable_records = durable,
           .records_wait = durable < appended && !awaits_snapshot,
           .segment_syncs = journal_->segment_syncs()};

@@ -192,7 +192,7 @@ class ReplicaHost : public Service {
   virtual std::uint64_t syncs() const = 0;  // the number of the journal's syncs
   virtual const SyncTimes& sync_times() const = 0;
   struct DiskState {
-    std::string why_no_space;  // empty if the disk has space
+    std::optional<std::string> why_no_space;
     std::uint64_t durable_records = 0;
     bool records_wait = false;
     std::uint64_t segment_syncs = 0;  // syncs for new segments, which also make records wait

@@ -278,7 +278,7 @@ void ReplicaHost::Driver::publish_state(Instant now) {
   counts.batches_withheld.set(core_->batches_withheld());
   const Ailments ailments = core_->ailments();
   published_.set_ailments(ailments);
-  bool serving = ailments.why_distrusted.empty();
+  bool serving = !ailments.why_distrusted;
   if (serving && options_.serving) {
     call_hook([&] { serving = options_.serving(*replica_); });
   }

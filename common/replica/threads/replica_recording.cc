@@ -322,7 +322,7 @@ void RecordingReplica::change_members(Instant now, RequestId id, const MemberCha
 ReplayOutcome replay(ByteView recording, Replica& replica, const ReplayOptions& options) {
   ReplayOutcome outcome;
   Effects out;
-  while (!recording.empty() && !outcome.reached && outcome.divergence.empty()) {
+  while (!recording.empty() && !outcome.reached && !outcome.divergence) {
     const auto entry = read_string(recording);
     const auto call = entry ? wire::decode<RecordedCall>(*entry) : std::nullopt;
     if (!call) {

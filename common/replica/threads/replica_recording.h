@@ -127,7 +127,7 @@ struct ReplayOutcome {
   std::uint64_t calls = 0;
   bool reached = false;    // the replay has reached ReplayOptions::until
   bool cut_short = false;  // the recording ends inside a call, so the process died during that call
-  std::string divergence;  // names the first call whose effects differ; empty if none does
+  std::optional<std::string> divergence;  // names the first call whose effects differ
 };
 
 /// Removes the head from the front of `recording`, and returns it. Returns nothing if there is no

@@ -305,9 +305,8 @@ Result<> Connections::shake_hands(Process& caller, Process& callee, Dial& link) 
     return PeerDescent{process.node, process.descent.is_founder, process.descent.restored_from,
                        process.table.own()};
   };
-  if (const std::string mismatch = mismatch_of_backups(descent_of(caller), descent_of(callee));
-      !mismatch.empty()) {
-    return Error{"node " + std::to_string(caller.node.value) + mismatch};
+  if (const Result<> same = check_same_backup(descent_of(caller), descent_of(callee)); !same) {
+    return Error{"node " + std::to_string(caller.node.value) + same.error().message};
   }
   const Connection connection = ++last_connection_;
   const PeerTable::Verdict hello = say_hello(caller, callee, connection);

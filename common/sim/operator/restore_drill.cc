@@ -144,8 +144,8 @@ void RestoreDrill::see(NodeId id) {
   if (replica == nullptr || !stepped.directory.is_restored_alone) {
     return;
   }
-  stepped.refusal = refusal_of_lone_restore(id, "data", named_by(id), replica->members());
-  if (!stepped.refusal.empty()) {
+  stepped.start_was_refused = !check_lone_restore(id, "data", named_by(id), replica->members());
+  if (stepped.start_was_refused) {
     world_.marks.insert("start is refused;");
     stop(id);
   }
@@ -283,7 +283,7 @@ void RestoreDrill::hand_over() {
 /// none.
 bool RestoreDrill::follow_advice() {
   for (const NodeId id : all_) {
-    if (!machine(id).refusal.empty()) {
+    if (machine(id).start_was_refused) {
       return follow_refusal_of_start(id);
     }
   }
@@ -430,7 +430,7 @@ void RestoreDrill::stop(NodeId id) {
 void RestoreDrill::start(NodeId id) {
   log_command("start", id);
   machine(id).is_stopped = false;
-  machine(id).refusal.clear();
+  machine(id).start_was_refused = false;
   node(id).lift(stopped_by_operator);
   callbacks_.after_step(id);
 }

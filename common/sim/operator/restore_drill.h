@@ -77,7 +77,7 @@ class RestoreDrill final : public OperatorDriver {
     Directory directory;
     bool is_stopped = false;
     bool names_only_itself = false;  // the node's --peers has no other node
-    std::string refusal;             // why the node's last start was refused
+    bool start_was_refused = false;
   };
 
   // These functions destroy the old cluster, and then restore the backup machine by machine. This

@@ -228,10 +228,10 @@ void ChangeFeed::skip(Revision from, Revision to) {
   skipped_ = {from, to};
 }
 
-void ChangeFeed::suspend(const std::string& why) {
+void ChangeFeed::suspend(std::optional<std::string> why) {
   const MutexLock lock{mutex_};
-  why_suspended_ = why;
-  if (!why.empty()) {
+  why_suspended_ = std::move(why);
+  if (why_suspended_) {
     wake(readers_);
   }
 }
@@ -411,13 +411,13 @@ void ChangeFeed::Reader::remove_topic(const Topic& topic) {
 ChangeFeed::Reader::Outcome ChangeFeed::Reader::seek(const Position& position) {
   const MutexLock lock{feed_.mutex_};
   const bool is_skipped = feed_.skipped_.contains(position.revision);
-  const Found found = !feed_.why_suspended_.empty()       ? Found::suspended
+  const Found found = feed_.why_suspended_                ? Found::suspended
                       : is_skipped                        ? Found::skipped
                       : position.revision > feed_.newest_ ? Found::later
                       : place_after(position)             ? Found::more
                                                           : Found::gap;
   sleeps_ = found != Found::more;
-  return {found, feed_.newest_, feed_.order_, feed_.why_suspended_};
+  return {found, feed_.newest_, feed_.order_, feed_.why_suspended_.value_or("")};
 }
 
 /// False if changes after the position may be lost.
@@ -490,11 +490,11 @@ std::shared_ptr<const ChangeRun> ChangeFeed::Reader::next_run(Outcome& outcome) 
   const bool has_gap = is_dropped && (backlog_ == nullptr || batch_ < backlog_->complete_from);
   const KeptRun* const copy = is_dropped && !has_gap ? next_in_backlog() : nullptr;
   sleeps_ = sleeps_ || batch_ == feed_.end();
-  const Found found = !feed_.why_suspended_.empty() ? Found::suspended
-                      : sleeps_                     ? Found::end
-                      : has_gap                     ? Found::gap
-                                                    : Found::more;
-  outcome = {found, feed_.newest_, feed_.order_, feed_.why_suspended_};
+  const Found found = feed_.why_suspended_ ? Found::suspended
+                      : sleeps_            ? Found::end
+                      : has_gap            ? Found::gap
+                                           : Found::more;
+  outcome = {found, feed_.newest_, feed_.order_, feed_.why_suspended_.value_or("")};
   if (found != Found::more) {
     return nullptr;
   }

@@ -69,8 +69,8 @@ class ChangeFeed {
   void add(std::vector<ChangeBatch>& batches);
   /// The store has jumped over the revisions between these two. So they are another store's.
   void skip(Revision from, Revision to);
-  /// From now on readers only learn `why`. An empty reason ends that.
-  void suspend(const std::string& why);
+  /// From now on readers only learn `why`. A call without a reason ends that.
+  void suspend(std::optional<std::string> why);
   /// Whether it has had a reader since the last call.
   bool take_interest();
   bool has_readers() {
@@ -157,7 +157,7 @@ class ChangeFeed {
   Revision newest_ QUINTET_GUARDED_BY(mutex_) = 0;
   SkippedRevisions skipped_ QUINTET_GUARDED_BY(mutex_);
   ChangeOrder order_ QUINTET_GUARDED_BY(mutex_) = ChangeOrder::of_all_keys;
-  std::string why_suspended_ QUINTET_GUARDED_BY(mutex_);
+  std::optional<std::string> why_suspended_ QUINTET_GUARDED_BY(mutex_);
 
   Readers readers_ QUINTET_GUARDED_BY(mutex_);
   std::uint64_t last_reader_ QUINTET_GUARDED_BY(mutex_) = 0;

@@ -31,11 +31,11 @@ class HealthJudge {
     ServerHealth health{.why = why_blocked(), .other_voters = other_voters()};
     // If the whole cluster is slow, or all disks are full, a client gains nothing by moving.
     const bool others_serve = has_healthy_peer(setup_, signs_.members, signs_.contacts, signs_.now);
-    health.is_out = is_no_member() || !signs_.ailments.why_distrusted.empty() ||
-                    has_lost_quorum() || (is_long_silent() && others_serve);
+    health.is_out = is_no_member() || signs_.ailments.why_distrusted || has_lost_quorum() ||
+                    (is_long_silent() && others_serve);
     health.offer = health.is_out || !has_round_trip() ? Offer::nothing : offer(!health.why);
-    health.dismisses_clients = health.is_out || (!signs_.why_no_space.empty() && others_serve &&
-                                                 setup_.quorum == Quorum::majority);
+    health.dismisses_clients =
+        health.is_out || (signs_.why_no_space && others_serve && setup_.quorum == Quorum::majority);
     if (!health.why) {
       health.why = why_unconfirmed();
     }
@@ -83,7 +83,7 @@ class HealthJudge {
   bool is_in_outage() const {
     const bool serves_anyway = setup_.quorum == Quorum::majority && setup_.probes &&
                                signs_.serving && silence() < setup_.silence_max;
-    return !signs_.outage.why.empty() && !serves_anyway;
+    return signs_.outage.why && !serves_anyway;
   }
 
   /// True if round trips have failed for so long that clients should move. The limit is longer if
@@ -91,7 +91,7 @@ class HealthJudge {
   /// away.
   bool is_long_silent() const {
     const std::optional<Error>& failure = signs_.history.probe_failure;
-    const bool may_be_swamped = signs_.serving && signs_.outage.why.empty() &&
+    const bool may_be_swamped = signs_.serving && !signs_.outage.why &&
                                 (!failure || failure->code == FailureReason::reads_are_late);
     return silence() >=
            std::max(2 * recent_max(setup_), may_be_swamped ? busy_silence_max : Duration{});
@@ -118,7 +118,7 @@ class HealthJudge {
 
   /// Returns a known cause that blocks writes and that an election would not end.
   std::optional<std::string> why_blocked() const {
-    if (!signs_.ailments.why_distrusted.empty()) {
+    if (signs_.ailments.why_distrusted) {
       return signs_.ailments.why_distrusted;
     }
     if (is_in_outage()) {
@@ -129,7 +129,7 @@ class HealthJudge {
              "refuse its --data directory. To make it a member, use `quintet ctl add`, or `quintet "
              "ctl replace` if the node has lost its disk";
     }
-    if (!signs_.why_no_space.empty()) {
+    if (signs_.why_no_space) {
       return signs_.why_no_space;
     }
     if (disk_hangs()) {
@@ -192,7 +192,7 @@ class HealthJudge {
     if (is_unblocked && (signs_.serving || elects)) {
       return Offer::writes;
     }
-    const bool reads = setup_.quorum == Quorum::all || !signs_.why_no_space.empty();
+    const bool reads = setup_.quorum == Quorum::all || signs_.why_no_space;
     return reads && !disk_hangs() ? Offer::reads : Offer::nothing;
   }
 
@@ -214,10 +214,10 @@ PeerTrouble trouble_of(const ReplicaSetup& setup, const HealthSigns& signs) {
   if (judge.disk_hangs()) {
     return PeerTrouble::disk_hangs;
   }
-  if (!signs.why_no_space.empty()) {
+  if (signs.why_no_space) {
     return PeerTrouble::disk_full;
   }
-  if (!signs.outage.why.empty()) {
+  if (signs.outage.why) {
     return PeerTrouble::misses_members;
   }
   return judge.health().why ? PeerTrouble::other : PeerTrouble::none;

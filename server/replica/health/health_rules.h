@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 
 #include "common/core/time.h"
@@ -19,8 +20,8 @@ namespace kv::rpc {
 struct HealthSigns {
   Instant now{};
   bool stopping = false;
-  bool serving = false;      // the result of ReplicaHost::healthy()
-  std::string why_no_space;  // empty: the disk has space
+  bool serving = false;  // the result of ReplicaHost::healthy()
+  std::optional<std::string> why_no_space;
   host::Outage outage;
   MemberList members;
   PeerContacts contacts;

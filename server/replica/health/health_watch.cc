@@ -109,7 +109,7 @@ void HealthWatch::publish(sockets::FrontDoor& door) {
   sources_.trouble = trouble_of(setup(), seen);
   guide_clients(door, seen);
   door.set_out(health.is_out);
-  sources_.host.feed()->suspend(health.is_out ? health.why.value_or("") : "");
+  sources_.host.feed()->suspend(health.is_out ? health.why : std::nullopt);
   switch (dismissals_.due(seen.now, health)) {
     case Dismissals::Whom::nobody:
       return;

@@ -392,11 +392,11 @@ Result<> PeerIntake::check_hello(const PeerHello& hello) const {
                     hello.to.value, self)};
   }
   const Introduction introduction = own();
-  if (std::string backups = mismatch_of_backups(
+  if (Result<> same = check_same_backup(
           {hello.from, !hello.founders.empty(), hello.restored_from, hello.introduction},
           {options_.self, !options_.founders.empty(), options_.restored_from, introduction});
-      !backups.empty()) {
-    return Error{std::move(backups)};
+      !same) {
+    return same.error();
   }
   const std::uint64_t cluster = introduction.list.cluster;
   const bool same_cluster = cluster != 0 && cluster == hello.introduction.list.cluster;

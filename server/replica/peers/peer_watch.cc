@@ -42,8 +42,8 @@ void PeerWatch::look(const host::ReplicaHost& host) {
   if (guard_.has_stopped()) {
     return tell_if_new({"disk", "second_cluster", guard_.why()});
   }
-  if (const std::string why = host.ailments().why_distrusted; !why.empty()) {
-    return tell_if_new({"data", why, why});
+  if (const auto why = host.ailments().why_distrusted) {
+    return tell_if_new({"data", *why, *why});
   }
   tell_if_new({"data", "", "this replica's data is no longer disputed by the other replicas"});
   const Instant now = host::run_now();

@@ -79,7 +79,7 @@ BOOST_FIXTURE_TEST_CASE(a_disputed_replica_serves_again_only_after_a_majority_co
     hear(node, {.index = 8, .checksum = 1});
   }
   BOOST_TEST((is(DataVerdict::disputed) && !audit.holds_requests()));
-  BOOST_TEST(DataAudit({1}, audit_interval, audit.marks()).refusal() == audit.refusal());
+  BOOST_TEST((DataAudit({1}, audit_interval, audit.marks()).refusal() == audit.refusal()));
   hear(3, ours);
   hear(4, ours);
   BOOST_TEST((is(DataVerdict::questioned) && audit.marks() == AuditMarks{}));

@@ -93,7 +93,7 @@ void every_boot_replays(const Make& make, const std::string& role) {
   std::uint64_t calls = 0;
   for (const Recorded& boot : boots) {
     const ReplayOutcome outcome = replay_of(boot, make);
-    BOOST_TEST(outcome.divergence == "");
+    BOOST_TEST(outcome.divergence.value_or("") == "");
     BOOST_TEST(!outcome.cut_short);
     calls += outcome.calls;
   }
@@ -123,7 +123,7 @@ BOOST_AUTO_TEST_CASE(every_recorded_run_of_a_raft_replica_replays_with_the_same_
 BOOST_AUTO_TEST_CASE(replaying_a_recording_with_a_different_seed_reports_that_the_effects_differ) {
   const Recorded boot = run(raft, "").at(0);
   const ReplayOutcome outcome = replay_of(boot, raft, /*other_seed=*/1);
-  BOOST_TEST(outcome.divergence.contains("has different effects"));
+  BOOST_TEST(outcome.divergence.value().contains("has different effects"));
 }
 
 BOOST_AUTO_TEST_CASE(a_replay_still_makes_the_call_during_which_the_recording_was_cut_off) {
@@ -133,7 +133,7 @@ BOOST_AUTO_TEST_CASE(a_replay_still_makes_the_call_during_which_the_recording_wa
   const ReplayOutcome outcome = replay_of(boot, raft);
   BOOST_TEST(outcome.calls == all);
   BOOST_TEST(outcome.cut_short);
-  BOOST_TEST(outcome.divergence == "");
+  BOOST_TEST(outcome.divergence.value_or("") == "");
 }
 
 // The test makes the calls itself, because in a simulation an operation may go to another replica.

@@ -48,12 +48,12 @@ BOOST_FIXTURE_TEST_CASE(
     an_outage_begins_only_when_a_majority_has_been_silent_for_the_whole_silence_timeout,
     FirstOfFive) {
   silence({4, 5}, std::chrono::seconds{30});
-  BOOST_TEST(outage().why.empty());
+  BOOST_TEST(!outage().why);
   silence({3}, setup.silence_max - Duration{1});
-  BOOST_TEST(outage().why.empty());
+  BOOST_TEST(!outage().why);
   silence({3}, setup.silence_max);
   BOOST_TEST(outage().refuses);
-  BOOST_TEST(outage().why ==
+  BOOST_TEST(outage().why.value() ==
              "no majority: replicas 3, 4 and 5 do not answer. The cluster needs 3 of 5: start or "
              "resume 1 of them");
 }
@@ -64,25 +64,26 @@ BOOST_FIXTURE_TEST_CASE(the_advice_suspects_the_network_for_a_silent_peer_but_no
   for (PeerContact& link : contacts.links) {
     link.failure = Error{"Connection refused", std::make_error_code(std::errc::connection_refused)};
   }
-  BOOST_TEST(outage().why.ends_with("1 of them"));
+  BOOST_TEST(outage().why.value().ends_with("1 of them"));
   contacts.links.back().fault = LinkFault::silent;
-  BOOST_TEST(outage().why.ends_with("1 of them, unless the network is cut or slow"));
+  BOOST_TEST(outage().why.value().ends_with("1 of them, unless the network is cut or slow"));
 }
 
 BOOST_FIXTURE_TEST_CASE(learners_are_ignored_when_the_majority_is_counted, FirstOfFive) {
   members.members[3].standing = members.members[4].standing = MemberStanding::learner;
   silence({3, 4, 5}, setup.silence_max);
-  BOOST_TEST(outage().why.empty());
+  BOOST_TEST(!outage().why);
   silence({2}, setup.silence_max);
   silence({4, 5}, {});
-  BOOST_TEST(outage().why.starts_with("no majority: replicas 2 and 3 do not answer"));
+  BOOST_TEST(outage().why.value().starts_with("no majority: replicas 2 and 3 do not answer"));
 }
 
 BOOST_FIXTURE_TEST_CASE(two_phase_commit_still_serves_reads_while_one_replica_is_missing,
                         FirstOfFive) {
   setup.quorum = Quorum::all;
   silence({4}, setup.silence_max);
-  BOOST_TEST(outage().why == "two-phase commit needs all 5 replicas: start or resume replica 4");
+  BOOST_TEST(outage().why.value() ==
+             "two-phase commit needs all 5 replicas: start or resume replica 4");
   BOOST_TEST(!outage().refuses);
   members.introduction.standing = DiskStanding::founding;
   BOOST_TEST(outage().refuses);
@@ -92,9 +93,9 @@ BOOST_FIXTURE_TEST_CASE(two_phase_commit_still_serves_reads_while_one_replica_is
 // the cluster is being founded.
 BOOST_FIXTURE_TEST_CASE(the_advice_suspects_the_rpc_flag_if_no_peer_ever_connects, FirstOfFive) {
   contacts.calls.clear();
-  BOOST_TEST(outage().why.empty());  // a member gets its answers over its own connections
+  BOOST_TEST(!outage().why);  // a member gets its answers over its own connections
   members.introduction.standing = DiskStanding::founding;
-  BOOST_TEST(outage().why.ends_with("but it has --rpc a:2. Start it with --rpc a:1"));
+  BOOST_TEST(outage().why.value().ends_with("but it has --rpc a:2. Start it with --rpc a:1"));
 }
 
 BOOST_AUTO_TEST_CASE(an_rpc_address_on_loopback_causes_a_warning_if_the_peers_are_remote) {

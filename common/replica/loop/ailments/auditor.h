@@ -45,7 +45,9 @@ class Auditor {
   DataVerdict verdict() const { return audit_ ? audit_->verdict() : DataVerdict::sound; }
   bool distrusts_data() const { return verdict() >= DataVerdict::disputed; }
   bool holds_requests() const { return audit_ && audit_->holds_requests(); }
-  std::string_view refusal() const { return audit_ ? audit_->refusal() : std::string_view{}; }
+  std::optional<std::string_view> refusal() const {
+    return audit_ ? std::optional<std::string_view>{audit_->refusal()} : std::nullopt;
+  }
 
  private:
   void store(const AuditMarks& marks);

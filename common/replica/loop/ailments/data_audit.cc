@@ -204,15 +204,15 @@ void DataAudit::judge(Instant now, Effects& out) {
     disputes.clear();
   }
   marks_.disputes = std::move(disputes);
-  if (const std::string before = std::exchange(refusal_, explain_marks()); before == refusal_) {
+  if (const auto before = std::exchange(refusal_, explain_marks()); before == refusal_) {
     return;
   }
-  if (refusal_.empty()) {
+  if (!refusal_) {
     return out.notes.push_back({Level::info, "event=dispute_ended"});
   }
   const char* const event = marks_.is_damaged ? "data_damaged" : "data_disputed";
   out.notes.push_back(
-      {Level::error, wire::LogFields{}.add("event", event).add("why", refusal_).text()});
+      {Level::error, wire::LogFields{}.add("event", event).add("why", *refusal_).text()});
 }
 
 void DataAudit::send_reports(const std::vector<DataDigest>& own, Effects& out) const {
@@ -234,7 +234,7 @@ void DataAudit::send_reports(const std::vector<DataDigest>& own, Effects& out) c
   }
 }
 
-std::string DataAudit::explain_marks() const {
+std::optional<std::string> DataAudit::explain_marks() const {
   if (marks_.is_damaged) {
     return fmt::format(
         "{}: its data differs from the majority's. Keep its directory: if another replica has "

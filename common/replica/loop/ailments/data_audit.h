@@ -59,10 +59,10 @@ class DataAudit {
   /// cluster must be at feature level 3 or above.
   bool is_active() const { return is_active_; }
   DataVerdict verdict() const { return verdict_; }
-  bool holds_requests() const { return verdict_ == DataVerdict::disputed && refusal_.empty(); }
-  /// Returns why the replica refuses all clients, and what the operator can do. Empty if the
+  bool holds_requests() const { return verdict_ == DataVerdict::disputed && !refusal_; }
+  /// Returns why the replica refuses all clients, and what the operator can do. Nothing if the
   /// replica may serve.
-  const std::string& refusal() const { return refusal_; }
+  const std::optional<std::string>& refusal() const { return refusal_; }
   /// Returns the findings (damage or disputes) that the caller must store on the disk.
   const AuditMarks& marks() const { return marks_; }
 
@@ -84,7 +84,7 @@ class DataAudit {
                            Effects& out);
   void judge(Instant now, Effects& out);
   void send_reports(const std::vector<DataDigest>& own, Effects& out) const;
-  std::string explain_marks() const;
+  std::optional<std::string> explain_marks() const;
 
   const NodeId self_;
   const Duration interval_;
@@ -98,7 +98,7 @@ class DataAudit {
   std::uint64_t suspicions_ = 0;
 
   AuditMarks marks_;
-  std::string refusal_;
+  std::optional<std::string> refusal_;
   DataVerdict verdict_ = DataVerdict::unconfirmed;
   Instant verdict_at_ = Instant::min();
   Instant asked_until_{};
