@@ -7,7 +7,9 @@
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include <boost/container/small_vector.hpp>
@@ -105,7 +107,7 @@ struct Membership {
 /// Returns a configuration in which all nodes vote.
 Membership voters_only(std::vector<NodeId> members);
 
-/// Returns why a change to `membership` is not possible, or null if it is.
-const char* refusal_of(const Membership& membership);
+/// Returns why a change to `membership` is not possible, or nothing if it is.
+std::optional<std::string_view> refusal_of(const Membership& membership);
 
 }  // namespace kv::raft

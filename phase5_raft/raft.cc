@@ -35,7 +35,7 @@ Raft::Raft(NodeId self, Membership membership, const RaftOptions& options, State
       as_follower_(view(), state),
       cross_term_{.snapshots = state} {
   const Membership& first = configurations_.latest();
-  check(self.value != 0 && (first.voters.empty() || refusal_of(first) == nullptr));
+  check(self.value != 0 && (first.voters.empty() || !refusal_of(first)));
   check(options.heartbeat_every > Duration{} &&
         options.heartbeat_every * 2 <= options.election_timeout);
 }
@@ -185,7 +185,7 @@ void Raft::check_invariants() const {
   // A leader has voted for itself.
   check(!leads() || (leader_ == self_ && voted_for_ == self_));
   // Each configuration in the log is valid.
-  check(configurations_.latest_index() == Index{} || refusal_of(membership()) == nullptr);
+  check(configurations_.latest_index() == Index{} || !refusal_of(membership()));
   // Only a leader has a leader's state. Its disk may vote, and holds a prefix of its log.
   check(leads() == as_leader_.has_value());
   if (leads()) {

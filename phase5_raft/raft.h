@@ -27,6 +27,7 @@
 #include "common/core/ids.h"
 #include "common/core/level.h"
 #include "common/core/random.h"
+#include "common/core/result.h"
 #include "common/core/time.h"
 #include "common/kv/replica.h"
 #include "common/wire/link_signal.h"
@@ -93,9 +94,9 @@ class Raft {
 
   // Membership changes (Raft 6):
 
-  /// Changes the configuration to `next`, by way of a joint one. Returns null, or the reason why it
-  /// refuses: for example, it does not lead, or the last change is still running.
-  const char* change_membership(Instant now, const Membership& next, Effects& out);
+  /// Changes the configuration to `next`, by way of a joint one. It fails, for example, if this
+  /// server does not lead, or if the last change is still running.
+  Result<> change_membership(Instant now, const Membership& next, Effects& out);
   const Membership& membership() const { return configurations_.latest(); }
   /// Returns the last committed configuration and its index.
   const std::pair<Index, Membership>& committed_membership() const {
@@ -166,9 +167,8 @@ class Raft {
   /// Transfers leadership to `to`, a voter that was heard within an election timeout; or, if `to`
   /// is 0, to the most advanced of those. It gives up after an election timeout. Meanwhile the
   /// leader accepts no new entries. So after a failure it waits as long before the next transfer
-  /// without a named node, and then prefers another node. Returns null, or the reason why it is not
-  /// possible.
-  const char* transfer(Instant now, NodeId to, Effects& out);
+  /// without a named node, and then prefers another node.
+  Result<> transfer(Instant now, NodeId to, Effects& out);
   void on(Instant now, NodeId from, const TimeoutNow& timeout, Effects& out);
   /// Prepares this member to stop: it refuses transfers from now on. A leader hands over to the
   /// first voter that stays and has the whole log, and gives up at `until`. Returns false if too

@@ -165,15 +165,15 @@ void Raft::schedule_heartbeat(Instant now, NodeId to) {
 
 // --- transfers of leadership (thesis 3.10) -------------------------------------------------------
 
-const char* Raft::transfer(Instant now, NodeId to, Effects& out) {
+Result<> Raft::transfer(Instant now, NodeId to, Effects& out) {
   if (!leads()) {
-    return "this replica does not lead";
+    return Error{"this replica does not lead"};
   }
-  if (const char* const why = as_leader_->transfer(now, to, out)) {
-    return why;
+  if (Result<> begun = as_leader_->transfer(now, to, out); !begun) {
+    return begun;
   }
   now_ = now;
-  return nullptr;
+  return {};
 }
 
 /// Thesis 3.10: the target starts an election at once.

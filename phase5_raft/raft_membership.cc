@@ -13,8 +13,8 @@
 namespace kv::raft {
 namespace {
 
-/// Returns why the server must refuse to change the configuration to `next`, or null.
-const char* refusal_of_change(const Raft& raft, const Membership& next) {
+/// Returns why the server must refuse to change the configuration to `next`, if it must.
+std::optional<std::string_view> refusal_of_change(const Raft& raft, const Membership& next) {
   if (!raft.may_propose()) {
     return "this replica does not lead";
   }
@@ -32,9 +32,9 @@ const char* refusal_of_change(const Raft& raft, const Membership& next) {
 
 }  // namespace
 
-const char* Raft::change_membership(Instant now, const Membership& next, Effects& out) {
-  if (const char* const why = refusal_of_change(*this, next)) {
-    return why;
+Result<> Raft::change_membership(Instant now, const Membership& next, Effects& out) {
+  if (const auto why = refusal_of_change(*this, next)) {
+    return Error{std::string{*why}};
   }
   // Only the leader changes the configuration, and C-old is committed: one change runs at a time.
   check(leads() && settled());
@@ -46,7 +46,7 @@ const char* Raft::change_membership(Instant now, const Membership& next, Effects
   }
   propose_configuration(now, std::move(step), out);
   update_followers(now);
-  return nullptr;
+  return {};
 }
 
 /// Raft 6: a server always uses the latest configuration in its log, committed or not. So the

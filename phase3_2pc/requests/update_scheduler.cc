@@ -48,14 +48,14 @@ void UpdateScheduler::submit(Instant now, const Asker& asker, const Command& com
   if (!participant_lost_ && pending_.join(now, asker, command)) {
     return;
   }
-  if (const char* why = refusal(); why != nullptr) {
-    return replies_.send(asker, {Status::unavailable, {}, why}, out);
+  if (const auto why = refusal()) {
+    return replies_.send(asker, {Status::unavailable, {}, std::string{*why}}, out);
   }
   lock_keys(now, pending_.add(now, asker, command, {coordinator_.next_clock(), self_}), out);
 }
 
-/// Why nothing new is accepted; null if it is.
-const char* UpdateScheduler::refusal() const {
+/// Why nothing new is accepted; nothing if it is.
+std::optional<std::string_view> UpdateScheduler::refusal() const {
   if (participant_lost_) {
     return "the participant is down";
   }
@@ -65,7 +65,7 @@ const char* UpdateScheduler::refusal() const {
   if (coordinator_.remembered() >= options_.transactions_max) {
     return "too many transactions are unfinished";
   }
-  return nullptr;
+  return std::nullopt;
 }
 
 void UpdateScheduler::lock_keys(Instant now, PendingUpdate& update, Effects& out) {

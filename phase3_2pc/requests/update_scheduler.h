@@ -17,6 +17,7 @@
 #include <deque>
 #include <map>
 #include <optional>
+#include <string_view>
 #include <vector>
 
 #include "common/core/gathering.h"
@@ -93,7 +94,7 @@ class UpdateScheduler {
   std::size_t pending_of_own_clients() const { return pending_.of_own_clients(); }
 
  private:
-  const char* refusal() const;
+  std::optional<std::string_view> refusal() const;
   void lock_keys(Instant now, PendingUpdate& update, Effects& out);
 
   Instant next_round_at() const;

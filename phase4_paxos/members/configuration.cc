@@ -104,7 +104,7 @@ bool Configurations::apply(Slot at, const Reconfigure& change, std::uint64_t win
   // ever.
   const std::uint64_t number = known() ? latest().number : 0;
   const bool under_way = known() && latest().from > at;
-  if (change.base != number || under_way || refusal_of(change.voters) != nullptr) {
+  if (change.base != number || under_way || refusal_of(change.voters)) {
     return false;
   }
   if (!known()) {
@@ -128,7 +128,7 @@ void Configurations::forget(Slot applied) {
   }
 }
 
-const char* refusal_of(const std::vector<Voter>& voters) {
+std::optional<std::string_view> refusal_of(const std::vector<Voter>& voters) {
   if (voters.empty()) {
     return "at least one member must remain";
   }
@@ -138,7 +138,9 @@ const char* refusal_of(const std::vector<Voter>& voters) {
   }
   const bool in_order = std::ranges::is_sorted(voters, {}, &Voter::node) &&
                         std::ranges::adjacent_find(voters, {}, &Voter::node) == voters.end();
-  return in_order ? nullptr : "the list of members must name each node once, in ascending order";
+  return in_order
+             ? std::nullopt
+             : std::optional{"the list of members must name each node once, in ascending order"};
 }
 
 }  // namespace kv::paxos

@@ -14,7 +14,9 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "common/core/bytes.h"
@@ -119,7 +121,7 @@ class Configurations {
   std::vector<Configuration> all_;
 };
 
-/// Why `voters` are not a valid configuration; null if they are.
-const char* refusal_of(const std::vector<Voter>& voters);
+/// Why `voters` are not a valid configuration; nothing if they are.
+std::optional<std::string_view> refusal_of(const std::vector<Voter>& voters);
 
 }  // namespace kv::paxos

@@ -16,12 +16,13 @@ void pass_answers(std::vector<Answer>& answers, RoleOutput& output) {
   }
 }
 
-/// Says why Paxos with these options can't make the change; null if it can.
-const char* refusal_of(const MemberChange& change, const PaxosOptions& options) {
+/// Says why Paxos with these options can't make the change; nothing if it can.
+std::optional<std::string_view> refusal_of(const MemberChange& change,
+                                           const PaxosOptions& options) {
   if (moves_leadership(change.verb)) {
     return options.leadership == Leadership::one
-               ? nullptr
-               : "with --leader none there is no leader to hand over";
+               ? std::nullopt
+               : std::optional{"with --leader none there is no leader to hand over"};
   }
   const bool changes_acceptors = change.verb != MemberVerb::raise;
   if (options.leadership != Leadership::one ||
@@ -29,15 +30,15 @@ const char* refusal_of(const MemberChange& change, const PaxosOptions& options) 
     return changes_acceptors ? "changing the members needs --acceptor durable and --leader one"
                              : "raising the feature level needs --leader one";
   }
-  return nullptr;
+  return std::nullopt;
 }
 
 }  // namespace
 
 void MemberRequests::ask(Instant now, RequestId id, const MemberChange& change,
                          RoleOutput& output) {
-  if (const char* why = refusal_of(change, options_)) {
-    return output.answer(id, {.status = Status::bad_request, .value = {}, .why = why});
+  if (const auto why = refusal_of(change, options_)) {
+    return output.answer(id, {.status = Status::bad_request, .why = std::string{*why}});
   }
   std::vector<Answer> answers;
   if (request_.ask(now, options_.command_patience, id, change, answers)) {

@@ -41,30 +41,30 @@ void note_transfer(Term term, NodeId to, Effects& out) {
 
 }  // namespace
 
-const char* LeadershipTransfer::begin(Instant now, Term term, NodeId to, const Followers& followers,
-                                      const Membership& membership, Effects& out) {
+Result<> LeadershipTransfer::begin(Instant now, Term term, NodeId to, const Followers& followers,
+                                   const Membership& membership, Effects& out) {
   if (attempt_) {
-    return "leadership is being transferred already";
+    return Error{"leadership is being transferred already"};
   }
   if (to.value == 0) {
     if (now < again_at_) {
-      return "a transfer of leadership failed: another node is tried soon";
+      return Error{"a transfer of leadership failed: another node is tried soon"};
     }
     to = best_successor(now, followers, membership);
     if (to.value == 0) {
-      return "no other voter answers";
+      return Error{"no other voter answers"};
     }
   }
   const Follower* const target = followers.find(to);
   if (target == nullptr || !membership.votes(to)) {
-    return "there is no such other voter";
+    return Error{"there is no such other voter"};
   }
   if (!followers.heard_lately(*target, now)) {
-    return successor_is_silent;
+    return Error{successor_is_silent};
   }
   attempt_ = {.to = to, .deadline = now + timeout_};
   note_transfer(term, to, out);
-  return nullptr;
+  return {};
 }
 
 void LeadershipTransfer::offer(Instant deadline, std::uint64_t round,

@@ -9,6 +9,7 @@
 #include <set>
 
 #include "common/core/ids.h"
+#include "common/core/result.h"
 #include "common/core/time.h"
 #include "common/kv/replica.h"
 #include "phase5_raft/leader/followers.h"
@@ -23,9 +24,9 @@ class LeadershipTransfer {
   explicit LeadershipTransfer(const RaftOptions& options, Instant again_at = {})
       : timeout_(options.election_timeout), again_at_(again_at) {}
 
-  /// See Raft::transfer(). Returns null, or the reason why it is not possible.
-  const char* begin(Instant now, Term term, NodeId to, const Followers& followers,
-                    const Membership& membership, Effects& out);
+  /// See Raft::transfer().
+  Result<> begin(Instant now, Term term, NodeId to, const Followers& followers,
+                 const Membership& membership, Effects& out);
   /// Begins a transfer to the first voter that answers `round`, has the whole log, and stays.
   void offer(Instant deadline, std::uint64_t round, const Membership& membership);
   /// That member is about to stop. If it is the target, an offer goes to another one, and any other

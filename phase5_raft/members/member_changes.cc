@@ -14,7 +14,7 @@ constexpr std::uint64_t entries_behind_max = 1024;
 }  // namespace
 
 void MemberChanges::ask(Instant now, RequestId id, const MemberChange& change, Effects& out) {
-  if (!raft_.leads() && change.verb != MemberVerb::resign && refusal_of_form(change) == nullptr) {
+  if (!raft_.leads() && change.verb != MemberVerb::resign && !refusal_of_form(change)) {
     const Error why = why_not_leading(raft_.leader());
     out.answers.push_back({id, {Status::unavailable, {}, why.message, reason_of(why.code)}});
   } else if (request_.ask(now, options_.request_patience, id, change, out.answers)) {
@@ -129,8 +129,8 @@ Error MemberChanges::remove(Instant now, Membership next, Effects& out) {
   if (node == self_) {
     // Raft 6 allows a leader that is no member to continue. With a transfer, nobody has to wait for
     // an election.
-    const char* const why = raft_.may_propose() ? raft_.transfer(now, {}, out) : nullptr;
-    return why != nullptr ? Error{why} : error_of(FailureReason::leader_hands_over);
+    const Result<> begun = raft_.may_propose() ? raft_.transfer(now, {}, out) : Result<>{};
+    return begun ? error_of(FailureReason::leader_hands_over) : begun.error();
   }
   return begin(now, next, out);
 }
@@ -147,16 +147,16 @@ Error MemberChanges::transfer(Instant now, Effects& out) {
     request_.end(Status::aborted, {why_transfer_failed(node)}, out.answers);
   } else if (raft_.may_propose()) {
     request_.begin();
-    if (const char* const why = raft_.transfer(now, node, out)) {
-      request_.end(Status::aborted, {node_text(node) + ": " + why}, out.answers);
+    if (const Result<> begun = raft_.transfer(now, node, out); !begun) {
+      request_.end(Status::aborted, {node_text(node) + ": " + begun.error().message}, out.answers);
     }
   }
   return {why_transfer_waits(node)};
 }
 
 Error MemberChanges::begin(Instant now, const Membership& next, Effects& out) {
-  if (const char* const why = raft_.change_membership(now, next, out)) {
-    return {why};
+  if (const Result<> begun = raft_.change_membership(now, next, out); !begun) {
+    return begun.error();
   }
   request_.begin();
   return {change_not_committed};

@@ -86,7 +86,7 @@ Membership voters_only(std::vector<NodeId> members) {
   return {.voters = std::move(members), .outgoing = {}, .learners = {}, .facts = {}, .cluster = 0};
 }
 
-const char* refusal_of(const Membership& membership) {
+std::optional<std::string_view> refusal_of(const Membership& membership) {
   std::vector<NodeId> all = membership.voters;
   all.insert(all.end(), membership.learners.begin(), membership.learners.end());
   if (membership.voters.empty()) {
@@ -98,7 +98,7 @@ const char* refusal_of(const Membership& membership) {
   if (has_repeats(all) || std::ranges::find(all, NodeId{}) != all.end()) {
     return "a member appears twice, or has the number 0";
   }
-  return nullptr;
+  return std::nullopt;
 }
 
 }  // namespace kv::raft

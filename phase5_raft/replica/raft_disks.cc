@@ -152,7 +152,7 @@ void RaftNode::complete_members(Instant now, Effects& out) {
     }
   }
   if (completed != raft_.membership()) {
-    check(raft_.change_membership(now, completed, out) == nullptr);
+    check(raft_.change_membership(now, completed, out).has_value());
   }
 }
 

@@ -18,7 +18,7 @@ bool is_bound_by_lease(const ServerView& server, Instant now, const RequestVote&
 bool well_formed(ByteView entries) {
   const auto is_membership = [](ByteView payload) {
     const auto decoded = wire::decode<Membership>(payload);
-    return decoded && refusal_of(*decoded) == nullptr;
+    return decoded && !refusal_of(*decoded);
   };
   Term last_term;
   while (!entries.empty()) {

@@ -274,13 +274,12 @@ void Leader::give_way_if_snapshot_withheld(Instant now, Effects& out) {
 
 // --- transfers of leadership (thesis 3.10) -------------------------------------------------------
 
-const char* Leader::transfer(Instant now, NodeId to, Effects& out) {
-  const char* const refusal =
-      transfer_.begin(now, server_.term, to, followers_, server_.membership(), out);
-  if (refusal == nullptr) {
+Result<> Leader::transfer(Instant now, NodeId to, Effects& out) {
+  Result<> begun = transfer_.begin(now, server_.term, to, followers_, server_.membership(), out);
+  if (begun) {
     advance_transfer(now, out);
   }
-  return refusal;
+  return begun;
 }
 
 bool Leader::resign(Instant now, Instant until) {

@@ -14,6 +14,7 @@
 
 #include "common/core/bytes.h"
 #include "common/core/ids.h"
+#include "common/core/result.h"
 #include "common/core/time.h"
 #include "common/kv/replica.h"
 #include "common/wire/link_signal.h"
@@ -126,7 +127,7 @@ class Leader {
 
   // Transfers of leadership; see Raft::transfer() and Raft::resign():
 
-  const char* transfer(Instant now, NodeId to, Effects& out);
+  Result<> transfer(Instant now, NodeId to, Effects& out);
   bool resign(Instant now, Instant until);
   void on_follower_stopping(Instant now, NodeId from, Effects& out);
   bool is_transferring() const { return transfer_.running(); }

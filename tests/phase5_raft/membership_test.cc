@@ -10,12 +10,12 @@ namespace {
 
 using std::chrono::seconds;
 
-const char* change(RaftGroup& group, std::uint32_t leader, const Membership& next) {
-  const char* why = nullptr;
+bool change(RaftGroup& group, std::uint32_t leader, const Membership& next) {
+  bool has_begun = false;
   group.step(leader, [&](RaftReplica& replica, Instant now, Effects& out) {
-    why = replica.raft_node()->raft().change_membership(now, next, out);
+    has_begun = replica.raft_node()->raft().change_membership(now, next, out).has_value();
   });
-  return why;
+  return has_begun;
 }
 
 Membership voters(std::initializer_list<std::uint32_t> nodes) {
@@ -54,11 +54,11 @@ BOOST_AUTO_TEST_CASE(a_new_server_first_learns_and_then_votes) {
   Membership next = voters({1, 2, 3});
   next.learners = {{4}};
   next.facts = {{.node = {4}, .disk = group.disk(4)}};
-  BOOST_TEST(change(group, 1, next) == nullptr);
+  BOOST_TEST(change(group, 1, next));
   group.run(seconds{1});
   BOOST_TEST(group.terms(4) == group.terms(1));
   BOOST_TEST(!group.raft(1).membership().votes({4}));
-  BOOST_TEST(change(group, 1, voters({1, 2, 3, 4})) == nullptr);
+  BOOST_TEST(change(group, 1, voters({1, 2, 3, 4})));
   group.run(seconds{1});
   for (std::uint32_t node = 1; node <= 4; ++node) {
     BOOST_TEST(group.raft(node).membership().text() == "1,2,3,4");
@@ -71,7 +71,7 @@ BOOST_AUTO_TEST_CASE(once_the_joint_configuration_is_committed_the_leader_append
   for (const std::uint32_t node : {2U, 3U, 4U, 5U}) {
     group.cut(node);
   }
-  BOOST_TEST(change(group, 1, voters({1, 2, 3})) == nullptr);
+  BOOST_TEST(change(group, 1, voters({1, 2, 3})));
   group.settle();
   BOOST_TEST(group.raft(1).membership().joint());  // used before it is committed
   BOOST_TEST(group.raft(1).membership().outgoing.size() == 5U);
@@ -85,8 +85,8 @@ BOOST_AUTO_TEST_CASE(while_a_change_is_under_way_there_is_no_other) {
   BOOST_REQUIRE(group.make_leader(1));
   group.cut(2);
   group.cut(3);
-  BOOST_TEST(change(group, 1, voters({1, 2})) == nullptr);
-  BOOST_TEST(change(group, 1, voters({1, 3})) != nullptr);
+  BOOST_TEST(change(group, 1, voters({1, 2})));
+  BOOST_TEST(!change(group, 1, voters({1, 3})));
 }
 
 BOOST_AUTO_TEST_CASE(no_change_before_an_entry_of_the_leaders_own_term_is_committed) {
@@ -94,15 +94,15 @@ BOOST_AUTO_TEST_CASE(no_change_before_an_entry_of_the_leaders_own_term_is_commit
   BOOST_REQUIRE(group.make_leader(2));  // the first leader's entry is a configuration itself
   group.run(seconds{1});
   BOOST_REQUIRE(group.win(1));
-  BOOST_TEST(change(group, 1, voters({1, 2})) != nullptr);
+  BOOST_TEST(!change(group, 1, voters({1, 2})));
   group.settle();
-  BOOST_TEST(change(group, 1, voters({1, 2})) == nullptr);
+  BOOST_TEST(change(group, 1, voters({1, 2})));
 }
 
 BOOST_AUTO_TEST_CASE(a_leader_that_is_not_part_of_the_new_configuration_steps_down) {
   RaftGroup group{4};
   BOOST_REQUIRE(group.make_leader(1));
-  BOOST_TEST(change(group, 1, voters({2, 3, 4})) == nullptr);
+  BOOST_TEST(change(group, 1, voters({2, 3, 4})));
   group.run(seconds{3});
   BOOST_TEST(!group.raft(1).leads());
   const std::uint32_t next = group.elect();
@@ -115,7 +115,7 @@ BOOST_AUTO_TEST_CASE(a_leader_that_is_not_part_of_the_new_configuration_steps_do
 BOOST_AUTO_TEST_CASE(removed_servers_do_not_disrupt_the_cluster) {
   RaftGroup group{4};
   BOOST_REQUIRE(group.make_leader(1));
-  BOOST_TEST(change(group, 1, voters({1, 2, 3})) == nullptr);
+  BOOST_TEST(change(group, 1, voters({1, 2, 3})));
   group.run(seconds{1});
   const Term term = group.raft(1).term();
   group.run(seconds{20});
@@ -127,7 +127,7 @@ BOOST_AUTO_TEST_CASE(a_configuration_that_is_taken_away_with_its_entry_counts_no
   RaftGroup group{3};
   BOOST_REQUIRE(group.make_leader(1));
   group.cut(1);
-  BOOST_TEST(change(group, 1, voters({1, 2})) == nullptr);
+  BOOST_TEST(change(group, 1, voters({1, 2})));
   group.settle();
   BOOST_TEST(group.raft(1).membership().joint());
   BOOST_REQUIRE(group.make_leader(2));
@@ -139,7 +139,7 @@ BOOST_AUTO_TEST_CASE(a_configuration_that_is_taken_away_with_its_entry_counts_no
 BOOST_AUTO_TEST_CASE(the_configuration_outlives_a_restart_and_a_snapshot) {
   RaftGroup group{4};
   BOOST_REQUIRE(group.make_leader(1));
-  BOOST_TEST(change(group, 1, voters({1, 2, 3})) == nullptr);
+  BOOST_TEST(change(group, 1, voters({1, 2, 3})));
   group.run(seconds{1});
   group.restart(2);
   BOOST_TEST(group.raft(2).membership().text() == "1,2,3");
@@ -152,7 +152,7 @@ BOOST_AUTO_TEST_CASE(the_configuration_outlives_a_restart_and_a_snapshot) {
 BOOST_AUTO_TEST_CASE(one_that_leaves_is_still_elected_while_the_others_may_need_it) {
   RaftGroup group{4};
   BOOST_REQUIRE(group.make_leader(1));
-  BOOST_TEST(change(group, 1, voters({1, 2, 3})) == nullptr);
+  BOOST_TEST(change(group, 1, voters({1, 2, 3})));
   BOOST_REQUIRE(group.run_until([&] { return !group.raft(1).membership().joint(); }));
   group.cut(1, 2);
   group.cut(1, 3);  // the leader crashes while it sends the final configuration

@@ -115,7 +115,7 @@ class Player {
       std::uint32_t to = 0;
       words >> to;
       group_->step(node, [to](RaftReplica& replica, Instant now, Effects& out) {
-        BOOST_TEST(replica.raft_node()->raft().transfer(now, {to}, out) == nullptr);
+        BOOST_TEST(replica.raft_node()->raft().transfer(now, {to}, out).has_value());
       });
     } else {
       BOOST_ERROR("no such command: " << verb);
@@ -134,8 +134,8 @@ class Player {
       }
     }
     group_->step(node, [&](RaftReplica& replica, Instant now, Effects& out) {
-      const char* why = replica.raft_node()->raft().change_membership(now, next, out);
-      shown_ += why == nullptr ? "" : "refused: " + std::string{why} + "\n";
+      const Result<> begun = replica.raft_node()->raft().change_membership(now, next, out);
+      shown_ += begun ? "" : "refused: " + begun.error().message + "\n";
     });
   }
 

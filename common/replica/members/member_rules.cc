@@ -126,19 +126,19 @@ std::optional<Status> Ruling::status() const {
   return step == ChangeStep::refuse ? std::optional{Status::bad_request} : std::nullopt;
 }
 
-const char* refusal_of_form(const MemberChange& change) {
+std::optional<std::string_view> refusal_of_form(const MemberChange& change) {
   static_assert(member_address_bytes_max == 256);  // the message below names the limit
   if (change.verb == MemberVerb::raise) {
     return change.feature_level == 0
-               ? "there is no feature level 0: feature levels are numbered from 1"
-               : nullptr;
+               ? std::optional{"there is no feature level 0: feature levels are numbered from 1"}
+               : std::nullopt;
   }
   if (change.node.value == 0 && change.verb != MemberVerb::resign) {
     return "there is no node 0: nodes are numbered from 1";
   }
   return change.address.size() > member_address_bytes_max
-             ? "the address is too long: it may have at most 256 bytes"
-             : nullptr;
+             ? std::optional{"the address is too long: it may have at most 256 bytes"}
+             : std::nullopt;
 }
 
 Ruling rule_on(const MemberChange& change, const ChangeFacts& facts) {

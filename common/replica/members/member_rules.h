@@ -10,6 +10,7 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "common/core/result.h"
@@ -74,8 +75,8 @@ struct Ruling {
   bool admits() const { return step == ChangeStep::admit || step == ChangeStep::replace; }
 };
 
-/// Returns why the change is invalid in any cluster, or null if it is well-formed.
-const char* refusal_of_form(const MemberChange& change);
+/// Returns why the change is invalid in any cluster, or nothing if it is well-formed.
+std::optional<std::string_view> refusal_of_form(const MemberChange& change);
 /// Returns the next step of a change. The change must not be about leadership: see
 /// moves_leadership().
 Ruling rule_on(const MemberChange& change, const ChangeFacts& facts);

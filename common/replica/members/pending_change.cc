@@ -6,8 +6,8 @@ namespace kv {
 
 bool PendingChange::ask(Instant now, Duration timeout, RequestId id, const MemberChange& change,
                         std::vector<Answer>& answers) {
-  if (const char* const why = refusal_of_form(change)) {
-    answers.push_back({id, {.status = Status::bad_request, .value = {}, .why = why}});
+  if (const auto why = refusal_of_form(change)) {
+    answers.push_back({id, {.status = Status::bad_request, .why = std::string{*why}}});
     return false;
   }
   if (state_ && state_->what != change && change.verb == MemberVerb::resign) {

@@ -252,8 +252,8 @@ void ReplicaHost::Driver::add(const RoleControl::Request& request) {
   if (refuse_if_forked(request.done)) {
     return;
   }
-  if (const char* const why = roles_.add(request)) {
-    return refuse(request.done, {.status = Status::unavailable, .why = why});
+  if (const Result<> added = roles_.add(request); !added) {
+    return refuse(request.done, {.status = Status::unavailable, .why = added.error().message});
   }
   inbox_.request_turn();
 }

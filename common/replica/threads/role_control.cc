@@ -97,17 +97,17 @@ void RoleControl::count_failure(const std::string& role, bool begins) {
 
 // --- an operator's requests ----------------------------------------------------------------------
 
-const char* RoleControl::add(const Request& request) {
+Result<> RoleControl::add(const Request& request) {
   const MutexLock lock{mutex_};
   if (inbox_.stopping()) {
-    return why_role_request_is_refused;
+    return Error{why_role_request_is_refused};
   }
   if (requests_.size() >= requests_max) {
-    return "too many requests to kill or restart a role are waiting: try again later";
+    return Error{"too many requests to kill or restart a role are waiting: try again later"};
   }
   requests_.push_back(request);
   has_requests_ = true;
-  return nullptr;
+  return {};
 }
 
 std::vector<RoleControl::Request> RoleControl::take_requests() {

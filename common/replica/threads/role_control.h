@@ -40,9 +40,9 @@ class RoleControl {
   /// currently runs the host's loop may call this.
   Instant failures_due() const;
 
-  /// Returns null if the request is accepted, and the reason otherwise. Call serve_requests() once
-  /// more after the inbox has stopped, so that every accepted request gets an answer.
-  const char* add(const Request& request);
+  /// Call serve_requests() once more after the inbox has stopped, so that every accepted request
+  /// gets an answer.
+  Result<> add(const Request& request);
   bool has_requests() const { return has_requests_; }
   void serve_requests(HostCore& core, const Answer& answer);
 

@@ -26,7 +26,7 @@ WatchReply failed_watch(Status status, std::string why) {
 
 Watch::Watch(Service& service, WatchRequest request, std::function<void()> wake)
     : service_(service), request_(std::move(request)), wake_(std::move(wake)) {
-  if (ChangeFeed* const feed = refusal() == nullptr ? service.feed() : nullptr) {
+  if (ChangeFeed* const feed = refusal() ? nullptr : service.feed()) {
     reader_.emplace(*feed, topic(), [this] { wake_(); });
   }
 }
@@ -37,7 +37,7 @@ Watch::~Watch() {
   }
 }
 
-const char* Watch::refusal() const {
+std::optional<std::string_view> Watch::refusal() const {
   static_assert(key_bytes_max == 4096 && watch_changes_max == 1000 && databases == 16);
   if (request_.key.size() > key_bytes_max) {
     return "the key is too long: it may have at most 4096 bytes";
@@ -45,14 +45,14 @@ const char* Watch::refusal() const {
   if (request_.changes_max == 0 || request_.changes_max > watch_changes_max) {
     return "the count of changes must be 1 to 1000";
   }
-  return request_.database < databases ? nullptr : "the database number must be 0 to 15";
+  return request_.database < databases ? std::nullopt
+                                       : std::optional{"the database number must be 0 to 15"};
 }
 
 std::optional<WatchReply> Watch::poll(bool may_wait) {
   if (!reader_) {
-    const char* const why = refusal();
     return failed_watch(Status::bad_request,
-                        why != nullptr ? why : "this kind of server has no watches");
+                        std::string{refusal().value_or("this kind of server has no watches")});
   }
   if (!is_placed_ && !reading_) {
     if (std::optional<WatchReply> failure = seek()) {

@@ -11,6 +11,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "common/kv/service.h"
@@ -75,7 +76,7 @@ class Watch {
  private:
   using Found = ChangeFeed::Reader::Found;
 
-  const char* refusal() const;
+  std::optional<std::string_view> refusal() const;
   Topic topic() const { return Topic::of_key(request_.database, request_.key, request_.is_prefix); }
   std::optional<WatchReply> seek();
   std::optional<WatchReply> judge(const Reply& reply);

@@ -87,15 +87,15 @@ void rename_if_absent(Call& call) {
 
 constexpr std::array<Option, 4> expire_options{{{"nx"}, {"xx"}, {"gt"}, {"lt"}}};
 
-/// Null if they go together.
-const char* conflict_in(const GivenOptions& options) {
+/// Nothing if they go together.
+std::optional<std::string_view> conflict_in(const GivenOptions& options) {
   if (options.has("nx") && (options.has("xx") || options.has("gt") || options.has("lt"))) {
     return "ERR NX and XX, GT or LT options at the same time are not compatible";
   }
   if (options.has("gt") && options.has("lt")) {
     return "ERR GT and LT options at the same time are not compatible";
   }
-  return nullptr;
+  return std::nullopt;
 }
 
 /// Whether NX, XX, GT and LT let `ends_ms` replace the item's end.
@@ -107,8 +107,8 @@ bool may_end(const GivenOptions& options, const Item& item, std::uint64_t ends_m
 }
 
 void expire(Call& call, TimeUnit unit, std::uint64_t from_ms) {
-  if (const char* const why = conflict_in(call.options)) {
-    return call.out.error(why);
+  if (const auto why = conflict_in(call.options)) {
+    return call.out.error(*why);
   }
   const std::optional<std::int64_t> number = call.integer(2);
   if (!number) {

@@ -150,7 +150,7 @@ struct RangeRequest {
 };
 
 /// Returns the error, if any. Only ZRANGE can choose its order and the kind of its range.
-const char* read_range_options(const Call& call, RangeRequest& request) {
+std::optional<std::string_view> read_range_options(const Call& call, RangeRequest& request) {
   const bool chooses = call.is(0, "zrange");
   for (std::size_t i = 4; i < call.size(); ++i) {
     if (call.is(i, "withscores")) {
@@ -177,15 +177,15 @@ const char* read_range_options(const Call& call, RangeRequest& request) {
     return "ERR syntax error, LIMIT is only supported in combination with either BYSCORE or BYLEX";
   }
   return request.by == By::name && request.scores != Scores::none
-             ? "ERR syntax error, WITHSCORES not supported in combination with BYLEX"
-             : nullptr;
+             ? std::optional{"ERR syntax error, WITHSCORES not supported in combination with BYLEX"}
+             : std::nullopt;
 }
 
 template <By by, Order order>
 void zrange(Call& call) {
   RangeRequest request{.by = by, .order = order};
-  if (const char* const why = read_range_options(call, request)) {
-    return call.out.error(why);
+  if (const auto why = read_range_options(call, request)) {
+    return call.out.error(*why);
   }
   SortedSet members{call.items, call[1]};
   std::optional<Ranks> ranks = ranks_of(call, members, request.by, request.order);

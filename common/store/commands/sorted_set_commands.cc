@@ -84,8 +84,8 @@ struct Additions {
   SortedSet::Members members;
 };
 
-/// Null if its options go together with so many words after them.
-const char* conflict_in(const Additions& additions, std::size_t words) {
+/// Nothing if its options go together with so many words after them.
+std::optional<std::string_view> conflict_in(const Additions& additions, std::size_t words) {
   const auto count = [&](std::string_view name) { return additions.options.has(name) ? 1 : 0; };
   if (words == 0 || words % 2 != 0) {
     return syntax_error;
@@ -97,8 +97,8 @@ const char* conflict_in(const Additions& additions, std::size_t words) {
     return "ERR GT, LT, and/or NX options at the same time are not compatible";
   }
   return additions.increments && words > 2
-             ? "ERR INCR option supports a single increment-element pair"
-             : nullptr;
+             ? std::optional{"ERR INCR option supports a single increment-element pair"}
+             : std::nullopt;
 }
 
 /// Nothing: it has answered with an error.
@@ -106,8 +106,8 @@ std::optional<Additions> read_additions(Call& call) {
   Additions additions;
   const std::size_t first = additions.options.read(call.words, 2, zadd_options);
   additions.increments = call.is(0, "zincrby") || additions.options.has("incr");
-  if (const char* const why = conflict_in(additions, call.size() - first)) {
-    call.out.error(why);
+  if (const auto why = conflict_in(additions, call.size() - first)) {
+    call.out.error(*why);
     return std::nullopt;
   }
   additions.members.reserve((call.size() - first) / 2);
