@@ -123,7 +123,7 @@ std::size_t RespReader::skip(std::size_t bytes) {
 }
 
 RespReader::Found RespReader::look(ByteView bytes, const RespLimits& limits) {
-  if (!why_.empty()) {
+  if (why_) {
     return Found::broken;  // also in later calls: nothing after the error can be read
   }
   const Found found = look_on(bytes, limits);
@@ -145,7 +145,7 @@ RespReader::Found RespReader::look_on(ByteView bytes, const RespLimits& limits) 
   if (!begun_) {
     const std::optional<ByteView> line = take_line(bytes);
     if (!line) {
-      return why_.empty() ? Found::partial : Found::broken;
+      return why_ ? Found::broken : Found::partial;
     }
     begun_ = true;
     if (line->empty() || line->front() != '*') {
@@ -226,7 +226,7 @@ RespReader::Found RespReader::look_at_word(ByteView bytes, const RespLimits& lim
   if (!has_length_) {
     const std::optional<ByteView> line = take_line(bytes);
     if (!line) {
-      return why_.empty() ? Found::partial : Found::broken;
+      return why_ ? Found::broken : Found::partial;
     }
     if (!line->starts_with('$')) {
       return broken("expected '$', got something else");

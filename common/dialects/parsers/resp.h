@@ -59,7 +59,7 @@ class RespReader {
   const std::vector<ByteView>& words(ByteView bytes);
   /// How many bytes the whole request takes.
   std::size_t bytes() const { return at_; }
-  std::string_view why() const { return why_; }
+  std::string_view why() const { return why_.value_or(""); }
   /// Moves on to the next request, which begins after this one.
   void next();
 
@@ -99,7 +99,7 @@ class RespReader {
   std::vector<ByteView> words_;
   const char* words_of_ = nullptr;  // the bytes into which words_ point
   Bytes unquoted_;                  // an inline line's words, one after the other
-  std::string_view why_;
+  std::optional<std::string_view> why_;
 };
 
 }  // namespace kv::wire

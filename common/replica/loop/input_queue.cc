@@ -28,7 +28,7 @@ std::size_t WaitingRequest::bytes() const {
   return is_group(command.verb) ? grouped_bytes : bytes_of(command);
 }
 
-const char* InputQueue::refusal(std::size_t bytes, bool is_change) const {
+std::optional<std::string_view> InputQueue::refusal(std::size_t bytes, bool is_change) const {
   if (waiting_.stopping) {
     return "this replica is stopping";
   }
@@ -38,12 +38,12 @@ const char* InputQueue::refusal(std::size_t bytes, bool is_change) const {
   if (request_bytes_ + bytes > limits_.request_bytes_max && request_bytes_ > 0 && !is_change) {
     return "too many bytes of requests wait in this replica's queue: try again later";
   }
-  return nullptr;
+  return std::nullopt;
 }
 
-const char* InputQueue::add(WaitingRequest& request) {
+std::optional<std::string_view> InputQueue::add(WaitingRequest& request) {
   const std::size_t bytes = bytes_of(request.command);
-  if (const char* const why = refusal(bytes, request.change != nullptr)) {
+  if (const auto why = refusal(bytes, request.change != nullptr)) {
     waiting_.has_refused_requests = !waiting_.stopping;
     return why;
   }
@@ -53,7 +53,7 @@ const char* InputQueue::add(WaitingRequest& request) {
     last_request_of_kind(request.command) = waiting_.requests.size();
   }
   waiting_.requests.push_back(std::move(request));
-  return nullptr;
+  return std::nullopt;
 }
 
 bool InputQueue::join(const Command& command, Requester& requester) {
@@ -68,7 +68,7 @@ bool InputQueue::join(const Command& command, Requester& requester) {
   }
   // If the queue is full, the caller falls back to add(), which returns the reason for the refusal.
   const std::size_t bytes = bytes_of(command);
-  if (refusal(bytes, false) != nullptr) {
+  if (refusal(bytes, false)) {
     return false;
   }
   WaitingRequest& last = waiting_.requests[*index];

@@ -8,6 +8,7 @@
 #include <cstdint>
 #include <memory>
 #include <optional>
+#include <string_view>
 #include <vector>
 
 #include "common/core/bytes.h"
@@ -81,9 +82,9 @@ class InputQueue {
 
   explicit InputQueue(Limits limits) : limits_(limits) {}
 
-  /// Returns null if the queue accepts the request. Otherwise returns the reason, and leaves
+  /// Returns nothing if the queue accepts the request. Otherwise returns the reason, and leaves
   /// `request` unchanged.
-  const char* add(WaitingRequest& request);
+  std::optional<std::string_view> add(WaitingRequest& request);
   /// Tries to group the command with a waiting request. On success, moves from `requester` and
   /// returns true. Otherwise the caller should add() the command.
   bool join(const Command& command, Requester& requester);
@@ -103,7 +104,7 @@ class InputQueue {
   void release_budget(const InputUsed& used);
 
  private:
-  const char* refusal(std::size_t bytes, bool is_change) const;
+  std::optional<std::string_view> refusal(std::size_t bytes, bool is_change) const;
   std::optional<std::size_t>& last_request_of_kind(const Command& command) {
     return changes_something(command.verb) ? last_write_ : last_read_;
   }

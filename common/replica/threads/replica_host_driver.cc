@@ -100,9 +100,9 @@ void ReplicaHost::Driver::add(WaitingRequest request, ReplicaInbox::Wake wake) {
                                         std::to_string(command_bytes_max) + " bytes"});
   }
   const bool is_probe = request.command.key == health_probe_key;
-  if (const char* const why = inbox_.add(request, wake)) {
+  if (const auto why = inbox_.add(request, wake)) {
     metrics_.counts().refused.fetch_add(is_probe ? 0 : 1, std::memory_order_relaxed);
-    refuse(request.done, {.status = Status::unavailable, .why = why});
+    refuse(request.done, {.status = Status::unavailable, .why = std::string{*why}});
   }
 }
 

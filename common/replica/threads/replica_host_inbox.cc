@@ -7,10 +7,10 @@
 
 namespace kv::host {
 
-const char* ReplicaInbox::add(WaitingRequest& request, Wake wake) {
+std::optional<std::string_view> ReplicaInbox::add(WaitingRequest& request, Wake wake) {
   MutexLock lock{mutex_};
-  const char* const refusal = queue_.add(request);
-  if (refusal == nullptr && wake == Wake::now) {
+  const auto refusal = queue_.add(request);
+  if (!refusal && wake == Wake::now) {
     wake_host_thread(lock);
   }
   return refusal;

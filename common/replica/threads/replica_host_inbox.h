@@ -7,6 +7,8 @@
 #pragma once
 
 #include <condition_variable>
+#include <optional>
+#include <string_view>
 #include <vector>
 
 #include "common/core/mutex.h"
@@ -26,10 +28,10 @@ class ReplicaInbox {
 
   enum class Wake : bool { now, later };
 
-  /// Returns null if the inbox accepts the request. Otherwise returns the reason, and leaves
+  /// Returns nothing if the inbox accepts the request. Otherwise returns the reason, and leaves
   /// `request` unchanged. With Wake::later, the request waits until the caller calls
   /// try_begin_work().
-  const char* add(WaitingRequest& request, Wake wake);
+  std::optional<std::string_view> add(WaitingRequest& request, Wake wake);
   /// Tries to group the command with a waiting request, like InputQueue::join(). With Wake::now, a
   /// successful join wakes the host's own thread.
   bool join(const Command& command, Requester& requester, Wake wake);

@@ -128,9 +128,8 @@ void Node::accept(Ask& ask) {
   if (ask.change) {
     request.change = std::make_unique<const MemberChange>(*ask.change);
   }
-  const char* const refusal = up() ? process_->queue.add(request) : "no connection";
-  if (refusal != nullptr) {
-    return world_.answer({ask.id, {.status = Status::unavailable, .why = refusal}});
+  if (const auto refusal = up() ? process_->queue.add(request) : "no connection") {
+    return world_.answer({ask.id, {.status = Status::unavailable, .why = std::string{*refusal}}});
   }
   plan_run();
 }
