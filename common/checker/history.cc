@@ -249,19 +249,4 @@ Result<> read_operation(ByteView line, Operation& operation) {
   return fields.result();
 }
 
-Result<> read_history(ByteView text, std::vector<Operation>& history) {
-  for (std::size_t number = 1; !text.empty(); ++number) {
-    const std::size_t end = std::min(text.find('\n'), text.size());
-    const ByteView line = text.substr(0, end);
-    text.remove_prefix(std::min(end + 1, text.size()));
-    if (line.find_first_not_of(" \t\r") == ByteView::npos) {
-      continue;
-    }
-    if (const auto read = read_operation(line, history.emplace_back()); !read) {
-      return Error{"line " + std::to_string(number) + ": " + read.error().message};
-    }
-  }
-  return {};
-}
-
 }  // namespace kv::sim

@@ -20,8 +20,4 @@ void append_json(Bytes& out, const Operation& operation);
 /// what would be right.
 Result<> read_operation(ByteView line, Operation& operation);
 
-/// Parses all lines of `text` and appends them to `history`. Empty lines are skipped. An error has
-/// the number of the line.
-Result<> read_history(ByteView text, std::vector<Operation>& history);
-
 }  // namespace kv::sim

@@ -329,16 +329,4 @@ CheckResult check_history(const std::vector<Operation>& history, const CheckLimi
   return result;
 }
 
-std::string describe(const std::vector<Operation>& piece) {
-  const std::vector<Citation> citations = transformed(piece, [](const Operation& each) {
-    return Citation{
-        .client = std::to_string(each.client), .call = each.call, .returned = each.returned};
-  });
-  std::string text;
-  for (const std::string& row : rows_of(piece, citations, ProofTimes::from_first_call)) {
-    text += row + "\n";
-  }
-  return text;
-}
-
 }  // namespace kv::sim

@@ -41,7 +41,4 @@ struct CheckResult {
 /// counted as unknown, unless the search for that reached its limits.
 CheckResult check_history(const std::vector<Operation>& history, const CheckLimits& limits = {});
 
-/// One operation per line, for people. Times count from the first call.
-std::string describe(const std::vector<Operation>& piece);
-
 }  // namespace kv::sim

@@ -23,6 +23,7 @@
 #include "phase2_rpc/server/rpc_server.h"
 #include "phase2_rpc/server/server_methods.h"
 #include "phase2_rpc/server/work_pool.h"
+#include "tests/common/checker/history_text.h"
 #include "tests/phase2_rpc/relay.h"
 
 namespace kv::rpc {

@@ -5,6 +5,7 @@
 
 #include <boost/test/unit_test.hpp>
 
+#include "tests/common/checker/history_text.h"
 #include "tests/must.h"
 
 namespace kv::sim {

@@ -10,6 +10,7 @@
 #include <boost/test/unit_test.hpp>
 
 #include "common/core/random.h"
+#include "tests/common/checker/history_text.h"
 
 namespace kv::sim {
 BOOST_AUTO_TEST_SUITE(sim_linearizability)

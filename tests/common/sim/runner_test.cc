@@ -13,6 +13,7 @@
 #include "common/os/process/interrupts.h"
 #include "common/sim/journaling_protocol.h"
 #include "common/sim/scenario/scenario_text.h"
+#include "tests/common/checker/history_text.h"
 #include "tests/must.h"
 
 namespace kv {

@@ -8,6 +8,7 @@
 
 #include "common/checker/linearizability.h"
 #include "common/store/store.h"
+#include "tests/common/checker/history_text.h"
 #include "tests/tools/gateway/gateway_world.h"
 
 namespace kv::etcd {

@@ -14,6 +14,7 @@
 #include <boost/test/unit_test.hpp>
 
 #include "common/checker/linearizability.h"
+#include "tests/common/checker/history_text.h"
 #include "tests/tools/load/connected_load.h"
 #include "tests/tools/load/test_server.h"
 #include "tools/load/clients/load_run.h"
