@@ -18,13 +18,14 @@
 
 #include "common/core/result.h"
 #include "common/os/flags.h"
+#include "tools/bench/give_up.h"
 
 namespace {
 
-using kv::Error;
-using kv::Result;
 using kv::host::Endpoint;
 using kv::host::SocketAddress;
+using kv::load::give_up;
+using kv::load::must;
 
 struct Free {
   void operator()(event_base* base) const { event_base_free(base); }
@@ -40,24 +41,24 @@ class Echo {
   explicit Echo(event_base* base) : base_(base) {}
 
   /// Binds and serves. Returns the address with its port.
-  Result<SocketAddress> listen_tcp(const SocketAddress& address) {
+  SocketAddress listen_tcp(const SocketAddress& address) {
     listener_.reset(
         evconnlistener_new_bind(base_, on_accept, this, LEV_OPT_CLOSE_ON_FREE | LEV_OPT_REUSEABLE,
                                 /*backlog=*/4096, address.get(), static_cast<int>(address.length)));
     if (!listener_) {
-      return Error{"cannot listen at " + to_text(address)};
+      give_up("cannot listen at " + to_text(address));
     }
     return kv::host::address_of(evconnlistener_get_fd(listener_.get()));
   }
 
-  Result<SocketAddress> listen_udp(const SocketAddress& address) {
+  SocketAddress listen_udp(const SocketAddress& address) {
     const int socket = ::socket(address.family(), SOCK_DGRAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
     if (socket < 0 || bind(socket, address.get(), address.length) != 0) {
-      return Error{"cannot bind " + to_text(address)};  // the socket ends with the process
+      give_up("cannot bind " + to_text(address));
     }
     datagrams_.reset(event_new(base_, socket, EV_READ | EV_PERSIST, on_datagram, this));
     if (event_add(datagrams_.get(), nullptr) != 0) {
-      return Error{"cannot watch a socket"};
+      give_up("cannot watch a socket");
     }
     return kv::host::address_of(socket);
   }
@@ -147,28 +148,8 @@ void on_signal(evutil_socket_t, short, void* base) {
   event_base_loopbreak(static_cast<event_base*>(base));
 }
 
-int fail(const std::string& why) {
-  std::fprintf(stderr, "bench_echo: %s\n", why.c_str());
-  return EXIT_FAILURE;
-}
-
-/// Serves at `endpoint` unless it is off, and adds it to the ready line.
-Result<> listen(Echo& echo, const Endpoint& endpoint, int type, std::string& ready) {
-  if (endpoint.off) {
-    return {};
-  }
-  const auto addresses = kv::host::resolve(endpoint, type, kv::host::Purpose::listen);
-  if (!addresses) {
-    return addresses.error();
-  }
-  const bool tcp = type == SOCK_STREAM;
-  const Result<SocketAddress> bound =
-      tcp ? echo.listen_tcp(addresses->front()) : echo.listen_udp(addresses->front());
-  if (!bound) {
-    return bound.error();
-  }
-  ready += (tcp ? " tcp=" : " udp=") + to_text(*bound);
-  return {};
+SocketAddress address_for(const Endpoint& endpoint, int type) {
+  return must(kv::host::resolve(endpoint, type, kv::host::Purpose::listen)).front();
 }
 
 }  // namespace
@@ -184,7 +165,7 @@ int main(int argc, char** argv) {
   }
   const Base base{event_base_new()};
   if (!base) {
-    return fail("cannot make an event loop");
+    give_up("cannot make an event loop");
   }
   std::signal(SIGPIPE, SIG_IGN);
   const Event term{event_new(base.get(), SIGTERM, EV_SIGNAL | EV_PERSIST, on_signal, base.get())};
@@ -194,11 +175,11 @@ int main(int argc, char** argv) {
   event_add(interrupt.get(), nullptr);
   Echo echo{base.get()};
   std::string ready = "ready";
-  if (const Result<> listening = listen(echo, tcp, SOCK_STREAM, ready); !listening) {
-    return fail(listening.error().message);
+  if (!tcp.off) {
+    ready += " tcp=" + to_text(echo.listen_tcp(address_for(tcp, SOCK_STREAM)));
   }
-  if (const Result<> listening = listen(echo, udp, SOCK_DGRAM, ready); !listening) {
-    return fail(listening.error().message);
+  if (!udp.off) {
+    ready += " udp=" + to_text(echo.listen_udp(address_for(udp, SOCK_DGRAM)));
   }
   std::printf("%s\n", ready.c_str());
   std::fflush(stdout);

@@ -177,11 +177,7 @@ int main(int argc, char** argv) {
   if (const auto exit_code = flags.parse(argc, argv)) {
     return *exit_code;
   }
-  auto addresses = kv::load::resolve_all(plan.target);
-  if (!addresses) {
-    give_up(addresses.error().message);
-  }
-  FirstWrite first_write{plan, std::move(*addresses)};
+  FirstWrite first_write{plan, kv::load::must(kv::load::resolve_all(plan.target))};
   const auto taken = first_write.await();
   if (taken.count() == 0) {
     give_up("no write succeeded within 30 s");

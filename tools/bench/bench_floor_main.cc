@@ -155,16 +155,14 @@ Histogram syncs(const std::string& path, std::uint64_t times, std::size_t bytes)
 Histogram syncs_at_once(const std::string& directory, std::uint64_t times, std::size_t bytes,
                         std::size_t writers) {
   std::vector<Histogram> taken(writers);
-  std::vector<std::thread> threads;
+  std::vector<std::jthread> threads;
   threads.reserve(writers);
   for (std::size_t i = 0; i < writers; ++i) {
     threads.emplace_back([&, i] {
       taken[i] = syncs(directory + "/bench_floor." + std::to_string(i) + ".tmp", times, bytes);
     });
   }
-  for (std::thread& thread : threads) {
-    thread.join();
-  }
+  threads.clear();  // joins them
   return taken.front();
 }
 

@@ -40,13 +40,8 @@ constexpr std::chrono::seconds lock_life{600};
 class Line {
  public:
   explicit Line(const Endpoint& server) {
-    const auto addresses = resolve_all(Target{.endpoints = {server}});
-    auto socket = addresses ? connect_socket(addresses->front(), Transport::tcp, Waiting::yes)
-                            : addresses.error();
-    if (!socket) {
-      give_up(socket.error().message);
-    }
-    socket_ = std::move(*socket);
+    const auto addresses = must(resolve_all(Target{.endpoints = {server}}));
+    socket_ = must(connect_socket(addresses.front(), Transport::tcp, Waiting::yes));
   }
 
   void send(ByteView bytes) {
@@ -193,18 +188,12 @@ class EtcdLock {
 class RpcLock {
  public:
   RpcLock(const Endpoint& server, std::uint64_t id)
-      : store_(open(server)), lock_(store_, "lock", std::to_string(id), lock_life) {}
+      : store_(must(kv::tools::StoreCalls::open({.servers = {server}}))),
+        lock_(store_, "lock", std::to_string(id), lock_life) {}
   void take() { expect_ok(lock_.take(kv::host::run_now() + std::chrono::seconds{10})); }
   void release() { expect_ok(lock_.release()); }
 
  private:
-  static kv::tools::StoreCalls open(const Endpoint& server) {
-    auto store = kv::tools::StoreCalls::open({.servers = {server}});
-    if (!store) {
-      give_up(store.error().message);
-    }
-    return std::move(*store);
-  }
   static void expect_ok(const kv::Reply& reply) {
     if (reply.status != kv::Status::ok) {
       give_up(reply.why);

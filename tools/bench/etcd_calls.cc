@@ -4,6 +4,7 @@
 #include <optional>
 
 #include "common/core/check.h"
+#include "common/core/varint.h"
 
 namespace kv::load {
 namespace {
@@ -66,22 +67,14 @@ void append_text(Bytes& out, std::string_view text) {
 
 // --- protocol buffers: only fields of bytes (wire type 2) and numbers (0) occur ------------------
 
-void append_varint(Bytes& out, std::uint64_t number) {
-  for (; number >= 0x80; number >>= 7) {
-    out += static_cast<char>(number | 0x80);
-  }
-  out += static_cast<char>(number);
-}
-
 void append_bytes_field(Bytes& out, unsigned field, ByteView bytes) {
-  append_varint(out, field << 3 | 2U);
-  append_varint(out, bytes.size());
-  out += bytes;
+  write_varint(out, field << 3 | 2U);
+  write_string(out, bytes);
 }
 
 void append_number_field(Bytes& out, unsigned field, std::uint64_t number) {
-  append_varint(out, field << 3);
-  append_varint(out, number);
+  write_varint(out, field << 3);
+  write_varint(out, number);
 }
 
 std::optional<std::uint64_t> take_varint(ByteView& bytes) {

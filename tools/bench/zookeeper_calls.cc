@@ -44,10 +44,6 @@ std::optional<std::int32_t> take_number(ByteView& bytes) {
   return number;
 }
 
-void append_record(Bytes& out, const Bytes& record) {
-  append_text(out, record);
-}
-
 }  // namespace
 
 ZookeeperCalls::ZookeeperCalls(std::string_view /*authority*/) {
@@ -58,7 +54,7 @@ ZookeeperCalls::ZookeeperCalls(std::string_view /*authority*/) {
   record.append(sizeof(std::uint64_t), '\0');  // a new session
   append_text(record, Bytes(password_bytes, '\0'));
   record.push_back('\0');  // not a read-only server
-  append_record(output_, record);
+  append_text(output_, record);
 }
 
 ZookeeperCalls::Stream ZookeeperCalls::put(ByteView key, ByteView value) {
@@ -100,7 +96,7 @@ void ZookeeperCalls::send(Call call) {
       append_number(record, 0);  // persistent
       break;
   }
-  append_record(output_, record);
+  append_text(output_, record);
   under_way_.push_back(std::move(call));
 }
 

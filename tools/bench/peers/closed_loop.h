@@ -8,6 +8,7 @@
 #include <cstdio>
 #include <cstdlib>
 #include <cstring>
+#include <numeric>
 #include <string>
 #include <vector>
 
@@ -83,10 +84,7 @@ class ClosedLoop {
     return latencies_ns_[static_cast<std::size_t>(share * last)] * 1e-3;
   }
   double mean_us() const {
-    double sum = 0;
-    for (const std::uint32_t one : latencies_ns_) {
-      sum += one;
-    }
+    const double sum = std::accumulate(latencies_ns_.begin(), latencies_ns_.end(), 0.0);
     return latencies_ns_.empty() ? 0 : sum / static_cast<double>(latencies_ns_.size()) * 1e-3;
   }
 
