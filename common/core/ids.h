@@ -4,6 +4,7 @@
 #include <compare>
 #include <cstdint>
 #include <functional>
+#include <vector>
 
 namespace kv {
 
@@ -14,6 +15,15 @@ struct NodeId {
   friend auto operator<=>(const NodeId&, const NodeId&) = default;
   static void fields(auto& self, auto& visit) { visit("node", self.value); }
 };
+
+/// The nodes 1 to `count`.
+inline std::vector<NodeId> first_nodes(std::size_t count) {
+  std::vector<NodeId> nodes;
+  for (std::uint32_t node = 1; node <= count; ++node) {
+    nodes.push_back({node});
+  }
+  return nodes;
+}
 
 /// A request that waits for its answer at one process's front door.
 struct RequestId {

@@ -27,10 +27,7 @@ struct Costs {
 class Cluster {
  public:
   explicit Cluster(std::uint32_t nodes) : inboxes_(nodes) {
-    std::vector<NodeId> members;
-    for (std::uint32_t node = 1; node <= nodes; ++node) {
-      members.push_back({node});
-    }
+    const std::vector<NodeId> members = first_nodes(nodes);
     paxos::PaxosOptions options;
     options.note_level = Level::warn;
     for (const NodeId node : members) {

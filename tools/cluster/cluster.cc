@@ -451,12 +451,8 @@ bool Cluster::is_member(NodeId node) const {
 }
 
 std::vector<NodeId> Cluster::members() const {
-  std::vector<NodeId> members;
-  for (std::uint32_t node = 1; node <= size(); ++node) {
-    if (is_member({node})) {
-      members.push_back({node});
-    }
-  }
+  std::vector<NodeId> members = first_nodes(size());
+  std::erase_if(members, [this](NodeId node) { return !is_member(node); });
   return members;
 }
 

@@ -113,16 +113,8 @@ std::string data_folder(const Plan& plan, NodeId node) {
 }
 
 Company founders_company(const Plan& plan, bool through_proxy) {
-  Company company;
-  for (std::uint32_t node = 1; node <= replicas_max; ++node) {
-    if (node <= plan.replicas) {
-      company.peers.push_back({node});
-    }
-    if (through_proxy) {
-      company.routes.push_back({node});
-    }
-  }
-  return company;
+  return {.peers = first_nodes(plan.replicas),
+          .routes = first_nodes(through_proxy ? replicas_max : 0)};
 }
 
 std::string server_flag_of(const Plan& plan, const std::string& flag) {

@@ -64,11 +64,7 @@ Programs::Programs(sockets::EventLoop& loop, host::ProcessGuard& guard, host::Lo
 Programs::~Programs() = default;
 
 std::vector<NodeId> Programs::members() const {
-  std::vector<NodeId> all;
-  for (std::uint32_t node = 1; node <= options_.nodes; ++node) {
-    all.push_back({node});
-  }
-  return all;
+  return first_nodes(options_.nodes);
 }
 
 std::string Programs::data_folder(NodeId node) const {

@@ -115,9 +115,7 @@ class Node {
     transport_ = std::make_unique<PrintedTransport>(protocol_, *names, self_);
     Random random{host::seed_or_drawn({})};
     rpc::ReplicaSettings settings{.self = transport_->node_of(self_), .seed = random.next()};
-    for (std::uint32_t node = 1; node <= names->size(); ++node) {
-      settings.nodes.push_back({node});
-    }
+    settings.nodes = first_nodes(names->size());
     auto started = host::ReplicaHost::start(program_.make(settings), disk_, *transport_, log_,
                                             {.self = settings.self,
                                              .directory = data_,

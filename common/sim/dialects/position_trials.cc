@@ -105,16 +105,13 @@ void PositionTrials::draw_past(std::uint32_t nodes) {
     backup_chunks_.push_back(chunk);
   }
   backup_ = {
-      .founders = {},
+      .founders = first_nodes(nodes),
       .feature_level = stamp.feature_level,
       .revision = restored_revision({.time_ms = stamp.now_ms, .revision = lost.revision()}, 0),
       .entries = lost.entries(),
       .read_backup = [this](const OnPiece& on_piece) {
         std::ranges::for_each(backup_chunks_, on_piece);
       }};
-  for (std::uint32_t node = 1; node <= nodes; ++node) {
-    backup_.founders.push_back({node});
-  }
   write_past(lost, stamp);
 
   stamp.now_ms += step_ms;

@@ -250,11 +250,9 @@ OperatedProtocol::Flags OperatedCluster::flags_of(NodeId self, std::uint64_t see
   if (founds) {
     finder_.start_as_founder(self, is_reached);
   }
-  std::vector<NodeId> named;
-  for (std::uint32_t each = 1; each <= (founds ? habits_.founders : nodes_.size()); ++each) {
-    if (founds || each != self.value) {
-      named.push_back({each});
-    }
+  std::vector<NodeId> named = first_nodes(founds ? habits_.founders : nodes_.size());
+  if (!founds) {
+    std::erase(named, self);
   }
   if (connections_) {
     connections_->write_flags(self, named);
@@ -328,10 +326,7 @@ void OperatedCluster::change(NodeId at, std::uint64_t number, const MemberChange
   MemberChange typed = change;
   if (!change.dead) {  // --force, for which `quintet ctl` names every member
     finder_.void_leases();
-    typed.dead.emplace();
-    for (std::uint32_t each = 1; each <= nodes_.size(); ++each) {
-      typed.dead->push_back({each});
-    }
+    typed.dead = first_nodes(nodes_.size());
   }
   if (connections_ && change.verb == MemberVerb::add) {
     const bool errs = repair_until_ == never && random_.chance(0.1);

@@ -59,11 +59,7 @@ class OperatedProtocol : public Protocol {
     if (operated_) {
       return flags_of_(self, seed);
     }
-    Flags flags{.nodes = {}, .seed = seed};
-    for (std::uint32_t node = 1; node <= nodes; ++node) {
-      flags.nodes.push_back({node});
-    }
-    return flags;
+    return {.nodes = first_nodes(nodes), .seed = seed};
   }
 
  private:

@@ -33,11 +33,11 @@ bool has_no_process(const NodeStatus& status) {
 
 Operator::Operator(Console& console, std::uint32_t nodes, const OperatorHabits& habits,
                    Random random)
-    : console_(console), habits_(habits), random_(random), known_(nodes) {
-  for (std::uint32_t node = 1; node <= nodes; ++node) {
-    nodes_.push_back({node});
-  }
-}
+    : console_(console),
+      habits_(habits),
+      random_(random),
+      nodes_(first_nodes(nodes)),
+      known_(nodes) {}
 
 Duration Operator::look(Instant now) {
   using std::chrono::milliseconds;

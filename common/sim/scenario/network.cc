@@ -9,10 +9,7 @@ namespace kv::sim {
 namespace {
 
 std::vector<NodeId> shuffled(std::uint32_t nodes, NodeId first, Random& random) {
-  std::vector<NodeId> order;
-  for (std::uint32_t i = 1; i <= nodes; ++i) {
-    order.push_back({i});
-  }
+  std::vector<NodeId> order = first_nodes(nodes);
   for (std::size_t i = order.size(); i > 1; --i) {
     std::swap(order[i - 1], order[random.below(i)]);
   }
