@@ -67,9 +67,7 @@ ReplicaProcess::Launch etcd_launch_of(const Plan& plan, NodeId node) {
       fmt::format("127.0.0.1:{}", port_of(plan, Door::etcd_client, node))};
   Plan gateway = plan;
   gateway.phase = host::Phase::rpc;  // it has the flags of that server
-  for (std::string& word : arguments_of(gateway, node, {}, {})) {
-    arguments.push_back(std::move(word));
-  }
+  arguments.append_range(arguments_of(gateway, node, {}, {}));
   return {.program = "/bin/sh",
           .arguments = std::move(arguments),
           .error_file = error_file(plan, node)};

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <cstdlib>
+#include <ranges>
 #include <set>
 #include <span>
 #include <string>
@@ -79,11 +80,8 @@ Result<> Copier::copy_databases(std::optional<std::uint32_t> from,
   if (from) {
     return copy_database(*from, to.value_or(*from));
   }
-  const std::vector<std::uint32_t> used = route_.source.info().databases();
-  std::set<std::uint32_t> numbers{used.begin(), used.end()};
-  for (std::uint32_t number = 0; number < usual_databases; ++number) {
-    numbers.insert(number);
-  }
+  std::set<std::uint32_t> numbers{std::from_range, route_.source.info().databases()};
+  numbers.insert_range(std::views::iota(0U, usual_databases));
   for (const std::uint32_t number : numbers) {
     if (auto copied = copy_database(number, number); !copied) {
       return copied;

@@ -39,10 +39,6 @@ constexpr int elections_per_stall = 6;
 constexpr std::size_t stalls_of_a_fixed_leader = 2;
 constexpr Duration fixed_leader_wait = seconds{1};
 
-bool is_among(const std::vector<NodeId>& nodes, NodeId node) {
-  return std::ranges::count(nodes, node) > 0;
-}
-
 bool is_calm(const Stage& stage) {
   return stage.waits && !stage.keeps_faults && stage.faults.empty();
 }
@@ -268,9 +264,9 @@ void RoundPlayer::probe(Instant now) {
   const Duration waited = now - progress_.began;
   // Some programs campaign only when they have a request. So a node whose campaign is overdue gets
   // a request too.
-  const bool is_overdue = is_among(stage.broadcasters, node) && waited > election() * 3 / 2 &&
-                          progress_.reached[node].size() <= 1;
-  if (is_overdue || ((stage.waits || stage.reviews) && !is_among(stage.apart, node))) {
+  const bool is_overdue = std::ranges::contains(stage.broadcasters, node) &&
+                          waited > election() * 3 / 2 && progress_.reached[node].size() <= 1;
+  if (is_overdue || ((stage.waits || stage.reviews) && !std::ranges::contains(stage.apart, node))) {
     progress_.next_probe = now + std::max(probe_pause_least, waited / (is_overdue ? 32 : 8));
     actions_.send({clients_.begin_probe(now - record_.began, node)});
   }
@@ -289,17 +285,17 @@ void RoundPlayer::on_sent(Instant now, sim::Link link, std::string_view line) {
     return;
   }
   const Stage& stage = stages_.front();
-  if (is_among(stage.broadcasters, link.from)) {
+  if (std::ranges::contains(stage.broadcasters, link.from)) {
     progress_.reached[link.from].insert(link.to);
   }
-  if (link.from == stage.replicator && !is_among(stage.apart, link.to) &&
+  if (link.from == stage.replicator && !std::ranges::contains(stage.apart, link.to) &&
       line.contains(burst_values_[link.from])) {
     progress_.copies.insert(link.to);
     if (stage.stops_replicator) {
       router_.hold(link);
     }
   }
-  if (stage.reads_at_broadcasts && !is_among(stage.apart, link.from)) {
+  if (stage.reads_at_broadcasts && !std::ranges::contains(stage.apart, link.from)) {
     read_at_broadcast(now, link);
   }
 }
@@ -332,9 +328,9 @@ void RoundPlayer::on_answer(Instant now, const Request& request) {
       return next_stage(now);
     }
   }
-  if (called < progress_.began || is_among(stage.apart, request.node) ||
-      is_among(stage.apart, request.answered_by) || ++progress_.writes > 1 || !stage.waits ||
-      stage.apart.empty()) {
+  if (called < progress_.began || std::ranges::contains(stage.apart, request.node) ||
+      std::ranges::contains(stage.apart, request.answered_by) || ++progress_.writes > 1 ||
+      !stage.waits || stage.apart.empty()) {
     return;
   }
   const Duration time = now - progress_.began;

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <initializer_list>
+#include <ranges>
 #include <utility>
 
 #include "tools/judge/schedules/duels.h"
@@ -39,9 +40,7 @@ Rounds::Rounds(std::uint32_t nodes, bool kills, Random random)
       {Kind::figure_8, Kind::late_appends, Kind::late_votes, Kind::reinstate, Kind::late_forwards},
       {Kind::storm, Kind::figure_8, Kind::shuffle, Kind::race, Kind::odd_partition},
       {Kind::succession}};
-  for (const std::vector<Kind>& part : parts) {
-    plan_.insert(plan_.end(), part.begin(), part.end());
-  }
+  plan_.assign_range(parts | std::views::join);
   std::erase_if(plan_, [nodes, kills](Kind kind) {
     const bool is_kill = kind == Kind::kill_all || kind == Kind::kill_leader;
     return is_kill ? !kills : kind != Kind::pause && nodes < nodes_with_a_minority_least;

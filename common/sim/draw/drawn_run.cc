@@ -48,11 +48,6 @@ Features draw_features(const DrawOptions& options, std::uint64_t seed) {
   return drawn;
 }
 
-bool strikes_network(const Fault& fault) {
-  return fault.kind == FaultKind::cut || fault.kind == FaultKind::partition ||
-         fault.kind == FaultKind::slow || fault.kind == FaultKind::storm;
-}
-
 bool strikes_disk(const Fault& fault) {
   return fault.kind == FaultKind::disk || fault.damage != DiskDamage::none;
 }

@@ -18,6 +18,11 @@ bool has_volumes(const DiskSpec& disk) {
   return disk.volume_bytes > 0 || disk.planned > Share{};
 }
 
+bool strikes_network(const Fault& fault) {
+  return fault.kind == FaultKind::cut || fault.kind == FaultKind::partition ||
+         fault.kind == FaultKind::slow || fault.kind == FaultKind::storm;
+}
+
 bool takes_space(const Fault& fault) {
   return fault.kind == FaultKind::disk &&
          (fault.state == DiskState::small || fault.state == DiskState::crowded);

@@ -396,6 +396,8 @@ struct Scenario {
 /// Whether a volume or quota limits the total size of each node's files.
 bool has_volumes(const DiskSpec& disk);
 
+bool strikes_network(const Fault& fault);
+
 /// Whether the fault takes away a part of a node's volume or quota. Such a fault is independent of
 /// the disk's other faults.
 bool takes_space(const Fault& fault);

@@ -10,6 +10,7 @@
 #include <variant>
 
 #include "common/core/joined.h"
+#include "common/core/transformed.h"
 #include "common/sim/scenario/scenario_text.h"
 #include "common/wire/text_encoding.h"
 #include "tools/cluster/control/cluster_status.h"
@@ -81,11 +82,7 @@ Cluster::Done after_all(std::size_t count, Cluster::Done done) {
 }
 
 std::string nodes_named(const std::vector<NodeId>& nodes) {
-  logs::NodeSet numbers;
-  for (const NodeId node : nodes) {
-    numbers.insert(node.value);
-  }
-  return logs::nodes_text(numbers);
+  return logs::nodes_text({std::from_range, transformed(nodes, &NodeId::value)});
 }
 
 /// "node 2 is paused", "nodes 2 and 3 are paused".
@@ -155,11 +152,11 @@ void ControlCommands::handle(const std::shared_ptr<ControlCall>& call,
   } else if (word == "replace") {
     members_.replace(who, force, tell, answer_to(call));
   } else if (word == "upgrade") {
-    members_.upgrade(who, tell, answer_to(call));
+    members_.raise_level(word, who, tell, answer_to(call));
   } else if (word == "transfer") {
     members_.transfer(who, answer_to(call, "node " + who + " is the leader"));
   } else if (word == "raise") {
-    members_.raise(who, answer_to(call, "the feature level is at least " + who));
+    members_.raise_level(word, who, {}, answer_to(call, "the feature level is at least " + who));
   } else if (word == "stop") {
     stop_([call] { answer_to(call, "the cluster is stopped")({}); });
   } else if (word.empty()) {
@@ -256,7 +253,7 @@ void ControlCommands::play(const Call& call, const std::string& text) {
   }
   player_.play(
       std::get<sim::Scenario>(parsed), [call](const std::string& line) { call->say(line); },
-      [call](const Result<>& played) { call->end(played); });
+      answer_to(call));
 }
 
 void ControlCommands::status(const Call& call, bool json) {

@@ -159,15 +159,6 @@ void MemberCommands::transfer(const std::string& who, const Cluster::Done& done)
   begin(request_for(ChangeVerb::transfer, *node, /*force=*/false), {}, passing_result_to(done));
 }
 
-void MemberCommands::raise(const std::string& level, const Cluster::Done& done) {
-  raise_level("raise", level, {}, done);
-}
-
-void MemberCommands::upgrade(const std::string& level, const Tell& tell,
-                             const Cluster::Done& done) {
-  raise_level("upgrade", level, tell, done);
-}
-
 void MemberCommands::raise_level(const std::string& verb, const std::string& level,
                                  const Tell& tell, const Cluster::Done& done) {
   FeatureLevel number = 0;

@@ -41,9 +41,10 @@ class MemberCommands {
   /// its data folder, and starts it with an empty one.
   void replace(const std::string& who, bool force, const Tell& tell, const Cluster::Done& done);
   void transfer(const std::string& who, const Cluster::Done& done);
-  void raise(const std::string& level, const Cluster::Done& done);
-  /// As raise(), but with its progress. Without a level, it takes the highest that all support.
-  void upgrade(const std::string& level, const Tell& tell, const Cluster::Done& done);
+  /// `verb` is "raise" or "upgrade". Without a level, it takes the highest that all support. `tell`
+  /// gets the progress, and may be empty.
+  void raise_level(const std::string& verb, const std::string& level, const Tell& tell,
+                   const Cluster::Done& done);
 
  private:
   using Ended = std::function<void(const remote::ChangeOutcome&)>;
@@ -53,8 +54,6 @@ class MemberCommands {
   /// The same for a change of the node `who`. Returns that node.
   Result<NodeId> admit(const std::string& verb, const std::string& who) const;
   remote::ChangeRequest request_for(remote::ChangeVerb verb, NodeId node, bool force) const;
-  void raise_level(const std::string& verb, const std::string& level, const Tell& tell,
-                   const Cluster::Done& done);
   /// `tell` may be empty.
   void begin(const remote::ChangeRequest& request, const Tell& tell, Ended ended);
   remote::OwnProcesses processes_for(const remote::ChangeRequest& request);

@@ -21,11 +21,6 @@ using sim::FaultKind;
 constexpr Duration leader_timeout = std::chrono::seconds{10};
 constexpr Duration look_again_after = std::chrono::milliseconds{100};
 
-bool is_of_links(FaultKind kind) {
-  return kind == FaultKind::cut || kind == FaultKind::partition || kind == FaultKind::slow ||
-         kind == FaultKind::storm;
-}
-
 /// The role of a fault `kill` that stands for each role.
 constexpr std::string_view every_role = "all";
 
@@ -152,7 +147,7 @@ void FaultPlayer::strike(const std::shared_ptr<Active>& active, NodeId who, Node
   }
   if (fault.kind != FaultKind::kill) {
     return on_struck(active,
-                     is_of_links(fault.kind) ? strike_links(active, to) : strike_node(*active));
+                     strikes_network(fault) ? strike_links(active, to) : strike_node(*active));
   }
   change_role_(who, fault.role, /*kills=*/true, [this, active](const Result<>& killed) {
     const bool overlaps =
@@ -488,7 +483,7 @@ void FaultPlayer::play(const sim::Scenario& scenario, Tell tell, FaultTarget::Do
 void FaultPlayer::restarted(NodeId node) {
   forget_role_kills(node, std::string{every_role});
   std::erase_if(in_force_, [node](const auto& each) {
-    return each->node == node && !is_of_links(each->fault.kind);
+    return each->node == node && !strikes_network(each->fault);
   });
 }
 
@@ -510,7 +505,7 @@ bool FaultPlayer::heal() {
     return false;
   }
   const std::size_t ended =
-      std::erase_if(in_force_, [](const auto& each) { return is_of_links(each->fault.kind); });
+      std::erase_if(in_force_, [](const auto& each) { return strikes_network(each->fault); });
   const bool had_faults = ended > 0 || !weathers_.empty() || links_healing_ > 0;
   weathers_.clear();
   links_healing_ = 0;

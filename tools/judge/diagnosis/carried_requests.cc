@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cctype>
+#include <ranges>
 
 #include "tools/judge/clients.h"
 #include "tools/judge/names.h"
@@ -138,9 +139,7 @@ void CarriedRequests::find_small(std::optional<std::int64_t> key, const boost::j
     return;
   }
   const auto [begin, end] = small_writes_.equal_range({*key, value.get_int64()});
-  for (auto write = begin; write != end; ++write) {
-    found.push_back(write->second);
-  }
+  found.append_range(std::ranges::subrange(begin, end) | std::views::values);
 }
 
 }  // namespace kv::judge

@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "common/core/text/shell_word.h"
+#include "common/core/transformed.h"
 #include "common/os/clock.h"
 #include "common/os/process/standard_output.h"
 #include "tools/judge/run_folder.h"
@@ -121,10 +122,8 @@ Result<int> Grader::grade(std::uint64_t seed) {
   if (tests_.size() > 1 || repeat_in.filename() != repetition_folder) {
     repeat_in /= repetition_folder;
   }
-  TestResults results;
-  for (const GradedTest& test : tests_) {
-    results.push_back({test.name});
-  }
+  TestResults results =
+      transformed(tests_, [](const GradedTest& test) { return TestResult{test.name}; });
   const Result<host::Descriptor> lock = begin(results);
   Result<> done = lock ? Result<>{} : lock.error();
   for (std::size_t i = 0; done && i < results.size(); ++i) {

@@ -29,11 +29,9 @@ std::vector<Item> joined(std::vector<Item> front, const std::vector<Item>& back)
 }
 
 inline std::vector<sim::Fault> faults_for(sim::FaultKind kind, const Nodes& nodes) {
-  std::vector<sim::Fault> faults;
-  for (const NodeId node : nodes) {
-    faults.push_back({.kind = kind, .who = std::to_string(node.value)});
-  }
-  return faults;
+  return transformed(nodes, [kind](NodeId node) {
+    return sim::Fault{.kind = kind, .who = std::to_string(node.value)};
+  });
 }
 
 inline Links links_of(const Nodes& senders, const Nodes& receivers) {

@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <cerrno>
+#include <ranges>
 #include <thread>
 #include <utility>
 #include <vector>
@@ -32,9 +33,7 @@ class Opener {
         pacer_({.begin = begin_, .requests_max = plan.connections, .rate = rate}),
         slots_(std::min<std::uint64_t>(plan.at_once, plan.connections)) {
     append_put(plan.target.dialect, {"key:connections", "v"}, request_, answer_);
-    for (std::size_t slot = 0; slot < slots_.size(); ++slot) {
-      free_.push_back(slot);
-    }
+    free_.assign_range(std::views::iota(0UZ, slots_.size()));
   }
 
   Result<> prepare() {

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <filesystem>
+#include <ranges>
 #include <set>
 
 #include "common/core/quorum.h"
@@ -80,9 +81,7 @@ HopelessTimes hopeless_times_of(const Group& group) {
   for (const Trouble& trouble : troubles) {
     changes.insert({trouble.when.begin, trouble.when.end});
   }
-  for (const auto& [since, list] : timeline.member_lists()) {
-    changes.insert(since);
-  }
+  changes.insert_range(std::views::keys(timeline.member_lists()));
   HopelessTimes times;
   times.at_node.resize(std::min(group.nodes(), reach_nodes_max) + 1);
   std::vector<const Trouble*> open;
@@ -183,9 +182,8 @@ void count_outages(const Group& group, Row& row) {
     }
   }
   const std::vector<Interval> outages = without(faults, hopeless.everywhere);
-  for (const WritesMeanwhile writes : group.operations().writes_during(hopeless.everywhere)) {
-    row.lacked_majority |= writes == WritesMeanwhile::failed;
-  }
+  row.lacked_majority |= std::ranges::contains(
+      group.operations().writes_during(hopeless.everywhere), WritesMeanwhile::failed);
   const std::vector<WritesMeanwhile> writes =
       group.operations().writes_during(outages, hopeless.at_node);
   for (std::size_t i = 0; i < outages.size(); ++i) {
