@@ -419,9 +419,9 @@ std::vector<Advice> advice_for(const ReplicaSetup& setup, const MemberList& memb
   }
   if (serves) {
     all.push_back({"quorum", "", "enough replicas answer now: this replica serves"});
-  } else if (const std::string why = outage_of(setup, members, contacts, now).why;
-             !why.empty() && why != not_called && !members.is_too_old()) {
-    all.push_back({"quorum", why, why, absent.missing});
+  } else if (const auto why = outage_of(setup, members, contacts, now).why;
+             why && why != not_called && !members.is_too_old()) {
+    all.push_back({"quorum", *why, *why, absent.missing});
   }
   return all;
 }
