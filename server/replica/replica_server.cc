@@ -24,16 +24,12 @@
 #include "phase2_rpc/server/rpc_metrics.h"
 #include "phase2_rpc/server/rpc_server.h"
 #include "phase2_rpc/server/server_methods.h"
-#include "server/replica/admin/role_method.h"
-#include "server/replica/admin/server_status.h"
-#include "server/replica/backup/backup_method.h"
 #include "server/replica/backup/restored_directory.h"
 #include "server/replica/clock_watch.h"
 #include "server/replica/diagnosis.h"
 #include "server/replica/flag_mistakes.h"
 #include "server/replica/health/startup_pages.h"
 #include "server/replica/health/ticker.h"
-#include "server/replica/member_methods.h"
 #include "server/replica/operator/founding.h"
 #include "server/replica/peers/peer_transport.h"
 #include "server/replica/peers/peer_watch.h"
@@ -607,7 +603,6 @@ sockets::FrontDoorOptions ReplicaParts::door_options() {
         {.kind = host::Metric::Kind::gauge,
          .name = "memory_max_default_bytes",
          .help = "The default of --memory-max, which binds from feature level 5; 0: none",
-         .label = {},
          .value = static_cast<double>(memory_guard ? flags.server.memory_max.value : 0)});
     disk_usage.append_to(metrics);
   };
@@ -621,19 +616,8 @@ void ReplicaParts::serve_methods() {
   serve_service(dispatcher, *replica);
   open_watches = std::make_unique<OpenWatches>(*replica);
   serve_watches(dispatcher, *open_watches);
-  serve_members(dispatcher, *replica, operators());
-  serve_roles(dispatcher, *replica, operators());
-  serve_backups(dispatcher, *replica, operators(),
-                {.phase = static_cast<std::uint32_t>(program.phase),
-                 .cluster = flags.cluster,
-                 .node = flags.server.node.value});
+  serve_admin_methods(*this);
   serve_server_methods(dispatcher, [this] { return shared.door().healthy(); });
-  serve_status(dispatcher, operators(),
-               {.phase = program.phase,
-                .flags = flags,
-                .replica = *replica,
-                .metrics = [this] { return shared.door().metrics(); },
-                .why_unhealthy = [this] { return shared.door().health().why; }});
   access.attach(dispatcher);
 }
 

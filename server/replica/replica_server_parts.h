@@ -72,8 +72,6 @@ struct ReplicaParts final : sockets::Server::Parts {
   host::ReplicaHost::Options host_options(Random& chance);
   std::vector<NodeId> peers_now() const;
   RpcServer::Options rpc_options() const;
-  /// Returns which callers may change members, kill roles and take backups.
-  Callers operators() const { return flags.secret_file.empty() ? Callers::all : Callers::trusted; }
   PeerNotice notice() {
     return [this](Level level, std::string_view fields) { access.write(level, fields); };
   }
@@ -111,5 +109,9 @@ struct ReplicaParts final : sockets::Server::Parts {
   std::unique_ptr<RpcServer> rpc;
   Instant stop_deadline;  // for the door, the replica and the RPC port together
 };
+
+/// Adds the methods with which an operator changes members, stops roles, and reads backups and the
+/// status. The replica must be open.
+void serve_admin_methods(ReplicaParts& parts);
 
 }  // namespace kv::rpc

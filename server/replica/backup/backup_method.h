@@ -34,9 +34,4 @@ struct BackupAnswer {
 inline constexpr Method<BackupStep, BackupAnswer> backup_read{
     .id = 13, .name = "backup.read", .safety = Safety::never};
 
-/// Adds the method to `dispatcher`. `about` has this replica's phase, cluster and node. `host` must
-/// outlive the calls.
-void serve_backups(Dispatcher& dispatcher, host::ReplicaHost& host, Callers callers,
-                   const BackupAnswer& about);
-
 }  // namespace kv::rpc

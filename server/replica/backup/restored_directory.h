@@ -27,7 +27,4 @@ Result<bool> was_restored_alone(host::Disk& disk, const std::string& directory);
 Result<> check_restored_for(host::Disk& disk, const std::string& directory,
                             const std::string& owner);
 
-using kv::check_same_backup;
-using kv::PeerDescent;
-
 }  // namespace kv::rpc

@@ -10,7 +10,8 @@
 #include "examples/sixth_protocol/primary_backup.h"
 #include "phase2_rpc/client/rpc_client.h"
 #include "phase2_rpc/kv_methods.h"
-#include "server/replica/member_methods.h"
+#include "phase2_rpc/server/server_methods.h"
+#include "server/replica/operator/operator_methods.h"
 #include "tests/eventually.h"
 #include "tests/server/replica/replica_world.h"
 
