@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "common/core/transformed.h"
 #include "common/os/process/limits/memory_limit.h"
 #include "common/os/process/start_failure.h"
 #include "phase1_sockets/tcp/connection_protocol.h"
@@ -129,11 +130,7 @@ bool ReadAheadBudget::can_get_space(const ReadAheadClaim& claim) const {
 }
 
 std::size_t ReadAheadBudget::waiting_bytes() const {
-  std::size_t bytes = 0;
-  for (const ReadAheadClaim& claim : queue_) {
-    bytes += claim.is_waiting ? claim.bytes : 0;
-  }
-  return bytes;
+  return sum_of(queue_, [](const auto& claim) { return claim.is_waiting ? claim.bytes : 0; });
 }
 
 std::size_t ReadAheadBudget::shared_bytes() const {

@@ -5,6 +5,7 @@
 
 #include "common/core/hash.h"
 #include "common/core/lasting.h"
+#include "common/core/transformed.h"
 #include "phase2_rpc/callbacks.h"
 #include "phase2_rpc/server/dispatcher_core.h"
 
@@ -63,7 +64,6 @@ struct Dispatcher::Running {
                 .caller = seen.caller,
                 .method = its_entry.name,
                 .id = seen.id,
-                .request = {},
                 .trusted = seen.trusted},
         path(std::move(its_path)) {
     dispatcher.retain();
@@ -188,11 +188,7 @@ void MethodCounts::count(Code code, Duration took) {
 }
 
 std::uint64_t MethodCounts::calls() const {
-  std::uint64_t sum = 0;
-  for (const auto& count : by_code) {
-    sum += count.load(std::memory_order_relaxed);
-  }
-  return sum;
+  return sum_of(by_code, [](const auto& count) { return count.load(std::memory_order_relaxed); });
 }
 
 std::optional<CallResult> Dispatcher::Core::refusal_of(const Entry& entry,

@@ -16,6 +16,7 @@
 
 #include "common/core/mutex.h"
 #include "common/core/result.h"
+#include "common/core/transformed.h"
 #include "common/os/process/descriptor.h"
 #include "phase2_rpc/callbacks.h"
 #include "phase2_rpc/server/rpc_server.h"
@@ -61,11 +62,7 @@ struct RpcServer::Impl : std::enable_shared_from_this<Impl> {
 
     /// `act` may close connections, which changes `open`.
     void each(const auto& act) {
-      std::vector<std::shared_ptr<ServerConnection>> all;
-      all.reserve(open.size());
-      for (const auto& [key, connection] : open) {
-        all.push_back(connection);
-      }
+      const auto all = transformed(open, [](const auto& entry) { return entry.second; });
       for (const auto& connection : all) {
         act(*connection);
       }

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "common/core/time.h"
+#include "common/core/transformed.h"
 #include "common/kv/replica.h"
 #include "phase3_2pc/messages.h"
 #include "phase3_2pc/options.h"
@@ -78,10 +79,7 @@ class SnapshotSender {
     check_at_ = now + options_.resend_after * 4;
   }
   void send_again(Instant now) {
-    std::size_t bytes = 0;
-    for (const SnapshotChunk& chunk : chunks_) {
-      bytes += chunk.bytes.size();
-    }
+    const std::size_t bytes = sum_of(chunks_, [](const auto& chunk) { return chunk.bytes.size(); });
     if (!outbox_.may_repeat(now, to_, waits_since_, bytes)) {
       check_at_ = now + options_.resend_after;
       return;

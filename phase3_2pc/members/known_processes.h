@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "common/core/ids.h"
+#include "common/core/transformed.h"
 #include "common/replica/members/start_history.h"
 #include "phase3_2pc/messages.h"
 
@@ -39,12 +40,9 @@ class KnownProcesses {
   }
   /// Returns the processes for a snapshot.
   std::vector<ProcessOfNode> all() const {
-    std::vector<ProcessOfNode> all;
-    all.reserve(last_.size());
-    for (const auto& [node, process] : last_) {
-      all.push_back({.node = node, .process = process, .history = {}});
-    }
-    return all;
+    return transformed(last_, [](const auto& last) {
+      return ProcessOfNode{.node = last.first, .process = last.second, .history = {}};
+    });
   }
 
   // The process of this replica.

@@ -1,5 +1,7 @@
 #include "phase3_2pc/messages.h"
 
+#include "common/core/transformed.h"
+
 namespace kv::two_phase {
 
 std::string text_of(const TxnId& txn) {
@@ -8,12 +10,7 @@ std::string text_of(const TxnId& txn) {
 }
 
 std::vector<std::string> keys_of(const Transaction& transaction) {
-  std::vector<std::string> keys;
-  keys.reserve(transaction.parts.size());
-  for (const Part& part : transaction.parts) {
-    keys.push_back(part.key);
-  }
-  return keys;
+  return transformed(transaction.parts, &Part::key);
 }
 
 std::optional<ListView> list_in(ByteView body) {

@@ -7,6 +7,7 @@
 #include "common/core/check.h"
 #include "common/core/hash.h"
 #include "common/core/progress_mark.h"
+#include "common/core/transformed.h"
 #include "common/kv/items/item.h"
 #include "common/kv/program.h"
 #include "common/store/backup/snapshot_piece.h"
@@ -36,11 +37,9 @@ bool fit_as_parts(const auto& all, auto key_of) {
 }
 
 std::size_t bytes_of(const std::vector<Part>& parts) {
-  std::size_t bytes = 0;
-  for (const Part& part : parts) {
-    bytes += part_overhead_bytes + part.key.size() + part.value.size();
-  }
-  return bytes;
+  return sum_of(parts, [](const Part& part) {
+    return part_overhead_bytes + part.key.size() + part.value.size();
+  });
 }
 
 }  // namespace
@@ -57,11 +56,8 @@ std::vector<std::string> keys_of(const Command& command) {
 }
 
 std::size_t value_bytes_of(const Command& command) {
-  std::size_t bytes = command.value.size();
-  for (const Write& write : command.writes) {
-    bytes += write.value.size();
-  }
-  return bytes;
+  return command.value.size() +
+         sum_of(command.writes, [](const Write& write) { return write.value.size(); });
 }
 
 bool changes_absent_key(const Part& part) {

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <tuple>
 
+#include "common/core/transformed.h"
+
 namespace kv::two_phase {
 namespace {
 
@@ -81,11 +83,7 @@ std::uint64_t KnownCoordinators::boot_of(NodeId node) const {
 }
 
 std::size_t KnownCoordinators::tombstones() const {
-  std::size_t count = 0;
-  for (const auto& [node, known] : known_) {
-    count += known.tombstones.size();
-  }
-  return count;
+  return sum_of(known_, [](const auto& entry) { return entry.second.tombstones.size(); });
 }
 
 std::vector<KnownCoordinators::Saved> KnownCoordinators::save() const {

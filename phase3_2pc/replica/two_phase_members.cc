@@ -5,6 +5,7 @@
 
 #include "common/core/check.h"
 #include "common/core/joined.h"
+#include "common/core/transformed.h"
 #include "common/replica/members/fresh_id.h"
 #include "phase3_2pc/replica/notes.h"
 #include "phase3_2pc/replica/two_phase_replica.h"
@@ -196,12 +197,8 @@ void TwoPhaseReplica::change_members(Instant now, RequestId id, const MemberChan
 }
 
 std::vector<NodeId> TwoPhaseReplica::peers() const {
-  std::vector<NodeId> peers;
-  for (const DiskOfMember& member : changes_.now().members) {
-    if (member.node != self_) {
-      peers.push_back(member.node);
-    }
-  }
+  std::vector<NodeId> peers = transformed(changes_.now().members, &DiskOfMember::node);
+  std::erase(peers, self_);
   return peers;
 }
 

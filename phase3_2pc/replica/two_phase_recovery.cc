@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "common/core/check.h"
+#include "common/core/transformed.h"
 #include "phase3_2pc/replica/notes.h"
 #include "phase3_2pc/replica/two_phase_replica.h"
 
@@ -122,9 +123,7 @@ bool TwoPhaseReplica::open_snapshot() {
     return false;
   }
   Head head;
-  for (const DiskNote& note : identity_.notes()) {
-    head.known.push_back(KnownDisk::of(note));
-  }
+  head.known = transformed(identity_.notes(), KnownDisk::of);
   head.configured = changes_.configured();
   head.promises = changes_.promises();
   head.processes = processes_.all();

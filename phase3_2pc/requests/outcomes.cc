@@ -4,6 +4,7 @@
 
 #include "common/core/check.h"
 #include "common/core/hash.h"
+#include "common/core/transformed.h"
 #include "common/store/sessions.h"
 #include "common/store/store.h"
 #include "common/wire/fields.h"
@@ -106,11 +107,7 @@ Outcomes::Client& Outcomes::client_of(Table& table, const Origin& origin) {
 /// Forgets clients in the order of their last use, and then of their names. The order of the table
 /// would differ between replicas.
 void Outcomes::forget_idle(Table& table, std::size_t clients_left, std::size_t replies_left) {
-  std::vector<const Client*> all;
-  all.reserve(table.clients.size());
-  for (const auto& [name, client] : table.clients) {
-    all.push_back(&client);
-  }
+  auto all = transformed(table.clients, [](const auto& entry) { return &entry.second; });
   const auto used_later = [](const Client* one, const Client* other) {
     return std::tie(one->last_used, one->name) > std::tie(other->last_used, other->name);
   };

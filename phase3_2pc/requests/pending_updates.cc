@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "common/core/hash.h"
+#include "common/core/transformed.h"
 #include "common/store/sessions.h"
 
 namespace kv::two_phase {
@@ -128,11 +129,7 @@ PendingUpdate* PendingUpdates::find(Ticket ticket) {
 }
 
 std::vector<Ticket> PendingUpdates::tickets() const {
-  std::vector<Ticket> tickets;
-  tickets.reserve(updates_.size());
-  for (const auto& [ticket, update] : updates_) {
-    tickets.push_back(ticket);
-  }
+  auto tickets = transformed(updates_, [](const auto& entry) { return entry.first; });
   std::ranges::sort(tickets);
   return tickets;
 }

@@ -2,6 +2,7 @@
 #include <algorithm>
 
 #include "common/core/check.h"
+#include "common/core/transformed.h"
 #include "phase3_2pc/participant.h"
 
 namespace kv::two_phase {
@@ -107,11 +108,7 @@ Participant::Held* Participant::find(const TxnId& txn) {
 
 /// Sorted, because the order of the table differs between platforms, and a simulated run must not.
 std::vector<TxnId> Participant::all_held() const {
-  std::vector<TxnId> all;
-  all.reserve(held_.size());
-  for (const auto& [txn, held] : held_) {
-    all.push_back(txn);
-  }
+  auto all = transformed(held_, [](const auto& entry) { return entry.first; });
   std::ranges::sort(all);
   return all;
 }

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "common/core/transformed.h"
+
 namespace kv::paxos {
 
 void OwnDisk::recover(const DiskRecord& stored) {
@@ -67,11 +69,7 @@ bool OwnDisk::knows_more_about(const std::vector<Voter>& voters) const {
 }
 
 std::vector<DiskRecord> OwnDisk::all() const {
-  std::vector<DiskRecord> all;
-  for (const DiskNote& note : notes()) {
-    all.push_back(as_record(note));
-  }
-  return all;
+  return transformed(notes(), [this](const DiskNote& note) { return as_record(note); });
 }
 
 DiskRecord OwnDisk::as_record(const DiskNote& note) const {

@@ -4,6 +4,7 @@
 #include <utility>
 #include <variant>
 
+#include "common/core/transformed.h"
 #include "phase5_raft/cs3700/cs3700_message.h"
 #include "phase5_raft/messages.h"
 
@@ -17,11 +18,7 @@ bool wants_answer(const Cs3700Letter& letter) {
 }
 
 std::size_t bytes_of(const Cs3700Bag& bag) {
-  std::size_t bytes = 0;
-  for (const Cs3700Letter& each : bag.letters) {
-    bytes += each.message.size();
-  }
-  return bytes;
+  return sum_of(bag.letters, [](const Cs3700Letter& each) { return each.message.size(); });
 }
 
 bool has_room(const Cs3700Bag& bag, const Cs3700Letter& letter) {

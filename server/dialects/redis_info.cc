@@ -10,6 +10,7 @@
 #include <locale>
 #include <utility>
 
+#include "common/core/transformed.h"
 #include "common/dialects/command_table.h"
 #include "common/dialects/script.h"
 #include "common/os/clock.h"
@@ -83,19 +84,13 @@ RedisInfo::RedisInfo(Options options, std::vector<const LoopCounters*> loops)
                                 std::to_string(host::wall_now().time_since_epoch().count()))) {}
 
 std::uint64_t RedisInfo::sum(Counter LoopCounters::*counter) const {
-  std::uint64_t total = 0;
-  for (const LoopCounters* const loop : loops_) {
-    total += (loop->*counter).read();
-  }
-  return total;
+  return sum_of(loops_, [counter](const LoopCounters* loop) { return (loop->*counter).read(); });
 }
 
 RedisInfo::Stats RedisInfo::stats() const {
   std::uint64_t executed = sum(&LoopCounters::commands);
   for (const LoopCounters* const loop : loops_) {
-    for (const Counter& requests : loop->requests) {
-      executed += requests.read();
-    }
+    executed += sum_of(loop->requests, &Counter::read);
   }
   return {options_.evicted ? options_.evicted() : 0,
           sum(&LoopCounters::connections_total),

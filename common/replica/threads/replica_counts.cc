@@ -1,23 +1,16 @@
 #include "common/replica/threads/replica_counts.h"
 
+#include "common/core/transformed.h"
 #include "common/wire/logfmt.h"
 
 namespace kv::host {
 
 std::uint64_t ReplicaCounts::answered() const {
-  std::uint64_t sum = 0;
-  for (const Counter& each : answers) {
-    sum += each.read();
-  }
-  return sum;
+  return sum_of(answers, &Counter::read);
 }
 
 std::uint64_t ReplicaCounts::sum(Counter Peer::*of) const {
-  std::uint64_t sum = 0;
-  for (const Peer& each : peers) {
-    sum += (each.*of).read();
-  }
-  return sum;
+  return sum_of(peers, [of](const Peer& each) { return (each.*of).read(); });
 }
 
 std::uint64_t ReplicaCounts::activity() const {
