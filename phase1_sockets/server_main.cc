@@ -84,7 +84,6 @@ class StoreParts final : public Server::Parts {
       metrics.push_back({.kind = host::Metric::Kind::counter,
                          .name = "evicted_total",
                          .help = "Items that --when-full evict has erased",
-                         .label = {},
                          .value = static_cast<double>(evicted)});
     };
     if (backend_.evictor) {

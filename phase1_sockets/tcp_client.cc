@@ -116,7 +116,6 @@ CallResult TcpTransport::time_out() {
     addresses_.rotate();
   }
   return {.outcome = Outcome::timed_out,
-          .reply = {},
           .why = "no answer in time",
           .advice = had_input_ ? "" : client::advice_silent(client::Protocol::tcp, server_)};
 }

@@ -22,7 +22,6 @@ kv::ResumingWatch::Calls calls_to(const std::shared_ptr<EmbeddedServer>& server)
   };
   return {.watch = [server](const kv::WatchRequest& request) { return server->watch(request); },
           .scan = scan,
-          .read = {},
           .read_many = read_many};
 }
 

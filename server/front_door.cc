@@ -327,7 +327,6 @@ std::vector<Metric> FrontDoor::metrics() const {
   metrics.push_back({.kind = Metric::Kind::counter,
                      .name = "log_lines_dropped_total",
                      .help = "Log lines the disk was too slow for",
-                     .label = {},
                      .value = static_cast<double>(log_.lines_dropped())});
   metrics.push_back(access_.certificate_metric());
   metrics.push_back(access_.reload_metric());

@@ -23,7 +23,6 @@ host::Metric TimeWatch::metric() const {
   return {.kind = host::Metric::Kind::gauge,
           .name = "time_ahead_seconds",
           .help = "How far the store's time is ahead of the clocks, after they were set back",
-          .label = {},
           .value = static_cast<double>(ahead_ms_()) / 1000};
 }
 

@@ -477,13 +477,6 @@ void Flags::add_positional(const std::string& shape, std::vector<Endpoint>& targ
   parser_->add_required(shape, reader_of(target, read_endpoints), help);
 }
 
-void Flags::add_port(const std::string& shape, std::uint16_t& target, const std::string& help) {
-  const auto reader = [&target](std::string_view text) {
-    return assign(target, read_number(text, {.least = 1, .most = 65535}));
-  };
-  parser_->add_required(shape, reader, help);
-}
-
 void Flags::add_optional(const std::string& shape, const Reader& reader, const std::string& help) {
   parser_->add(shape, reader, help)->group(arguments_group);
 }

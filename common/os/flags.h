@@ -143,7 +143,6 @@ class Flags {
   void add_positional(const std::string& shape, Endpoint& target, const std::string& help);
   void add_positional(const std::string& shape, std::vector<Endpoint>& target,
                       const std::string& help);
-  void add_port(const std::string& shape, std::uint16_t& target, const std::string& help);
 
   /// An argument without a name that may be left out, after the required ones.
   void add_optional(const std::string& shape, const Reader& reader, const std::string& help);

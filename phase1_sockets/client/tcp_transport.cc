@@ -151,10 +151,7 @@ CallResult TcpTransport::connection_lost(const std::string& why) {
   }
   const std::string advice = client::advice_wrong_port(client::Protocol::tcp) +
                              ". A server with a certificate needs the TLS flags";
-  return {.outcome = Outcome::lost,
-          .reply = {},
-          .why = text,
-          .advice = awaits_first_byte_ ? advice : ""};
+  return {.outcome = Outcome::lost, .why = text, .advice = awaits_first_byte_ ? advice : ""};
 }
 
 CallResult TcpTransport::wrong_port() {

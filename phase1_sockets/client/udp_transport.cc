@@ -79,10 +79,7 @@ CallResult UdpTransport::give_up(const Attempts& attempts) {
     why += ", " + std::to_string(attempts.refused) + " refused";
     driver_.close();  // a late refusal must not count for the next operation
   }
-  return {.outcome = Outcome::timed_out,
-          .reply = {},
-          .why = std::move(why),
-          .advice = advice(attempts)};
+  return {.outcome = Outcome::timed_out, .why = std::move(why), .advice = advice(attempts)};
 }
 
 std::string UdpTransport::advice(const Attempts& attempts) const {

@@ -39,7 +39,6 @@ bool UdpServer::is_an_answer(ByteView text) {
 
 Reply UdpServer::too_large(std::size_t bytes) {
   return {.status = Status::bad_request,
-          .value = {},
           .why = "the answer has " + std::to_string(bytes) +
                  " bytes, too many for a datagram here: use TCP"};
 }

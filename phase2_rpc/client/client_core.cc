@@ -14,8 +14,6 @@ ClientCore::ClientCore(const Options& options, Instant now)
   options_.calls_in_flight_max = std::min(options_.calls_in_flight_max, CallTable::slots_max);
   const Hello hello{.calls_in_flight_max = options_.calls_in_flight_max,
                     .bytes_in_flight_max = options_.bytes_in_flight_max,
-                    .nonce = {},
-                    .proof = {},
                     .features = {}};
   append_frame(output_, {.type = FrameType::hello}, {}, wire::encode(hello));
 }
@@ -198,7 +196,6 @@ void ClientCore::on_hello(const Frame& frame) {
 void ClientCore::append_proofs(ByteView nonce) {
   Hello proof{.calls_in_flight_max = options_.calls_in_flight_max,
               .bytes_in_flight_max = options_.bytes_in_flight_max,
-              .nonce = {},
               .proof = options_.prove ? options_.prove(nonce) : Bytes{},
               .features = {}};
   if (options_.prove_password) {

@@ -78,7 +78,6 @@ Request request_of(const Command& command) {
 client::CallResult outcome_of(Verb verb, const CallResult& result) {
   if (result.code != Code::ok) {
     return {.outcome = outcome_without_reply(result),
-            .reply = {},
             .why = std::string{name_of(result.code)} + ": " + result.why};
   }
   auto reply = reply_of(verb, result);

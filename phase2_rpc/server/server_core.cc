@@ -25,7 +25,6 @@ ServerCore::ServerCore(const Options& options, Calls& calls, Instant now)
   Hello hello{.calls_in_flight_max = options_.calls_in_flight_max,
               .bytes_in_flight_max = options_.bytes_in_flight_max,
               .nonce = options_.nonce,
-              .proof = {},
               .features = {}};
   if (!options_.memory.empty()) {
     hello.features.push_back({.id = feature_memory, .value = options_.memory});

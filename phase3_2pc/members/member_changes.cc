@@ -93,7 +93,6 @@ bool MemberChanges::has_latest_list() const {
 ChangeFacts MemberChanges::facts(Instant now) const {
   const NodeId node = request_.what().node;
   ChangeFacts facts{.list = this->now(),
-                    .learners = {},
                     .replies = request_.replies(now, identity_),
                     .answers = !is_silent(node),
                     .is_confirmed = has_latest_list(),

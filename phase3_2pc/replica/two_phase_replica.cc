@@ -351,7 +351,6 @@ Heartbeat TwoPhaseReplica::heartbeat() const {
           .tells = can_tell,
           .process = processes_.own(),
           .answers = 0,
-          .known = {},
           .history = asks ? processes_.history() : StartHistory{}};
 }
 

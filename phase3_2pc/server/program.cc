@@ -13,59 +13,40 @@ const TwoPhaseReplica& the(const Replica& replica) {
   return static_cast<const TwoPhaseReplica&>(replica);
 }
 
-host::ReplicaGauge gauge(const char* name, const char* help,
-                         double (*read)(const TwoPhaseReplica& replica)) {
-  return {name, help, [read](const Replica& replica) { return read(the(replica)); }};
+host::ReplicaGauge gauge(const char* name, const char* help, auto read) {
+  return {name, help, [read](const Replica& own) { return static_cast<double>(read(the(own))); }};
 }
 
 std::vector<host::ReplicaGauge> gauges() {
   return {
       gauge("in_doubt", "Transactions promised here whose decision no other replica could tell.",
-            [](const TwoPhaseReplica& replica) {
-              return static_cast<double>(replica.participant().in_doubt());
-            }),
+            [](const TwoPhaseReplica& replica) { return replica.participant().in_doubt(); }),
       gauge("in_doubt_oldest_seconds", "How long the oldest of them has been promised.",
             [](const TwoPhaseReplica& replica) {
               const auto age = replica.participant().oldest_doubt();
               return std::chrono::duration<double>(age).count();
             }),
       gauge("prepared", "Transactions promised here and not decided.",
-            [](const TwoPhaseReplica& replica) {
-              return static_cast<double>(replica.participant().prepared());
-            }),
+            [](const TwoPhaseReplica& replica) { return replica.participant().prepared(); }),
       gauge("locked_keys", "Keys that a transaction has here.",
-            [](const TwoPhaseReplica& replica) {
-              return static_cast<double>(replica.participant().locks().locked());
-            }),
+            [](const TwoPhaseReplica& replica) { return replica.participant().locks().locked(); }),
       gauge("updates_waiting", "Updates accepted by this coordinator and not answered.",
-            [](const TwoPhaseReplica& replica) {
-              return static_cast<double>(replica.scheduler().pending());
-            }),
+            [](const TwoPhaseReplica& replica) { return replica.scheduler().pending(); }),
       gauge("unacknowledged", "Transactions decided here that some replica has not acknowledged.",
-            [](const TwoPhaseReplica& replica) {
-              return static_cast<double>(replica.coordinator().unacknowledged());
-            }),
+            [](const TwoPhaseReplica& replica) { return replica.coordinator().unacknowledged(); }),
       gauge("silent_replicas", "Replicas that were silent for a second: updates are refused.",
-            [](const TwoPhaseReplica& replica) {
-              return static_cast<double>(replica.peer_health().silent().size());
-            }),
+            [](const TwoPhaseReplica& replica) { return replica.peer_health().silent().size(); }),
       gauge("full_disks", "Replicas whose disk is full: updates are refused.",
-            [](const TwoPhaseReplica& replica) {
-              return static_cast<double>(replica.peer_health().full().size());
-            }),
+            [](const TwoPhaseReplica& replica) { return replica.peer_health().full().size(); }),
       gauge("lost_disk",
             "1 if this replica is no member: it lost its disk, was removed, or is not added yet.",
             [](const TwoPhaseReplica& replica) {
-              return replica.identity().standing() == DiskStanding::waiting ? 1.0 : 0.0;
+              return replica.identity().standing() == DiskStanding::waiting;
             }),
       gauge("applied", "Transactions applied since the first start.",
-            [](const TwoPhaseReplica& replica) {
-              return static_cast<double>(replica.participant().state().applied());
-            }),
+            [](const TwoPhaseReplica& replica) { return replica.participant().state().applied(); }),
       gauge("items", "Keys with a value.",
-            [](const TwoPhaseReplica& replica) {
-              return static_cast<double>(replica.participant().state().size());
-            }),
+            [](const TwoPhaseReplica& replica) { return replica.participant().state().size(); }),
   };
 }
 

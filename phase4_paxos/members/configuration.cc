@@ -73,7 +73,6 @@ DisksOfCluster Configurations::disks(Slot applied) const {
   const bool decides = latest().from <= applied + 1;
   DisksOfCluster disks{.cluster = latest().cluster,
                        .version = 2 * latest().number + (decides ? 1 : 0),
-                       .members = {},
                        .feature_level = latest().feature_level};
   for (auto each = all_.rbegin(); each != all_.rend() && (!decides || each == all_.rbegin());
        ++each) {

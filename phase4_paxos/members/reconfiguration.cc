@@ -14,7 +14,6 @@ namespace {
 ChangeFacts facts_for(Instant now, const ChangeAsk& ask, const Configuration& last,
                       const FailureDetector& acceptors) {
   ChangeFacts facts{.list = {.members = {}, .feature_level = last.feature_level},
-                    .learners = {},
                     .replies = ask.replies,
                     .answers = acceptors.hears(ask.change.node, {}, now),
                     .answered_since = acceptors.hears(ask.change.node, ask.since, now),

@@ -116,7 +116,6 @@ class PaxosReplica : public Replica, public Roles, public Members, public Audite
   }
   const Learner* learner() const { return learner_.get(); }
   const OwnDisk& disk() const { return disk_; }
-  const MemberRequests& member_requests() const { return member_requests_; }
   /// With options.watch_durability: everything that became durable in this process, in order.
   const std::vector<Stored>& witnessed() const { return witnessed_; }
   NodeId self() const { return self_; }

@@ -275,7 +275,6 @@ void Cs3700Replica::answer(const Request& request, const char* type, const std::
                                .leader = leader_name(),
                                .type = type,
                                .mid = request.mid,
-                               .key = {},
                                .value = value,
                                .data = {}}));
 }
@@ -330,9 +329,6 @@ void Cs3700Replica::send_letters(std::vector<std::string>& out) {
                                  .dst = names_.at(bag.letters.front().to.value),
                                  .leader = leader_name(),
                                  .type = "raft",
-                                 .mid = {},
-                                 .key = {},
-                                 .value = {},
                                  .data = wire::encode(bag)}));
   }
 }

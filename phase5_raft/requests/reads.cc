@@ -215,10 +215,9 @@ bool Reads::sweep(Instant now, Effects& out) {
 void Reads::drop_expired(std::vector<Read>& reads, Instant now, Effects& out) {
   waiting_ -= std::erase_if(reads, [&](const Read& each) {
     if (each.until <= now) {
-      out.answers.push_back({each.request,
-                             {.status = Status::unavailable,
-                              .value = {},
-                              .why = "no leader confirmed the read in time"}});
+      out.answers.push_back(
+          {each.request,
+           {.status = Status::unavailable, .why = "no leader confirmed the read in time"}});
     }
     return each.until <= now;
   });

@@ -143,7 +143,6 @@ host::Metric AccessPolicy::certificate_metric() const {
   return {.kind = host::Metric::Kind::gauge,
           .name = "certificate_end_seconds",
           .help = "When the certificate or its authority expires, in Unix time; 0 without TLS",
-          .label = {},
           .value = std::chrono::duration<double>{end.time_since_epoch()}.count()};
 }
 
@@ -151,7 +150,6 @@ host::Metric AccessPolicy::reload_metric() const {
   return {.kind = host::Metric::Kind::gauge,
           .name = "reload_failed",
           .help = "Whether the last reload of certificates, password and secret was refused",
-          .label = {},
           .value = reload_failed_ ? 1.0 : 0.0};
 }
 

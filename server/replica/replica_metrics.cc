@@ -14,8 +14,8 @@ using host::Metric;
 using host::ReplicaCounts;
 using Kind = host::Metric::Kind;
 
-void add(std::vector<Metric>& page, Kind kind, const char* name, const char* help,
-         std::uint64_t value, std::string label = {}) {
+void add(std::vector<Metric>& page, Kind kind, const char* name, const char* help, auto value,
+         std::string label = {}) {
   page.push_back({kind, name, help, std::move(label), static_cast<double>(value)});
 }
 
@@ -36,13 +36,9 @@ void add_work(const host::ReplicaHost& host, std::vector<Metric>& page) {
       counts.record_bytes.read());
   add(page, Kind::counter, "syncs_total", "Batches of records made durable", host.syncs());
   host.sync_times().append_to(page);
-  page.push_back(
-      {.kind = Kind::gauge,
-       .name = "slow_sync_seconds",
-       .help =
-           "The median duration of the last three disk syncs, if it is above 0.1 s; otherwise 0",
-       .label = {},
-       .value = std::chrono::duration<double>{host.ailments().usual_sync}.count()});
+  add(page, Kind::gauge, "slow_sync_seconds",
+      "The median duration of the last three disk syncs, if it is above 0.1 s; otherwise 0",
+      std::chrono::duration<double>{host.ailments().usual_sync}.count());
   const host::VolumeNeed need = host.ailments().volume;
   add(page, Kind::gauge, "disk_needed_bytes",
       "The disk space that the replica needs for its present data", need.bytes);
@@ -133,12 +129,9 @@ std::optional<std::size_t> lag_gauge_among(const std::vector<host::ReplicaGauge>
 
 void append_store_metrics(bool is_full, Duration skew, std::vector<host::Metric>& metrics) {
   add(metrics, Kind::gauge, "store_full", "Whether --memory-max refuses writes", is_full ? 1 : 0);
-  metrics.push_back(
-      {.kind = Kind::gauge,
-       .name = "clock_skew_seconds",
-       .help = "How far this machine's clock is ahead of the median of the members' clocks",
-       .label = {},
-       .value = std::chrono::duration<double>{skew}.count()});
+  add(metrics, Kind::gauge, "clock_skew_seconds",
+      "How far this machine's clock is ahead of the median of the members' clocks",
+      std::chrono::duration<double>{skew}.count());
 }
 
 }  // namespace kv::rpc

@@ -423,7 +423,6 @@ void PeerLink::say_hello_locked() {
                               QUINTET_REQUIRES(mutex_) { hear_welcome_locked(result); };
   if (!core_->start(now,
                     {.method = peer_hello.id,
-                     .metadata = {},
                      .body = hello,
                      .deadline = never,  // the link's own timer limits the wait
                      .idempotent = true},

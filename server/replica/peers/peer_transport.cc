@@ -202,8 +202,8 @@ PeerContacts RpcPeerTransport::contacts() const {
     const MutexLock lock{mutex_};
     for (const auto& link : links_) {
       contacts.links.push_back(link->contact());
-      contacts.links.back().routed = std::ranges::find(options_.routes, link->peer(),
-                                                       &host::Peer::node) != options_.routes.end();
+      contacts.links.back().routed =
+          std::ranges::contains(options_.routes, link->peer(), &host::Peer::node);
     }
   }
   intake_->add_to(contacts);

@@ -38,7 +38,7 @@ struct Program {
     flags.add_switch("--legacy", legacy, "the old wire");
     flags.add_choice("--sync", sync, {"always", "never"}, "the disk");
     flags.add_positional("HOST", host, "where");
-    flags.add_port("PORT", port, "where");
+    flags.add_positional("PORT", port, "where");
   }
 
   Outcome run(std::vector<std::string> arguments) {
@@ -59,7 +59,7 @@ struct Program {
   bool legacy = false;
   std::string sync = "always";
   std::string host;
-  std::uint16_t port = 0;
+  std::string port;
 };
 
 void check_refused(const std::vector<std::string>& arguments, std::string_view reason) {
@@ -89,7 +89,7 @@ BOOST_AUTO_TEST_CASE(without_flags_the_defaults_hold) {
   BOOST_TEST(program.threads == 2U);
   BOOST_TEST(!program.seed.has_value());
   BOOST_TEST(program.host == "localhost");
-  BOOST_TEST(program.port == 1111);
+  BOOST_TEST(program.port == "1111");
 }
 
 BOOST_AUTO_TEST_CASE(every_kind_of_value_is_read) {
