@@ -69,8 +69,7 @@ void UdpServer::prepare_headers() {
                            .msg_iov = &buffers_[i],
                            .msg_iovlen = 1,
                            .msg_control = has_controls ? &controls_[i] : nullptr,
-                           .msg_controllen = has_controls ? sizeof controls_[i] : 0,
-                           .msg_flags = 0};
+                           .msg_controllen = has_controls ? sizeof controls_[i] : 0};
   }
 }
 
@@ -178,11 +177,7 @@ std::size_t UdpServer::send_some(std::size_t first) {
     headers[i] = {.msg_hdr = {.msg_name = &one.to.bytes,
                               .msg_namelen = one.to.length,
                               .msg_iov = &buffers[i],
-                              .msg_iovlen = 1,
-                              .msg_control = nullptr,
-                              .msg_controllen = 0,
-                              .msg_flags = 0},
-                  .msg_len = 0};
+                              .msg_iovlen = 1}};
     if (!controls_.empty()) {
       send_from(one.to.local, headers[i].msg_hdr, controls[i]);
     }

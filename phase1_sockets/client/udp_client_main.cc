@@ -10,7 +10,6 @@ int main(int argc, char** argv) {
        .purpose = "Talks the line protocol over UDP: a few operations, then what you type.",
        .name_prefix = "udp",
        .log = "logs/phase1_sockets/udp_client.log",
-       .context = "phase=1",
-       .add_arguments = {}},
+       .context = "phase=1"},
       SOCK_DGRAM, argc, argv);
 }

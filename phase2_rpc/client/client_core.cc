@@ -13,8 +13,7 @@ ClientCore::ClientCore(const Options& options, Instant now)
     : options_(options), keep_alive_(options.keep_alive, now) {
   options_.calls_in_flight_max = std::min(options_.calls_in_flight_max, CallTable::slots_max);
   const Hello hello{.calls_in_flight_max = options_.calls_in_flight_max,
-                    .bytes_in_flight_max = options_.bytes_in_flight_max,
-                    .features = {}};
+                    .bytes_in_flight_max = options_.bytes_in_flight_max};
   append_frame(output_, {.type = FrameType::hello}, {}, wire::encode(hello));
 }
 
@@ -196,8 +195,7 @@ void ClientCore::on_hello(const Frame& frame) {
 void ClientCore::append_proofs(ByteView nonce) {
   Hello proof{.calls_in_flight_max = options_.calls_in_flight_max,
               .bytes_in_flight_max = options_.bytes_in_flight_max,
-              .proof = options_.prove ? options_.prove(nonce) : Bytes{},
-              .features = {}};
+              .proof = options_.prove ? options_.prove(nonce) : Bytes{}};
   if (options_.prove_password) {
     proof.features.push_back({.id = feature_password, .value = options_.prove_password(nonce)});
   }

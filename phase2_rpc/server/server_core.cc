@@ -24,8 +24,7 @@ ServerCore::ServerCore(const Options& options, Calls& calls, Instant now)
     : options_(options), calls_(calls), keep_alive_(options.keep_alive, now) {
   Hello hello{.calls_in_flight_max = options_.calls_in_flight_max,
               .bytes_in_flight_max = options_.bytes_in_flight_max,
-              .nonce = options_.nonce,
-              .features = {}};
+              .nonce = options_.nonce};
   if (!options_.memory.empty()) {
     hello.features.push_back({.id = feature_memory, .value = options_.memory});
   }

@@ -327,8 +327,7 @@ void MemberChanges::begin(Instant now, DisksOfCluster next, std::optional<NodeId
   }
   Proposal proposal{.id = {self_, coordinator_.boot(), ++last_proposal_},
                     .base = base.version,
-                    .next = {.now = std::move(next), .left = {}},
-                    .dead = {}};
+                    .next = {.now = std::move(next), .left = {}}};
   for (const DiskOfMember& member : base.members) {
     const DiskOfMember* const stays = proposal.next.now.find(member.node);
     if (stays == nullptr || member.node == newcomer) {

@@ -60,10 +60,6 @@ std::string transactions_in(ByteView body) {
 
 }  // namespace
 
-MessageLabel TwoPhaseReplica::label_of(ByteView message) const {
-  return label_of_message(message);
-}
-
 MessageLabel TwoPhaseReplica::label_of_message(ByteView message) {
   const std::size_t kind = message.empty() ? 0 : static_cast<std::uint8_t>(message.front());
   return kind >= 1 && kind <= message_labels.size()

@@ -67,7 +67,7 @@ class TwoPhaseReplica : public Replica, public Roles, public Members, public Aud
   /// The votes, the decision and the answer wait for two syncs each.
   int syncs_per_write() const override { return 6; }
   void check_invariants() const override;
-  MessageLabel label_of(ByteView message) const override;
+  MessageLabel label_of(ByteView message) const override { return label_of_message(message); }
   static MessageLabel label_of_message(ByteView message);
   std::string log_fields_of(ByteView message) const override;
 

@@ -57,10 +57,6 @@ MessageLabel label_of_heartbeat(ByteView message) {
 
 }  // namespace
 
-MessageLabel PaxosReplica::label_of(ByteView message) const {
-  return label_of_message(message);
-}
-
 MessageLabel PaxosReplica::label_of_message(ByteView message) {
   const Kind kind = kind_of(message).value_or(Kind{});
   switch (kind) {

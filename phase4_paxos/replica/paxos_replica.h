@@ -54,7 +54,7 @@ class PaxosReplica : public Replica, public Roles, public Members, public Audite
   bool answers_need_records() const override { return false; }
   bool takes_groups() const override { return true; }
   bool orders_writes() const override { return true; }
-  MessageLabel label_of(ByteView message) const override;
+  MessageLabel label_of(ByteView message) const override { return label_of_message(message); }
   static MessageLabel label_of_message(ByteView message);
   std::string log_fields_of(ByteView message) const override;
 

@@ -122,9 +122,8 @@ void PaxosReplica::on_join_request(Instant now, NodeId from, const JoinRequest& 
 // --- for an operator -----------------------------------------------------------------------------
 
 MemberList PaxosReplica::members() const {
-  MemberList list{
-      .leader = !diverged_ && frontend_.has_leader(now_) ? frontend_.leader() : NodeId{},
-      .members = {}};
+  MemberList list{.leader =
+                      !diverged_ && frontend_.has_leader(now_) ? frontend_.leader() : NodeId{}};
   const auto add = [&list](const Member& member) {
     const auto at = std::ranges::lower_bound(list.members, member.node, {}, &Member::node);
     if (at == list.members.end() || at->node != member.node) {

@@ -51,8 +51,7 @@ std::optional<Cs3700Message> parse_cs3700(std::string_view datagram) {
                         .type = text_of(object, "type"),
                         .mid = text_of(object, "MID"),
                         .key = text_of(object, "key"),
-                        .value = text_of(object, "value"),
-                        .data = {}};
+                        .value = text_of(object, "value")};
   const auto data = from_hex(text_of(object, "data"));
   if (message.src.empty() || message.type.empty() || !data) {
     return std::nullopt;

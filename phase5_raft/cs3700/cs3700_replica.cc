@@ -275,8 +275,7 @@ void Cs3700Replica::answer(const Request& request, const char* type, const std::
                                .leader = leader_name(),
                                .type = type,
                                .mid = request.mid,
-                               .value = value,
-                               .data = {}}));
+                               .value = value}));
 }
 
 void Cs3700Replica::take_bag(Instant now, const Cs3700Message& message) {

@@ -137,10 +137,6 @@ void add_log_fields(wire::LogFields& /*fields*/, const auto& /*other*/) {}
 
 }  // namespace
 
-MessageLabel RaftReplica::label_of(ByteView message) const {
-  return label_of_message(message);
-}
-
 MessageLabel RaftReplica::label_of_message(ByteView message) {
   if (message.empty() || static_cast<std::uint8_t>(message.front()) >= message_labels.size()) {
     return {"malformed", MessagePurpose::control};

@@ -58,11 +58,8 @@ void Reads::flush(Instant now, Effects& out) {
       return;
     }
     begin_query(now);
-    asked_.push_back({.number = next_query_++,
-                      .index = {},
-                      .asked = now,
-                      .reads = std::exchange(fresh_, {}),
-                      .remote = {}});
+    asked_.push_back(
+        {.number = next_query_++, .index = {}, .asked = now, .reads = std::exchange(fresh_, {})});
     note_hop("read_query", asked_.back(), "to", raft_.leader(), out);
     return ask_leader(asked_.back().number, out);
   }

@@ -122,8 +122,7 @@ bool MemcacheUdp::receive() {
                 .msg_iov = &buffer,
                 .msg_iovlen = 1,
                 .msg_control = &control,
-                .msg_controllen = sizeof control,
-                .msg_flags = 0};
+                .msg_controllen = sizeof control};
   const ssize_t got = ::recvmsg(socket_.number(), &header, MSG_DONTWAIT);
   if (got < 0) {
     return errno == EINTR;
@@ -170,13 +169,8 @@ void MemcacheUdp::send(const Exchange& exchange) {
     datagram += answer.substr(i * chunk_bytes, chunk_bytes);
     iovec buffer{.iov_base = datagram.data(), .iov_len = datagram.size()};
     sockaddr_in6 to = exchange.from;
-    msghdr header{.msg_name = &to,
-                  .msg_namelen = exchange.from_bytes,
-                  .msg_iov = &buffer,
-                  .msg_iovlen = 1,
-                  .msg_control = nullptr,
-                  .msg_controllen = 0,
-                  .msg_flags = 0};
+    msghdr header{
+        .msg_name = &to, .msg_namelen = exchange.from_bytes, .msg_iov = &buffer, .msg_iovlen = 1};
     ControlRoom control;
     if (brings_destinations(socket_.number())) {
       send_from(exchange.local, header, control);

@@ -191,8 +191,7 @@ void SentinelRules::watch_new_replicas(const HealthSigns& signs, const Others& o
 SentinelRules::Verdict SentinelRules::look(const ReplicaSetup& setup, const HealthSigns& signs,
                                            bool takes_writes) {
   const Others others = other_replicas(setup, signs);
-  Verdict verdict{.view = {.id = sentinel_id(setup.self, signs.members.introduction.disk)},
-                  .switches = {}};
+  Verdict verdict{.view = {.id = sentinel_id(setup.self, signs.members.introduction.disk)}};
   for (const auto& [node, other] : others) {
     verdict.view.others.push_back(other);
   }

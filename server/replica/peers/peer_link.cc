@@ -111,8 +111,7 @@ void PeerLink::on_dialed(Result<Dialer::Connected> dialed) {
   }
   socket_ = std::move(dialed->socket);
   ClientCore::Options core{.bytes_in_flight_max = options_.queue_bytes_max,
-                           .keep_alive = options_.keep_alive,
-                           .prove = {}};
+                           .keep_alive = options_.keep_alive};
   if (!options_.secret.empty()) {
     core.prove = [this](ByteView nonce) { return prove_secret(options_.current_secret(), nonce); };
   }
