@@ -5,6 +5,7 @@
 #include "common/core/quorum.h"
 #include "common/core/varint.h"
 #include "common/wire/logfmt.h"
+#include "phase4_paxos/requests/operation_notes.h"
 #include "phase4_paxos/roles/local_messages.h"
 
 namespace kv::paxos {
@@ -118,9 +119,7 @@ void AcceptorRecovery::say_what_it_waits_for(Instant now, RoleOutput& output) {
   }
   say_at_ = now + say_every;
   output.note(Level::warn,
-              wire::LogFields{}
-                  .add("role", "acceptor")
-                  .add("event", "remembers_nothing")
+              event_of("acceptor", "remembers_nothing")
                   .add("told_by", told_all())
                   .add("needs", majority(members_.size()))
                   .add("why",

@@ -5,6 +5,7 @@
 
 #include "common/replica/members/contradiction.h"
 #include "common/wire/logfmt.h"
+#include "phase4_paxos/requests/operation_notes.h"
 
 namespace kv::paxos {
 namespace {
@@ -33,9 +34,7 @@ void DivergenceCheck::compare(Slot at, std::uint64_t checksum, const SlotLog& lo
   const std::uint64_t ours = log[at].checksum;
   if (ours != checksum) {
     diverged_ = true;
-    output.note(Level::error, wire::LogFields{}
-                                  .add("role", "learner")
-                                  .add("event", "divergence")
+    output.note(Level::error, event_of("learner", "divergence")
                                   .add("slot", at.value)
                                   .add("checksum", ours)
                                   .add("leaders", checksum)
@@ -70,9 +69,7 @@ void DivergenceCheck::compare(NodeId from, const Learned& learned, const SlotLog
 
 void DivergenceCheck::stop_contradicted(NodeId from, Slot slot, RoleOutput& output) {
   if (!std::exchange(diverged_, true)) {
-    output.note(Level::error, wire::LogFields{}
-                                  .add("role", "learner")
-                                  .add("event", contradicted_event)
+    output.note(Level::error, event_of("learner", contradicted_event)
                                   .add("from", from.value)
                                   .add("slot", slot.value)
                                   .add("why", why_contradicted)

@@ -6,6 +6,7 @@
 #include "common/kv/failure_reason.h"
 #include "common/replica/members/member_rules.h"
 #include "common/wire/logfmt.h"
+#include "phase4_paxos/requests/operation_notes.h"
 
 namespace kv::paxos {
 
@@ -132,9 +133,7 @@ void LeadershipTransfer::begin_ballot(const Ballot& ballot, RoleOutput& output) 
 
 void LeadershipTransfer::log(const char* event, Level level, const Ballot& ballot,
                              RoleOutput& output) const {
-  output.note(level, wire::LogFields{}
-                         .add("role", "proposer")
-                         .add("event", event)
+  output.note(level, event_of("proposer", event)
                          .add("ballot", to_text(ballot))
                          .add("to", successor_.value)
                          .text());

@@ -205,9 +205,7 @@ void ClientFrontend::forward_batches(Instant now, RoleOutput& output) {
   bytes_ += message.size() - next.commands.size();
   open_bytes_ += message.size();
   if (output.notes(Level::debug)) {
-    output.note(Level::debug, wire::LogFields{}
-                                  .add("role", "desk")
-                                  .add("event", "forward")
+    output.note(Level::debug, event_of("desk", "forward")
                                   .add("parcel", id.number)
                                   .add("commands", next.command_count)
                                   .add("to", leader_.node)

@@ -34,13 +34,13 @@ void for_each_in_value(ByteView value, Take take) {
   }
 }
 
-wire::LogFields event_of(const char* role, const char* event) {
+}  // namespace
+
+wire::LogFields event_of(std::string_view role, std::string_view event) {
   wire::LogFields fields;
   fields.add("role", role).add("event", event);
   return fields;
 }
-
-}  // namespace
 
 void add_slots(wire::LogFields& fields, const Accepted& accepted) {
   if (accepted.slots.size() > 1) {

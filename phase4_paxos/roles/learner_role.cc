@@ -141,9 +141,7 @@ void Learner::mark_applied(Slot slot) {
 void Learner::after_reconfigure(Slot slot, bool took_effect, RoleOutput* output) {
   divergence_.check_feature_level(configurations());
   if (output != nullptr && took_effect) {
-    output->note(Level::info, wire::LogFields{}
-                                  .add("role", "learner")
-                                  .add("event", "members")
+    output->note(Level::info, event_of("learner", "members")
                                   .add("slot", slot.value)
                                   .add("from_slot", configurations().latest().from.value)
                                   .add("members", configurations().latest().text())
@@ -223,9 +221,7 @@ void Learner::on_snapshot_chunk(Instant now, const SnapshotChunk& chunk, ByteVie
   reports_.on_chunk();
   if (auto snapshot = client_.take_complete_snapshot()) {
     install(std::move(*snapshot));
-    output.note(Level::info, wire::LogFields{}
-                                 .add("role", "learner")
-                                 .add("event", "image_taken")
+    output.note(Level::info, event_of("learner", "image_taken")
                                  .add("from", chunk.from)
                                  .add("slot", applied().value)
                                  .text());

@@ -521,11 +521,8 @@ void Proposer::on_port_refuses(Instant now, NodeId node, RoleOutput& output) {
   election_.succeed_at(
       now + successor_delay(self_, node, learner_.configurations().nodes(), options_.beat_every));
   if (output.notes(Level::info)) {
-    output.note(Level::info, wire::LogFields{}
-                                 .add("role", "proposer")
-                                 .add("event", "leader_given_up")
-                                 .add("leader", node.value)
-                                 .text());
+    output.note(Level::info,
+                event_of("proposer", "leader_given_up").add("leader", node.value).text());
   }
 }
 
