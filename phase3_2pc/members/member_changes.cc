@@ -343,7 +343,7 @@ void MemberChanges::begin(Instant now, DisksOfCluster next, std::optional<NodeId
                .progress = now,
                .send_at = now,
                .holds = {},
-               .refused = Error{}};
+               .refused = {}};
 }
 
 /// All nodes that must promise, except this one.
